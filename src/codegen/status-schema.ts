@@ -142,9 +142,10 @@ const checkpoint = (application: string) =>
       map(string(MAX_NAME_LENGTH)),
       'UID of each PersistentVolumeClaim. The operator uses the UIDs to detect that a volume was replaced.',
     ),
-    jobOutputs: internal(
+    jobOutputs: internal(map(string(MAX_MESSAGE_LENGTH)), 'Saved output of the completed Jobs.'),
+    entries: internal(
       map(string(MAX_MESSAGE_LENGTH)),
-      'Saved output of the completed Jobs. This field also records which software versions have written to each persistent volume.',
+      'Progress that other objects do not show, such as the software versions that have written to a volume. Each value is JSON. Each key starts with the lifetime of the entry.',
     ),
     handledRequests: internal(
       map(string(MAX_MESSAGE_LENGTH)),

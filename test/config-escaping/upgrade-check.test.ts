@@ -2,10 +2,11 @@ import { chmodSync, existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { keystone } from '../../src/machines/kinds/keystone/index.ts';
-import { releaseBeforeRestoreKey } from '../../src/machines/openstack/upgrade/releases.ts';
+import { releaseBeforeRestoreEntry } from '../../src/machines/openstack/upgrade/releases.ts';
 import { pythonPathForRelease } from './package-options.ts';
 import { prepareSchemaJob } from './schema-job.ts';
 import { MariaDBTestServer } from './mariadb-server.ts';
+import { applyCheckpointPatches, emptyCheckpoint } from '../../src/machines/engine/checkpoint.ts';
 
 /* The `db-sync` Job of an upgrade, with a real MariaDB and substitutes for `keystone-status` and `keystone-manage`. */
 
@@ -67,7 +68,7 @@ it('completes a migration that is running when the Pod is deleted', async () => 
 });
 
 it('rejects an empty database after a restore and leaves it unchanged', async () => {
-  const checkpoint = { jobOutputs: { [releaseBeforeRestoreKey]: '2026.1' } };
+  const checkpoint = applyCheckpointPatches(emptyCheckpoint, { entries: releaseBeforeRestoreEntry.write('2026.1') });
   await upgrade('exit 0');
   expect(await runJob('', checkpoint)).toMatchObject({ code: 0 });
 

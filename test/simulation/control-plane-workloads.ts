@@ -149,7 +149,13 @@ const specialWorkloads: readonly SimulationWorkload[] = [
       always: [
         ...jobRunDiffIds('cloud-placement-db-sync'),
         ...existenceDiffIds('Job/cloud-placement-db-sync'),
-        ...checkpointFieldDiffIds('Placement', 'cloud-placement', 'jobOutputs.db-sync', 'jobs.db-sync', 'release'),
+        ...checkpointFieldDiffIds(
+          'Placement',
+          'cloud-placement',
+          'entries.data/target-release',
+          'jobs.db-sync',
+          'release',
+        ),
         ...fieldDiffIds(
           'Placement/cloud-placement',
           'status.conditions.DBSynced.message',

@@ -31,9 +31,10 @@ const checkpoints: fc.Arbitrary<Checkpoint> = fc.record(
     digests: words,
     volumes: words,
     jobOutputs: words,
+    entries: words,
     handledRequests: words,
   },
-  { requiredKeys: ['jobs', 'completed', 'digests', 'volumes', 'jobOutputs', 'handledRequests'] },
+  { requiredKeys: ['jobs', 'completed', 'digests', 'volumes', 'jobOutputs', 'entries', 'handledRequests'] },
 );
 
 const recorded: Checkpoint = {
@@ -45,6 +46,7 @@ const recorded: Checkpoint = {
   digests: { 'db-password/password': digest('a') },
   volumes: { images: 'uid-2' },
   jobOutputs: { 'cell-setup': 'cell-1' },
+  entries: { 'data/server-size': '3' },
   handledRequests: { retry: '1' },
 };
 

@@ -37,11 +37,10 @@ export interface Checkpoint {
   readonly release?: string;
   /** Maps a resource ID to the UID of its PVC. */
   readonly volumes: Readonly<Record<string, string>>;
-  /**
-   * Maps a resource ID to the output of its successful Job. Additional entries record the server version that has
-   * written to each volume.
-   */
+  /** Maps a resource ID to the termination message of its successful Job. */
   readonly jobOutputs: Readonly<Record<string, string>>;
+  /** The progress that a kind stores itself. Use `defineEntry` to read and write it. */
+  readonly entries: Readonly<Record<string, string>>;
   /**
    * The last handled value of each request annotation, such as `retry`. Users set these annotations to request an
    * action.
@@ -58,6 +57,7 @@ export const emptyCheckpoint: Checkpoint = {
   digests: {},
   volumes: {},
   jobOutputs: {},
+  entries: {},
   handledRequests: {},
 };
 
@@ -76,6 +76,7 @@ export function applyCheckpointPatches(checkpoint: Checkpoint, ...patches: reado
     next.digests = mergeEntries(next.digests, patch.digests);
     next.volumes = mergeEntries(next.volumes, patch.volumes);
     next.jobOutputs = mergeEntries(next.jobOutputs, patch.jobOutputs);
+    next.entries = mergeEntries(next.entries, patch.entries);
     next.handledRequests = mergeEntries(next.handledRequests, patch.handledRequests);
   }
   return isSameEntry(next, checkpoint) ? checkpoint : next;
@@ -97,6 +98,7 @@ export interface CheckpointPatch {
   readonly digests?: Readonly<Record<string, string | undefined>>;
   readonly volumes?: Readonly<Record<string, string | undefined>>;
   readonly jobOutputs?: Readonly<Record<string, string | undefined>>;
+  readonly entries?: Readonly<Record<string, string | undefined>>;
   readonly handledRequests?: Readonly<Record<string, string | undefined>>;
 }
 
@@ -287,6 +289,7 @@ function parseCheckpoint(value: unknown): Checkpoint {
     digests: stringEntries(value['digests']),
     volumes: stringEntries(value['volumes']),
     jobOutputs: stringEntries(value['jobOutputs']),
+    entries: stringEntries(value['entries']),
     handledRequests: stringEntries(value['handledRequests']),
   };
 }
@@ -304,7 +307,8 @@ function stringEntries(value: unknown): Readonly<Record<string, string>> {
   );
 }
 
-function parseJson(value: string | undefined): unknown {
+/** Returns the parsed value, or undefined if the text is not JSON. */
+export function parseJson(value: string | undefined): unknown {
   if (value === undefined) return undefined;
   try {
     return JSON.parse(value);

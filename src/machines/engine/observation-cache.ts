@@ -11,6 +11,7 @@ const checkpointShape = {
   digests: {},
   volumes: {},
   jobOutputs: {},
+  entries: {},
   handledRequests: {},
 } satisfies Partial<Record<keyof Checkpoint, Shape>>;
 

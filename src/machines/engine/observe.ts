@@ -59,6 +59,7 @@ import type { PauseCause } from './operator-definition.ts';
 import { createRevision, getStoredRevision, readAcceptedSpec } from './revision.ts';
 import type { AcceptedRevision } from './status/accepted-revision.ts';
 import type { ObservationCache } from './observation-cache.ts';
+import { clearResourceEntries } from './checkpoint-entry.ts';
 
 /** The state of a custom resource and its managed resources at one instant, with the pending actions. */
 export interface ObservedState {
@@ -371,12 +372,18 @@ function createPatchedRenderContext(
   for (const hook of [
     (initialScope: RenderContext<unknown>) =>
       (kind.plan.operation ? openRecord : patchForRestoredSecrets)(kind, initialScope),
+    ...(kind.plan.operation ? [] : [clearEntriesOfPreviousOwner]),
     ...(kind.plan.onDataReplaced ?? []),
   ]) {
     const patch = hook(scope);
     if (patch !== undefined) scope = contextFor(applyCheckpointPatches(scope.checkpoint, patch));
   }
   return scope;
+}
+
+function clearEntriesOfPreviousOwner({ checkpoint, cr }: RenderContext<unknown>): CheckpointPatch | undefined {
+  const { uid } = cr.metadata;
+  return (checkpoint.owner ?? uid) === uid ? undefined : { entries: clearResourceEntries(checkpoint) };
 }
 
 /** Observes the resources of each step in order, and aggregates them into the status of that step. */
@@ -595,6 +602,7 @@ function patchForRestoredSecrets(kind: KindDefinition, scope: RenderContext<unkn
   );
   const fromStatus = {
     jobOutputs: statusCheckpoint?.jobOutputs ?? {},
+    entries: statusCheckpoint?.entries ?? {},
     handledRequests: { ...statusCheckpoint?.handledRequests, ...rewrites },
   };
   const isInStatus = ([id, inputs]: readonly [string, JobInputs]): boolean =>

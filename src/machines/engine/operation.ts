@@ -1,5 +1,6 @@
 /** The progress and the outcome of a custom resource that runs once, such as a backup (ADR 58). */
 
+import * as z from 'zod';
 import { toKubernetesTime, durationToSeconds } from '../../kube/time.ts';
 import { containsPatch, type Checkpoint, type CheckpointPatch } from './checkpoint.ts';
 import type { MachineInput } from './machine/machine-input.ts';
@@ -7,6 +8,7 @@ import type { ManagedResource, Observation } from './managed-resource.ts';
 import type { RenderContext } from './render-context.ts';
 import { readStoredStatus } from './status/stored-status.ts';
 import { truncateMessage } from './status/truncate.ts';
+import { addEntries, clearResourceEntries, defineEntry, type EntryUpdates } from './checkpoint-entry.ts';
 
 /** Makes a kind run once. Use `defineOperation` to declare it. */
 export interface Operation<Spec> {
@@ -20,20 +22,22 @@ export interface Operation<Spec> {
   readonly refusesRepetition: boolean;
 }
 
-export type OperationOutcome =
-  | { readonly state: 'Succeeded' }
-  /** `step` is the step that failed. It defaults to the first step. */
-  | { readonly state: 'Failed'; readonly reason: string; readonly message: string; readonly step?: string };
+const OperationOutcome = z.union([
+  z.object({ state: z.literal('Succeeded') }),
+  // `step` is the step that failed. It defaults to the first step.
+  z.object({ state: z.literal('Failed'), reason: z.string(), message: z.string(), step: z.string().optional() }),
+]);
+export type OperationOutcome = z.output<typeof OperationOutcome>;
 
-/** The entries of `checkpoint.jobOutputs` that record an operation. Only `isSpent` outlives its UID. */
-const Key = {
-  uid: 'operation/uid',
-  stage: 'operation/stage',
-  outcome: 'operation/outcome',
-  startTime: 'operation/start-time',
-  completionTime: 'operation/completion-time',
-  isSpent: 'operation/spent',
-} as const;
+/** The checkpoint entries that record an operation. */
+const Entry = {
+  uid: defineEntry('operation-uid', 'resource', z.string()),
+  stage: defineEntry('operation-stage', 'resource', z.number()),
+  outcome: defineEntry('operation-outcome', 'resource', OperationOutcome),
+  startTime: defineEntry('operation-start-time', 'resource', z.string()),
+  completionTime: defineEntry('operation-completion-time', 'resource', z.string()),
+  isSpent: defineEntry('operation-spent', 'data', z.literal(true)),
+};
 
 type Scope = RenderContext<unknown>;
 
@@ -46,25 +50,22 @@ interface OperationKind {
   };
 }
 
-const getStage = ({ checkpoint }: Scope): number => Number(checkpoint.jobOutputs[Key.stage] ?? 0);
+const getStage = ({ checkpoint }: Scope): number => Entry.stage.read(checkpoint) ?? 0;
 
 /** Returns the recorded outcome, or undefined if the operation has not ended. */
 export function getOutcome({ checkpoint }: Pick<Scope, 'checkpoint'>): OperationOutcome | undefined {
-  const [state, step, reason = '', ...words] = checkpoint.jobOutputs[Key.outcome]?.split(' ') ?? [];
-  if (state === undefined) return undefined;
-  return state === 'Succeeded'
-    ? { state }
-    : { state: 'Failed', reason, message: words.join(' '), ...(step && { step }) };
+  return Entry.outcome.read(checkpoint);
 }
 
-function serializeOutcome(outcome: OperationOutcome): string {
-  if (outcome.state === 'Succeeded') return outcome.state;
-  return [outcome.state, outcome.step, outcome.reason, truncateMessage(outcome.message)].join(' ');
+function writeOutcome(outcome: OperationOutcome | undefined): EntryUpdates {
+  return Entry.outcome.write(
+    outcome?.state === 'Failed' ? { ...outcome, message: truncateMessage(outcome.message) } : outcome,
+  );
 }
 
 /** Returns `status.startTime` and `status.completionTime`. */
-export function getOperationTimes({ checkpoint: { jobOutputs } }: Pick<Scope, 'checkpoint'>) {
-  const [startTime, completionTime] = [jobOutputs[Key.startTime], jobOutputs[Key.completionTime]];
+export function getOperationTimes({ checkpoint }: Pick<Scope, 'checkpoint'>) {
+  const [startTime, completionTime] = [Entry.startTime.read(checkpoint), Entry.completionTime.read(checkpoint)];
   return { ...(startTime && { startTime }), ...(completionTime && { completionTime }) };
 }
 
@@ -75,26 +76,26 @@ export function getOperationTimes({ checkpoint: { jobOutputs } }: Pick<Scope, 'c
 export function openRecord({ plan: { operation } }: OperationKind, scope: Scope): CheckpointPatch | undefined {
   if (operation === undefined) return undefined;
   const { cr, checkpoint } = scope;
-  const recordedUid = checkpoint.jobOutputs[Key.uid];
+  const recordedUid = Entry.uid.read(checkpoint);
   const stored = getOutcome(scope) === undefined || recordedUid !== cr.metadata.uid ? readFinalState(scope) : undefined;
-  if (recordedUid === cr.metadata.uid) return stored && { jobOutputs: { [Key.outcome]: serializeOutcome(stored) } };
+  if (recordedUid === cr.metadata.uid) return stored && { entries: writeOutcome(stored) };
   const clear = (entries: object) =>
     recordedUid === undefined ? {} : Object.fromEntries(Object.keys(entries).map((key) => [key, undefined]));
-  const { [Key.isSpent]: _, ...outputs } = checkpoint.jobOutputs;
   const outcome = stored ?? findRepetition(scope);
   return {
     jobs: clear(checkpoint.jobs),
-    jobOutputs: {
-      ...clear(outputs),
-      [Key.uid]: cr.metadata.uid,
-      [Key.outcome]: outcome && serializeOutcome(outcome),
+    jobOutputs: clear(checkpoint.jobOutputs),
+    entries: {
+      ...clearResourceEntries(checkpoint),
+      ...Entry.uid.write(cr.metadata.uid),
+      ...writeOutcome(outcome),
       ...(outcome?.state === 'Succeeded' && markAsSpent(operation)),
     },
   };
 }
 
-function markAsSpent({ refusesRepetition }: Operation<unknown>): Record<string, string> {
-  return refusesRepetition ? { [Key.isSpent]: 'true' } : {};
+function markAsSpent({ refusesRepetition }: Operation<unknown>): EntryUpdates {
+  return refusesRepetition ? Entry.isSpent.write(true) : {};
 }
 
 /** Returns the outcome that the status shows. The machine never leaves a final state, so the record must follow it. */
@@ -108,7 +109,7 @@ function readFinalState({ cr }: Scope): OperationOutcome | undefined {
 function findRepetition(scope: Scope): OperationOutcome | undefined {
   const { kind, name, cr, operator, checkpoint } = scope;
   const fail = (message: string) => ({ state: 'Failed', reason: 'Duplicate', message }) as const;
-  if (checkpoint.jobOutputs[Key.isSpent] !== undefined)
+  if (Entry.isSpent.read(checkpoint))
     return fail(
       `An earlier ${kind}/${name} has already done its work, so this one changed nothing. To run it again, create it with another name`,
     );
@@ -152,12 +153,11 @@ export function selectStepResources(
     return replaceWith({ health: 'ready', completed: true, reason: 'Succeeded', message: 'This step has completed' });
   if (stage === 0) return resources;
   // The first action of a stage can undo the result of an earlier stage, so the stage is saved before the action runs.
-  const { jobOutputs } = enterStage(operation, scope, stage);
+  const { entries } = enterStage(operation, scope, stage);
   return resources.map((resource) =>
     mapObservation(resource, ({ action, ...observation }) => {
       if (action === undefined) return observation;
-      const writeAhead = { ...action.writeAhead, jobOutputs: { ...action.writeAhead?.jobOutputs, ...jobOutputs } };
-      return { ...observation, action: { ...action, writeAhead } };
+      return { ...observation, action: { ...action, writeAhead: addEntries(action.writeAhead, entries) } };
     }),
   );
 }
@@ -167,9 +167,9 @@ function mapObservation(resource: ManagedResource<unknown>, map: (observation: O
 }
 
 function enterStage(operation: Operation<unknown>, scope: Scope, stage: number) {
-  const startTime = scope.checkpoint.jobOutputs[Key.startTime] ?? toKubernetesTime(scope.now);
-  const entries = { [Key.stage]: String(stage), [Key.startTime]: startTime };
-  return { jobOutputs: { ...entries, ...(stage > 1 && markAsSpent(operation)) } };
+  const startTime = Entry.startTime.read(scope.checkpoint) ?? toKubernetesTime(scope.now);
+  const entries = { ...Entry.stage.write(stage), ...Entry.startTime.write(startTime) };
+  return { entries: { ...entries, ...(stage > 1 && markAsSpent(operation)) } };
 }
 
 /** Returns the time at which the operation fails, in milliseconds since the epoch, or undefined if it has started. */
@@ -192,14 +192,11 @@ export function advanceOperation(
 ): CheckpointPatch | undefined {
   const { operation } = kind.plan;
   if (operation === undefined || getOutcome(scope) !== undefined) return undefined;
-  if (!containsPatch(scope.checkpoint, { jobs: next.jobs, jobOutputs: next.jobOutputs })) return {};
+  if (!containsPatch(scope.checkpoint, { jobs: next.jobs, jobOutputs: next.jobOutputs, entries: next.entries }))
+    return {};
   if (lifecycle !== 'live') return undefined;
   const end = (outcome: OperationOutcome, entries = {}): CheckpointPatch => ({
-    jobOutputs: {
-      [Key.outcome]: serializeOutcome(outcome),
-      [Key.completionTime]: toKubernetesTime(scope.now),
-      ...entries,
-    },
+    entries: { ...writeOutcome(outcome), ...Entry.completionTime.write(toKubernetesTime(scope.now)), ...entries },
   });
   const index = kind.stepNames.findIndex((name) => steps[name]?.progress !== 'done');
   const step = kind.stepNames[index];

@@ -129,7 +129,7 @@ describe('data', () => {
       const resource = preventDowngrade(workload, { image: () => 'mariadb:10.11' });
       return observe(resource, {
         objects: [claim()],
-        checkpoint: { jobOutputs: { 'server-started': '11.4', 'server-claims': 'new-uid' } },
+        checkpoint: { entries: { 'data/server-started': '["11.4"]', 'data/server-claims': '["new-uid"]' } },
       }).message;
     },
   });

@@ -1,3 +1,4 @@
+import * as z from 'zod';
 import type { KubeObject } from '../../kube/object.ts';
 import { shortKeyID } from '../engine/certificates.ts';
 import type { CheckpointPatch } from '../engine/checkpoint.ts';
@@ -7,6 +8,7 @@ import { certificatesOfPod } from '../resources/pods/pod-certificates.ts';
 import { isNodeUnreachable } from '../resources/pods/pods.ts';
 import { getCachedSecret } from './candidate-certificate.ts';
 import { earliestExpiryTime } from './lifetime.ts';
+import { defineEntryPerResource } from '../engine/checkpoint-entry.ts';
 
 export type CARolloverState = 'Idle' | 'DistributingCA' | 'ReplacingCertificates' | 'RemovingOldCA';
 
@@ -102,11 +104,14 @@ export function defineCARollover<Spec>(options: CARolloverOptions<Spec>): CARoll
   return {
     workflow,
     describeWait,
-    checkpointPatch: (scope) => ({ jobOutputs: { [oldCAKey(id)]: observe(scope)?.oldCAIDs.join(' ') || undefined } }),
+    checkpointPatch: (scope) => {
+      const { oldCAIDs = [] } = observe(scope) ?? {};
+      return { entries: oldCAEntry(id).write(oldCAIDs.length === 0 ? undefined : oldCAIDs) };
+    },
   };
 }
 
-const oldCAKey = (id: string): string => `${id}-old-ca`;
+const oldCAEntry = defineEntryPerResource('old-ca', 'data', z.array(z.string()));
 
 function observeRollover<Spec>(
   scope: RenderContext<Spec>,
@@ -143,7 +148,9 @@ function observeRollover<Spec>(
     );
     return { oldCAIDs, isNewCATrusted: true, isOldCAUnused: blocker === undefined, blocker };
   }
-  const removedIDs = scope.checkpoint.jobOutputs[oldCAKey(id)]?.split(' ').filter((keyID) => keyID !== newID);
+  const removedIDs = oldCAEntry(id)
+    .read(scope.checkpoint)
+    ?.filter((keyID) => keyID !== newID);
   if (removedIDs === undefined) return undefined;
   const blocker = blockedBy('the Pod still trusts the previous CA', ({ caKeyIDs }) =>
     caKeyIDs.some((keyID) => removedIDs.includes(keyID)),

@@ -1,3 +1,4 @@
+import * as z from 'zod';
 import { Certificate } from '../../kube/object.ts';
 import { type ManagedResource, unneeded } from '../engine/managed-resource.ts';
 import { buildManagedObject } from '../engine/ownership.ts';
@@ -8,6 +9,7 @@ import { currentConditionsOfType } from '../resources/conditions.ts';
 import { apiCertificateCommonName, certManagerCertificateId } from './candidate-certificate.ts';
 import type { TlsSpec } from './tls-spec.ts';
 import { durationToSeconds } from '../../kube/time.ts';
+import { defineEntry } from '../engine/checkpoint-entry.ts';
 
 /**
  * Declares the cert-manager Certificate of an API if the spec names an issuer. cert-manager renews the certificate
@@ -61,8 +63,8 @@ function optionalFields({ cr }: RenderContext<TlsSpec>): object {
 /** A Certificate that stays unsigned this long is a fault. An ACME issuer can need several minutes. */
 const signingDeadlineMs = 600_000;
 
-/** The checkpoint key that stores when the operator first saw a Certificate whose conditions were all out of date. */
-const unreportedSinceKey = `${certManagerCertificateId}-unreported-since`;
+/** The time at which the operator first saw a Certificate whose conditions were all out of date. */
+const unreportedSinceEntry = defineEntry(`${certManagerCertificateId}-unreported-since`, 'resource', z.string());
 
 function assessCertificateHealth({ cr, now, checkpoint }: RenderContext<TlsSpec>, live: Certificate): HealthResult {
   const { kind, name } = cr.spec.tls?.issuerRef ?? {};
@@ -76,9 +78,9 @@ function assessCertificateHealth({ cr, now, checkpoint }: RenderContext<TlsSpec>
   // that time in the checkpoint until cert-manager reports on the new generation.
   const hasOnlyStaleConditions = conditions.length > 0 && (issuing ?? ready) === undefined;
   const unreportedSince = hasOnlyStaleConditions
-    ? (checkpoint.jobOutputs[unreportedSinceKey] ?? new Date(now).toISOString())
+    ? (unreportedSinceEntry.read(checkpoint) ?? new Date(now).toISOString())
     : undefined;
-  const checkpointPatch = { jobOutputs: { [unreportedSinceKey]: unreportedSince } };
+  const checkpointPatch = { entries: unreportedSinceEntry.write(unreportedSince) };
   if (ready?.status === 'True') {
     const message = `${certificateLabel} is signed by ${issuer}`;
     return { health: 'ready', completed: true, reason: 'Ready', message, checkpointPatch };

@@ -8,21 +8,21 @@ import { defineKind } from '../../machines/engine/kind.ts';
 import type { ManagedResource } from '../../machines/engine/managed-resource.ts';
 import { readStatusCheckpoint } from '../../machines/engine/status/stored-status.ts';
 import { deletionPolicyField } from '../../machines/openstack/config/spec-fields.ts';
-import { addJobOutputsToObservation, withWriteAheadOutputs } from '../../machines/resources/jobs/checkpoint-outputs.ts';
 import { generatedSecret, passwordGenerator } from '../../machines/resources/data/secret.ts';
 import { serviceResource } from '../../machines/resources/network/service.ts';
 import { Annotation, openStackOperator } from '../../machines/openstack/operator.ts';
+import { defineEntry, withEntries, withWriteAheadEntries } from '../../machines/engine/checkpoint-entry.ts';
 
 const spec = z.strictObject({ deletionPolicy: deletionPolicyField });
 type Spec = z.output<typeof spec>;
 
-const entry = { size: '3' };
+const entry = defineEntry('size', 'data', z.number()).write(3);
 const service = serviceResource<Spec>({ id: 'service', workloadId: 'server', ports: { http: 80 } });
 
 /** A Service whose creation has a write-ahead entry. Its observation records the same entry in memory. */
 const serviceWithWriteAhead: ManagedResource<Spec> = {
   ...service,
-  observe: (scope) => addJobOutputsToObservation(withWriteAheadOutputs(service.observe(scope), entry), entry),
+  observe: (scope) => withEntries(withWriteAheadEntries(service.observe(scope), entry), entry),
 };
 
 it.each([
@@ -50,7 +50,7 @@ it.each([
       if (type === Builtin.Service) {
         const [secret] = cloud.world.api.store.list(Builtin.Secret, 'default');
         const annotation = secret?.metadata.annotations?.[Annotation.record];
-        savedAtCreation.push(readCheckpoint(annotation, readStatusCheckpoint(cloud.cr('Example', 'e')!)).jobOutputs);
+        savedAtCreation.push(readCheckpoint(annotation, readStatusCheckpoint(cloud.cr('Example', 'e')!)).entries);
       }
       return realClient.apply(type, object, options);
     },

@@ -14,7 +14,7 @@ import { jobOutputPatterns } from '../../openstack/job-outputs.ts';
 import { lastBackupTime } from '../../openstack/database/backup-time.ts';
 import { qualifiedDatabaseName } from '../../openstack/database/database.ts';
 import { dbSyncJobId } from '../../openstack/database/db-sync.ts';
-import { schemaRelease } from '../../openstack/upgrade/releases.ts';
+import { schemaRelease, targetReleaseEntry } from '../../openstack/upgrade/releases.ts';
 import { upgradeWorkflowName, waitingForBackupState } from '../../openstack/upgrade/upgrade-workflow.ts';
 import { getLiveJob, type BlockedResult } from '../../resources/jobs/job.ts';
 import { backupJob, useDatabaseLock } from '../../openstack/database/database-lock.ts';
@@ -39,6 +39,7 @@ import { archiveContainer, databaseContainer, jobWithTimeout, publicKeySecret, s
 import { backupFields, keepField, minimalCommonSpec, releaseStatusField } from '../../openstack/backup/spec.ts';
 import { annotate, defineOperation, task } from '../../resources/operation.ts';
 import { Annotation, openStackOperator } from '../../openstack/operator.ts';
+import { defineEntry } from '../../engine/checkpoint-entry.ts';
 
 const dumpScript = asset(import.meta.url, 'scripts/dump.sh');
 
@@ -55,10 +56,10 @@ type Spec = z.output<typeof spec>;
 type Scope = RenderContext<Spec>;
 
 const keysDirectory = '/etc/keys';
-/** The key in `checkpoint.jobOutputs` that stores the creation time of the Job that dumped the databases. */
-const startTimeKey = 'start-time';
-/** The key in `checkpoint.jobOutputs` for the IDs of the services whose dump may have a partly migrated schema. */
-const partlyMigratedKey = 'partly-migrated';
+/** The creation time of the Job that dumped the databases. */
+const startTimeEntry = defineEntry('start-time', 'resource', z.string());
+/** The IDs of the services whose dump may have a partly migrated schema. */
+const partlyMigratedEntry = defineEntry('partly-migrated', 'resource', z.array(z.string()));
 
 function backupID(scope: Scope): string {
   return `${scope.name}-${scope.cr.metadata.uid?.slice(-8)}`;
@@ -89,9 +90,9 @@ function findDumpBlocker(scope: Scope, kinds: DataKinds): BlockedResult | undefi
     return waitFor(scope, withoutStatus.live, `Waiting for the status of ${describeObject(withoutStatus.live)}`);
   const services = listMigratedServices(scope, kinds);
   const unsettled = services.find(
-    ({ live, checkpoint: { jobs, jobOutputs, dataID } }) =>
-      dataID !== mariadb.status?.dataID ||
-      ((isJobRunInvalidated(jobs[dbSyncJobId] ?? {}) || jobOutputs[dbSyncJobId] !== undefined) &&
+    ({ live, checkpoint }) =>
+      checkpoint.dataID !== mariadb.status?.dataID ||
+      ((isJobRunInvalidated(checkpoint.jobs[dbSyncJobId] ?? {}) || targetReleaseEntry.read(checkpoint) !== undefined) &&
         !isPartlyMigrated(live)),
   );
   if (unsettled !== undefined) {
@@ -149,9 +150,9 @@ function uploadJob(kinds: DataKinds): ManagedResource<Spec> {
       return { ...archiveContainer(scope, 'upload', backup, cr.spec.publicKeySecretName), initContainers: [dump] };
     },
     checkpointOnSuccess: (scope) => ({
-      jobOutputs: {
-        [startTimeKey]: getLiveJob(scope, backupJob.id)?.metadata.creationTimestamp,
-        [partlyMigratedKey]: listPartlyMigrated(scope, kinds).join() || undefined,
+      entries: {
+        ...startTimeEntry.write(getLiveJob(scope, backupJob.id)?.metadata.creationTimestamp),
+        ...partlyMigratedEntry.write(listPartlyMigrated(scope, kinds)),
       },
     }),
   });
@@ -188,11 +189,11 @@ function buildStatus(scope: Scope) {
   if (scope.checkpoint.jobs['verify'] === undefined) return {};
   const [, size, releases = ''] = scope.checkpoint.jobOutputs['verify']?.split(' ') ?? [];
   const release = listReleases(parseReleases(releases)).join(', ');
-  const partlyMigrated = scope.checkpoint.jobOutputs[partlyMigratedKey]?.split(',');
+  const partlyMigrated = partlyMigratedEntry.read(scope.checkpoint) ?? [];
   return {
     backupID: backupID(scope),
     ...(size && { release, sizeBytes: Number(size) }),
-    ...(partlyMigrated && { partlyMigrated }),
+    ...(partlyMigrated.length > 0 && { partlyMigrated }),
   };
 }
 
@@ -209,7 +210,7 @@ function recordBackupTime({ mariadb: kind }: DataKinds): ManagedResource<Spec> {
     next: (scope) => {
       // An undo backup holds data that is about to be replaced. It must not start an upgrade that waits for a backup.
       if (getControllerRef(scope.cr)?.kind === 'OpenStackRestore') return undefined;
-      const [mariadb, time] = [getMariaDB(scope), scope.checkpoint.jobOutputs[startTimeKey]];
+      const [mariadb, time] = [getMariaDB(scope), startTimeEntry.read(scope.checkpoint)];
       if (scope.checkpoint.jobs['verify'] === undefined || time === undefined)
         return { blocked: { ...waitFor(scope, scope.cr, 'Waiting for the verification').blocked, nonBlocking: true } };
       if (mariadb === undefined || mariadb.metadata.annotations?.[Annotation.backedUpAt] === time) return undefined;

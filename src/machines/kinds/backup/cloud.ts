@@ -10,8 +10,9 @@ import { externalServerOf } from '../../openstack/database/external-server.ts';
 import type { OpenStackServiceKind } from '../../openstack/service/service-descriptor.ts';
 import type { BlockedResult } from '../../resources/jobs/job.ts';
 import type { KubeObject, ResourceType } from '../../../kube/object.ts';
-import type { BackupStorage, CommonSpec } from '../../openstack/backup/spec.ts';
+import { type BackupStorage, type CommonSpec, storageField } from '../../openstack/backup/spec.ts';
 import { Annotation, API_GROUP, API_VERSION } from '../../openstack/operator.ts';
+import { defineEntry } from '../../engine/checkpoint-entry.ts';
 
 /** The definitions of the custom resource kinds, such as MariaDB and Keystone, whose data a backup contains. */
 export interface DataKinds {
@@ -83,11 +84,11 @@ export function listKeySecrets({ id, kind, live }: CloudService): { name: string
   }));
 }
 
-/** The key in `checkpoint.jobOutputs` under which a restore stores the storage of the OpenStackBackup that it names. */
-export const storageKey = 'storage';
+/** The storage of the OpenStackBackup that a restore names. */
+export const storageEntry = defineEntry('storage', 'resource', storageField);
 
 export function getStorage({ cr, checkpoint }: Scope): BackupStorage {
-  return cr.spec.storage ?? (JSON.parse(checkpoint.jobOutputs[storageKey] ?? '{}') as BackupStorage);
+  return cr.spec.storage ?? storageEntry.read(checkpoint) ?? {};
 }
 
 /** Returns the Pods of a custom resource in this namespace. */

@@ -1,5 +1,6 @@
 /** The steps of a restore that leave the cloud unchanged: the checks, the confirmation and the undo backup (ADR 59). */
 
+import * as z from 'zod';
 import { Builtin } from '../../../kube/object.ts';
 import { toKubernetesTime } from '../../../kube/time.ts';
 import { Label } from '../../engine/annotations.ts';
@@ -16,7 +17,6 @@ import { Annotation } from '../../openstack/operator.ts';
 import type { PatchName } from '../../openstack/patches/registry.ts';
 import { specRelease } from '../../openstack/upgrade/releases.ts';
 import { generatedSecret, secretDigest, userSecret } from '../../resources/data/secret.ts';
-import { addJobOutputsToObservation } from '../../resources/jobs/checkpoint-outputs.ts';
 import type { BlockedResult } from '../../resources/jobs/job.ts';
 import { task, type TaskProgress } from '../../resources/operation.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
@@ -31,7 +31,7 @@ import {
   listServices,
   mariadbName,
   requireMariaDB,
-  storageKey,
+  storageEntry,
   waitFor,
   type DataKinds,
 } from './cloud.ts';
@@ -39,9 +39,14 @@ import { archiveContainer, jobWithTimeout, s3Credentials } from './containers.ts
 import { checkServicesCanStop } from './service-pause.ts';
 import { getCheckedBackup, type RestoreScope as Scope, type RestoreSpec as Spec } from './restore-spec.ts';
 import { confirmationReason, undoUnavailableReason, type CommonSpec } from '../../openstack/backup/spec.ts';
+import { defineEntry, withEntries, type EntryUpdates } from '../../engine/checkpoint-entry.ts';
 
-/** The keys in `checkpoint.jobOutputs` for the UID of the matching control plane, and for the IDs of the two backups. */
-export const RestoreOutput = { controlPlane: 'control-plane', source: 'source', undo: 'undo' } as const;
+/** The UID of the matching control plane, and the IDs of the restored backup and of the undo backup. */
+export const RestoreEntry = {
+  controlPlane: defineEntry('control-plane', 'resource', z.string()),
+  source: defineEntry('source', 'resource', z.string()),
+  undo: defineEntry('undo', 'resource', z.string()),
+};
 
 type Backup = StoredResource<CommonSpec, { readonly backupID?: string }>;
 
@@ -52,18 +57,19 @@ export function controlPlaneTask(id: string, done: string, next: (scope: Scope) 
   return task<Spec>({ id, type: controlPlaneType, name: (scope) => componentName(scope), done, next });
 }
 
-/** Saves the entries that `outputs` returns once the resource has completed. */
-function withOutputs(resource: ManagedResource<Spec>, outputs: (scope: Scope) => Record<string, string | undefined>) {
+/** Saves checkpoint entries once the resource has completed. */
+function recordOnCompletion(resource: ManagedResource<Spec>, entries: (scope: Scope) => EntryUpdates) {
   const observe = (scope: Scope): Observation => {
     const observation = resource.observe(scope);
-    return observation.completed ? addJobOutputsToObservation(observation, outputs(scope)) : observation;
+    return observation.completed ? withEntries(observation, entries(scope)) : observation;
   };
   return { ...resource, observe };
 }
 
 /** Copies the ID and the storage from `spec.backupRef`, because a schedule can delete that resource at any time. */
 function resolveSource({ type }: KindDefinition): ManagedResource<Spec> {
-  const isResolved = ({ cr, checkpoint }: Scope) => !cr.spec.backupRef || RestoreOutput.source in checkpoint.jobOutputs;
+  const isResolved = ({ cr, checkpoint }: Scope) =>
+    !cr.spec.backupRef || RestoreEntry.source.read(checkpoint) !== undefined;
   const next = (scope: Scope): TaskProgress => {
     const { backupRef } = scope.cr.spec;
     const backup = getBackup(scope, backupRef);
@@ -74,11 +80,11 @@ function resolveSource({ type }: KindDefinition): ManagedResource<Spec> {
     return waitFor(scope, scope.cr, message, 'BackupNotFound');
   };
   const name = ({ cr }: Scope) => cr.spec.backupRef ?? '';
-  return withOutputs(task<Spec>({ id: 'source', type, name, done: 'The backup is selected', next }), (scope) => {
+  return recordOnCompletion(task<Spec>({ id: 'source', type, name, done: 'The backup is selected', next }), (scope) => {
     const { spec, status } = getBackup(scope, name(scope)) ?? {};
     return isResolved(scope)
       ? {}
-      : { [RestoreOutput.source]: status?.backupID, [storageKey]: JSON.stringify(spec?.storage) };
+      : { ...RestoreEntry.source.write(status?.backupID), ...storageEntry.write(spec?.storage) };
   });
 }
 
@@ -97,7 +103,7 @@ const checkJob = jobWithTimeout<Spec>({
     return { privateKey: secretDigest(scope, { secret, key: 'private.pem', providedBy: 'user' }) ?? '' };
   },
   container: (scope) => {
-    const id = scope.cr.spec.backupID ?? scope.checkpoint.jobOutputs[RestoreOutput.source];
+    const id = scope.cr.spec.backupID ?? RestoreEntry.source.read(scope.checkpoint);
     return archiveContainer(scope, 'check', { id }, scope.cr.spec.privateKeySecretName);
   },
   output: { pattern: jobOutputPatterns.backup, missingMessage: 'it does not describe a backup' },
@@ -157,7 +163,7 @@ function checkInstanceProtection(scope: Scope, kinds: DataKinds): BlockedResult 
 
 /** Returns true if the backup names another control plane as its writer. */
 export function isFromOtherInstallation(scope: Scope): boolean {
-  const own = scope.checkpoint.jobOutputs[RestoreOutput.controlPlane];
+  const own = RestoreEntry.controlPlane.read(scope.checkpoint);
   return own !== undefined && !['', own].includes(getCheckedBackup(scope).writer);
 }
 
@@ -231,7 +237,7 @@ function undoBackup({ type }: KindDefinition): ManagedResource<Spec> {
     next,
   });
   return optionalResource(
-    withOutputs(resource, (scope) => ({ [RestoreOutput.undo]: getBackup(scope, name(scope))?.status?.backupID })),
+    recordOnCompletion(resource, (scope) => RestoreEntry.undo.write(getBackup(scope, name(scope))?.status?.backupID)),
     ({ cr }) => (cr.spec.backupCurrentState ? undefined : { ...unneeded, message: 'spec.backupCurrentState is false' }),
   );
 }
@@ -270,7 +276,9 @@ export function defineRestoreChecks(kinds: DataKinds, backup: KindDefinition) {
         'The control plane has the services and releases of the backup, and its Pods can be stopped. Nothing has been changed.',
       completeWhen: 'services and releases match',
       resources: [
-        withOutputs(compatibility, (scope) => ({ [RestoreOutput.controlPlane]: getControlPlane(scope)?.metadata.uid })),
+        recordOnCompletion(compatibility, (scope) =>
+          RestoreEntry.controlPlane.write(getControlPlane(scope)?.metadata.uid),
+        ),
         preconditions,
       ],
     },

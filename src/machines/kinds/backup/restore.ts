@@ -27,7 +27,7 @@ import {
   type DataKinds,
 } from './cloud.ts';
 import { archiveContainer, databaseContainer, jobWithTimeout } from './containers.ts';
-import { controlPlaneTask, defineRestoreChecks, isFromOtherInstallation, RestoreOutput } from './restore-checks.ts';
+import { controlPlaneTask, defineRestoreChecks, isFromOtherInstallation, RestoreEntry } from './restore-checks.ts';
 import { replaceKeys } from './restore-keys.ts';
 import {
   getCheckedBackup,
@@ -38,11 +38,12 @@ import {
 } from './restore-spec.ts';
 import { restartComputes, resumeServices, stopServices } from './service-pause.ts';
 import { releaseStatusField } from '../../openstack/backup/spec.ts';
+import { defineEntry } from '../../engine/checkpoint-entry.ts';
 
 const importScript = asset(import.meta.url, 'scripts/import.sh');
 
-/** The key in `checkpoint.jobOutputs` that stores the creation time of the Job that imported the databases. */
-const importTimeKey = 'import-time';
+/** The creation time of the Job that imported the databases. */
+const importTimeEntry = defineEntry('import-time', 'resource', z.string());
 
 /** The clocks of the operator and of the Job controller may differ by this time without a Job being skipped wrongly. */
 const clockSkewMs = 10_000;
@@ -63,7 +64,7 @@ const importJob = jobWithTimeout<Spec>({
     return { ...databaseContainer(scope, 'import', importScript), initContainers: [download] };
   },
   checkpointOnSuccess: (scope) => ({
-    jobOutputs: { [importTimeKey]: getLiveJob(scope, 'import')?.metadata.creationTimestamp },
+    entries: importTimeEntry.write(getLiveJob(scope, 'import')?.metadata.creationTimestamp),
   }),
 });
 
@@ -103,7 +104,7 @@ function acceptData(scope: Scope, kinds: DataKinds): TaskProgress {
 
 /** Fails the restore if its control plane was deleted. Nothing has checked that a new one matches the backup. */
 function checkSameControlPlane(scope: Scope): BlockedResult | undefined {
-  const uid = scope.checkpoint.jobOutputs[RestoreOutput.controlPlane];
+  const uid = RestoreEntry.controlPlane.read(scope.checkpoint);
   if (uid === undefined || uid === getControlPlane(scope)?.metadata.uid) return undefined;
   const message = `OpenStackControlPlane/${componentName(scope)} was deleted during the restore, so its databases may be incomplete. Create a new restore`;
   return { blocked: { ...waitFor(scope, scope.cr, message, 'ControlPlaneDeleted').blocked, isFinal: true } };
@@ -143,11 +144,11 @@ function waitForControlPlane(scope: Scope): TaskProgress {
   return waitFor(scope, object, `Waiting for ${describeObject(object)} to become Ready`, 'DependencyNotReady');
 }
 
-const getImportTime = ({ checkpoint }: Scope): string => checkpoint.jobOutputs[importTimeKey] ?? '';
+const getImportTime = ({ checkpoint }: Scope): string => importTimeEntry.read(checkpoint) ?? '';
 
 function buildStatus(scope: Scope) {
   const { id, releases, time } = getCheckedBackup(scope);
-  const undoBackupID = scope.checkpoint.jobOutputs[RestoreOutput.undo];
+  const undoBackupID = RestoreEntry.undo.read(scope.checkpoint);
   return {
     ...(id && { backupID: id, release: listReleases(releases).join(', ') }),
     ...(!Number.isNaN(time) && { backupTime: toKubernetesTime(time) }),

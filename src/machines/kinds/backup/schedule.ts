@@ -13,6 +13,7 @@ import { describeObject, getControlPlane, isWaiting, requireMariaDB } from './cl
 import { publicKeySecret, s3Credentials } from './containers.ts';
 import { backupFields, keepField, minimalCommonSpec } from '../../openstack/backup/spec.ts';
 import { openStackOperator } from '../../openstack/operator.ts';
+import { defineEntry } from '../../engine/checkpoint-entry.ts';
 
 const spec = z.strictObject({
   schedule: cronScheduleField.describe('Times of the backups, as a cron expression in UTC, such as 0 2 * * *.'),
@@ -33,15 +34,12 @@ const spec = z.strictObject({
 type Spec = z.output<typeof spec>;
 type Scope = RenderContext<Spec>;
 
-/**
- * The key in `checkpoint.jobOutputs` that stores the name suffix of the newest OpenStackBackup. Without it, the
- * schedule would create that backup again if a user deleted it.
- */
-const newestKey = 'newest-backup';
-/** The key that stores the name suffix of a backup that failed or was skipped, until a later one has succeeded. */
-const missedKey = 'missed-backup';
-/** The key that identifies the last upgrade for which the schedule has created a backup. */
-const upgradeKey = 'upgrade-backup';
+/** The name suffix of the newest OpenStackBackup. Without it, the schedule would recreate a backup that a user deleted. */
+const newestEntry = defineEntry('newest-backup', 'resource', z.string());
+/** The name suffix of a backup that failed or was skipped, until a later one has succeeded. */
+const missedEntry = defineEntry('missed-backup', 'resource', z.string());
+/** Identifies the last upgrade for which the schedule has created a backup. */
+const upgradeEntry = defineEntry('upgrade-backup', 'resource', z.string());
 /** The schedule polls for an upgrade that needs a backup, because changes of the control plane trigger no reconcile. */
 const pollIntervalMs = 60_000;
 
@@ -69,7 +67,7 @@ function findWaitingUpgrade(scope: Scope): string | undefined {
   const { metadata, spec: { backupBeforeUpgrade } = {}, status } = controlPlane ?? {};
   const isWaitingForBackup = status?.workflows?.some(({ state }) => state === waitingForBackupState) === true;
   const id = `${metadata?.uid}/${metadata?.generation}`;
-  const isNew = scope.checkpoint.jobOutputs[upgradeKey] !== id;
+  const isNew = upgradeEntry.read(scope.checkpoint) !== id;
   return backupBeforeUpgrade?.scheduleRef === scope.name && isWaitingForBackup && isNew ? id : undefined;
 }
 
@@ -115,27 +113,25 @@ export function defineBackupSchedule({ type }: KindDefinition): KindDefinition {
     const mariadb = requireMariaDB(scope);
     if (isWaiting(mariadb)) return { ...mariadb.blocked, health: 'blocked', completed: false };
     const backups = listBackups(scope);
-    const newest = [scope.checkpoint.jobOutputs[newestKey] ?? '', ...backups.map(suffixOf)].toSorted().at(-1) ?? '';
+    const newest = [newestEntry.read(scope.checkpoint) ?? '', ...backups.map(suffixOf)].toSorted().at(-1) ?? '';
     const action = planAction(scope, backups, newest);
     const unfinished = backups.find((backup) => !isCompleted(backup));
     const isSkipping = unfinished !== undefined && findDueBackup(scope, newest) !== undefined;
     const missed =
-      unfinished && (isSkipping || isFailing(unfinished))
-        ? suffixOf(unfinished)
-        : scope.checkpoint.jobOutputs[missedKey];
+      unfinished && (isSkipping || isFailing(unfinished)) ? suffixOf(unfinished) : missedEntry.read(scope.checkpoint);
     const isMissed =
       missed !== undefined && !backups.some((backup) => isCompleted(backup) && suffixOf(backup) >= missed);
     // The request is handled once a backup is running, so that a failed backup is not repeated in a loop.
     const upgrade = unfinished && !hasFailed(unfinished) ? findWaitingUpgrade(scope) : undefined;
-    const jobOutputs = {
-      [newestKey]: newest,
-      [missedKey]: isMissed ? missed : undefined,
-      ...(upgrade && { [upgradeKey]: upgrade }),
+    const entries = {
+      ...newestEntry.write(newest),
+      ...missedEntry.write(isMissed ? missed : undefined),
+      ...(upgrade && upgradeEntry.write(upgrade)),
     };
     const common = {
       completed: true,
       requeueAt: Math.min(nextScheduledTime(scope.cr.spec.schedule, scope.now), scope.now + pollIntervalMs),
-      checkpointPatch: { jobOutputs },
+      checkpointPatch: { entries },
       involvedObject: { kind: scope.kind, name: scope.name },
       ...(action && { action }),
     };

@@ -11,6 +11,7 @@ import { specRelease } from '../../openstack/upgrade/releases.ts';
 import { isLastApplied, serverSideAppliedResource, type HealthResult } from '../../resources/applied-resource.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
 import { clearEmptiedMaps } from './emptied-maps.ts';
+import { defineEntryPerResource, withEntries } from '../../engine/checkpoint-entry.ts';
 
 /** A custom resource that the control plane creates and owns, such as its Keystone or MariaDB. */
 export interface ControlPlaneComponent<Spec> {
@@ -82,14 +83,13 @@ export function componentResource<Spec>(component: ControlPlaneComponent<Spec>):
     // It therefore starts as a new component when it is enabled again.
     observe: (scope) => {
       const observed = conditional.observe(scope);
-      const key = releaseKey(component.id);
+      const entry = releaseEntry(component.id);
       if (!component.isEnabled(scope.cr.spec))
         return {
           ...observed,
-          checkpointPatch: { completed: { [component.id]: undefined }, jobOutputs: { [key]: undefined } },
+          checkpointPatch: { completed: { [component.id]: undefined }, entries: entry.write(undefined) },
         };
-      const jobOutputs = { [key]: currentComponentRelease(scope, component) };
-      const observation = { ...observed, checkpointPatch: { ...observed.checkpointPatch, jobOutputs } };
+      const observation = withEntries(observed, entry.write(currentComponentRelease(scope, component)));
       const hold = observation.health === 'ready' ? component.findHold?.(scope) : undefined;
       if (hold === undefined) return observation;
       const { reason = 'Waiting', message, requeueAt, involvedObject = observation.involvedObject } = hold;
@@ -99,7 +99,7 @@ export function componentResource<Spec>(component: ControlPlaneComponent<Spec>):
   };
 }
 
-const releaseKey = (id: string): string => `${id}-release`;
+const releaseEntry = defineEntryPerResource('release', 'resource', z.string());
 
 /**
  * Returns the release in the spec of a component. While the component is being recreated, returns its last known
@@ -110,7 +110,7 @@ export function currentComponentRelease<Spec>(
   { id, kind }: Pick<ControlPlaneComponent<Spec>, 'id' | 'kind'>,
 ): string | undefined {
   const live = scope.lookup.get(kind.type, { namespace: scope.namespace, name: managedResourceName(scope, id) });
-  return live === undefined ? scope.checkpoint.jobOutputs[releaseKey(id)] : specRelease(live);
+  return live === undefined ? releaseEntry(id).read(scope.checkpoint) : specRelease(live);
 }
 
 interface ScalableSpec {

@@ -5,7 +5,7 @@ import type { ConditionInput } from '../../engine/kind.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { readStatusCheckpoint, type StoredResource } from '../../engine/status/stored-status.ts';
 import { externalServerOf } from '../../openstack/database/external-server.ts';
-import { isOlderVersion, versionHistoryKeys } from '../../openstack/upgrade/downgrade-guard.ts';
+import { isOlderVersion, versionHistoryEntries } from '../../openstack/upgrade/downgrade-guard.ts';
 import { releaseInImageTag, versionInImageTag, type ImageSpec } from '../../openstack/upgrade/releases.ts';
 import { serverVersionOfImage, toServerVersion } from '../../openstack/upgrade/server-versions.ts';
 import { upgradeWorkflowName } from '../../openstack/upgrade/upgrade-workflow.ts';
@@ -71,10 +71,10 @@ export function findReleaseBeforeStuckUpgrade(live: StoredResource): string | un
   const { spec, status, metadata } = live;
   const isStuck = status?.state === 'Degraded' && status.observedGeneration === metadata.generation;
   if (!isStuck || spec?.image !== undefined) return undefined;
-  const { completed = {}, jobOutputs = {} } = readStatusCheckpoint(live) ?? {};
-  const { started, applied } = versionHistoryKeys('server');
-  const written = [started, applied].flatMap((key) => jobOutputs[key]?.match(/\S+/g) ?? []);
-  const rolledOut = Object.values(completed).flatMap((image) => releaseInImageTag(image) ?? []);
+  const checkpoint = readStatusCheckpoint(live);
+  const { started, applied } = versionHistoryEntries;
+  const written = [started, applied].flatMap((entry) => entry('server').read(checkpoint) ?? []);
+  const rolledOut = Object.values(checkpoint?.completed ?? {}).flatMap((image) => releaseInImageTag(image) ?? []);
   const [release, ...others] = new Set([...rolledOut, ...written]);
   return others.length === 0 && isOlderVersion(release, spec?.release) ? release : undefined;
 }

@@ -1,5 +1,6 @@
 /** Passes a change of the control plane to one component at a time, and stops at the first failure (ADR 62). */
 
+import * as z from 'zod';
 import { createMergePatch } from '../../../kube/foreign-fields.ts';
 import { refOf, type KubeObject } from '../../../kube/object.ts';
 import { isSameInputValue } from '../../engine/checkpoint.ts';
@@ -11,6 +12,7 @@ import { cachedPerContext, type RenderContext } from '../../engine/render-contex
 import { isResourceNotReady } from '../../engine/status/dependencies.ts';
 import { readStoredStatus } from '../../engine/status/stored-status.ts';
 import { componentResource, hasBeenDeployed, type ControlPlaneComponent } from './component-resource.ts';
+import { addEntries, defineEntryPerResource } from '../../engine/checkpoint-entry.ts';
 
 /**
  * A change of one of these fields never waits, even if other fields do. The upgrade, HA, TLS and CA workflows and the public endpoints have
@@ -22,15 +24,16 @@ const unorderedFields = /^(release|availability|tls|\w+Endpoint|deletionPolicy)$
  * The edits of a component whose rollout is still in progress. The generations are those of the
  * control plane. They let an edit pass a component that is stuck on an older, unrelated edit.
  */
-interface UnfinishedChange {
+const UnfinishedChange = z.object({
   /** Zero once the component has been Ready with the change. */
-  readonly firstGeneration: number;
+  firstGeneration: z.number(),
   /** Zero if the component was failing before the change. Its health then reveals nothing about the change. */
-  readonly lastGeneration: number;
-  readonly specHash: string;
+  lastGeneration: z.number(),
+  specHash: z.string(),
   /** True if the component was failing, or had not finished its previous spec, at the last edit. */
-  readonly mayRepair: boolean;
-}
+  mayRepair: z.boolean(),
+});
+type UnfinishedChange = z.output<typeof UnfinishedChange>;
 
 interface ComponentProgress {
   /** The digest of the last manifest with which the component was Ready. */
@@ -45,17 +48,7 @@ interface ComponentProgress {
 }
 
 const readyKey = (id: string): string => `rollout:${id}`;
-const changeKey = (id: string): string => `${id}-change`;
-
-function serializeChange({ firstGeneration, lastGeneration, specHash, mayRepair }: UnfinishedChange): string {
-  return [firstGeneration, lastGeneration, specHash, mayRepair].join(' ');
-}
-
-function parseChange(text: string | undefined): UnfinishedChange | undefined {
-  if (text === undefined) return undefined;
-  const [first, last, specHash = '', mayRepair] = text.split(' ');
-  return { firstGeneration: Number(first), lastGeneration: Number(last), specHash, mayRepair: mayRepair === 'true' };
-}
+const changeEntry = defineEntryPerResource('change', 'resource', UnfinishedChange);
 
 /** Declares the custom resources of the components. Each component must be listed after its dependencies. */
 export function orderedComponentResources<Spec>(
@@ -78,14 +71,9 @@ export function orderedComponentResources<Spec>(
       const { observation, target, readyDigest, change, isQueued, unorderedUpdate } = observe(scope);
       // A component that fails after it was Ready still stops the rollout, so keep its record while others wait.
       const isKept = change?.firstGeneration !== 0 || members.some((each) => each.observe(scope).isQueued);
-      const patch = observation.checkpointPatch;
       const checkpointPatch = {
-        ...patch,
+        ...addEntries(observation.checkpointPatch, changeEntry(resource.id).write(isKept ? change : undefined)),
         digests: { [readyKey(resource.id)]: readyDigest },
-        jobOutputs: {
-          ...patch?.jobOutputs,
-          [changeKey(resource.id)]: change && isKept ? serializeChange(change) : undefined,
-        },
       };
       const recorded = { ...observation, checkpointPatch };
       if (isQueued !== true || change === undefined) return recorded;
@@ -117,7 +105,7 @@ function observeProgress<Spec>(
   const readyDigest = isReady ? applied : scope.checkpoint.digests[readyKey(component.id)];
   const wasReady = isSameInputValue(readyDigest, applied);
   const isPending = action !== undefined && 'cause' in action && action.cause === 'desiredState';
-  const previous = parseChange(scope.checkpoint.jobOutputs[changeKey(component.id)]);
+  const previous = changeEntry(component.id).read(scope.checkpoint);
   // Pausing a component that the change has taken down must not release that change to the others.
   const isSkipped = lifecycleOf(scope.operator, live) === 'paused' && available === true;
   if (!isPending && wasReady)

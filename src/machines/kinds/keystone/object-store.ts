@@ -1,5 +1,6 @@
 /** Registers an existing Ceph RGW in the catalog, and checks that it accepts Keystone tokens (ADR 81). */
 
+import * as z from 'zod';
 import { type FileTemplates, type ManagedResource, type Observation, unneeded } from '../../engine/managed-resource.ts';
 import { cachedPerContext, type RenderContext } from '../../engine/render-context.ts';
 import { verifyDatabaseDataID } from '../../openstack/database/database.ts';
@@ -20,12 +21,14 @@ import { optionalResource } from '../../resources/optional-resource.ts';
 import { apiCABundleEnv } from '../../tls/api-tls.ts';
 import type { IdentityCheck } from './identity-check.ts';
 import { objectStoreUser, type ObjectStoreSpec } from '../../openstack/service/object-store-spec.ts';
+import { defineEntry, withEntries, withWriteAheadEntries } from '../../engine/checkpoint-entry.ts';
 
 type Spec = BaseServiceSpec & KeystoneSpec & { readonly objectStore?: ObjectStoreSpec | undefined };
 type Scope = RenderContext<Spec>;
 
-/** The ID of the Job, and of the entry in `checkpoint.jobOutputs` that exists while the catalog can list RGW. */
 const id = 'object-store';
+/** Exists while the catalog can list RGW. */
+const registrationEntry = defineEntry(id, 'data', z.literal(true));
 
 function endpointsOf({ publicURL, internalURL = publicURL, accountInURL }: ObjectStoreSpec) {
   const path = accountInURL ? '/swift/v1/AUTH_%(project_id)s' : '/swift/v1';
@@ -36,7 +39,7 @@ const passwordRef = ({ secretName }: ObjectStoreSpec) => ({ secret: secretName, 
 
 /** Returns true if the Job must register RGW, or must remove an earlier registration. */
 const isJobNeeded = ({ cr, checkpoint }: Scope): boolean =>
-  cr.spec.objectStore !== undefined || id in checkpoint.jobOutputs;
+  cr.spec.objectStore !== undefined || registrationEntry.read(checkpoint) === true;
 
 /** Returns the files of the Job for the `-config` Secret. `catalog.py` defines the format of the entry. */
 export function objectStoreFiles(scope: Scope): FileTemplates {
@@ -106,17 +109,11 @@ const disabledJob = optionalResource(job, () => ({ ...unneeded, message: 'spec.o
 const observeJob = cachedPerContext((scope: Scope): Observation => {
   if (!isJobNeeded(scope)) return disabledJob.observe(scope);
   const observation = job.observe(scope);
-  const { action, completed, checkpointPatch } = observation;
+  const { action, completed } = observation;
   if (scope.cr.spec.objectStore === undefined && !completed) return observation;
   // Record the registration before the Job exists, so that even an interrupted run is followed by a removal.
-  if (action?.verb === 'create')
-    return {
-      ...observation,
-      action: { ...action, writeAhead: { ...action.writeAhead, jobOutputs: { [id]: 'true' } } },
-    };
-  if (!completed) return observation;
-  const jobOutputs = { ...checkpointPatch?.jobOutputs, [id]: scope.cr.spec.objectStore && 'true' };
-  return { ...observation, checkpointPatch: { ...checkpointPatch, jobOutputs } };
+  if (action?.verb === 'create') return withWriteAheadEntries(observation, registrationEntry.write(true));
+  return completed ? withEntries(observation, registrationEntry.write(scope.cr.spec.objectStore && true)) : observation;
 });
 
 function withoutEffectOnReadiness(resource: ManagedResource<Spec>): ManagedResource<Spec> {

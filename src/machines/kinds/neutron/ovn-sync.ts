@@ -1,3 +1,4 @@
+import * as z from 'zod';
 import type { KubeObject } from '../../../kube/object.ts';
 import { unkeyedHash } from '../../engine/digest.ts';
 import { readStatusCheckpoint } from '../../engine/status/stored-status.ts';
@@ -24,10 +25,11 @@ import { jobOutputPatterns } from '../../openstack/job-outputs.ts';
 import { Annotation } from '../../openstack/operator.ts';
 import { auditConditionType } from '../../openstack/service/audit.ts';
 import { patchScript } from '../../openstack/patches/load.ts';
+import { defineEntry } from '../../engine/checkpoint-entry.ts';
 
 export const ovnSyncJobId = 'ovn-sync';
-/** The key in `checkpoint.jobOutputs` that is set from a restore until the northbound database has been rebuilt. */
-const rebuildKey = 'ovn-rebuild';
+/** Exists from a restore until the northbound database has been rebuilt. */
+const rebuildEntry = defineEntry('ovn-rebuild', 'data', z.literal(true));
 
 const repeatScript = asset(import.meta.url, 'scripts/repeat_ovn_sync.sh');
 const skippedMessage = 'No resynchronization of the OVN northbound database is pending';
@@ -58,11 +60,11 @@ export function ovnDatabaseSyncJob<Spec>(
         env: {
           ...base.env,
           OUTPUT: '/dev/termination-log',
-          ...(rebuildKey in scope.checkpoint.jobOutputs && { REBUILD: 'true' }),
+          ...(rebuildEntry.read(scope.checkpoint) && { REBUILD: 'true' }),
         },
       };
     },
-    checkpointOnSuccess: (scope) => ({ jobOutputs: { [rebuildKey]: undefined, ...ovnSyncResult(scope) } }),
+    checkpointOnSuccess: (scope) => ({ jobOutputs: ovnSyncResult(scope), entries: rebuildEntry.write(undefined) }),
   });
   return {
     ...syncJob,
@@ -141,6 +143,6 @@ export function resyncOvnOnDataAccepted<Spec>(scope: RenderContext<Spec>): Check
   return {
     ...patch,
     jobs: { ...patch.jobs, [ovnSyncJobId]: patch.jobs[ovnSyncJobId] ?? lastRun },
-    jobOutputs: { ...patch.jobOutputs, [rebuildKey]: 'true' },
+    entries: { ...patch.entries, ...rebuildEntry.write(true) },
   };
 }

@@ -1,8 +1,8 @@
+import * as z from 'zod';
 import { Builtin } from '../../../kube/object.ts';
 import { type ManagedResource, type Observation, unneeded } from '../../engine/managed-resource.ts';
 import { asset } from '../../engine/asset.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
-import { withWriteAheadOutputs } from '../../resources/jobs/checkpoint-outputs.ts';
 import { databaseJobMutex, type DatabaseSpec } from '../../openstack/database/database.ts';
 import { desiredRelease, schemaRelease, type ImageSpec } from '../../openstack/upgrade/releases.ts';
 import { migrationJobInputs } from '../../openstack/database/db-sync.ts';
@@ -13,10 +13,14 @@ import { migrationResources } from '../../openstack/database/database-lock.ts';
 import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
 import { kollaVenvBinary, withRelaxedPythonGc } from '../../openstack/service/service-container.ts';
 import { novaConfigPath } from './config.ts';
+import { defineEntry, withEntries, withWriteAheadEntries } from '../../engine/checkpoint-entry.ts';
 
 const versionsJobId = 'compute-versions';
 const migrationsJobId = 'online-migrations';
-const controlReleaseEntry = 'control-release';
+const computeReleaseEntry = defineEntry('compute-release', 'data', z.string());
+const controlReleaseEntry = defineEntry('control-release', 'data', z.string());
+/** The last release whose online data migrations have completed. */
+const migratedReleaseEntry = defineEntry('migrated-release', 'data', z.string());
 const rpcPinVariable = 'COMPUTE_RELEASE';
 
 /**
@@ -24,7 +28,7 @@ const rpcPinVariable = 'COMPUTE_RELEASE';
  * upgrade.
  */
 function computeRelease<Spec extends ImageSpec>(scope: RenderContext<Spec>): string {
-  return scope.checkpoint.jobOutputs[versionsJobId] ?? desiredRelease(scope);
+  return computeReleaseEntry.read(scope.checkpoint) ?? desiredRelease(scope);
 }
 
 function isUpgrading<Spec extends ImageSpec>(scope: RenderContext<Spec>): boolean {
@@ -104,9 +108,9 @@ export function withReleaseRecorded<Spec extends ImageSpec>(workload: ManagedRes
     ...workload,
     observe: (scope) => {
       const observation = workload.observe(scope);
-      const isTracked = isUpgrading(scope) || controlReleaseEntry in scope.checkpoint.jobOutputs;
+      const isTracked = isUpgrading(scope) || controlReleaseEntry.read(scope.checkpoint) !== undefined;
       return isTracked
-        ? withWriteAheadOutputs(observation, { [controlReleaseEntry]: desiredRelease(scope) })
+        ? withWriteAheadEntries(observation, controlReleaseEntry.write(desiredRelease(scope)))
         : observation;
     },
   };
@@ -117,7 +121,7 @@ export function withReleaseRecorded<Spec extends ImageSpec>(workload: ManagedRes
  * release then refuse to start.
  */
 export function hasRunLaterRelease<Spec extends ImageSpec>(scope: RenderContext<Spec>): boolean {
-  return (scope.checkpoint.jobOutputs[controlReleaseEntry] ?? computeRelease(scope)) > desiredRelease(scope);
+  return (controlReleaseEntry.read(scope.checkpoint) ?? computeRelease(scope)) > desiredRelease(scope);
 }
 
 /** Blocks the next upgrade until the online data migrations of the current release have completed, as Nova requires. */
@@ -125,7 +129,7 @@ export function checkPreviousUpgradeFinished<Spec extends ImageSpec>(
   scope: RenderContext<Spec>,
 ): BlockedResult | undefined {
   const [current, desired] = [schemaRelease(scope.checkpoint), desiredRelease(scope)];
-  const migrated = scope.checkpoint.jobOutputs[migrationsJobId];
+  const migrated = migratedReleaseEntry.read(scope.checkpoint);
   if (current === undefined || migrated === undefined || desired <= current || migrated >= current) return undefined;
   const message =
     `Nova/${scope.name} cannot upgrade to release ${desired} yet. The online data migrations of release ${current} have not ` +
@@ -180,10 +184,7 @@ export function computeVersionCheckJob<Spec extends ImageSpec>({
               involvedObject: jobRef,
             };
       if (observation.health !== 'ready') return observation;
-      return {
-        ...observation,
-        checkpointPatch: { ...observation.checkpointPatch, jobOutputs: { [versionsJobId]: desiredRelease(scope) } },
-      };
+      return withEntries(observation, computeReleaseEntry.write(desiredRelease(scope)));
     },
   };
 }
@@ -207,7 +208,7 @@ export function onlineDataMigrationResources<Spec extends ImageSpec & DatabaseSp
         'online_data_migrations',
       ]),
     }),
-    checkpointOnSuccess: (scope) => ({ jobOutputs: { [migrationsJobId]: desiredRelease(scope) } }),
+    checkpointOnSuccess: (scope) => ({ entries: migratedReleaseEntry.write(desiredRelease(scope)) }),
   });
   return migrationResources(migrations);
 }

@@ -1,5 +1,6 @@
 /** Selects the image that a broker runs on its way to the requested version (ADR 75). */
 
+import * as z from 'zod';
 import { cachedPerContext, type RenderContext } from '../../engine/render-context.ts';
 import { explainMissingPin } from '../../openstack/pods/image-tags.ts';
 import { imageFor, kollaImage } from '../../openstack/pods/images.ts';
@@ -13,14 +14,15 @@ import {
 } from '../../openstack/upgrade/server-versions.ts';
 import { isCheckSkipped } from '../../resources/workloads/change-checks.ts';
 import { specReplicas, statefulSetRolloutStatus, workloadImage } from '../../resources/workloads/rollout.ts';
+import { defineEntry } from '../../engine/checkpoint-entry.ts';
 
 export type BrokerSpec = ImageSpec & { readonly replicas: number };
 type Scope = RenderContext<BrokerSpec>;
 
-/** The checkpoint key of the last version whose feature flags the operator has enabled. */
-export const flagsVersionKey = 'feature-flags-version';
-/** The checkpoint key of the last desired image that a member has started. */
-export const startedImageKey = 'server-image';
+/** The last version whose feature flags the operator has enabled. */
+export const flagsVersionEntry = defineEntry('feature-flags-version', 'data', z.string());
+/** The last desired image that a member has started. */
+export const startedImageEntry = defineEntry('server-image', 'data', z.string());
 
 interface UpgradeStep {
   /** The desired image of the members at this point. */
@@ -74,7 +76,7 @@ function selectStep(scope: Scope, { version, image, canUpgrade }: Broker, next: 
     return { image: requestedImage(scope), rejection };
   }
   if (scope.cr.spec.replicas === 0) return { image };
-  const flagsVersion = scope.checkpoint.jobOutputs[flagsVersionKey];
+  const flagsVersion = flagsVersionEntry.read(scope.checkpoint);
   if (isOlderVersion(flagsVersion, version))
     return { image: selectCurrentBuild(scope, image, version), phase: 'finishing', needsFlags: true };
   if (next === undefined) return { image };
@@ -91,9 +93,9 @@ function selectCurrentBuild(scope: Scope, image: string, version: string): strin
 
 function observeBroker(scope: Scope): Broker | undefined {
   const { claims, live, started, applied, startedImages } = readVersionHistory(scope, 'server', scope.name);
-  const { jobOutputs, completed } = scope.checkpoint;
+  const { checkpoint } = scope;
   const template = live && workloadImage(live);
-  const recorded = [jobOutputs[startedImageKey], completed['server']].flatMap((image) => image ?? []);
+  const recorded = [startedImageEntry.read(checkpoint), checkpoint.completed['server']].flatMap((image) => image ?? []);
   const used = [...recorded, ...startedImages];
   // An image without a version may have upgraded the data, so returning to a recorded version could be a downgrade.
   if (claims.length === 0 || used.some((image) => versionOf(image) === undefined)) return undefined;

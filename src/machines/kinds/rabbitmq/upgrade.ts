@@ -7,18 +7,18 @@ import { rabbitmqAdminContainer } from '../../openstack/credentials/rabbitmq-use
 import { preventDowngrade, readVersionHistory } from '../../openstack/upgrade/downgrade-guard.ts';
 import { imageTag } from '../../openstack/upgrade/releases.ts';
 import { releaseRejectedState, upgradeWorkflowName } from '../../openstack/upgrade/upgrade-workflow.ts';
-import { addJobOutputsToObservation } from '../../resources/jobs/checkpoint-outputs.ts';
 import { jobResource } from '../../resources/jobs/job.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
 import { minimalResourceRequests, type PodScheduling } from '../../resources/pods/pod-spec.ts';
 import {
-  flagsVersionKey,
+  flagsVersionEntry,
   getUpgradeStep,
   requestedImage,
-  startedImageKey,
+  startedImageEntry,
   versionOf,
   type BrokerSpec,
 } from './upgrade-path.ts';
+import { withEntries } from '../../engine/checkpoint-entry.ts';
 
 type Scope = RenderContext<BrokerSpec>;
 
@@ -36,7 +36,7 @@ export const featureFlagsJob = optionalResource(
   jobResource<BrokerSpec & PodScheduling>({
     id: jobId,
     inputs: (scope) => ({ version: memberVersion(scope) }),
-    checkpointOnSuccess: (scope) => ({ jobOutputs: { [flagsVersionKey]: memberVersion(scope) } }),
+    checkpointOnSuccess: (scope) => ({ entries: flagsVersionEntry.write(memberVersion(scope)) }),
     container: (scope) => {
       const { resources: _, ...scheduling } = scope.cr.spec;
       const container = rabbitmqAdminContainer(scope, scope.name, 'enable-feature-flags');
@@ -63,10 +63,7 @@ export function withUpgradePath<Spec extends BrokerSpec>(statefulSet: ManagedRes
       const image = memberImage(scope);
       const { startedImages } = readVersionHistory(scope, statefulSet.id, scope.name);
       const hasStarted = !isRejected(scope) && startedImages.some((each) => imageTag(each) === imageTag(image));
-      const observation = addJobOutputsToObservation(
-        guarded.observe(scope),
-        hasStarted ? { [startedImageKey]: image } : {},
-      );
+      const observation = withEntries(guarded.observe(scope), hasStarted ? startedImageEntry.write(image) : {});
       if (getUpgradeStep(scope).phase === undefined && !isRejected(scope)) return observation;
       // The `skip-checks` annotation of a control plane does not trigger a reconcile.
       const requeueAt = Math.min(observation.requeueAt ?? Infinity, scope.now + 60_000);

@@ -41,7 +41,7 @@ export const s3Field = z.strictObject({
   ),
 });
 
-const storageField = z
+export const storageField = z
   .strictObject({
     s3: s3Field.optional().describe('S3-compatible bucket that stores the backups.'),
     claimName: objectNameField('a PersistentVolumeClaim')

@@ -1,29 +1,30 @@
 /** Prevents a spec change from silently disconnecting a service from the location of its data. */
 
+import * as z from 'zod';
 import type { CheckpointPatch } from '../../engine/checkpoint.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import type { UndeterminedState } from '../../resources/applied-resource.ts';
 import { Annotation } from '../operator.ts';
+import { defineEntry } from '../../engine/checkpoint-entry.ts';
 
 /** Describes where a service stores the data of its users. */
 export interface StorageLocations<Spec> {
   /** The noun that status messages use for the stored data, such as `images`. */
   readonly contents: string;
-  /** Returns the IDs of the storage locations in the spec, such as `rbd://<fsid>/<pool>`. An ID must have no spaces. */
+  /** Returns the IDs of the storage locations in the spec, such as `rbd://<fsid>/<pool>`. */
   readonly list: (spec: Spec) => readonly string[];
   /** The storage location to assume for a deployed service that has none recorded, such as `pvc` for Glance. */
   readonly initial?: string;
 }
 
-const checkpointKey = 'storage-locations';
+const locationsEntry = defineEntry('storage-locations', 'data', z.array(z.string()));
 
 /** Returns the identifier of a Ceph pool. */
 export const rbdLocation = (fsid: string, pool: string): string => `rbd://${fsid}/${pool}`;
 
 /** Returns the storage locations that the service has used, according to its checkpoint. They can hold data. */
 function readRecorded<Spec>({ checkpoint }: RenderContext<Spec>, { initial }: StorageLocations<Spec>): string[] {
-  const recorded = checkpoint.jobOutputs[checkpointKey] ?? (checkpoint.provisioned && initial);
-  return recorded?.match(/\S+/g) ?? [];
+  return locationsEntry.read(checkpoint) ?? (checkpoint.provisioned && initial ? [initial] : []);
 }
 
 /**
@@ -69,6 +70,6 @@ export function recordStorageLocations<Spec>(
   if (findUnconfirmed(scope, locations).length > 0) return {};
   const recorded = readRecorded(scope, locations);
   const next = locations.list(scope.cr.spec).filter((location) => isUsable || recorded.includes(location));
-  const isImplied = !(checkpointKey in scope.checkpoint.jobOutputs) && next.join(' ') === locations.initial;
-  return isImplied ? {} : { jobOutputs: { [checkpointKey]: next.join(' ') } };
+  const isImplied = locationsEntry.read(scope.checkpoint) === undefined && next.join(' ') === locations.initial;
+  return isImplied ? {} : { entries: locationsEntry.write(next) };
 }

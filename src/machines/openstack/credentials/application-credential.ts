@@ -13,6 +13,7 @@ import { kollaVenvBinary, configFileMounts } from '../service/service-container.
 import { apiCABundleEnv } from '../../tls/api-tls.ts';
 import type { RotatableCredential } from './credential.ts';
 import { dependencyImage } from '../pods/images.ts';
+import { keystoneDataEntry } from '../service/catalog.ts';
 
 interface KeystoneCredentialOptions extends Pick<RotatableCredential<unknown>, 'id'> {
   /** Names the credential in messages. */
@@ -36,12 +37,12 @@ export const keystoneCredential = ({
   keys: ['password'],
   issuerInputs: (scope) => {
     const keystone = scope.dependency('identity').name;
-    const { jobs, jobOutputs } = scope.checkpoint;
+    const { jobs } = scope.checkpoint;
     // Include the `endpoint-create` Job's inputs, so that each run of that Job recreates the credential. The Job can
     // remove a role from the user, and Keystone then deletes all of the user's application credentials.
     const { password: login = '', ...endpointInputs } = jobs['endpoint-create'] ?? {};
     if (hasKeystoneUser(scope, keystone))
-      return { ...endpointInputs, login, data: jobOutputs['endpoint-create'] ?? '' };
+      return { ...endpointInputs, login, data: keystoneDataEntry.read(scope.checkpoint) ?? '' };
     const involvedObject = { kind: 'Job', name: managedResourceName(scope, 'endpoint-create') };
     return {
       blocked: {

@@ -195,6 +195,7 @@ describe('checkpointPatchForAcceptedData', () => {
     digests: {},
     volumes: {},
     jobOutputs: {},
+    entries: {},
     handledRequests: { acceptedData: 'nothing' },
     dataID: 'd1',
   };
@@ -274,11 +275,11 @@ describe('the db-create Job', () => {
     const observation = databaseCreateJob<Spec>().observe(
       createScope({ ...withMariadbStatus({ dataID: 'd1' }), objects: [secret, job] }),
     );
-    const jobOutputs = { 'db-create': 'uid-of-job' };
+    const entries = { 'data/database-instance': '"uid-of-job"' };
     const handledRequests = { acceptedData: 'nothing', databaseServer: scope.dependency('database').name };
     expect(observation.checkpointPatch).toEqual({
       dataID: 'd1',
-      jobOutputs,
+      entries,
       handledRequests,
       jobs: { 'db-create': key },
     });

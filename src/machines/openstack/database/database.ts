@@ -1,3 +1,4 @@
+import * as z from 'zod';
 import { Builtin } from '../../../kube/object.ts';
 import type { ManagedResource, FileTemplates } from '../../engine/managed-resource.ts';
 import {
@@ -23,11 +24,17 @@ import {
   parseExternalDataID,
 } from './external-server.ts';
 import { describeRestore, findRestoreOfData } from './restore-state.ts';
-import { releaseBeforeRestoreKey, releaseBeforeRestore, schemaRelease } from '../upgrade/releases.ts';
+import {
+  releaseBeforeRestoreEntry,
+  targetReleaseEntry,
+  releaseBeforeRestore,
+  schemaRelease,
+} from '../upgrade/releases.ts';
 import { secretDigest, userSecret, generatedSecret, passwordGenerator } from '../../resources/data/secret.ts';
 import { dependencyImage } from '../pods/images.ts';
 import { dependencyServers } from '../pods/server-addresses.ts';
 import type { IniSections } from '../config/secret-encodings.ts';
+import { defineEntry } from '../../engine/checkpoint-entry.ts';
 
 export const mysqlUid = 42434;
 
@@ -240,7 +247,7 @@ function invalidateOutdatedJobs<Spec>(scope: RenderContext<Spec>, dataID: string
     jobs: Object.fromEntries(invalidatedJobs),
     ...(!survivesRestore(scope, 'db-sync', backupTime) && {
       release,
-      jobOutputs: { [releaseBeforeRestoreKey]: previous, 'db-sync': undefined },
+      entries: { ...releaseBeforeRestoreEntry.write(previous), ...targetReleaseEntry.write(undefined) },
     }),
   };
 }
@@ -351,12 +358,14 @@ export function databaseCreateJob<Spec extends DatabaseSpec>(
   });
 }
 
+const databaseInstanceEntry = defineEntry('database-instance', 'data', z.string());
+
 /**
  * Returns an ID that changes whenever the database is recreated or restored. The ID is the UID of the first `db-create`
  * Job after that event.
  */
 export function getDatabaseInstanceID<Spec>({ checkpoint }: RenderContext<Spec>): string | undefined {
-  return checkpoint.jobOutputs['db-create'] ?? checkpoint.dataID;
+  return databaseInstanceEntry.read(checkpoint) ?? checkpoint.dataID;
 }
 
 /** Returns true if no `db-create` Job has succeeded for the current data. */
@@ -367,7 +376,7 @@ function isNewDatabase<Spec>({ checkpoint }: RenderContext<Spec>): boolean {
 
 function recordNewDatabaseInstance<Spec>(scope: RenderContext<Spec>): CheckpointPatch {
   if (!isNewDatabase(scope)) return {};
-  return { jobOutputs: { 'db-create': getLiveJob(scope, 'db-create')?.metadata.uid } };
+  return { entries: databaseInstanceEntry.write(getLiveJob(scope, 'db-create')?.metadata.uid) };
 }
 
 /**

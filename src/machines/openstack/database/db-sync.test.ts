@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { readyMariaDbWithStatus, createRenderContext } from '../../../../test/support/render-context.ts';
 import { dbSyncJob } from './db-sync.ts';
+import { targetReleaseEntry } from '../upgrade/releases.ts';
 
 const image = 'quay.io/openstack.kolla/glance-api:2026.2-ubuntu-noble';
 
@@ -22,12 +23,12 @@ it('clears a pending upgrade marker from an outdated status if the migration has
       dataID: 'd',
       release: '2026.2',
       jobs: { 'db-sync': { image, database: 'd' } },
-      jobOutputs: { 'db-sync': '2026.2' },
+      entries: { 'data/target-release': '"2026.2"' },
     },
   });
   expect(job.observe(scope)).toMatchObject({
     health: 'ready',
-    checkpointPatch: { jobOutputs: { 'db-sync': undefined } },
+    checkpointPatch: { entries: targetReleaseEntry.write(undefined) },
   });
-  expect(job.observe(scope).checkpointPatch?.jobOutputs).toHaveProperty('db-sync');
+  expect(job.observe(scope).checkpointPatch?.entries).toStrictEqual(targetReleaseEntry.write(undefined));
 });

@@ -31,13 +31,15 @@ import {
   hasContractMigration,
   isSchemaCompatible,
   releaseBeforeRestore,
-  releaseBeforeRestoreKey,
+  releaseBeforeRestoreEntry,
+  targetReleaseEntry,
   schemaRelease,
   type ImageSpec,
   type RollbackSupport,
 } from '../upgrade/releases.ts';
 import { Annotation } from '../operator.ts';
 import { omitCacheClientMounts } from '../service/cache.ts';
+import { withEntries, withWriteAheadEntries } from '../../engine/checkpoint-entry.ts';
 
 const id = 'db-sync';
 export const dbSyncJobId = id;
@@ -118,7 +120,10 @@ export function dbSyncJob<Spec extends ImageSpec & DatabaseSpec>(
     },
     checkpointOnSuccess: (scope): CheckpointPatch => ({
       release: desiredRelease(scope),
-      jobOutputs: { [id]: undefined, ...(isRestored(scope) ? { [releaseBeforeRestoreKey]: '' } : {}) },
+      entries: {
+        ...targetReleaseEntry.write(undefined),
+        ...(isRestored(scope) && releaseBeforeRestoreEntry.write('')),
+      },
     }),
   });
   return {
@@ -129,8 +134,7 @@ export function dbSyncJob<Spec extends ImageSpec & DatabaseSpec>(
       if (observation.action?.verb !== 'create' || !isUpgrade(scope)) return observation;
       // Save the target release before creating the migration Job, because the schema may be at the old or the new
       // release as soon as the Job exists.
-      const writeAhead = { ...observation.action.writeAhead, jobOutputs: { [id]: desiredRelease(scope) } };
-      return { ...observation, action: { ...observation.action, writeAhead } };
+      return withWriteAheadEntries(observation, targetReleaseEntry.write(desiredRelease(scope)));
     },
   };
 }
@@ -140,21 +144,15 @@ export function dbSyncJob<Spec extends ImageSpec & DatabaseSpec>(
  * and the operator would mistake it for another upgrade.
  */
 function clearPendingUpgrade<Spec>({ checkpoint }: RenderContext<Spec>, observation: Observation): Observation {
-  if (observation.health !== 'ready' || checkpoint.jobOutputs[id] === undefined) return observation;
-  return {
-    ...observation,
-    checkpointPatch: {
-      ...observation.checkpointPatch,
-      jobOutputs: { ...observation.checkpointPatch?.jobOutputs, [id]: undefined },
-    },
-  };
+  if (observation.health !== 'ready' || targetReleaseEntry.read(checkpoint) === undefined) return observation;
+  return withEntries(observation, targetReleaseEntry.write(undefined));
 }
 
 /**
  * Returns true if a database with an existing schema was restored from a backup, and no migration has succeeded since.
  */
 function isRestored<Spec>({ checkpoint }: RenderContext<Spec>): boolean {
-  return (checkpoint.jobOutputs[releaseBeforeRestoreKey] ?? '') !== '';
+  return (releaseBeforeRestoreEntry.read(checkpoint) ?? '') !== '';
 }
 
 /**
@@ -240,12 +238,12 @@ function supportsRollback<Spec extends ImageSpec & DatabaseSpec>(
   scope: RenderContext<Spec>,
   options: SchemaMigrationOptions<Spec>,
 ): boolean {
-  const { jobs, jobOutputs } = scope.checkpoint;
+  const { jobs } = scope.checkpoint;
   const lastRun = jobs[id];
   const current = schemaRelease(scope.checkpoint);
   if (lastRun === undefined || current === undefined || isInvalidatedForNewData(lastRun)) return false;
   const desired = desiredRelease(scope);
-  const newest = jobOutputs[id] ?? current;
+  const newest = targetReleaseEntry.read(scope.checkpoint) ?? current;
   // mutation-site: rollback-after-contract
   if (!isSchemaCompatible(options.rollback, desired, newest) || jobs[contractJobId]?.['release'] === newest)
     return false;
@@ -287,7 +285,8 @@ export function isSchemaMigrated<Spec extends ImageSpec & DatabaseSpec>(
 
 /** Returns true if the db-sync Job of a newer release than the desired one is pending or running. */
 export function isLaterMigrationActive<Spec extends ImageSpec>(scope: RenderContext<Spec>): boolean {
-  const live = (scope.checkpoint.jobOutputs[id] ?? '') > desiredRelease(scope) ? getLiveJob(scope, id) : undefined;
+  const live =
+    (targetReleaseEntry.read(scope.checkpoint) ?? '') > desiredRelease(scope) ? getLiveJob(scope, id) : undefined;
   return live !== undefined && ['pending', 'running'].includes(jobPhase(live, listComponentPods(scope, id)));
 }
 
@@ -301,13 +300,13 @@ function observeSchemaRollback<Spec extends ImageSpec & DatabaseSpec>(
   baseJob: ManagedResource<Spec>,
   options: SchemaMigrationOptions<Spec>,
 ): Observation | undefined {
-  const { jobs, jobOutputs } = scope.checkpoint;
+  const { jobs } = scope.checkpoint;
   const lastRun = jobs[id];
   const current = schemaRelease(scope.checkpoint);
   if (lastRun === undefined || current === undefined || !supportsRollback(scope, options)) return undefined;
   if (typeof verifyDatabaseDataID(scope) !== 'string') return undefined;
   const desired = desiredRelease(scope);
-  const newest = jobOutputs[id] ?? current;
+  const newest = targetReleaseEntry.read(scope.checkpoint) ?? current;
   const involvedObject = { kind: 'Job', name: managedResourceName(scope, id) };
   const upgradeJob = observeUpgradeJob(scope, baseJob, lastRun, newest);
   if (upgradeJob !== undefined) return upgradeJob;
@@ -336,7 +335,7 @@ function observeUpgradeJob<Spec extends ImageSpec>(
   const pods = listComponentPods(scope, id);
   const phase = jobPhase(live, pods);
   if (phase === 'succeeded') {
-    const patch = { release: newest, jobOutputs: { [id]: undefined }, jobs: { [id]: liveInputs } };
+    const patch = { release: newest, entries: targetReleaseEntry.write(undefined), jobs: { [id]: liveInputs } };
     const message = `Job/${involvedObject.name} had already migrated the database schema to release ${newest} when the upgrade was rolled back`;
     return {
       health: 'lost',

@@ -1,3 +1,4 @@
+import * as z from 'zod';
 import { Builtin } from '../../../kube/object.ts';
 import { asset } from '../../engine/asset.ts';
 import type { ManagedResource, FileTemplates } from '../../engine/managed-resource.ts';
@@ -13,6 +14,7 @@ import { resolvePublicUrl, type ApiEndpointSpec } from './api.ts';
 import { apiCABundleEnv } from '../../tls/api-tls.ts';
 import { dependencyAdminPasswordRef, keystoneDependencyUrl, keystoneUid, getKeystoneRegion } from './identity.ts';
 import { dependencyImage } from '../pods/images.ts';
+import { defineEntry } from '../../engine/checkpoint-entry.ts';
 
 /** Describes a service's registration in Keystone: its user and its catalog entry. */
 export interface CatalogEntry<Spec> {
@@ -100,7 +102,7 @@ export function catalogRegistrationJob<Spec extends ApiEndpointSpec>(entry: Cata
         ...(domainPassword === undefined ? {} : { domainPassword }),
       };
     },
-    checkpointOnSuccess: (scope) => ({ jobOutputs: { 'endpoint-create': getKeystoneDataID(scope) } }),
+    checkpointOnSuccess: (scope) => ({ entries: keystoneDataEntry.write(getKeystoneDataID(scope)) }),
     container: (scope) => {
       const container = catalogContainer(scope, 'create');
       const passwords = passwordSecretIds(entry).map((id) => ({
@@ -113,6 +115,9 @@ export function catalogRegistrationJob<Spec extends ApiEndpointSpec>(entry: Cata
   });
 }
 
+/** The ID of the Keystone database in which the service is registered. */
+export const keystoneDataEntry = defineEntry('keystone-data', 'data', z.string());
+
 function getKeystoneDataID<Spec>(scope: RenderContext<Spec>): string | undefined {
   return scope.dependency('identity').object?.status?.dataID;
 }
@@ -124,14 +129,14 @@ function getKeystoneDataID<Spec>(scope: RenderContext<Spec>): string | undefined
 export function onKeystoneDataReplaced<Spec>(scope: RenderContext<Spec>): CheckpointPatch | undefined {
   const currentDataID = getKeystoneDataID(scope);
   const inputs = scope.checkpoint.jobs['endpoint-create'];
-  const recordedDataID = scope.checkpoint.jobOutputs['endpoint-create'];
+  const recordedDataID = keystoneDataEntry.read(scope.checkpoint);
   if (currentDataID === undefined || inputs === undefined || recordedDataID === currentDataID) return undefined;
-  const jobOutputs = { 'endpoint-create': currentDataID };
+  const entries = keystoneDataEntry.write(currentDataID);
   // Store the identifier of Keystone's database if none is recorded yet. Do not rerun the Job, because only a changed
   // identifier indicates a replaced database.
-  if (recordedDataID === undefined) return { jobOutputs };
+  if (recordedDataID === undefined) return { entries };
   return {
-    jobOutputs,
+    entries,
     jobs: { 'endpoint-create': invalidateForNewData(inputs, getLiveJob(scope, 'endpoint-create')?.metadata.uid) },
   };
 }

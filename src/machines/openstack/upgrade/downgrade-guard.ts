@@ -1,14 +1,15 @@
+import * as z from 'zod';
 import { type StatefulSet, Builtin } from '../../../kube/object.ts';
 import type { ManagedResource, Observation } from '../../engine/managed-resource.ts';
 import { withoutAction } from '../../engine/holds.ts';
 import { getControllerRef } from '../../engine/ownership.ts';
 import type { RenderContext, CachedPod } from '../../engine/render-context.ts';
-import { addJobOutputsToObservation, withWriteAheadOutputs } from '../../resources/jobs/checkpoint-outputs.ts';
 import { usesOnDeleteStrategy, isPodUnableToStart, liveReplicas } from '../../resources/clustering/cluster-members.ts';
 import { hasAnyPodStarted, isPodTerminating, listComponentPods } from '../../resources/pods/pods.ts';
 import { workloadImage, specReplicas } from '../../resources/workloads/rollout.ts';
 import { versionInImageTag } from './releases.ts';
 import { listStatefulSetClaims } from '../../resources/data/volume.ts';
+import { defineEntryPerResource, withEntries, withWriteAheadEntries } from '../../engine/checkpoint-entry.ts';
 
 interface DowngradeGuardOptions<Spec> {
   readonly image: (scope: RenderContext<Spec>) => string;
@@ -31,13 +32,17 @@ export function preventDowngrade<Spec>(
   return { ...statefulSet, observe: (scope) => observeWithDowngradeGuard(scope, statefulSet, options) };
 }
 
-/**
- * Returns the checkpoint keys of the version history. `started` lists the versions that the operator observed in a running
- * Pod. `applied` lists the versions that may have run unobserved. `claims` identifies the history's PVCs by UID.
- */
-export function versionHistoryKeys(id: string) {
-  return { started: `${id}-started`, applied: `${id}-applied`, claims: `${id}-claims` };
-}
+const stringList = z.array(z.string());
+
+/** The version history of a StatefulSet. */
+export const versionHistoryEntries = {
+  /** The versions that the operator observed in a running Pod. */
+  started: defineEntryPerResource('started', 'data', stringList),
+  /** The versions that may have run unobserved. */
+  applied: defineEntryPerResource('applied', 'data', stringList),
+  /** The UIDs of the PVCs that the history describes. */
+  claims: defineEntryPerResource('claims', 'data', stringList),
+};
 
 /**
  * Returns the versions that have or may have written to the volumes of the StatefulSet `name`, whose resource ID is `id`.
@@ -48,23 +53,23 @@ export function readVersionHistory<Spec>(scope: RenderContext<Spec>, id: string,
   const live = scope.lookup.get(Builtin.StatefulSet, { namespace: scope.namespace, name });
   const pods = listComponentPods(scope, id);
 
-  const keys = versionHistoryKeys(id);
-  const readCheckpointList = (key: string): string[] => scope.checkpoint.jobOutputs[key]?.match(/\S+/g) ?? [];
-  const isSameData = claims.some(({ uid = '' }) => readCheckpointList(keys.claims).includes(uid));
-  const recorded = (key: string): string[] => (isSameData ? readCheckpointList(key) : []);
+  const read = (list: keyof typeof versionHistoryEntries) =>
+    versionHistoryEntries[list](id).read(scope.checkpoint) ?? [];
+  const isSameData = claims.some(({ uid = '' }) => read('claims').includes(uid));
+  const recorded = (list: 'started' | 'applied'): string[] => (isSameData ? read(list) : []);
   const startedImages = pods.filter((pod) => hasAnyPodStarted([pod])).flatMap((pod) => podImage(pod, live) ?? []);
-  const started = newestVersions([...recorded(keys.started), ...startedImages.flatMap((image) => versionsIn(image))]);
+  const started = newestVersions([...recorded('started'), ...startedImages.flatMap((image) => versionsIn(image))]);
   // Assume that the Pod template's version may have run. The exception is a StatefulSet that is scaled to zero and has
   // a saved version history.
   const template =
     live !== undefined && (liveReplicas({ live }) > 0 || !isSameData) ? versionsIn(workloadImage(live)) : [];
-  const applied = areAllStartsObserved(live, pods) ? [] : [...recorded(keys.applied), ...template];
-  const outputs = {
-    [keys.claims]: claims.map(({ uid }) => uid).join(' '),
-    [keys.started]: started.join(' '),
-    ...(isSameData ? {} : { [keys.applied]: template.join(' ') }),
+  const applied = areAllStartsObserved(live, pods) ? [] : [...recorded('applied'), ...template];
+  const entries = {
+    ...versionHistoryEntries.claims(id).write(claims.flatMap(({ uid }) => uid ?? [])),
+    ...versionHistoryEntries.started(id).write(started),
+    ...(!isSameData && versionHistoryEntries.applied(id).write(template)),
   };
-  return { claims, live, started, applied, startedImages, outputs, appliedKey: keys.applied };
+  return { claims, live, started, applied, startedImages, entries };
 }
 
 function observeWithDowngradeGuard<Spec>(
@@ -74,9 +79,9 @@ function observeWithDowngradeGuard<Spec>(
 ): Observation {
   const observation = statefulSet.observe(scope);
   const [name, image] = [statefulSet.name(scope), options.image(scope)];
-  const { claims, live, started, applied, outputs, appliedKey } = readVersionHistory(scope, statefulSet.id, name);
+  const { claims, live, started, applied, entries } = readVersionHistory(scope, statefulSet.id, name);
   if (claims.length === 0) return observation;
-  const withVersions = addJobOutputsToObservation(observation, outputs);
+  const withVersions = withEntries(observation, entries);
   const reject = (message: string): Observation =>
     withoutAction(withVersions, {
       health: 'blocked',
@@ -92,7 +97,10 @@ function observeWithDowngradeGuard<Spec>(
     const rejection = options.findRejection?.(scope);
     if (rejection !== undefined) return reject(rejection);
     const next = startsPods(observation) ? versionsIn(image) : [];
-    return withWriteAheadOutputs(withVersions, { [appliedKey]: newestVersions([...applied, ...next]).join(' ') });
+    return withWriteAheadEntries(
+      withVersions,
+      versionHistoryEntries.applied(statefulSet.id).write(newestVersions([...applied, ...next])),
+    );
   }
   const claimName = claims[0]?.name;
   const createdOrUpdated = live === undefined ? 'created' : 'updated';

@@ -1,6 +1,8 @@
+import * as z from 'zod';
 import type { Checkpoint } from '../../engine/checkpoint.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import type { StoredResource } from '../../engine/status/stored-status.ts';
+import { defineEntry } from '../../engine/checkpoint-entry.ts';
 
 /**
  * Facts about an OpenStack release. `test/config-escaping/releases.test.ts` checks them against the upstream packages.
@@ -164,18 +166,18 @@ export function schemaRelease({ release }: Checkpoint): string | undefined {
   return release === '' ? undefined : release;
 }
 
-/**
- * Before a database restore, the schema belonged to some OpenStack release. The operator saves that release under this
- * key until the next migration succeeds.
- */
-export const releaseBeforeRestoreKey = 'release-before-restore';
+/** The release of a migration that has started, but not succeeded. The schema may be at either release. */
+export const targetReleaseEntry = defineEntry('target-release', 'data', z.string());
+
+/** The release that the schema had before a database restore. It is empty once the next migration has succeeded. */
+export const releaseBeforeRestoreEntry = defineEntry('release-before-restore', 'data', z.string());
 
 /**
  * Returns the release that the schema had before a database restore. Returns undefined once the release of the restored
  * data is known.
  */
 export function releaseBeforeRestore(checkpoint: Checkpoint): string | undefined {
-  const previous = checkpoint.jobOutputs[releaseBeforeRestoreKey];
+  const previous = releaseBeforeRestoreEntry.read(checkpoint);
   return schemaRelease(checkpoint) !== undefined || previous === '' ? undefined : previous;
 }
 

@@ -1,3 +1,4 @@
+import * as z from 'zod';
 import { Builtin } from '../../../kube/object.ts';
 import {
   cachedPerContext,
@@ -21,6 +22,7 @@ import {
 } from './cluster-members.ts';
 import { hasAnyPodStarted, listComponentPods } from '../pods/pods.ts';
 import { listStatefulSetClaims } from '../data/volume.ts';
+import { defineEntryPerResource, type EntryUpdates } from '../../engine/checkpoint-entry.ts';
 
 interface QuorumClusterOptions<Spec> {
   /** The ID of the StatefulSet. */
@@ -207,28 +209,24 @@ function planForState(state: string, cluster: QuorumClusterState): Omit<Membersh
   }
 }
 
-/** Returns the key under which the operator persists the cluster size of the StatefulSet `id`. */
-export function sizeCheckpointKey(id: string): string {
-  return `${id}-size`;
-}
+/** The number of members of a cluster. */
+export const clusterSizeEntry = defineEntryPerResource('size', 'data', z.number());
+const unconfirmedCopiesEntry = defineEntryPerResource('unconfirmed-copies', 'data', z.array(z.string()));
 
 /**
  * Returns the checkpoint entry that lists the PVCs whose Pod has started but has never been ready. These PVCs may hold
  * data. The operator saves the list because a stopped cluster has no Pods to inspect. Returns no entry if the saved
  * list is current. An empty list removes the entry.
  */
-export function unconfirmedCopiesEntry<Spec>(
+export function recordUnconfirmedCopies<Spec>(
   { checkpoint }: RenderContext<Spec>,
   id: string,
   cluster: QuorumClusterState,
-): Record<string, string | undefined> {
+): EntryUpdates {
   const uids = Array.from({ length: currentClusterSize(cluster) }, (_, ordinal) => cluster.unconfirmedCopy(ordinal));
-  const [key, value] = [unconfirmedCopiesKey(id), uids.filter((uid) => uid !== undefined).join(' ')];
-  return value === (checkpoint.jobOutputs[key] ?? '') ? {} : { [key]: value || undefined };
-}
-
-function unconfirmedCopiesKey(id: string): string {
-  return `${id}-unconfirmed-copies`;
+  const [entry, copies] = [unconfirmedCopiesEntry(id), uids.filter((uid) => uid !== undefined)];
+  if (copies.join() === (entry.read(checkpoint) ?? []).join()) return {};
+  return entry.write(copies.length === 0 ? undefined : copies);
 }
 
 /** Returns the observed and the desired state of the cluster that a StatefulSet runs. */
@@ -239,7 +237,7 @@ export function getQuorumClusterState<Spec>(
   const { id, suffix = id, scaleDownMode } = options;
   const { namespace, lookup } = scope;
   const name = managedResourceName(scope, suffix);
-  const recorded = Number(scope.checkpoint.jobOutputs[sizeCheckpointKey(id)]);
+  const recorded = clusterSizeEntry(id).read(scope.checkpoint) ?? 0;
   const claims = () => listStatefulSetClaims(scope, name);
   const pods = listComponentPods(scope, id);
   const usableClaimUid = (ordinal: number) => {
@@ -263,7 +261,7 @@ export function getQuorumClusterState<Spec>(
     unconfirmedCopy: (ordinal) => {
       const [uid, pod] = [usableClaimUid(ordinal), memberAt(pods, ordinal)];
       if (uid === undefined || holdsData(ordinal)) return undefined;
-      const isListed = scope.checkpoint.jobOutputs[unconfirmedCopiesKey(id)]?.split(' ').includes(uid) === true;
+      const isListed = unconfirmedCopiesEntry(id).read(scope.checkpoint)?.includes(uid) === true;
       return isListed || (pod !== undefined && hasAnyPodStarted([pod])) ? uid : undefined;
     },
   };

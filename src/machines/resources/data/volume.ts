@@ -1,3 +1,4 @@
+import * as z from 'zod';
 import { Builtin, refOf, type KubeObject, type PersistentVolumeClaim } from '../../../kube/object.ts';
 import { toStoredMilliValue, type Quantity } from '../../../kube/quantity.ts';
 import { withHold } from '../../engine/holds.ts';
@@ -11,10 +12,13 @@ import {
 } from '../../engine/ownership.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { findObjectDifference } from '../applied-resource.ts';
-import { addJobOutputsToObservation } from '../jobs/checkpoint-outputs.ts';
 import { liveReplicas } from '../clustering/cluster-members.ts';
 import { detectForeignFields, correctDrift } from '../drift.ts';
 import { optionalResource } from '../optional-resource.ts';
+import { defineEntryPerResource, withEntries } from '../../engine/checkpoint-entry.ts';
+
+/** The UID of a PVC that its StatefulSet has recreated. */
+const recreatedClaimEntry = defineEntryPerResource('recreated', 'data', z.string());
 
 /** Returns the reason why a PVC could not be resized, or undefined if it reports no resize error. */
 function describeResizeFailure(claimLabel: string, live: PersistentVolumeClaim): string | undefined {
@@ -224,11 +228,11 @@ function observeClaim<Spec>(
   const observation = observeExistingClaim(scope, options, live, object, recorded);
   if (conflict === undefined) return observation;
   // A StatefulSet recreates only the PVCs of its current replicas. Any other PVC must have been recognized earlier.
-  const [key, uid = ''] = [`${options.id}-recreated`, live.metadata.uid];
-  const wasRecognized = isBound && scope.checkpoint.jobOutputs[key] === uid;
+  const [entry, uid = ''] = [recreatedClaimEntry(options.id), live.metadata.uid];
+  const wasRecognized = isBound && entry.read(scope.checkpoint) === uid;
   if (!(isUsedBySet || wasRecognized) || !isRecreatedFromTemplate(scope, options, live, object)) return conflict;
   // The first PVC may need the user's confirmation before it is signed, so save its UID in the meantime.
-  if (ordinalOfClaim(name) === 0) return addJobOutputsToObservation(observation, { [key]: uid });
+  if (ordinalOfClaim(name) === 0) return withEntries(observation, entry.write(uid));
   // Sign any other PVC even while it is pending, because a scale-down may remove its replica before it is bound. Do not
   // resize it yet, because Kubernetes rejects that for a pending PVC.
   return { ...observation, ...planClaimUpdate(scope, live, object, { size: storageRequestOf(live) ?? storage.size }) };
@@ -390,8 +394,8 @@ export function verifyVolumeDataID<Spec>(
     `${claimLabel} is a new volume (UID ${uid}), not the volume that held the data (UID ${recorded}). Restore a backup, and then set the annotation ` +
     `${scope.operator.annotations.acceptData} on ${scope.kind}/${scope.name} to "${uid}=restored". To start without the data, set the annotation to "${uid}=empty"`;
   const failure = { health: 'failed', completed: false, stalled: true, reason: 'DataReplaced' } as const;
-  const { jobOutputs } = observation.checkpointPatch ?? {};
-  return { ...failure, message, involvedObject, ...(jobOutputs && { checkpointPatch: { jobOutputs } }) };
+  const { entries } = observation.checkpointPatch ?? {};
+  return { ...failure, message, involvedObject, ...(entries && { checkpointPatch: { entries } }) };
 }
 
 function isDataAccepted(accepted: string | undefined, uid: string): boolean {

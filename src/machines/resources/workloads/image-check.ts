@@ -3,6 +3,7 @@
  * of its replacement (ADR 61). The Job exists only while a change of an image is pending.
  */
 
+import * as z from 'zod';
 import { Builtin, type Workload } from '../../../kube/object.ts';
 import { isProvisioned } from '../../engine/checkpoint.ts';
 import { unkeyedHash } from '../../engine/digest.ts';
@@ -24,8 +25,11 @@ import { minimalResourceRequests, type PodScheduling } from '../pods/pod-spec.ts
 import { findStuckTerminatingPod, hasPodFinished, listComponentPods } from '../pods/pods.ts';
 import { isCheckSkipped, reportHeldChange } from './change-checks.ts';
 import { hasImage, specReplicas, workloadImage } from './rollout.ts';
+import { defineEntry, withEntries } from '../../engine/checkpoint-entry.ts';
 
 const id = 'image-check';
+/** The hash of the Job inputs whose images could not be pulled. */
+const failedPullEntry = defineEntry('failed-pull', 'resource', z.string());
 const pullFailures = new Set(['ErrImagePull', 'ImagePullBackOff', 'InvalidImageName']);
 const cordonToleration = { key: 'node.kubernetes.io/unschedulable', operator: 'Exists', effect: 'NoSchedule' } as const;
 const nobodyUid = 65_534;
@@ -95,7 +99,7 @@ function defineImageCheck<Spec extends CheckedSpec>(
   // The checkpoint remembers a failed pull, because no Pod shows it while the Job is being replaced.
   const hasFailed = (scope: RenderContext<Spec>): boolean => {
     const { reason, jobInputs = '' } = job.observe(scope);
-    return pullFailures.has(reason) || scope.checkpoint.jobOutputs[id] === unkeyedHash(jobInputs);
+    return pullFailures.has(reason) || failedPullEntry.read(scope.checkpoint) === unkeyedHash(jobInputs);
   };
   const listWaiting = cachedPerContext((scope: RenderContext<Spec>) =>
     listCandidates(scope).filter(({ resource, live, image, isHealthy }) => {
@@ -126,11 +130,7 @@ function defineImageCheck<Spec extends CheckedSpec>(
     const failure = !observation.completed && hasFailed(scope) ? unkeyedHash(observation.jobInputs ?? '') : undefined;
     // The Job also reports the hold, because the waiting workload can be in a later step.
     const held = pullFailures.has(observation.reason) && reportFailedPull(scope, observation.message);
-    return {
-      ...observation,
-      ...held,
-      checkpointPatch: { ...observation.checkpointPatch, jobOutputs: { [id]: failure } },
-    };
+    return withEntries({ ...observation, ...held }, failedPullEntry.write(failure));
   };
   return { hold, job: { ...optional, observe } };
 }

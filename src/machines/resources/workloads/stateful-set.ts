@@ -5,7 +5,6 @@ import { withoutAction } from '../../engine/holds.ts';
 import type { ManagedResource, Action, Observation } from '../../engine/managed-resource.ts';
 import { selectorLabels } from '../../engine/ownership.ts';
 import { type RenderContext, type CachedPod } from '../../engine/render-context.ts';
-import { addJobOutputsToObservation, withWriteAheadOutputs } from '../jobs/checkpoint-outputs.ts';
 import { buildDeleteAction } from '../delete-action.ts';
 import { withOptimisticLock } from '../optimistic-lock.ts';
 import { persistentVolumeClaimSpec, findMissingClaim, type StorageSpec } from '../data/volume.ts';
@@ -21,8 +20,8 @@ import {
 } from '../clustering/cluster-members.ts';
 import {
   planMembership,
-  sizeCheckpointKey,
-  unconfirmedCopiesEntry,
+  clusterSizeEntry,
+  recordUnconfirmedCopies,
   type MembershipPlan,
   type QuorumCluster,
 } from '../clustering/membership.ts';
@@ -36,6 +35,7 @@ import {
 import { statefulSetRolloutStatus } from './rollout.ts';
 import { workloadResource, type ReplicatedWorkloadOptions } from './workload.ts';
 import type { OperatorDefinition } from '../../engine/operator-definition.ts';
+import { withEntries, withWriteAheadEntries } from '../../engine/checkpoint-entry.ts';
 
 interface StatefulSetOptions<Spec> extends ReplicatedWorkloadOptions<Spec> {
   readonly service: (scope: RenderContext<Spec>) => string;
@@ -91,9 +91,9 @@ export function statefulSetResource<Spec>(options: StatefulSetOptions<Spec>): Ma
       const observation =
         plan === undefined
           ? afterClaims
-          : addJobOutputsToObservation(
+          : withEntries(
               withQuorumCheck(withRecordedSize(afterClaims, options.id, plan), live, pods),
-              unconfirmedCopiesEntry(scope, options.id, plan.cluster),
+              recordUnconfirmedCopies(scope, options.id, plan.cluster),
             );
       if (
         live === undefined ||
@@ -122,9 +122,9 @@ function withRecordedSize(
 ): Observation {
   const replicas = liveReplicas(cluster);
   if (next === 0 && replicas === 0) return observation;
-  const entry = { [sizeCheckpointKey(id)]: String(next || currentClusterSize(cluster)) };
+  const entry = clusterSizeEntry(id).write(next || currentClusterSize(cluster));
   const isCurrent = next === replicas || (replicas === 0 && cluster.recorded === undefined);
-  return isCurrent ? addJobOutputsToObservation(observation, entry) : withWriteAheadOutputs(observation, entry);
+  return isCurrent ? withEntries(observation, entry) : withWriteAheadEntries(observation, entry);
 }
 
 /**
@@ -134,7 +134,7 @@ function withRecordedSize(
 function afterSavingSize(deletion: Action, id: string, plan: MembershipPlan | undefined): Action {
   const size = plan === undefined ? 0 : currentClusterSize(plan.cluster);
   if (size === 0 || deletion.verb !== 'delete') return deletion;
-  return { ...deletion, writeAhead: { jobOutputs: { [sizeCheckpointKey(id)]: String(size) } } };
+  return { ...deletion, writeAhead: { entries: clusterSizeEntry(id).write(size) } };
 }
 
 /** Returns the number of PVCs that a cluster needs now. During a scale-down, this exceeds the replicas in the spec. */
