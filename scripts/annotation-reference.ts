@@ -32,7 +32,7 @@ const annotations: Readonly<Record<keyof typeof Annotation, Entry>> = {
   },
   skipChecks: {
     on: anyResource,
-    value: '`scheduling`, `image` or `scheduling,image`',
+    value: 'A comma-separated list of `scheduling`, `admission`, `image` and `canary`',
     description:
       'Applies changes that these checks would [hold](../concepts/held-changes.md). On a control plane, it covers all components.',
   },

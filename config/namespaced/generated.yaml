@@ -143,6 +143,7 @@ rules:
     verbs:
       - list
       - watch
+      - create
       - delete
   - apiGroups:
       - batch

@@ -63,7 +63,7 @@ spec:
           - statefulsets
       - apiGroups: ['']
         apiVersions: ['*']
-        operations: [DELETE]
+        operations: [CREATE, DELETE]
         resources:
           - pods
       - apiGroups: ['batch']
@@ -195,6 +195,8 @@ spec:
       messageExpression: >-
         variables.target + ': the operator must not create, modify or delete a resource that does not belong to a control plane.
         To allow a control plane to adopt it, annotate it with openstack.k8s.io/allow-adoption-by'
+    - expression: "request.resource.resource != 'pods' || request.operation != 'CREATE' || request.dryRun"
+      messageExpression: "variables.target + ': the operator may create Pods only in a dry run'"
     - expression: "request.resource.resource != 'secrets' || request.operation != 'CREATE' || object.?type.orValue('Opaque') == 'Opaque'"
       messageExpression: "variables.target + ': Secrets that the operator creates must have the type Opaque, not ' + object.type"
     - expression: >-
@@ -356,7 +358,7 @@ spec:
           - statefulsets
       - apiGroups: ['']
         apiVersions: ['*']
-        operations: [DELETE]
+        operations: [CREATE, DELETE]
         resources:
           - pods
       - apiGroups: ['batch']

@@ -142,6 +142,7 @@ rules:
     verbs:
       - list
       - watch
+      - create
       - delete
   - apiGroups:
       - batch
@@ -274,6 +275,12 @@ rules:
     verbs:
       - list
       - watch
+  - apiGroups:
+      - ""
+    resources:
+      - persistentvolumes
+    verbs:
+      - get
   - apiGroups:
       - ""
     resources:

@@ -172,6 +172,7 @@ export default defineConfig({
           page('Status and conditions', '/concepts/status'),
           page('Failure modes', '/concepts/failure-modes'),
           page('Held changes', '/concepts/held-changes'),
+          page('Waiting and deadlines', '/concepts/waiting'),
           page('Deletion and data retention', '/concepts/deletion'),
           page('Security model and RBAC', '/concepts/security'),
         ],

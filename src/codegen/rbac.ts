@@ -5,6 +5,7 @@ import {
   HTTPRoute,
   qualifiedResourceName,
   type ResourceType,
+  PersistentVolume,
 } from '../kube/object.ts';
 import type { ManagedResource } from '../machines/engine/managed-resource.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
@@ -82,10 +83,14 @@ export function buildRbacRules(kinds: readonly KindDefinition[]): RbacRules {
     grant(managed.type, ...apiVerbsByEffect[managed.verb]);
     if (deletable.includes(qualifiedResourceName(managed.type))) grant(managed.type, 'delete');
     if (managed.type === Builtin.StatefulSet) grant(Builtin.Pod, 'delete');
-    if (managed.verb === 'claim') grant(Builtin.StorageClass, 'list', 'watch');
+    if (managed.verb === 'claim') {
+      grant(Builtin.StorageClass, 'list', 'watch');
+      grant(PersistentVolume, 'get');
+    }
     if (managed.type === Builtin.DaemonSet) grant(Builtin.Namespace, 'list', 'watch');
   }
-  grant(Builtin.Pod, 'list', 'watch');
+  // The operator creates Pods only in a dry run. An admission policy enforces this.
+  grant(Builtin.Pod, 'list', 'watch', 'create');
   // The preview in the web UI copies the ReplicaSets.
   grant(Builtin.ReplicaSet, 'list');
   grant(Builtin.Namespace, 'get');

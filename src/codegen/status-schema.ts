@@ -184,6 +184,7 @@ const machine = (application: string) =>
       string(MAX_NAME_LENGTH),
       'Time since which the service has been available without interruption.',
     ),
+    progressTime: internal(string(MAX_NAME_LENGTH), 'Time of the last progress, while the custom resource waits.'),
     retryAt: internal(
       string(MAX_NAME_LENGTH),
       'Time at which the operator next retries a failed operation, such as a Job.',

@@ -20,7 +20,7 @@ export interface Misfit {
   readonly message: string;
 }
 
-const hostnameLabel = 'kubernetes.io/hostname';
+export const hostnameLabel = 'kubernetes.io/hostname';
 
 /** Matches the taints of a node that is cordoned, unhealthy, starting or being replaced. */
 const temporaryTaint =
@@ -90,14 +90,15 @@ function listFilters(pod: PodPlacement): NodeFilter[] {
       // A node that has just registered does not report its resources yet.
       accepts: ({ status }) =>
         status?.allocatable === undefined || amount <= (parseQuantity(status.allocatable[name]) ?? 0),
-      describe: () => describeAllocatable(name, amount),
+      describe: () => describeAmount(name, amount, 'allocatable'),
     })),
   ];
 }
 
-function describeAllocatable(name: string, amount: number): string {
-  if (name === 'cpu') return `${amount} allocatable CPUs`;
-  return `${name.includes('/') ? amount : formatBytes(amount)} of allocatable ${name}`;
+/** Returns a phrase such as "2 free CPUs" or "1 GiB of free memory". */
+export function describeAmount(name: string, amount: number, adjective: string): string {
+  if (name === 'cpu') return `${amount} ${adjective} CPUs`;
+  return `${name.includes('/') ? amount : formatBytes(amount)} of ${adjective} ${name}`;
 }
 
 function isTolerated(taint: Wire<V1Taint>, { key = '', operator, value = '', effect = '' }: V1Toleration): boolean {
@@ -109,11 +110,23 @@ function isTolerated(taint: Wire<V1Taint>, { key = '', operator, value = '', eff
  * Returns the requests of a Pod in CPUs and bytes, by resource name: the sum of its containers and sidecars, or its largest init
  * container if that is more. A limit without a request counts as the request, as in Kubernetes.
  */
-export function sumPodRequests({ containers = [], initContainers = [] }: PodPlacement): Record<string, number> {
+export function sumPodRequests(pod: PodPlacement): Record<string, number> {
+  return sumResources(pod, (resources) => ({ ...resources?.limits, ...resources?.requests }));
+}
+
+/** Like `sumPodRequests`, for the limits. */
+export function sumPodLimits(pod: PodPlacement): Record<string, number> {
+  return sumResources(pod, (resources) => resources?.limits ?? {});
+}
+
+function sumResources(
+  { containers = [], initContainers = [] }: PodPlacement,
+  select: (resources: V1Container['resources']) => Readonly<Record<string, string>>,
+): Record<string, number> {
   const totals = new Map<string, number>();
   const add = (list: Containers, combine: (total: number, amount: number) => number): void => {
     for (const { resources } of list)
-      for (const [name, quantity] of Object.entries({ ...resources?.limits, ...resources?.requests }))
+      for (const [name, quantity] of Object.entries(select(resources)))
         totals.set(name, Number(combine(totals.get(name) ?? 0, parseQuantity(quantity) ?? 0).toFixed(3)));
   };
   const sidecars = initContainers.filter(({ restartPolicy }) => restartPolicy === 'Always');

@@ -30,6 +30,21 @@ export function toTerm({ matchLabels = {}, matchExpressions = [] }: LabelSelecto
   ];
 }
 
+/** Returns true if the labels meet all requirements of a term. The operators `Gt` and `Lt` always match. */
+export function matchesTerm(
+  term: readonly (Omit<Requirement, 'operator'> & { readonly operator: string })[],
+  labels: Readonly<Record<string, string>> = {},
+): boolean {
+  return term.every(({ key, operator, values = [] }) => {
+    const value = labels[key];
+    const isListed = value !== undefined && values.includes(value);
+    return (
+      { In: isListed, NotIn: !isListed, Exists: value !== undefined, DoesNotExist: value === undefined }[operator] ??
+      true
+    );
+  });
+}
+
 /**
  * Returns the terms that match exactly the nodes that none of the selectors matches. The list is empty if no such node
  * can exist. Returns undefined if a step needs more than `maxTerms` terms. Their number stays small if the selectors

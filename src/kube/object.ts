@@ -246,6 +246,15 @@ export const BackendTLSPolicy: ResourceType<BackendTLSPolicy> = {
   isOptional: true,
 };
 
+/** Not a member of `Builtin`, because the sandbox does not serve it. */
+export const PersistentVolume = builtin<ApiObject<'PersistentVolume', k8s.V1PersistentVolume>>(
+  '',
+  'v1',
+  'PersistentVolume',
+  'persistentvolumes',
+  false,
+);
+
 /** The Certificate type of cert-manager. */
 export const Certificate: ResourceType<Certificate> = {
   ...builtin<Certificate>('cert-manager.io', 'v1', 'Certificate', 'certificates'),

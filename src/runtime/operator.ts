@@ -19,7 +19,7 @@ import { reconcileKey } from './controller/keys.ts';
 import { StatusRateLimiter } from './controller/status-rate-limiter.ts';
 import { EventRecorder } from './controller/event-recorder.ts';
 import { PodLogRedactor } from './controller/log-redactor.ts';
-import { PodEventDiagnoser } from './controller/pod-event-diagnoser.ts';
+import { PodDiagnoser } from './controller/pod-diagnoser.ts';
 import type { ReconcileResult } from './controller/reconcile-state.ts';
 import { WorkQueue, type WorkQueueHooks } from './queue/work-queue.ts';
 import { createOperatorView, type OperatorView } from './server/operator-view.ts';
@@ -161,7 +161,7 @@ export async function createOperator(options: OperatorOptions): Promise<Operator
     recorder,
     kinds,
     redactor: new PodLogRedactor(operator, client, clock, (image) => isImageAllowed(image, settings)),
-    podEventDiagnoser: new PodEventDiagnoser(client, clock),
+    podDiagnoser: new PodDiagnoser(client, clock),
     statusRateLimiter: new StatusRateLimiter(clock),
     transientErrorCounts: new Map(),
     operatorNamespace: options.ownNamespace,

@@ -121,6 +121,19 @@ describe("the admission policy for the operator's ServiceAccount", () => {
     ),
   );
 
+  it('allows the operator to create a Pod only in a dry run', async () => {
+    const pod = object('Pod', { spec: { containers: [{ name: 'a', image: 'a' }] } });
+    await eventually(() => create(operator, pod)).toBe('allowed');
+    const headers = { 'Content-Type': 'application/json', 'Impersonate-User': operator };
+    const { text } = await server.send({
+      method: 'POST',
+      path: collectionPath('Pod', plain),
+      headers,
+      body: JSON.stringify(pod),
+    });
+    expect((JSON.parse(text) as { message: string }).message).toMatch(deniedBy('request.dryRun'));
+  });
+
   it.each([
     ['a Deployment', workload('Deployment')],
     ['a Secret', object('Secret', { type: 'Opaque' })],

@@ -143,3 +143,59 @@ describe('a Pod that admission control rejects', () => {
     },
   );
 });
+
+describe('a running MariaDB', () => {
+  const memory = (amount: string) => ({ spec: { resources: { requests: { memory: amount } } } });
+
+  async function startDatabase() {
+    const scene = new ScenarioContext(harness, await harness.createNamespace());
+    await scene.create('MariaDB', 'mariadb', memory('256Mi'));
+    await scene.waitForReady('MariaDB', 'mariadb');
+    const getPod = async () => (await scene.get('Pod', 'mariadb-0'))?.metadata;
+    const first = await getPod();
+    return {
+      scene,
+      expectHeld: async (cause: string) => {
+        await scene.waitForCondition('MariaDB', 'mariadb', 'Stalled', 'ChangeHeld', cause);
+        await scene.settle();
+        expect(await getPod()).toEqual(first);
+        expect(conditionOf(await scene.get('MariaDB', 'mariadb'), 'Available')?.status).toBe('True');
+      },
+      expectReplaced: async () => {
+        await scene.waitFor('the Pod is replaced', async () => (await getPod())?.uid !== first?.uid);
+        await scene.waitForReady('MariaDB', 'mariadb', 180);
+      },
+    };
+  }
+
+  it.concurrent.each(Object.entries(admissionFaults).slice(1))(
+    'is not restarted while %s rejects its new Pod',
+    async (_, { objects, expectedMessage }) => {
+      const { scene, expectHeld, expectReplaced } = await startDatabase();
+      const faultObjects = objects(scene.namespace);
+      objectsToDelete.push(...faultObjects);
+      applyAll(...faultObjects);
+      await scene.waitFor('all Pods are rejected', async () => !(await isPodAdmitted(scene)));
+      await scene.patch('MariaDB', 'mariadb', memory('300Mi'));
+      await expectHeld(expectedMessage);
+      deleteAll(...faultObjects);
+      await expectReplaced();
+    },
+  );
+
+  it.concurrent('is restarted only if its new Pod fits the quota without the old Pod', async () => {
+    const { scene, expectHeld, expectReplaced } = await startDatabase();
+    const metadata = { name: 'small', namespace: scene.namespace };
+    applyAll({
+      apiVersion: 'v1',
+      kind: 'ResourceQuota',
+      metadata,
+      spec: { hard: { pods: '1', 'requests.memory': '400Mi' } },
+    });
+    await scene.waitFor('all Pods are rejected', async () => !(await isPodAdmitted(scene)));
+    await scene.patch('MariaDB', 'mariadb', memory('401Mi'));
+    await expectHeld('exceeded quota: small');
+    await scene.patch('MariaDB', 'mariadb', memory('400Mi'));
+    await expectReplaced();
+  });
+});

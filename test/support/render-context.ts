@@ -82,6 +82,7 @@ export function createRenderContext<Spec = object>(
       query: () => [],
       isServed: () => true,
       nodesRunning: () => [],
+      replacementVerdict: () => ({}),
       diagnosis: (uid) => overrides.podDiagnoses?.[uid],
       namespaceResources: () => [],
       listLabeled: listOfType,

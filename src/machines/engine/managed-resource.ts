@@ -1,4 +1,4 @@
-import type { KubeObject, ObjectRef, ResourceType } from '../../kube/object.ts';
+import type { KubeObject, ObjectRef, ResourceType, WithPodTemplate } from '../../kube/object.ts';
 import type { CertificateRequest, PrivateKeyType } from './certificates.ts';
 import type { CheckpointPatch } from './checkpoint.ts';
 import { callCached, type RenderContext } from './render-context.ts';
@@ -230,10 +230,7 @@ export interface Observation {
     readonly reason: string;
     readonly message: string;
   };
-  /**
-   * Identifies a workload or Pod whose Kubernetes Events the operator should fetch. Set if Pods are missing or not
-   * ready and the cached objects do not show why.
-   */
+  /** Set if Pods are missing, unready or about to be replaced, and the cached objects do not show enough. */
   readonly pendingDiagnosis?: PendingDiagnosis;
   /** For a Job: its serialized inputs. `failures` counts the failed runs with those inputs. */
   readonly jobInputs?: string;
@@ -260,15 +257,33 @@ export type Hold<Spec> = (pending: PendingAction<Spec>) => HoldReport | undefine
 export const unneeded = { reason: 'NotNeeded', isUnneeded: true } as const;
 
 /**
- * Identifies a workload with missing Pods, or an unready Pod. The operator must fetch its Kubernetes Events to find the
- * cause.
+ * A question about Pods that the cache cannot answer. By default, the operator fetches the Kubernetes Events of the
+ * workload with missing Pods, or of the unready Pod, that has this UID.
  */
 export interface PendingDiagnosis {
   readonly uid: string;
+  /** If set, the operator checks this replacement instead. `uid` is then any key that changes with the replacement. */
+  readonly replacement?: PodReplacement;
   readonly namespace: string;
   /** The creation time of the workload, in milliseconds since the epoch. */
   readonly createdAt?: number;
 }
+
+/** A running Pod, and the template of the Pod that is about to replace it. */
+export interface PodReplacement {
+  readonly podName: string;
+  readonly template: PodTemplate;
+}
+
+/** The result of checking a `PodReplacement`. It is empty if the new Pod can run. */
+export interface ReplacementVerdict {
+  /** The message with which the API server rejects the new Pod. */
+  readonly rejection?: string;
+  /** A clause that explains why no node has room for the new Pod. */
+  readonly misfit?: string;
+}
+
+type PodTemplate = NonNullable<NonNullable<WithPodTemplate['spec']>['template']>;
 
 /** The content of a Kubernetes Event to record. */
 export interface EventSpec {

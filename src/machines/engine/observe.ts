@@ -60,6 +60,7 @@ import { createRevision, getStoredRevision, readAcceptedSpec } from './revision.
 import type { AcceptedRevision } from './status/accepted-revision.ts';
 import type { ObservationCache } from './observation-cache.ts';
 import { clearResourceEntries } from './checkpoint-entry.ts';
+import { followWaits } from './status/wait-deadline.ts';
 
 /** The state of a custom resource and its managed resources at one instant, with the pending actions. */
 export interface ObservedState {
@@ -102,6 +103,8 @@ export interface ObservedState {
   readonly isRefused?: boolean;
   /** The revision to store. If its spec is new, the status must be written before any action runs. */
   readonly revision?: AcceptedRevision | undefined;
+  /** The custom resources that this one waits for according to its stored status. See `followWaits`. */
+  readonly awaited?: readonly StoredResource[];
 }
 
 /**
@@ -117,7 +120,8 @@ export function observeCustomResource(
   cache?: ObservationCache,
 ): ObservedState {
   const { resources, ...newest } = observeSpec(kind, cr, cluster, cache);
-  if (!kind.managedResources.some(({ desiredImage }) => desiredImage !== undefined)) return newest;
+  // The spec of an operation is immutable.
+  if (kind.plan.operation !== undefined) return newest;
   const [stored, revision] = [getStoredRevision(cr), createRevision(cluster.digest, cr)];
   if (newest.machineInput.lifecycle === 'deleting') return { ...newest, revision: stored };
   if (revision !== undefined && revision.spec === stored?.spec) return { ...newest, revision };
@@ -128,7 +132,7 @@ export function observeCustomResource(
   // Without a revision, the holds of the single resources still keep the running Pods.
   if (stored === undefined || typeof spec !== 'object') return newest;
   const outdated = { spec: stored.spec, signature: stored.signature, isOutdated: true } as const;
-  // The Nodes are listed within this reconcile, so rendering the accepted revision would be wasted.
+  // The result of the check arrives within this reconcile, so rendering the accepted revision would be wasted.
   if (blocker.observation.changeHold?.health === 'progressing')
     return { ...newest, actions: new Map(), checkpoint: cluster.checkpoint, revision: outdated };
   const newestChecks = resources.filter(({ managed }) => managed.checksSpec === true);
@@ -139,7 +143,11 @@ export function observeCustomResource(
     cache?.nested,
   );
   if (isUnsafeToKeep(kind, accepted.machineInput, kept, blocker)) return newest;
-  return reportUnpassedCheck(kind, { ...accepted, revision: outdated }, blocker);
+  const pendingDiagnoses = [
+    ...accepted.pendingDiagnoses,
+    ...newest.pendingDiagnoses.filter(({ replacement }) => replacement),
+  ];
+  return reportUnpassedCheck(kind, { ...accepted, pendingDiagnoses, revision: outdated }, blocker);
 }
 
 /**
@@ -148,15 +156,14 @@ export function observeCustomResource(
  */
 function isUnsafeToKeep(
   { plan }: KindDefinition,
-  { steps, activeWorkflows = [] }: MachineInput,
+  input: MachineInput,
   resources: readonly ObservedResource[],
   { declarationId, managed, observation }: ObservedResource,
 ): boolean {
-  const upgrades = plan.workflows?.filter(({ activity }) => activity === 'Upgrading') ?? [];
-  if (activeWorkflows.some(({ name }) => upgrades.some((upgrade) => upgrade.name === name))) return true;
+  if (hasActiveUpgrade(plan, input)) return true;
   if (observation.stalled === true || managed.checksSpec !== true) return false;
   const index = Object.values(plan.steps).findIndex((step) => step.resources.some(({ id }) => id === declarationId));
-  const earlierSteps = Object.values(steps).slice(0, index);
+  const earlierSteps = Object.values(input.steps).slice(0, index);
   return (
     resources.some((each) => each.observation.dataRisk !== undefined) ||
     earlierSteps.some(({ progress }) => progress === 'blocked' || progress === 'failed')
@@ -182,7 +189,7 @@ function reportUnpassedCheck(
   accepted: ObservedState & { readonly revision: AcceptedRevision },
   { declarationId, observation }: ObservedResource,
 ): ObservedState {
-  const { steps, activeWorkflows = [] } = accepted.machineInput;
+  const { steps } = accepted.machineInput;
   const check = aggregateStep(
     [{ ...observation, ...observation.changeHold, nonBlocking: false }],
     undefined,
@@ -193,15 +200,37 @@ function reportUnpassedCheck(
     const isReported = hasCheck && (step.healthy || check.stalled === true);
     return [name, isReported ? { ...check, progress: step.progress } : step] as const;
   });
-  const isHealthy = activeWorkflows.length === 0 && Object.values(steps).every(({ healthy }) => healthy);
   const requeueTimes = [accepted, observation].flatMap(({ requeueAt }) => requeueAt ?? []);
   return {
     ...accepted,
     machineInput: { ...accepted.machineInput, steps: Object.fromEntries(withCheck) },
     watches: [...accepted.watches, ...(observation.watches ?? [])],
     requeueAt: requeueTimes.length === 0 ? undefined : Math.min(...requeueTimes),
-    revision: { ...accepted.revision, ...(isHealthy && check.stalled === true && { isReady: true }) },
+    revision: {
+      ...accepted.revision,
+      ...(isSettled(accepted.machineInput) && check.stalled === true && { isReady: true }),
+    },
   };
+}
+
+/**
+ * Marks the revision of `accepted` as outdated, because the newest spec is invalid. An upgrade gets no actions, because
+ * that spec may request its rollback.
+ */
+export function holdInvalidSpec({ plan }: KindDefinition, accepted: ObservedState): ObservedState {
+  const flags = { isOutdated: true, ...(isSettled(accepted.machineInput) && { isReady: true }) };
+  const actions = hasActiveUpgrade(plan, accepted.machineInput) ? new Map() : accepted.actions;
+  return { ...accepted, actions, revision: accepted.revision && { ...accepted.revision, ...flags } };
+}
+
+function hasActiveUpgrade({ workflows = [] }: KindDefinition['plan'], { activeWorkflows = [] }: MachineInput): boolean {
+  return workflows.some(
+    ({ name, activity }) => activity === 'Upgrading' && activeWorkflows.some((each) => each.name === name),
+  );
+}
+
+function isSettled({ steps, activeWorkflows = [] }: MachineInput): boolean {
+  return activeWorkflows.length === 0 && Object.values(steps).every(({ healthy }) => healthy);
 }
 
 /** Observes the custom resource with the spec that `cr` has. */
@@ -265,6 +294,7 @@ function observeSpec(
     },
     ...describeWorkflows(scope, kind),
     unusedResources: listUnusedResources(observedResources),
+    awaited: followWaits(cr as StoredResource, snapshot.lookup),
     actions,
     locks: lockAttempts.map(({ claim }) => claim),
     checkpoint: nextCheckpoint,

@@ -5,6 +5,7 @@ import type { SecretCertificates } from './certificates.ts';
 import type { KeyedDigestFn } from './digest.ts';
 import { isSameInputValue, type Checkpoint } from './checkpoint.ts';
 import type { ResolvedIngressRules } from './ingress-rules.ts';
+import type { ReplacementVerdict } from './managed-resource.ts';
 import type { CustomResource } from './custom-resource.ts';
 import type { OperatorConfig, OperatorDefinition } from './operator-definition.ts';
 
@@ -125,6 +126,8 @@ export interface CacheReader {
    * or a failing probe. Returns undefined if no cause has been fetched.
    */
   diagnosis(uid: string): string | undefined;
+  /** Returns the result for the `pendingDiagnosis` with this key, or undefined until the operator has checked it. */
+  replacementVerdict(key: string): ReplacementVerdict | undefined;
   /**
    * Returns the objects of this type whose labels assign them to the custom resource `owner`, even if the operator did
    * not create them. `owner` defaults to the custom resource that is being reconciled.

@@ -4,6 +4,9 @@ import type { KindDefinition } from './kind.ts';
 import { hasMultipleRotationTargets } from './render-context.ts';
 import type { AnnotationFormat, OperatorDefinition } from './operator-definition.ts';
 
+/** The values of the `skip-checks` annotation. */
+export const skippableChecks = ['scheduling', 'admission', 'image', 'canary', 'upgrade'] as const;
+
 /** Returns the formats of all annotations that users set. */
 const listAnnotationFormats = ({
   annotations,
@@ -22,8 +25,8 @@ const listAnnotationFormats = ({
   ],
   [
     annotations.skipChecks,
-    /^(scheduling|image|upgrade)(,(scheduling|image|upgrade)){0,2}$/,
-    `Set ${annotations.skipChecks} to "scheduling", "image" or "upgrade", or to a list such as "scheduling,image"`,
+    new RegExp(`^(${skippableChecks.join('|')})(,(${skippableChecks.join('|')}))*$`),
+    `Set ${annotations.skipChecks} to one of ${skippableChecks.join(', ')}, or to a list such as "scheduling,image"`,
   ],
   ...additional,
   [

@@ -7,9 +7,16 @@ import type { KeyedDigestFn } from './digest.ts';
 import { getRawSpec } from './kind.ts';
 import { maxRevisionLength, type AcceptedRevision } from './status/accepted-revision.ts';
 import type { StoredResource } from './status/stored-status.ts';
+import { compressJson, decompressJson } from '../../kube/compressed-json.ts';
 
-const serializeSpec = memoizeByIdentity((spec: object) => JSON.stringify(getRawSpec(spec)));
-const parseRevision = memoizeRecent(32, (text) => JSON.parse(text) as object);
+const serializeSpec = memoizeByIdentity((spec: object) => {
+  const text = JSON.stringify(getRawSpec(spec));
+  return text.length > maxRevisionLength ? compressJson(getRawSpec(spec)) : text;
+});
+const parseRevision = memoizeRecent(
+  32,
+  (text) => (text.startsWith('{') ? JSON.parse(text) : decompressJson(text)) as object,
+);
 
 function signSpec(sign: KeyedDigestFn, { metadata }: KubeObject, spec: string): string {
   return sign(`revision of ${metadata.uid}: ${spec}`);

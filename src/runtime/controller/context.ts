@@ -10,7 +10,7 @@ import type { TerminatingNamespaces } from './terminating-namespaces.ts';
 import type { StatusRateLimiter } from './status-rate-limiter.ts';
 import type { EventRecorder } from './event-recorder.ts';
 import type { PodLogRedactor } from './log-redactor.ts';
-import type { PodEventDiagnoser } from './pod-event-diagnoser.ts';
+import type { PodDiagnoser } from './pod-diagnoser.ts';
 import type { OperatorConfig } from '../../machines/engine/operator-definition.ts';
 import type { observeCustomResource } from '../../machines/engine/observe.ts';
 import type { ObservationCaches } from './observation-caches.ts';
@@ -27,7 +27,7 @@ export interface ReconcileContext {
   readonly config: OperatorConfig;
   readonly recorder: EventRecorder;
   readonly redactor: PodLogRedactor;
-  readonly podEventDiagnoser: PodEventDiagnoser;
+  readonly podDiagnoser: PodDiagnoser;
   readonly statusRateLimiter: StatusRateLimiter;
   /** The number of consecutive transient errors, by custom resource key. */
   readonly transientErrorCounts: Map<string, number>;

@@ -4,15 +4,24 @@ import type { KubeObject } from '../../kube/object.ts';
 import { containsPatch, applyCheckpointPatches, type CheckpointPatch } from '../../machines/engine/checkpoint.ts';
 import { effectKey } from '../../machines/engine/machine/machine.ts';
 import { nextState, type MachineDecision } from '../../machines/engine/machine/next-state.ts';
-import type { ObservedState } from '../../machines/engine/observe.ts';
+import { type ObservedState, holdInvalidSpec } from '../../machines/engine/observe.ts';
 import type { CustomResource } from '../../machines/engine/custom-resource.ts';
-import { failureToStepStatus, buildTransitionRecords } from '../../machines/engine/status/status.ts';
+import {
+  failureToStepStatus,
+  buildTransitionRecords,
+  type ActionFailure,
+} from '../../machines/engine/status/status.ts';
 import { readStoredStatus } from '../../machines/engine/status/stored-status.ts';
 import type { ClusterSnapshot } from '../../machines/engine/cluster-snapshot.ts';
 import { reportRefusal } from './refusal.ts';
 import type { ReconcileResult, ReconcileState } from './reconcile-state.ts';
 import { triggerFor } from './trigger.ts';
 import { parseCustomResource, buildClusterSnapshot, type ReconcileSnapshot } from './snapshot.ts';
+import { parseSpec } from '../../machines/engine/kind.ts';
+import { readAcceptedSpec } from '../../machines/engine/revision.ts';
+
+/** Limits how often one evaluation fetches new inputs and observes again. */
+const maxInputRounds = 5;
 
 /**
  * The result of one evaluation: a custom resource, a snapshot of the cluster and the machine state that follows from
@@ -24,6 +33,8 @@ export interface ReconcileEvaluation {
   readonly snapshot: ClusterSnapshot;
   readonly observed: ObservedState;
   readonly decision: MachineDecision;
+  /** The error of the last actions, or else the problem of an invalid spec. */
+  readonly failure: ActionFailure | undefined;
   /**
    * Entries that must be saved to the checkpoint (the operator's persisted record of progress) before their actions may
    * run. This pass saves the entries, and the next pass executes the actions.
@@ -32,8 +43,8 @@ export interface ReconcileEvaluation {
 }
 
 /**
- * Observes the cluster and computes the next machine state. Returns a `ReconcileResult` instead if the spec is invalid
- * or the reconcile must restart with fresh data.
+ * Observes the cluster and computes the next machine state. Returns a `ReconcileResult` instead if there is no
+ * valid spec, or if the reconcile must restart with fresh data.
  */
 export async function evaluateResource(
   state: ReconcileState,
@@ -49,7 +60,9 @@ export async function evaluateResource(
   // process wrote it, or the response to an earlier write was lost.
   if (cr !== state.initialResource && !isDeepStrictEqual(readStoredStatus(cr)?.machine, state.initialMachineState))
     return { result: 'requeue' };
-  const parsed = parseCustomResource(kind, cr);
+  const newest = parseCustomResource(kind, cr);
+  const invalid = typeof newest === 'string' ? { reason: 'InvalidSpec', message: newest, terminal: true } : undefined;
+  const parsed = (invalid && parseAcceptedRevision(state, cr)) ?? newest;
   if (typeof parsed === 'string') {
     // Report an invalid spec, unless the resource is being deleted. In that case remove the finalizer, so that the
     // deletion is not blocked forever. The data is retained, because the deletion policy is unknown.
@@ -67,17 +80,23 @@ export async function evaluateResource(
   // Most resources are idle during a resync and after a restart, so a cache for them would only use memory.
   const cache = state.trigger.type === 'Resync' && pass === 0 ? undefined : context.observationCaches.acquire(key);
   let observed = context.observe(kind, parsed, snapshot, cache);
-  const hasNewWatches = await context.caches.setWatches(
-    key,
-    observed.watches,
-    (subscriber, change) => context.enqueue(subscriber, triggerFor(change)),
-    signal,
-  );
-  const hasNewDiagnosis = await context.podEventDiagnoser.refresh(key, observed.pendingDiagnoses, signal);
-  if (hasNewWatches || hasNewDiagnosis) observed = context.observe(kind, parsed, snapshot, cache);
+  // A new input can make the observation request another one, for example the Nodes once it knows the Namespace.
+  for (let round = 0; round < maxInputRounds; round++) {
+    const hasNewWatches = await context.caches.setWatches(
+      key,
+      observed.watches,
+      (subscriber, change) => context.enqueue(subscriber, triggerFor(change)),
+      signal,
+    );
+    const hasNewDiagnosis = await context.podDiagnoser.refresh(key, observed.pendingDiagnoses, signal);
+    if (!hasNewWatches && !hasNewDiagnosis) break;
+    observed = context.observe(kind, parsed, snapshot, cache);
+  }
   for (const event of observed.events) state.events.set(event.message, event);
-  if (state.failure !== undefined)
-    observed = { ...observed, machineInput: { ...observed.machineInput, failure: failureToStepStatus(state.failure) } };
+  if (invalid !== undefined) observed = holdInvalidSpec(kind, observed);
+  const failure = state.failure ?? invalid;
+  if (failure !== undefined)
+    observed = { ...observed, machineInput: { ...observed.machineInput, failure: failureToStepStatus(failure) } };
   const decision = nextState(kind, state.machineState, observed.machineInput);
   state.appendTransitions(buildTransitionRecords(kind, decision, observed, state.trigger, context.clock.now()));
   state.machineState = { version: kind.plan.version, value: decision.value };
@@ -85,7 +104,15 @@ export async function evaluateResource(
   const writeAhead = findUnsavedEntries(entries, snapshot);
   observed = { ...observed, checkpoint: applyCheckpointPatches(observed.checkpoint, ...entries) };
   state.progress = { checkpoint: observed.checkpoint, attempts: observed.attempts };
-  return { cr, parsed, snapshot, observed, decision, writeAhead };
+  return { cr, parsed, snapshot, observed, decision, failure, writeAhead };
+}
+
+/** Returns the custom resource with its accepted spec, if it has a valid one and is not being deleted. */
+function parseAcceptedRevision({ context, kind }: ReconcileState, cr: KubeObject): CustomResource<unknown> | undefined {
+  const accepted =
+    cr.metadata.deletionTimestamp === undefined ? readAcceptedSpec(context.effectContext.digest, cr) : undefined;
+  const spec = accepted && parseSpec(kind, accepted);
+  return typeof spec === 'object' ? { ...cr, spec } : undefined;
 }
 
 /** Compares with the stored checkpoint, because the copy in memory can already contain an unsaved entry. */

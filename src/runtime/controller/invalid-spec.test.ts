@@ -41,6 +41,27 @@ describe('an admitted spec that fails validation in the operator', () => {
     expect(conditionOf(cr(), 'Ready')?.message).toContain('fromLater');
   });
 
+  it.each([0, 16])(
+    'keeps repairing and reporting the accepted revision with %i kB of Pod annotations',
+    async (count) => {
+      cloud = await createTestCluster({ kinds: [memcached] });
+      await disableSpecValidation(cloud.admin, memcached.type);
+      const entries = Array.from({ length: count }, (_, index) => [`a-${index}`, 'x'.repeat(1000)]);
+      const spec = { replicas: 1, podAnnotations: Object.fromEntries(entries) };
+      const available = () => conditionOf(cr(), 'Available')?.status;
+      await cloud.apply('Memcached', 'memcached', spec);
+      await cloud.start();
+      expect(await cloud.clock.advanceUntil(() => conditions()['Ready'] === 'True')).toBe(true);
+      await cloud.apply('Memcached', 'memcached', { replicas: 2, fromLater: true });
+      await cloud.admin.delete(Builtin.Deployment, { namespace: 'default', name: 'memcached' });
+      await cloud.clock.advance(60_000);
+      expect([conditions(), available()]).toEqual([invalidSpecConditions, 'True']);
+      expect(cloud.get(Builtin.Deployment, 'memcached')?.spec?.replicas).toBe(1);
+      cloud.world.overridePodBehavior(() => true, { neverReady: true });
+      expect(await cloud.clock.advanceUntil(() => available() === 'False', 60_000)).toBe(true);
+    },
+  );
+
   it('replaces the Reconciling condition with Stalled during a rollout', async () => {
     cloud = await createTestCluster({ kinds: [memcached] });
     await disableSpecValidation(cloud.admin, memcached.type);

@@ -35,7 +35,7 @@ export async function reconcile(
   if (resource === undefined) {
     context.caches.removeWatches(key);
     context.observationCaches.release(key);
-    context.podEventDiagnoser.forget(key);
+    context.podDiagnoser.forget(key);
     context.transientErrorCounts.delete(key);
     return { result: 'done' };
   }

@@ -11,7 +11,7 @@ import {
   emptyCheckpoint,
 } from '../../machines/engine/checkpoint.ts';
 import { getControllerRef, isAdoptionAuthorized } from '../../machines/engine/ownership.ts';
-import { withAcceptedSpec } from '../../machines/engine/revision.ts';
+import { withAcceptedSpec, getStoredRevision } from '../../machines/engine/revision.ts';
 import { isRecordedInStatus, ownershipSignature, checkpointSignature } from '../../machines/engine/signature.ts';
 import type { CustomResource } from '../../machines/engine/custom-resource.ts';
 import {
@@ -125,7 +125,7 @@ export interface ReconcileSnapshot extends ClusterSnapshot, Pick<CheckpointSourc
 export async function buildClusterSnapshot(
   context: Pick<
     ReconcileContext,
-    'caches' | 'clock' | 'config' | 'effectContext' | 'kinds' | 'redactor' | 'podEventDiagnoser'
+    'caches' | 'clock' | 'config' | 'effectContext' | 'kinds' | 'redactor' | 'podDiagnoser'
   >,
   kind: KindDefinition,
   cr: CustomResource<unknown>,
@@ -159,7 +159,8 @@ export async function buildClusterSnapshot(
     query: (query) => caches.query(query),
     isLoading: (query) => caches.isLoading(query),
     isServed: (type) => caches.isServed(type),
-    diagnosis: (uid) => context.podEventDiagnoser.messageFor(uid),
+    diagnosis: (uid) => context.podDiagnoser.messageFor(uid),
+    replacementVerdict: (key) => context.podDiagnoser.verdictFor(key),
     listLabeled: (type, owner = { kind: kind.declaration.kind, name: cr.metadata.name }) =>
       caches.listByOwner(type, namespace, owner.kind, owner.name),
     nodesRunning: (dependency, component) =>
@@ -307,7 +308,9 @@ export function dependentsOf(
     if (dependencies.length === 0) return [];
     return caches.inNamespace(kind.type, namespace).filter((other) => {
       const parsed = parseCustomResource(kind, other);
-      return typeof parsed !== 'string' && dependencies.some((dependency) => dependency.ref(parsed.spec) === name);
+      // An invalid spec does not stop the reconciliation of the accepted revision, whose references are unknown here.
+      if (typeof parsed === 'string') return getStoredRevision(other) !== undefined;
+      return dependencies.some((dependency) => dependency.ref(parsed.spec) === name);
     });
   });
 }

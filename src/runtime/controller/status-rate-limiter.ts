@@ -59,7 +59,15 @@ export function isMessageOnlyChange(
  * Changes to these status fields can be written later. `signature` qualifies because the next reconcile recomputes the
  * signed list of completed work.
  */
-const messageFields: readonly string[] = ['message', 'reason', 'waitingFor', 'diagnosis', 'cause', 'signature'];
+const messageFields: readonly string[] = [
+  'message',
+  'reason',
+  'waitingFor',
+  'diagnosis',
+  'cause',
+  'progressTime',
+  'signature',
+];
 
 /**
  * Copies a status and removes the fields that need no immediate write, such as messages. The JSON round trip makes

@@ -20,6 +20,7 @@ import type { ReconcileResult, ReconcileState } from './reconcile-state.ts';
 import { getStoredRevision } from '../../machines/engine/revision.ts';
 import { omitUndefined, qualifiedResourceName, type KubeObject } from '../../kube/object.ts';
 import { hasIncompatibleState } from '../../machines/engine/state-version.ts';
+import { getWaitDeadline } from '../../machines/engine/status/wait-deadline.ts';
 
 /**
  * Returns how often an error is retried before the status reports it. Conflicts get 4 retries, which cover about 0.2 s
@@ -36,9 +37,9 @@ function maxSilentRetries(error: unknown): number {
  */
 export async function updateStatus(
   state: ReconcileState,
-  { cr, observed: evaluated, decision, snapshot }: ReconcileEvaluation,
+  { cr, observed: evaluated, decision, snapshot, failure }: ReconcileEvaluation,
 ): Promise<ReconcileResult> {
-  const { context, kind, key, signal, transitions, failure, lastError } = state;
+  const { context, kind, key, signal, transitions, lastError } = state;
   const { clock, recorder, effectContext, statusRateLimiter } = context;
   if (shouldRetrySilently(state)) return { result: 'requeue' };
   const observed =
@@ -88,11 +89,16 @@ export async function updateStatus(
     if (failure !== undefined) recorder.record(cr, { type: 'Warning', ...failure }, 'Reconcile');
     return { result: 'failed', error: lastError, terminal: errorClass === 'terminal' };
   }
+  const deadline = getWaitDeadline({
+    cause: status.cause,
+    progressTime: status.machine.progressTime,
+    awaited: observed.awaited ?? [],
+  });
   const requeueDelaysMs = [
-    ...[outageRecordTime, observed.requeueAt].flatMap((time) =>
+    ...[outageRecordTime, observed.requeueAt, (deadline ?? now) > now ? deadline : undefined].flatMap((time) =>
       time === undefined ? [] : Math.max(0, time - clock.now()),
     ),
-    context.podEventDiagnoser.waitMs(key),
+    context.podDiagnoser.waitMs(key),
     delayMs === 0 ? undefined : delayMs,
   ].filter((ms) => ms !== undefined);
   return requeueDelaysMs.length === 0

@@ -77,7 +77,7 @@ type ViewContext = Pick<
   | 'observationCaches'
   | 'operatorNamespace'
   | 'redactor'
-  | 'podEventDiagnoser'
+  | 'podDiagnoser'
   | 'terminatingNamespaces'
 > & {
   readonly client: KubeClient;

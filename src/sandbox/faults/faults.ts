@@ -102,7 +102,7 @@ export class SandboxFaultInjector {
       case 'quota-exceeded':
         return this.#rejectCreates(target, (type, name) => {
           const { plural } = type;
-          const detail = `exceeded quota: sandbox, requested: ${plural}=1, used: ${plural}=9, limited: ${plural}=9`;
+          const detail = `exceeded quota: sandbox, requested: ${plural}=1, used: ${plural}=12, limited: ${plural}=9`;
           return forbiddenError(qualifiedResourceName(type), name, detail);
         });
       case 'webhook-dead':

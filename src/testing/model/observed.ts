@@ -47,6 +47,7 @@ export function emptyRenderContext(kind: KindDefinition, cr: KubeObject): Render
       isServed: () => true,
       nodesRunning: () => [],
       diagnosis: () => undefined,
+      replacementVerdict: () => ({}),
       listLabeled: () => [],
       namespaceResources: () => [],
       pods: () => [],
@@ -140,6 +141,7 @@ function cacheReaderFor(cluster: ModelCluster, kind: KindDefinition, cr: KubeObj
     isServed: () => true,
     nodesRunning: () => [],
     diagnosis: () => undefined,
+    replacementVerdict: () => ({}),
     namespaceResources: () => [],
     listLabeled: <T extends KubeObject>(type: ResourceType<T>) =>
       cluster

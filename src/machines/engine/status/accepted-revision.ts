@@ -1,11 +1,14 @@
 import * as z from 'zod';
 
-/** A larger spec is not stored, because the status must also have room for the history and the checkpoint. */
+/** The limit of the stored text, because the status must also have room for the history and the checkpoint. */
 export const maxRevisionLength = 8192;
 
 /** The field `status.machine.revision`. */
 export const AcceptedRevision = z.object({
-  spec: z.string().max(maxRevisionLength).describe('Internal. Accepted spec, as JSON.'),
+  spec: z
+    .string()
+    .max(maxRevisionLength)
+    .describe('Internal. Accepted spec, as JSON. A large spec is compressed with gzip, and encoded in Base64.'),
   signature: z.string().max(64).describe('Internal. Signature that proves that the operator has accepted the spec.'),
   isOutdated: z.boolean().optional().describe('Internal. Set while the newest spec has not passed its checks.'),
   isReady: z

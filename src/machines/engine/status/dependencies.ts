@@ -82,7 +82,8 @@ function describeProblem(runbook: Runbook, { state, cause }: DependencyStatus, m
   if (state === 'Progressing') return cause?.reason === 'AddressPending' ? `waiting: ${message}` : 'being updated';
   if (state === 'Upgrading') return 'being upgraded';
   if (state !== 'Degraded') return `not Ready: ${message}`;
-  const requiresUserAction = runbook[cause?.reason ?? '']?.requiresUserAction === true;
+  const isRejected = cause?.reason === 'FailedCreate' && cause.needs === 'UserAction';
+  const requiresUserAction = isRejected || runbook[cause?.reason ?? '']?.requiresUserAction === true;
   return requiresUserAction || quotedCauseKinds.has(cause?.kind ?? '') ? `Degraded: ${message}` : 'Degraded';
 }
 

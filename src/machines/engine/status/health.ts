@@ -39,7 +39,7 @@ export function assessHealth({ plan }: KindDefinition, input: HealthInput): Heal
   const { state, workflows, isPaused } = input;
   if (state !== 'Progressing') return { label: state.split('.')[0] ?? state, health: healthWithoutChange(input) };
   const activity = findLeadingWorkflow(plan, workflows)?.activity ?? 'Progressing';
-  return { label: activity, activity, health: isPaused ? 'paused' : 'active' };
+  return { label: activity, activity, health: isPaused ? 'paused' : input.isStalled ? 'actionRequired' : 'active' };
 }
 
 function healthWithoutChange(input: HealthInput): ResourceHealth {

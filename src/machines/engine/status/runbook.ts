@@ -78,6 +78,18 @@ export const commonRunbook = (group: string): Runbook => ({
       'Kubernetes rejected the creation of a Pod. Change the resource quota, admission policy or webhook that the condition message names.',
     commands: [describeObjectCommand, 'kubectl -n $NS get resourcequota,limitrange'],
   },
+  WaitDeadlineExceeded: {
+    description:
+      'Neither the custom resource nor the object that it waits for has made progress. Repair the object that the message names last. The operator keeps waiting, and continues automatically.',
+    commands: [describeObjectCommand],
+    docsPage: 'concepts/waiting.md',
+  },
+  WaitCycle: {
+    description:
+      'The custom resources in the message wait for each other. Revert the last change of one of them, or delete the backup or restore that the message names. Report the cycle as a bug.',
+    commands: [describeObjectCommand],
+    docsPage: 'concepts/waiting.md',
+  },
   ProgressDeadlineExceeded: {
     description: 'The new Pods did not become ready before the rollout deadline. Check the Events for the cause.',
     commands: [describeObjectCommand],
@@ -167,7 +179,7 @@ export const commonRunbook = (group: string): Runbook => ({
   InvalidSpec: {
     requiresUserAction: true,
     description:
-      'The spec is invalid. Correct the field that the condition message names. The operator does not reconcile the custom resource until the spec is valid.',
+      'The spec is invalid. Correct the field that the condition message names. Until then, the operator keeps reconciling the last accepted spec, if there is one.',
     commands: [editSpecCommand],
   },
   IncompatibleState: {

@@ -18,6 +18,7 @@ import {
   type CustomResourceStatus,
   readStoredStatus,
 } from './stored-status.ts';
+import { describeOverdueWait, getProgressTime, getWaitDeadline, hasUnfinishedWork } from './wait-deadline.ts';
 
 /** An error from an action, in the form in which the status reports it. */
 export interface ActionFailure {
@@ -58,7 +59,18 @@ export function buildStatus(
   const cause = blocker === undefined ? undefined : buildCause(kind, cr, blocker, previous?.cause, now);
   const outageInput = buildOutageInput(cr, observed, decision, now, since, blocker);
   const { activeWorkflows: workflows = [], lifecycle } = observed.machineInput;
-  const stalled = stalledCondition(observed, failure, isOverdue(kind, blocker, cause, now) ? blocker : undefined);
+  const waitingFor = blocker && truncateMessage(blocker.message);
+  const progressTime =
+    cause && hasUnfinishedWork(observed.machineInput)
+      ? getProgressTime(previous, { observedGeneration: generation, cause, waitingFor, workflows }, now)
+      : undefined;
+  const { awaited = [] } = observed;
+  const isOverdue = now >= (getWaitDeadline({ cause, progressTime, awaited }) ?? Infinity);
+  const stalled = stalledCondition(
+    observed,
+    failure,
+    isOverdue ? describeOverdueWait(cr, waitingFor ?? '', awaited) : undefined,
+  );
   const health = assessHealth(kind, {
     state: decision.state,
     workflows,
@@ -93,7 +105,7 @@ export function buildStatus(
     ...omitUndefined({
       step: progress?.step,
       diagnosis: diagnoseOwnFault(kind.operator.runbook, desiredConditions),
-      waitingFor: blocker && truncateMessage(blocker.message),
+      waitingFor,
       cause,
       outages: omitIfEmpty(outages),
       workflows: omitIfEmpty(workflows),
@@ -108,7 +120,7 @@ export function buildStatus(
       ...servingAndRetryFields(observed),
       checkpoint: observed.checkpoint,
       ...signatureField(observed.checkpoint, sign),
-      ...omitUndefined({ revision: observed.revision }),
+      ...omitUndefined({ revision: observed.revision, progressTime }),
     },
   };
 }
@@ -247,20 +259,6 @@ function buildCause(
 
 /** The step status or action failure that prevents a resource from being Ready. */
 type Blocker = Pick<StepStatus, 'reason' | 'message'> & Partial<StepStatus>;
-
-/** How long an operation may wait for one object before it is Stalled. It keeps waiting afterwards. */
-const operationWaitDeadlineMs = 30 * 60_000;
-
-/** Returns true if the wait of an operation has passed its deadline. A waiting operation polls, so this needs no timer. */
-function isOverdue(
-  { plan }: KindDefinition,
-  blocker: Blocker | undefined,
-  cause: NotReadyCause | undefined,
-  now: number,
-) {
-  const isWaiting = plan.operation !== undefined && blocker?.progress === 'blocked';
-  return isWaiting && now - Date.parse(cause?.since ?? '') >= operationWaitDeadlineMs;
-}
 
 /**
  * Returns the first problem that prevents the resource from being Ready, or from being deleted. After the first

@@ -15,6 +15,8 @@ export interface MachineStatus extends PersistedState {
   readonly since: string;
   readonly attempts?: FailedJobAttempts;
   readonly retryAt?: string;
+  /** The time of the last progress (RFC 3339). Set while the resource waits with unfinished work. */
+  readonly progressTime?: string;
   /** The start of the current period of uninterrupted availability, taken from the objects' timestamps. */
   readonly servingSince?: string;
   readonly checkpoint: Checkpoint;

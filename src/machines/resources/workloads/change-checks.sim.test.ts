@@ -8,6 +8,7 @@ import {
   minimalControlPlane,
   namespace,
   withClientOverrides,
+  disableSpecValidation,
 } from '../../../../test/support/test-cluster.ts';
 import { ApiError } from '../../../kube/errors.ts';
 import { Builtin } from '../../../kube/object.ts';
@@ -180,6 +181,22 @@ it('does not continue an upgrade while its rollback is being checked', async () 
   await clock.advance(150_000);
   expect(generation()).toBe(before);
   await untilReady();
+});
+
+it('does not continue an upgrade whose rollback is part of an invalid spec', async () => {
+  const { admin, patch, until, clock, cr, typeOf, world, message } = await startCloud();
+  const release = cr('Keystone', 'cloud-keystone')?.spec?.release;
+  await disableSpecValidation(admin, typeOf(kind));
+  world.overridePodBehavior(({ metadata }) => metadata.name.startsWith('cloud-keystone-db-sync'), { runMs: 60_000 });
+  await patch({ release: '2026.2' });
+  await until(() => cr('Keystone', 'cloud-keystone')?.spec?.release === '2026.2');
+  await patch({ release, fromLater: true });
+  await clock.advance(600_000);
+  expect(message()).toContain('fromLater');
+  expect(['Glance', 'Nova'].map((each) => cr(each, `cloud-${each.toLowerCase()}`)?.spec?.release)).toEqual([
+    release,
+    release,
+  ]);
 });
 
 it('ignores a revision that the operator has not signed', async () => {

@@ -2,18 +2,29 @@
 
 import { findFirstDifference } from '../../../kube/difference.ts';
 import { findMisfit, type Misfit, type PodPlacement } from '../../../kube/node-fit.ts';
-import { Builtin, ofType, type KubeObject, type WithPodTemplate, type Workload } from '../../../kube/object.ts';
+import {
+  Builtin,
+  ofType,
+  type KubeObject,
+  type WithPodTemplate,
+  type Workload,
+  omitUndefined,
+} from '../../../kube/object.ts';
 import { isProvisioned } from '../../engine/checkpoint.ts';
-import type { HoldReport, ObjectQuery, Observation } from '../../engine/managed-resource.ts';
+import type { HoldReport, ObjectQuery, Observation, PodReplacement } from '../../engine/managed-resource.ts';
 import { getControllerRef } from '../../engine/ownership.ts';
+import type { skippableChecks } from '../../engine/request-annotations.ts';
 import type { CachedPod, RenderContext } from '../../engine/render-context.ts';
-import { isNodeUnreachable } from '../pods/pods.ts';
+import { isNodeUnreachable, isPodReady, isPodTerminating } from '../pods/pods.ts';
 import { specReplicas } from './rollout.ts';
+import { unkeyedHash } from '../../engine/digest.ts';
+import { truncateMessage } from '../../engine/status/truncate.ts';
 
 type Scope = RenderContext<unknown>;
-type Check = 'scheduling' | 'image' | 'upgrade';
+type Check = (typeof skippableChecks)[number];
+type CheckResult = Pick<Observation, 'changeHold' | 'watches' | 'pendingDiagnosis'>;
 
-const allNodes: ObjectQuery = { type: Builtin.Node };
+export const allNodes: ObjectQuery = { type: Builtin.Node };
 
 /** Returns true if the `skip-checks` annotation of the custom resource or of its parent lists the check. */
 export function isCheckSkipped(scope: Scope, check: Check): boolean {
@@ -25,18 +36,21 @@ export function isCheckSkipped(scope: Scope, check: Check): boolean {
 
 /** Returns the status of a change to `spec.<field>` that has failed a check. */
 export function reportHeldChange(scope: Scope, check: Check, field: string, cause: string): HoldReport {
-  const parent = getControllerRef(scope.cr);
-  const { kind, name } = parent ?? scope;
-  return {
-    health: 'blocked',
-    stalled: true,
-    reason: 'ChangeHeld',
-    message:
-      `A change is held because of spec.${field}: ${cause}. Correct or revert the change in ${kind}/${name}. ` +
-      `To apply it anyway, set the annotation ${scope.operator.annotations.skipChecks}=${check}`,
-    // An annotation on the parent does not trigger a reconcile.
-    ...(parent && { requeueAt: scope.now + 15_000 }),
-  };
+  const { kind, name } = getControllerRef(scope.cr) ?? scope;
+  const advice = `Correct or revert the change in ${kind}/${name}`;
+  return reportHold(
+    scope,
+    `A change is held because of spec.${field}: ${cause}. ${advice}. ${describeOverride(scope, check)}`,
+  );
+}
+
+const describeOverride = ({ operator }: Scope, check: Check): string =>
+  `To apply it anyway, set the annotation ${operator.annotations.skipChecks}=${check}`;
+
+function reportHold(scope: Scope, message: string): HoldReport {
+  // An annotation on the parent does not trigger a reconcile.
+  const poll = getControllerRef(scope.cr) && { requeueAt: scope.now + 15_000 };
+  return { health: 'blocked', stalled: true, reason: 'ChangeHeld', message, ...poll };
 }
 
 /**
@@ -66,7 +80,7 @@ export function checkWorkloadChange(
   { live, pods }: { readonly live: Workload; readonly pods: readonly CachedPod[] },
   desired: WithPodTemplate,
   replicas = 1,
-): Pick<Observation, 'changeHold' | 'watches'> {
+): CheckResult {
   const [current, ready] =
     live.kind === 'DaemonSet'
       ? [Math.min(1, live.status?.numberReady ?? 0), 1]
@@ -79,7 +93,7 @@ export function checkWorkloadChange(
   const isRestarted = findFirstDifference(after, before) !== undefined;
   const changeHold = isRestarted && ready > 0 ? holdForLostPod(scope, desired, pods) : undefined;
   if (changeHold !== undefined) return { changeHold };
-  return checkScheduling(scope, (misfitOf) => {
+  const scheduling = checkScheduling(scope, (misfitOf) => {
     // A change that lets some Pods run may repair an unhealthy workload. One that fits no node repairs nothing.
     const misfit = misfitOf(after?.spec ?? {}, isHealthy ? replicas : 1);
     // Labels and taints are how users remove a DaemonSet from nodes.
@@ -91,17 +105,79 @@ export function checkWorkloadChange(
       message: `${misfit.message}, so ${live.kind}/${live.metadata.name} could not run`,
     };
   });
+  // A rolling update of a Deployment keeps each Pod until its replacement is ready.
+  const stopsPodFirst = live.kind !== 'Deployment' || isRecreated(desired);
+  if (scheduling.changeHold !== undefined || !stopsPodFirst) return scheduling;
+  if (!isRestarted && !removesSetting(before, after)) return scheduling;
+  return { ...scheduling, ...checkReplacement(scope, live, pods, after) };
+}
+
+type PodTemplate = PodReplacement['template'] | undefined;
+
+/** The live template also has defaults, so only the settings that admission policies often require are compared. */
+function removesSetting(before: PodTemplate, after: PodTemplate): boolean {
+  const settingsOf = (template: PodTemplate) => {
+    const { priorityClassName, nodeSelector, tolerations, containers } = template?.spec ?? {};
+    const resources = containers?.map((container) => container.resources);
+    return omitUndefined({
+      labels: template?.metadata?.labels,
+      priorityClassName,
+      nodeSelector,
+      tolerations,
+      resources,
+    });
+  };
+  return findFirstDifference(settingsOf(before), settingsOf(after)) !== undefined;
+}
+
+/** Holds a restart if the API server rejects the replacement of a working Pod, or if no node has room for it. */
+function checkReplacement(
+  scope: Scope,
+  live: Workload,
+  pods: readonly CachedPod[],
+  template: PodTemplate,
+): CheckResult {
+  const pod = pods.find((each) => isPodReady(each) && !isPodTerminating(each) && !isNodeUnreachable(each));
+  const [checksAdmission, checksRoom] = [!isCheckSkipped(scope, 'admission'), !isCheckSkipped(scope, 'scheduling')];
+  if (pod === undefined || template === undefined || !(checksAdmission || checksRoom)) return {};
+  const uid = `${pod.metadata.uid}/${unkeyedHash(JSON.stringify(template))}`;
+  const pendingDiagnosis = { uid, namespace: scope.namespace, replacement: { podName: pod.metadata.name, template } };
+  const [verdict, workload] = [scope.lookup.replacementVerdict(uid), `${live.kind}/${live.metadata.name}`];
+  const findHold = (): HoldReport | undefined => {
+    if (verdict === undefined)
+      return {
+        health: 'progressing',
+        reason: 'Waiting',
+        message: `The operator is checking the new Pod of ${workload}`,
+      };
+    if (checksAdmission && verdict.rejection !== undefined)
+      return reportHold(
+        scope,
+        `A restart of ${workload} is held, because the API server rejects its new Pod: ${truncateMessage(verdict.rejection, 400)}. ` +
+          `Correct the spec, or the policy or quota that the message names. ${describeOverride(scope, 'admission')}`,
+      );
+    if (!checksRoom || verdict.misfit === undefined) return undefined;
+    return reportHeldChange(
+      scope,
+      'scheduling',
+      'resources or spec.nodeSelector',
+      `${verdict.misfit}, so ${workload} could not run`,
+    );
+  };
+  return { pendingDiagnosis, changeHold: findHold() };
+}
+
+function isRecreated(desired: WithPodTemplate): boolean {
+  return ofType(Builtin.Deployment, desired as KubeObject)?.spec?.strategy?.type === 'Recreate';
 }
 
 /** The strategy `Recreate` stops the working Pod, and starts no new one until a Pod on a lost node has terminated. */
 function holdForLostPod(scope: Scope, desired: WithPodTemplate, pods: readonly CachedPod[]): HoldReport | undefined {
-  const isRecreated = ofType(Builtin.Deployment, desired as KubeObject)?.spec?.strategy?.type === 'Recreate';
-  const lost = isRecreated ? pods.find(isNodeUnreachable) : undefined;
+  const lost = isRecreated(desired) ? pods.find(isNodeUnreachable) : undefined;
   if (lost === undefined || isCheckSkipped(scope, 'scheduling')) return undefined;
-  return {
-    ...reportHeldChange(scope, 'scheduling', '', ''),
-    message:
-      `A restart is held, because no new Pod could start while Pod/${lost.metadata.name} exists on the unreachable Node/${lost.nodeName}. ` +
+  return reportHold(
+    scope,
+    `A restart is held, because no new Pod could start while Pod/${lost.metadata.name} exists on the unreachable Node/${lost.nodeName}. ` +
       `Bring the node back online. If it is permanently lost, run 'kubectl delete node ${lost.nodeName}'`,
-  };
+  );
 }

@@ -47,11 +47,10 @@ export function deploymentRolloutStatus(live: Deployment): RolloutStatus {
   const { replicas = 0, updatedReplicas = 0, availableReplicas = 0 } = status;
   const isObserved = (status.observedGeneration ?? 0) >= (live.metadata.generation ?? 0);
   const complete = isObserved && [updatedReplicas, replicas, availableReplicas].every((count) => count === desired);
-  const failedCondition = status.conditions?.find(
-    (condition) =>
-      (condition.type === 'ReplicaFailure' && condition.status === 'True') ||
-      (condition.type === 'Progressing' && condition.status === 'False'),
-  );
+  // A rejected Pod also causes the deadline to pass, so it is the more specific cause.
+  const failedCondition =
+    status.conditions?.find((condition) => condition.type === 'ReplicaFailure' && condition.status === 'True') ??
+    status.conditions?.find((condition) => condition.type === 'Progressing' && condition.status === 'False');
   const progress = status.conditions?.find(({ type }) => type === 'Progressing')?.reason ?? '';
   return {
     complete,

@@ -143,7 +143,7 @@ export function workloadResource<Spec, T extends Workload>(
         ...(!isUnchanged &&
           checkWorkloadChange(
             scope,
-            { live: live as Workload, pods: listWorkloadPods(scope, options.id) },
+            { live: live as Workload, pods: listWorkloadPods(scope, options.id, live) },
             desired.object,
             options.replicas?.(scope.cr.spec),
           )),

@@ -1,9 +1,11 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { KubeClient } from '../../kube/client.ts';
 import { isApiError } from '../../kube/errors.ts';
 import type { Clock } from '../../kube/clock.ts';
 import type { KubeEvent } from '../../kube/object.ts';
-import type { PendingDiagnosis } from '../../machines/engine/managed-resource.ts';
+import type { PendingDiagnosis, PodReplacement, ReplacementVerdict } from '../../machines/engine/managed-resource.ts';
 import { listEventsForObject } from './list-events.ts';
+import { checkReplacement } from './replacement-check.ts';
 
 /**
  * How long to wait for a workload's Pods before reading Events. Pods normally appear immediately. If one is still
@@ -11,6 +13,10 @@ import { listEventsForObject } from './list-events.ts';
  */
 const gracePeriodMs = 5_000;
 const pollIntervalMs = 30_000;
+/** A change waits for the verdict on its replacement, so a failed check is repeated sooner. */
+const retryIntervalMs = 1_000;
+/** A check that fails for this long holds the change, so that the operator resumes its other work. */
+const retryPeriodMs = 20_000;
 /** The length of the operator's startup period. A new process reconciles every resource once within this time. */
 const startupWindowMs = 30_000;
 
@@ -20,16 +26,18 @@ const relevantReasons = new Set(['FailedCreate', 'SuccessfulCreate', 'Unhealthy'
 interface Diagnosis {
   readonly target: PendingDiagnosis;
   readonly nextPollAt: number;
-  readonly message?: string;
+  readonly message?: string | undefined;
+  readonly failingSince?: number;
+  readonly verdict?: ReplacementVerdict | undefined;
 }
 
 /**
  * Explains why admission rejects the Pods of a workload or Job, or why a Pod's probe fails. Only Events contain this
  * information, and there are too many Events to watch. The diagnoser polls them, but only while the problem has no
- * other explanation.
+ * other explanation. It also polls `checkReplacement` while the replacement of a Pod is pending.
  */
-export class PodEventDiagnoser {
-  readonly #client: Pick<KubeClient, 'list'>;
+export class PodDiagnoser {
+  readonly #client: Pick<KubeClient, 'list' | 'get' | 'create'>;
   readonly #clock: Clock;
   /**
    * Maps a custom resource key to its diagnoses. Each diagnosis holds a workload or Pod and the result of its latest
@@ -38,7 +46,7 @@ export class PodEventDiagnoser {
   readonly #diagnoses = new Map<string, readonly Diagnosis[]>();
   readonly #startedAt: number;
 
-  constructor(client: Pick<KubeClient, 'list'>, clock: Clock) {
+  constructor(client: Pick<KubeClient, 'list' | 'get' | 'create'>, clock: Clock) {
     this.#client = client;
     this.#clock = clock;
     this.#startedAt = clock.now();
@@ -46,16 +54,25 @@ export class PodEventDiagnoser {
 
   /** Returns the latest Event message that explains the workload or Pod with this UID. */
   messageFor(uid: string): string | undefined {
+    return this.#find(uid)?.message;
+  }
+
+  /** Returns the latest verdict on the replacement with this key. */
+  verdictFor(key: string): ReplacementVerdict | undefined {
+    return this.#find(key)?.verdict;
+  }
+
+  #find(uid: string): Diagnosis | undefined {
     for (const diagnoses of this.#diagnoses.values()) {
       const found = diagnoses.find(({ target }) => target.uid === uid);
-      if (found !== undefined) return found.message;
+      if (found !== undefined) return found;
     }
     return undefined;
   }
 
   /**
    * Sets the workloads and Pods to diagnose for the custom resource `key`. Then runs the Event polls that are due.
-   * Returns true if a diagnostic message changed.
+   * Returns true if a message or a verdict changed.
    */
   async refresh(key: string, pending: readonly PendingDiagnosis[], signal: AbortSignal): Promise<boolean> {
     const previous = this.#diagnoses.get(key) ?? [];
@@ -67,19 +84,22 @@ export class PodEventDiagnoser {
     const diagnoses = await Promise.all(
       pending.map(async (target): Promise<Diagnosis> => {
         const existing = previous.find((diagnosis) => diagnosis.target.uid === target.uid);
+        if (existing !== undefined && existing.nextPollAt > now) return existing;
+        if (target.replacement !== undefined)
+          return { target, ...(await this.#checkReplacement(target.namespace, target.replacement, existing, signal)) };
         // Skip the grace period for a workload that already lacked Pods when this process started.
         const predatesStartup =
           now < this.#startedAt + startupWindowMs && (target.createdAt ?? now) + gracePeriodMs < this.#startedAt;
         if (existing === undefined && !predatesStartup) return { target, nextPollAt: now + gracePeriodMs };
-        if (existing !== undefined && existing.nextPollAt > now) return existing;
         const message = await this.#readLatestMessage(target, signal);
-        return { target, nextPollAt: now + pollIntervalMs, ...(message === undefined ? {} : { message }) };
+        return { target, nextPollAt: now + pollIntervalMs, message };
       }),
     );
     this.#diagnoses.set(key, diagnoses);
-    return diagnoses.some(
-      ({ target, message }) => message !== previous.find((diagnosis) => diagnosis.target.uid === target.uid)?.message,
-    );
+    return diagnoses.some(({ target, message, verdict }) => {
+      const before = previous.find((diagnosis) => diagnosis.target.uid === target.uid);
+      return message !== before?.message || !isDeepStrictEqual(verdict, before?.verdict);
+    });
   }
 
   /** Stops polling Events for the custom resource `key` and discards the results. */
@@ -94,6 +114,26 @@ export class PodEventDiagnoser {
   waitMs(key: string): number | undefined {
     const times = (this.#diagnoses.get(key) ?? []).map(({ nextPollAt }) => nextPollAt);
     return times.length === 0 ? undefined : Math.max(0, Math.min(...times) - this.#clock.now());
+  }
+
+  async #checkReplacement(
+    namespace: string,
+    replacement: PodReplacement,
+    existing: Diagnosis | undefined,
+    signal: AbortSignal,
+  ): Promise<Omit<Diagnosis, 'target'>> {
+    const { verdict: previous = {}, failingSince = this.#clock.now() } = existing ?? {};
+    const after = (ms: number) => ({ nextPollAt: this.#clock.now() + ms });
+    try {
+      const verdict = await checkReplacement(this.#client, namespace, replacement, signal);
+      return { verdict, ...after(verdict === undefined ? retryIntervalMs : pollIntervalMs) };
+    } catch (error) {
+      if (!isApiError(error)) throw error;
+      // Keep a hold through a failed check, but do not let a change start on an old verdict.
+      if (Object.keys(previous).length > 0) return { verdict: previous, ...after(pollIntervalMs) };
+      if (this.#clock.now() < failingSince + retryPeriodMs) return { failingSince, ...after(retryIntervalMs) };
+      return { verdict: { rejection: error.message }, ...after(pollIntervalMs) };
+    }
   }
 
   async #readLatestMessage(target: PendingDiagnosis, signal: AbortSignal): Promise<string | undefined> {

@@ -4,7 +4,7 @@ import type { KubeObject } from '../../kube/object.ts';
 import { VirtualClock } from '../../kube/virtual-clock.ts';
 import { memcached } from '../../machines/kinds/memcached.ts';
 import type { ReconcileContext } from './context.ts';
-import { PodEventDiagnoser } from './pod-event-diagnoser.ts';
+import { PodDiagnoser } from './pod-diagnoser.ts';
 import { reconcile } from './reconcile.ts';
 
 const pending = [{ uid: 'u1', namespace: 'ns' }];
@@ -19,14 +19,11 @@ function setUpDiagnoser(...events: readonly object[]) {
     requests.push(fieldSelector);
     return Promise.resolve({ items: items as unknown as KubeObject[], metadata: {} });
   };
-  const diagnoser = new PodEventDiagnoser(
-    { list } as unknown as ConstructorParameters<typeof PodEventDiagnoser>[0],
-    clock,
-  );
+  const diagnoser = new PodDiagnoser({ list } as unknown as ConstructorParameters<typeof PodDiagnoser>[0], clock);
   return { clock, requests, diagnoser };
 }
 
-describe('PodEventDiagnoser', () => {
+describe('PodDiagnoser', () => {
   it('lists Events after the grace period and then every 30 seconds', async () => {
     const { clock, requests, diagnoser } = setUpDiagnoser({ reason: 'FailedCreate', note: 'exceeded quota' });
     expect(await diagnoser.refresh('k', pending, signal)).toBe(false);
@@ -77,7 +74,7 @@ describe('PodEventDiagnoser', () => {
   it('reports nothing if it lacks permission to list Events', async () => {
     const clock = new VirtualClock();
     const list = () => Promise.reject(new ApiError('Forbidden', 'no'));
-    const diagnoser = new PodEventDiagnoser({ list }, clock);
+    const diagnoser = new PodDiagnoser({ list, get: list, create: list }, clock);
     await diagnoser.refresh('k', pending, signal);
     await clock.advance(5_000);
     expect(await diagnoser.refresh('k', pending, signal)).toBe(false);
@@ -95,7 +92,7 @@ it('a deleted custom resource leaves no diagnosis, observation or error count in
   const context = {
     caches,
     observationCaches,
-    podEventDiagnoser: diagnoser,
+    podDiagnoser: diagnoser,
     transientErrorCounts,
   } as unknown as ReconcileContext;
   await reconcile(context, memcached, key, { type: 'Resync' }, signal);
