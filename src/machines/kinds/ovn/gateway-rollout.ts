@@ -9,16 +9,12 @@ import { type Hold, type HoldReport, type ManagedResource, type PendingAction } 
 import { managedResourceName, type CachedPod, type RenderContext } from '../../engine/render-context.ts';
 import { isAffinityChanged } from '../../openstack/nodes/group-rollout.ts';
 import { nameForGroup } from '../../openstack/nodes/node-groups.ts';
-import { isPodReady, podReadinessTimes } from '../../resources/pods/pods.ts';
 import { rollingDaemonSetStatus } from '../../resources/workloads/daemon-set-rollout.ts';
 import { getDaemonSetPods, nodeNamesOf } from '../../resources/workloads/daemon-set.ts';
-import { isServing, readRolloutBudget } from '../../resources/workloads/rollout-budget.ts';
+import { isServing, readRolloutBudget, brokenAt, isRolloutPaused } from '../../resources/workloads/rollout-budget.ts';
 import { openVSwitchAgent, ovnControllerId, type NodeNetworkSpec } from './node-network.ts';
 
 type Scope = RenderContext<NodeNetworkSpec>;
-
-/** An agent can be unready for this long without a fault, because a change can also restart the southbound database. */
-const unreadyGraceMs = 120_000;
 
 /** The live state of one agent. */
 interface AgentState {
@@ -27,7 +23,7 @@ interface AgentState {
   readonly pods: readonly CachedPod[];
   /** True if Kubernetes still has to replace or create a Pod. */
   readonly isRolling: boolean;
-  /** True if a rollout can continue without an update of the DaemonSet. Lost nodes can use up its `maxUnavailable`. */
+  /** True if a rollout can continue without an update of the DaemonSet. It may be paused, or lost nodes can use up its budget. */
   readonly canProgress: boolean;
   /** True if an unfinished rollout has already replaced a Pod, or if a Pod is missing because it cannot be created. */
   readonly hasStarted: boolean;
@@ -87,12 +83,6 @@ function holdForAgent<Spec>(
   return { ...waitingFor<Spec>(() => awaited)(pending), ...(requeueAt !== Infinity && { requeueAt }) };
 }
 
-/** Returns the time from which a Pod counts as broken, in milliseconds since the epoch. */
-function brokenAt(pod: CachedPod): number {
-  if (isPodReady(pod)) return Infinity;
-  return (podReadinessTimes(pod).since ?? Date.parse(pod.metadata.creationTimestamp ?? '')) + unreadyGraceMs;
-}
-
 /** Returns the state of both agents, and the number of reachable gateway nodes. */
 function readAgents(scope: Scope): { controller: AgentState; openVSwitch: AgentState; gateways: number } {
   const groups = listGatewayControllerIds(scope).map((id) => readDaemonSet(scope, id));
@@ -122,14 +112,14 @@ function readDaemonSet(scope: Scope, id: string) {
   if (live === undefined)
     return { pods: [], nodes: 0, isRolling: false, canProgress: false, hasStarted: false, isStopped: false };
   const pods = getDaemonSetPods(scope, id, live);
-  const isRolling = live.spec?.updateStrategy?.type !== 'OnDelete' && rollingDaemonSetStatus(live, pods).rolling;
+  const isRolling = readRolloutBudget(live) !== undefined && rollingDaemonSetStatus(live, pods).rolling;
   const revisions = new Set(pods.reachable.map(({ metadata }) => metadata.labels?.[KubernetesLabel.revision]));
   const nodes = pods.total - pods.unreachableNodes.length;
   return {
     pods: pods.reachable,
     nodes,
     isRolling,
-    canProgress: isRolling && Number(readRolloutBudget(live)) > pods.unreachableNodes.length,
+    canProgress: isRolling && !isRolloutPaused(live) && Number(readRolloutBudget(live)) > pods.unreachableNodes.length,
     hasStarted: isRolling && (revisions.size > 1 || pods.reachable.length < nodes),
     isStopped: isRolling && pods.lostInRollout.length > 0,
   };

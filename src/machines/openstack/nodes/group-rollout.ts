@@ -6,7 +6,8 @@ import type { Action, Hold, ManagedResource } from '../../engine/managed-resourc
 import { hasPassed, type RenderContext } from '../../engine/render-context.ts';
 import { hasTooManyUnreachableNodes, rollingDaemonSetStatus } from '../../resources/workloads/daemon-set-rollout.ts';
 import { getDaemonSetPods } from '../../resources/workloads/daemon-set.ts';
-import { isServing, listUpdatedPods } from '../../resources/workloads/rollout-budget.ts';
+import { isServing, listUpdatedPods, soakedAt } from '../../resources/workloads/rollout-budget.ts';
+import { isCheckSkipped } from '../../resources/workloads/change-checks.ts';
 
 /** Kubernetes detects a lost node within this time. A canary that is only unready then no longer delays other groups. */
 const detectionMs = 120_000;
@@ -69,7 +70,8 @@ function getCanaryDeadline<Spec>(scope: RenderContext<Spec>, group: ManagedResou
   if (state === undefined) return undefined;
   const { pods, isRolling, updated } = state;
   if (pods.lostInRollout.length > 0) return Infinity;
-  if (updated.some(isServing) || hasTooManyUnreachableNodes(pods)) return undefined;
+  if (hasTooManyUnreachableNodes(pods)) return undefined;
+  if (updated.some(isServing)) return isCheckSkipped(scope, 'canary') ? undefined : Math.min(...updated.map(soakedAt));
   if (updated.length === 0) return isRolling && pods.total > pods.unreachableNodes.length ? Infinity : undefined;
   return Math.min(...updated.map(({ metadata }) => Date.parse(metadata.creationTimestamp ?? ''))) + detectionMs;
 }

@@ -7,15 +7,16 @@ import type { CelValidationRule } from '../../engine/kind.ts';
 import { type ManagedResource, type Observation, unneeded } from '../../engine/managed-resource.ts';
 import { selectorLabels } from '../../engine/ownership.ts';
 import { cachedPerContext, type CachedPod, type RenderContext } from '../../engine/render-context.ts';
-import { daemonSetResource, type DaemonSetOptions } from '../../resources/workloads/daemon-set.ts';
+import { daemonSetResource, type DaemonSetOptions, type DaemonSpec } from '../../resources/workloads/daemon-set.ts';
 import { resourcePerName } from '../../resources/for-each.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
 import { isPodTerminating, listComponentPods } from '../../resources/pods/pods.ts';
 import { celValidations, patternStringField, labelSelectorField } from '../config/spec-fields.ts';
 import { openStackOperator } from '../operator.ts';
-import { negateSelectors, toTerm } from '../../../kube/node-selector-terms.ts';
+import { negateSelectors, toTerm, matchesTerm } from '../../../kube/node-selector-terms.ts';
 import { withHold } from '../../engine/holds.ts';
 import { holdForOtherGroups } from './group-rollout.ts';
+import { moveEntry, noNodesTerm, withGradualMove } from './group-move.ts';
 
 /** The node group for all nodes that no other group selects. It exists even if the spec does not list it. */
 export const defaultGroupName = 'default';
@@ -75,6 +76,14 @@ export function getNodeGroup<Group>({ nodeGroups = [] }: NodeGroupsSpec<Group>, 
   return (nodeGroups.find((group) => group.name === name) ?? { name }) as NodeGroup & Partial<Group>;
 }
 
+/** Returns the names of the groups that select a node. There is more than one if selectors overlap. */
+function listGroupsOfNode({ nodeGroups = [] }: NodeGroupsSpec<unknown>, labels: Record<string, string> | undefined) {
+  const names = nodeGroups.flatMap(({ name, selector }) =>
+    selector && matchesTerm(toTerm(selector), labels) ? name : [],
+  );
+  return names.length === 0 ? [defaultGroupName] : names;
+}
+
 /** Returns the name of the node group whose DaemonSet created the Pod. */
 export function nodeGroupOf(pod: CachedPod): string {
   return pod.metadata.labels?.[openStackOperator.labels.nodeGroup] ?? defaultGroupName;
@@ -89,7 +98,7 @@ export function nameForGroup(name: string, group: string): string {
  * Declares one DaemonSet per node group. The Pods of all groups have the component label `id`. The `observe` function
  * of the result summarizes all DaemonSets, so that other resources can wait for them.
  */
-export function nodeGroupDaemonSets<Spec extends NodeGroupsSpec<unknown>>(options: {
+export function nodeGroupDaemonSets<Spec extends NodeGroupsSpec<unknown> & DaemonSpec>(options: {
   readonly id: string;
   readonly suffix?: string;
   readonly daemonSet: (group: string) => Omit<DaemonSetOptions<Spec>, 'id' | 'suffix' | 'podLabels'>;
@@ -127,7 +136,19 @@ export function nodeGroupDaemonSets<Spec extends NodeGroupsSpec<unknown>>(option
   ]);
   const hold = holdForOtherGroups(listGroups);
   const instances = cachedPerContext((scope: RenderContext<Spec>) =>
-    listGroups(scope).map((group) => withHold(group, hold)),
+    listGroups(scope).map((group) =>
+      withGradualMove(withHold(group, hold), {
+        component: id,
+        isLeaving: (spec, { metadata }) => {
+          const groups = listGroupsOfNode(spec, metadata.labels);
+          return (
+            groups.every((name) => nameForGroup(id, name) !== group.id) &&
+            groups.some((name) => options.isEnabled?.(spec, name) !== false)
+          );
+        },
+        maxUnavailable: (spec) => spec.nodeRollout?.maxUnavailable ?? 1,
+      }),
+    ),
   );
   return {
     ...defaultGroup,
@@ -142,9 +163,6 @@ export function nodeGroupDaemonSets<Spec extends NodeGroupsSpec<unknown>>(option
 function distanceFromDone({ completed, health, action, isUnneeded }: Observation): number {
   return [isUnneeded !== true, action !== undefined, health !== 'ready', !completed].lastIndexOf(true);
 }
-
-/** A term that matches no node. A node affinity needs a term even if the selectors leave no node for the default group. */
-const noNodesTerm = ['Exists', 'DoesNotExist'].map((operator) => ({ key: 'kubernetes.io/hostname', operator }));
 
 /**
  * Returns the affinity that confines a group's Pods to its nodes. The anti-affinity allows one Pod of the agent on each
@@ -186,6 +204,10 @@ interface WaitingPod {
   readonly overlapAt: number;
 }
 
+function isReleasingNodes({ checkpoint }: RenderContext<unknown>, component: string, group: string): boolean {
+  return moveEntry(nameForGroup(component, group)).read(checkpoint) !== undefined;
+}
+
 function listWaitingPods<Spec>(scope: RenderContext<Spec>, component: string): WaitingPod[] {
   const pods = listComponentPods(scope, component);
   const podsByNode = Map.groupBy(pods, ({ nodeName }) => nodeName);
@@ -196,7 +218,10 @@ function listWaitingPods<Spec>(scope: RenderContext<Spec>, component: string): W
     const running = podsByNode.get(node)?.find((other) => nodeGroupOf(other) !== group);
     if (running === undefined) return [];
     const runningGroup = nodeGroupOf(running);
-    const isMoving = isPodTerminating(running) || [group, runningGroup].includes(defaultGroupName);
+    const isMoving =
+      isPodTerminating(running) ||
+      [group, runningGroup].includes(defaultGroupName) ||
+      isReleasingNodes(scope, component, runningGroup);
     const overlapAt = isMoving ? Infinity : Date.parse(metadata.creationTimestamp ?? '') + overlapGraceMs;
     return [{ node, group, runningGroup, overlapAt }];
   });
@@ -235,7 +260,8 @@ function explainWaitingPod<Spec>(
   const overlapAt = waiting?.overlapAt ?? Infinity;
   if (overlapAt <= scope.now) return { ...observation, ...findNodeGroupOverlap(scope, component), stalled: true };
   // A Pod that has been Pending for long is reported as stalled. Keep the message of kube-scheduler in that case.
-  if (observation.stalled === true) return observation;
+  const waitsForTurn = waiting !== undefined && isReleasingNodes(scope, component, waiting.runningGroup);
+  if (observation.stalled === true && !waitsForTurn) return observation;
   return {
     ...observation,
     reason: 'RollingOut',
@@ -243,6 +269,7 @@ function explainWaitingPod<Spec>(
       waiting === undefined
         ? `A node is moving to the node group '${group}', and its new Pod is waiting to be scheduled`
         : `Node/${waiting.node} is moving from the node group '${waiting.runningGroup}' to '${group}'`,
+    stalled: false,
     warning: false,
     isFault: false,
     requeueAt: Math.min(observation.requeueAt ?? Infinity, overlapAt, scope.now + overlapGraceMs),

@@ -5,6 +5,7 @@ import {
   startComputeCluster,
   templateGeneration,
   type ComputeCluster,
+  networkNodeLabel,
 } from '../../../../test/support/compute-cluster.ts';
 import { conditionOf, isReady } from '../../../../test/support/test-cluster.ts';
 import { byTier } from '../../../../test/support/tier.ts';
@@ -142,6 +143,90 @@ it('the only node of a group stops the other groups if it is lost, but not if it
   cloud.breakAgent('c-ovn-controller-n2', 'n2');
   await setInterface('eth2');
   await cloud.waitFor(() => generations() === '4,2,2');
+});
+
+it('a canary that disconnects its node 45 seconds after it is ready stops the rollout', async () => {
+  cloud = await startComputeCluster();
+  await cloud.change({ ovnNetwork: { podLabels, nodeRollout: { maxUnavailable: '100%' } } });
+  await cloud.waitFor(() => cloud.podsOf(ovs).filter(isFaulty).some(isReady));
+  await cloud.clock.advance(45_000);
+  const { lost, pass } = disconnectNodes(ovs);
+  await pass();
+  expectStoppedAt(lost);
+});
+
+const rack = (name: string, ...values: string[]) => ({
+  name,
+  selector: { matchExpressions: [{ key: 'kubernetes.io/hostname', operator: 'In', values }] },
+});
+
+it.each([
+  { edit: 'a new group', before: [], after: [rack('a', 'n1', 'n2', 'n3')] },
+  { edit: 'a wider selector', before: [rack('a', 'n9')], after: [rack('a', 'n1', 'n2', 'n3', 'n9')] },
+  { edit: 'a renamed group', before: [rack('b', 'n1', 'n2', 'n3')], after: [rack('a', 'n1', 'n2', 'n3')] },
+])('$edit that disconnects its first node gets no other node until the revert', async ({ before, after }) => {
+  cloud = await startComputeCluster();
+  const daemonSets = ['', '-a', '-b'].map((suffix) => `c-ovn-controller${suffix}`);
+  const listWorking = () => daemonSets.flatMap(cloud.podsOf).filter(isReady).map(nodeOf).sort();
+  const settle = async (groups: readonly object[]) => {
+    await cloud.change({ nodeGroups: groups.length === 0 ? null : groups });
+    await cloud.clock.advance(5000);
+    await cloud.waitFor(() => isReady(cloud.controlPlane()) && listWorking().length === 4);
+  };
+  await settle(before);
+  const { lost, pass } = disconnectNodes('c-ovn-controller-a', () => true);
+  await cloud.change({ nodeGroups: after });
+  await pass();
+  await cloud.withOperatorStopped(() => cloud.change({ nodeGroups: after }));
+  await pass();
+  expectStoppedAt(lost);
+  expect(listWorking()).toEqual(['n2', 'n3', 'n4']);
+
+  await cloud.change({ nodeGroups: before.length === 0 ? null : before });
+  await cloud.clock.advance(30_000);
+  lost.get('n1')?.();
+  await settle(before);
+  expect(cloud.podsOf('c-ovn-controller-a')).toEqual([]);
+});
+
+it('moves nodes while a node of another group is lost, and passes a canary that leaves the cloud', async () => {
+  cloud = await startComputeCluster();
+  const groups = [rack('b', 'n4')];
+  await cloud.change({ nodeGroups: groups });
+  await cloud.waitFor(() => cloud.updatedNodes('c-ovn-controller-b').length === 1 && isReady(cloud.controlPlane()));
+  cloud.loseNode('n4');
+  cloud.breakAgent('c-ovn-controller-a', 'n1');
+  await cloud.change({ nodeGroups: [...groups, rack('a', 'n1', 'n2', 'n3')] });
+  await cloud.clock.advance(180_000);
+  expect(cloud.podsOf('c-ovn-controller-a').filter(isBound).map(nodeOf)).toEqual(['n1']);
+  await cloud.admin.mergePatch(Builtin.Node, { name: 'n1' }, { metadata: { labels: { [networkNodeLabel]: null } } });
+  await cloud.waitFor(() => cloud.updatedNodes('c-ovn-controller-a').join() === 'n2,n3');
+});
+
+it('swaps the nodes of two groups with at most one node of each group down', async () => {
+  cloud = await startComputeCluster({ nodeGroups: [rack('a', 'n1', 'n2')] });
+  const listServing = () =>
+    ['c-nova-compute', 'c-nova-compute-a']
+      .flatMap(cloud.podsOf)
+      .filter((pod) => isReady(pod) && !pod.metadata.deletionTimestamp);
+  await cloud.change({ nodeGroups: [rack('a', 'n3', 'n4')] });
+  await cloud.waitFor(() => {
+    expect(listServing().length).toBeGreaterThanOrEqual(2);
+    return cloud.updatedNodes('c-nova-compute-a').join() === 'n3,n4' && isReady(cloud.controlPlane());
+  });
+  expect(cloud.updatedNodes('c-nova-compute')).toEqual(['n1', 'n2']);
+});
+
+it('a node whose agent was already broken does not block the others', async () => {
+  cloud = await startComputeCluster();
+  cloud.breakCompute('n4');
+  await cloud.clock.advance(180_000);
+  await cloud.change({ nova: { podLabels } });
+  await cloud.waitFor(() => {
+    const working = cloud.podsOf('c-nova-compute').filter((pod) => isReady(pod) && !pod.metadata.deletionTimestamp);
+    expect(working.length).toBeGreaterThanOrEqual(2);
+    return working.filter(isFaulty).length === 3;
+  });
 });
 
 const controller = 'c-ovn-controller-east';

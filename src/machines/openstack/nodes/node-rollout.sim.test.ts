@@ -315,7 +315,8 @@ describe('a rollout with maxUnavailable 100%', () => {
       const resources = { ovnController: { requests: { memory: '77Gi' } } };
       const isTooLarge = () => JSON.stringify(cloud.get(Builtin.DaemonSet, eastController)?.spec).includes('77Gi');
       cloud.world.api.admissionHooks.add(({ kind }, name) => {
-        if (kind === 'Pod' && name.startsWith(eastController) && isTooLarge())
+        // The operator's dry run passes, as it does if another Pod takes the quota afterwards.
+        if (kind === 'Pod' && name.startsWith(eastController) && !name.endsWith('-next') && isTooLarge())
           throw forbiddenError('pods', name, 'exceeded quota');
       });
       await cloud.change({ nodeGroups: [{ ...nodeGroups[0], resources }, nodeGroups[1]] });

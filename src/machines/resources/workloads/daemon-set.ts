@@ -1,17 +1,33 @@
+import * as z from 'zod';
 import type { V1PodSpec, V1Toleration } from '@kubernetes/client-node';
 import { memoizeByIdentity } from '../../../kube/memoize.ts';
 import { Builtin, type DaemonSet } from '../../../kube/object.ts';
 import type { ExternalWatch, ManagedResource, Observation } from '../../engine/managed-resource.ts';
-import { managedResourceName, type RenderContext, type CachedPod } from '../../engine/render-context.ts';
+import {
+  managedResourceName,
+  type RenderContext,
+  type CachedPod,
+  cachedPerContext,
+  hasPassed,
+} from '../../engine/render-context.ts';
 import { rollingDaemonSetStatus, onDeleteDaemonSetStatus, type DaemonSetPods } from './daemon-set-rollout.ts';
 import { isPodReady, isNodeUnreachable, findUnreadyPod, listWorkloadPods, findPodFailure } from '../pods/pods.ts';
 import { compareNodeSet } from './node-set.ts';
-import { computeRolloutBudget, readRolloutBudget } from './rollout-budget.ts';
+import {
+  computeRolloutBudget,
+  readRolloutBudget,
+  brokenAt,
+  getSoakEnd,
+  isRolloutPaused,
+  type RolloutBudgetInput,
+} from './rollout-budget.ts';
 import { describeSettledRollout, findPodsLostInRollout } from './rollout-losses.ts';
 import { workloadResource, type WorkloadOptions } from './workload.ts';
+import { defineEntryPerResource, withEntries } from '../../engine/checkpoint-entry.ts';
+import { isCheckSkipped } from './change-checks.ts';
 
 /** The fields of a custom resource that apply to all of its DaemonSets. */
-interface DaemonSpec {
+export interface DaemonSpec {
   readonly nodeRollout?: { readonly maxUnavailable?: number | string | undefined } | undefined;
   readonly networkPolicy?: object | undefined;
 }
@@ -25,6 +41,11 @@ export interface DaemonSetOptions<Spec> extends WorkloadOptions<Spec> {
   readonly redundancyGroups?: (scope: RenderContext<Spec>) => readonly (readonly string[])[];
 }
 
+/** The nodes whose Pod was broken when the current rollout started. */
+const brokenNodesEntry = defineEntryPerResource('broken-nodes', 'resource', z.array(z.string()));
+/** If the skipped nodes recover together, Kubernetes can exceed `maxUnavailable` by this number. */
+const maxSkippedNodes = 3;
+
 /** Declares a DaemonSet that counts as ready once it is rolled out on all reachable nodes (ADR 32). */
 export function daemonSetResource<Spec>(options: DaemonSetOptions<Spec>): ManagedResource<Spec> {
   const isOnDelete = (scope: RenderContext<Spec>): boolean => options.updateStrategy?.(scope.cr.spec) === 'OnDelete';
@@ -33,7 +54,10 @@ export function daemonSetResource<Spec>(options: DaemonSetOptions<Spec>): Manage
       namespace: scope.namespace,
       name: managedResourceName(scope, options.suffix ?? options.id),
     });
-  const withBudget = (budget: (scope: RenderContext<Spec>) => number | string | undefined) =>
+  const withBudget = (
+    budget: (scope: RenderContext<Spec>) => number | string | undefined,
+    isPaused: (scope: RenderContext<Spec>) => boolean,
+  ) =>
     workloadResource(
       { ...options, pod: (scope) => withLostNodeTolerations(options.pod(scope)), extraAnnotations: describeLimit },
       Builtin.DaemonSet,
@@ -47,22 +71,62 @@ export function daemonSetResource<Spec>(options: DaemonSetOptions<Spec>): Manage
       (scope) => ({
         updateStrategy: isOnDelete(scope)
           ? { type: 'OnDelete' }
-          : { type: 'RollingUpdate', rollingUpdate: { maxUnavailable: budget(scope), maxSurge: 0 } },
+          : {
+              type: isPaused(scope) ? 'OnDelete' : 'RollingUpdate',
+              rollingUpdate: { maxUnavailable: budget(scope), maxSurge: 0 },
+            },
       }),
     );
-  const withLiveBudget = withBudget((scope) => readRolloutBudget(getLive(scope)));
-  const resource = withBudget((scope) =>
-    computeRolloutBudget({
-      live: getLive(scope),
-      pods: getDaemonSetPods(scope, options.id, getLive(scope)),
+  const withLiveBudget = withBudget(
+    (scope) => readRolloutBudget(getLive(scope)),
+    (scope) => isRolloutPaused(getLive(scope)),
+  );
+  const brokenEntry = brokenNodesEntry(options.id);
+  const readRollout = cachedPerContext((scope: RenderContext<Spec>) => {
+    const live = getLive(scope);
+    const pods = getDaemonSetPods(scope, options.id, live);
+    const hasPendingChange = () => withLiveBudget.observe(scope).action !== undefined;
+    const listBrokenBefore = (): readonly string[] => {
+      if (live !== undefined && rollingDaemonSetStatus(live, pods).rolling)
+        return brokenEntry.read(scope.checkpoint) ?? [];
+      const broken = pods.reachable.filter((pod) => !isPodReady(pod) && hasPassed(scope, brokenAt(pod)));
+      return broken.length > 0 && hasPendingChange() ? nodeNamesOf(broken).slice(0, maxSkippedNodes) : [];
+    };
+    const input: RolloutBudgetInput = {
+      live,
+      pods,
       maxUnavailable: (scope.cr.spec as DaemonSpec).nodeRollout?.maxUnavailable ?? 1,
       listRedundancyGroups: () => options.redundancyGroups?.(scope) ?? [],
-      hasPendingChange: () => withLiveBudget.observe(scope).action !== undefined,
-    }),
+      brokenBefore: listBrokenBefore(),
+      hasPendingChange,
+    };
+    const soakEnd = getSoakEnd(input);
+    const isPaused =
+      soakEnd !== undefined && !hasPassed(scope, soakEnd) && !isCheckSkipped(scope, 'canary') && !hasPendingChange();
+    return {
+      budget: computeRolloutBudget(input),
+      brokenBefore: input.brokenBefore,
+      pausedUntil: isPaused ? soakEnd : undefined,
+    };
+  });
+  const resource = withBudget(
+    (scope) => readRollout(scope).budget,
+    (scope) => readRollout(scope).pausedUntil !== undefined,
   );
   return {
     ...resource,
-    observe: (scope) => withNodeDiagnosis(scope, options, resource.observe(scope)),
+    observe: (scope) => {
+      const { brokenBefore, pausedUntil = Infinity } = readRollout(scope);
+      const observation = withNodeDiagnosis(scope, options, resource.observe(scope));
+      const soak = pausedUntil !== Infinity && {
+        message: `${observation.message}; the other nodes follow if the first one stays ready`,
+        requeueAt: Math.min(observation.requeueAt ?? Infinity, pausedUntil),
+      };
+      return withEntries(
+        { ...observation, ...soak },
+        brokenEntry.write(brokenBefore.length === 0 ? undefined : brokenBefore),
+      );
+    },
     watches: (scope) => listNodeWatches(listOwnPods(scope, options)),
   };
 }

@@ -2,16 +2,18 @@
 import type { DaemonSet } from '../../../kube/object.ts';
 import { KubernetesLabel, templateGenerationAnnotation } from '../../engine/annotations.ts';
 import type { CachedPod } from '../../engine/render-context.ts';
-import { isPodReady, isPodTerminating } from '../pods/pods.ts';
-import { hasTooManyUnreachableNodes, type DaemonSetPods } from './daemon-set-rollout.ts';
+import { isPodReady, isPodTerminating, podReadinessTimes } from '../pods/pods.ts';
+import { hasTooManyUnreachableNodes, type DaemonSetPods, rollingDaemonSetStatus } from './daemon-set-rollout.ts';
 
-interface RolloutBudgetInput {
+export interface RolloutBudgetInput {
   readonly live: DaemonSet | undefined;
   readonly pods: DaemonSetPods;
   /** The user's limit: a number of nodes, or a percentage such as `20%`. */
   readonly maxUnavailable: number | string;
   /** Returns groups of nodes. One node of each group must keep its Pod running. */
   readonly listRedundancyGroups: () => readonly (readonly string[])[];
+  /** The reachable nodes whose Pod was already broken when the rollout started. */
+  readonly brokenBefore: readonly string[];
   /** Returns true if the operator is about to change another field of the DaemonSet. */
   readonly hasPendingChange: () => boolean;
 }
@@ -21,6 +23,48 @@ export function readRolloutBudget(live: DaemonSet | undefined): number | string 
   return live?.spec?.updateStrategy?.rollingUpdate?.maxUnavailable;
 }
 
+/** Returns true if the operator has paused the rollout. A user's `OnDelete` strategy has no budget. */
+export function isRolloutPaused(live: DaemonSet | undefined): boolean {
+  return live?.spec?.updateStrategy?.type === 'OnDelete' && readRolloutBudget(live) !== undefined;
+}
+
+/** A canary must be ready for this long. Kubernetes needs up to 50 s to detect that its node is disconnected. */
+const soakMs = 60_000;
+/** A Pod can be unready for this long without a fault, for example while a database restarts. */
+const unreadyGraceMs = 120_000;
+
+/** Returns the time at which a Pod has passed as a canary, in milliseconds since the epoch. It is Infinity if unready. */
+export function soakedAt(pod: CachedPod): number {
+  return isServing(pod) ? (podReadinessTimes(pod).since ?? 0) + soakMs : Infinity;
+}
+
+/** Returns the time from which a Pod counts as broken, in milliseconds since the epoch. It is Infinity if ready. */
+export function brokenAt(pod: CachedPod): number {
+  if (isPodReady(pod)) return Infinity;
+  return (podReadinessTimes(pod).since ?? Date.parse(pod.metadata.creationTimestamp ?? '')) + unreadyGraceMs;
+}
+
+/**
+ * Returns until when a rollout waits for its canary, in milliseconds since the epoch. The result is Infinity while no
+ * canary is ready, and undefined if the rollout has no canary or no other Pod to protect.
+ */
+export function getSoakEnd({ live, pods, brokenBefore }: RolloutBudgetInput): number | undefined {
+  if (live === undefined || !rollingDaemonSetStatus(live, pods).rolling) return undefined;
+  // Let Kubernetes stop the canary before the rollout is paused.
+  if (live.status?.observedGeneration !== live.metadata.generation && !isRolloutPaused(live)) return undefined;
+  const [first] = listUpdatedPods(live, pods);
+  const { updated = [], outdated = [] } = Object.groupBy(pods.reachable, (pod) =>
+    first !== undefined && revisionOf(pod) === revisionOf(first) ? 'updated' : 'outdated',
+  );
+  const isCanary = (pod: CachedPod) => pod.nodeName !== undefined && !brokenBefore.includes(pod.nodeName);
+  const isBeingReplaced =
+    [...updated, ...outdated.filter(isPodTerminating)].some(isCanary) ||
+    updated.some((pod) => pod.nodeName === undefined) ||
+    pods.reachable.length + pods.unreachable.length < pods.total;
+  if (!isBeingReplaced || !outdated.some(isServing)) return undefined;
+  return Math.min(...updated.map(soakedAt));
+}
+
 /** Returns true if the Pod is ready and is not being deleted. */
 export const isServing = (pod: CachedPod): boolean => isPodReady(pod) && !isPodTerminating(pod);
 const revisionOf = (pod: CachedPod) => pod.metadata.labels?.[KubernetesLabel.revision];
@@ -28,15 +72,20 @@ const revisionOf = (pod: CachedPod) => pod.metadata.labels?.[KubernetesLabel.rev
 /**
  * Returns the `maxUnavailable` of a DaemonSet. A rollout stops one working Pod (the canary), and widens to the user's
  * limit when an updated Pod is ready. Kubernetes counts the Pods of unreachable nodes as unavailable, so they are added,
- * unless the rollout may have disconnected a node.
+ * unless the rollout may have disconnected a node. So are the Pods that were already broken, unless there are redundancy groups.
  */
 export function computeRolloutBudget(input: RolloutBudgetInput): number {
   const { live, pods } = input;
   // Kubernetes rejects a budget of 0. The lost node uses up a budget of 1.
   if (pods.lostInRollout.length > 0) return 1;
   const unreachable = pods.unreachableNodes.length;
-  const limit = toNodeCount(input.maxUnavailable, pods.total) + (hasTooManyUnreachableNodes(pods) ? 0 : unreachable);
-  const canary = 1 + unreachable;
+  // If a broken Pod recovers, Kubernetes can use its share before the budget is lowered. That must not stop a whole group.
+  const isSkipped = ({ nodeName = '' }: CachedPod) =>
+    input.brokenBefore.includes(nodeName) && input.listRedundancyGroups().flat().length === 0;
+  const broken = pods.reachable.filter((pod) => !isServing(pod) && isSkipped(pod)).length;
+  const limit =
+    toNodeCount(input.maxUnavailable, pods.total) + broken + (hasTooManyUnreachableNodes(pods) ? 0 : unreachable);
+  const canary = 1 + unreachable + broken;
   if (limit <= canary || live === undefined) return Math.min(limit, canary);
 
   const groups = input
@@ -48,7 +97,7 @@ export function computeRolloutBudget(input: RolloutBudgetInput): number {
   const limitForRedundancy = limitFor(groups);
   // A node that was broken before the change must not take the place of the canary.
   if (input.hasPendingChange())
-    return Math.min(limitForRedundancy, canary + pods.reachable.filter((pod) => !isServing(pod)).length);
+    return Math.min(limitForRedundancy, 1 + unreachable + pods.reachable.filter((pod) => !isServing(pod)).length);
 
   const updated = listUpdatedPods(live, pods).filter(isServing);
   const [first] = updated;
@@ -65,7 +114,7 @@ export function listUpdatedPods(live: DaemonSet, { reachable }: DaemonSetPods): 
 }
 
 /** Rounds a percentage up, as Kubernetes does. */
-function toNodeCount(maxUnavailable: number | string, total: number): number {
+export function toNodeCount(maxUnavailable: number | string, total: number): number {
   const text = String(maxUnavailable);
   return text.endsWith('%') ? Math.max(1, Math.ceil((total * Number.parseInt(text)) / 100)) : Number(text);
 }
