@@ -40,6 +40,8 @@ import { backupFields, keepField, minimalCommonSpec, releaseStatusField } from '
 import { annotate, defineOperation, task } from '../../resources/operation.ts';
 import { Annotation, openStackOperator } from '../../openstack/operator.ts';
 import { defineEntry } from '../../engine/checkpoint-entry.ts';
+import { findRestoreOfData } from '../../openstack/database/restore-state.ts';
+import { Builtin } from '../../../kube/object.ts';
 
 const dumpScript = asset(import.meta.url, 'scripts/dump.sh');
 
@@ -99,6 +101,13 @@ function findDumpBlocker(scope: Scope, kinds: DataKinds): BlockedResult | undefi
     const message = `Waiting for ${describeObject(unsettled.live)}, whose database was replaced or is not completely migrated`;
     return waitFor(scope, unsettled.live, message, 'DependencyNotReady');
   }
+  // A Pod that cannot mount a Secret would hold the database lock until its timeout.
+  for (const service of services)
+    for (const { name } of listKeySecrets(service)) {
+      if (scope.lookup.get(Builtin.Secret, { namespace: scope.namespace, name }) !== undefined) continue;
+      const message = `Waiting for Secret/${name}, because the data of ${describeObject(service.live)} is unreadable without it`;
+      return waitFor(scope, service.live, message, 'DependencyNotReady');
+    }
   const controlPlane = getControlPlane(scope) ?? mariadb;
   const isUpgrading =
     controlPlane.status?.workflows?.some(
@@ -118,6 +127,14 @@ function mainDatabaseName({ kind: { service }, live: { metadata } }: CloudServic
 }
 
 const inputs = (scope: Scope) => ({ backup: backupID(scope) });
+
+/** Returns true for the undo backup of a restore that has locked the databases, but has not started to replace them. */
+function sharesLockOfRestore(scope: Scope): boolean {
+  const owner = getControllerRef(scope.cr);
+  const restore = owner && scope.getCustomResource(owner.kind, owner.name);
+  const isHeld = restore?.status?.locks?.some(({ mode, phase }) => mode === 'restore' && phase === 'Held') === true;
+  return isHeld && findRestoreOfData(scope, mariadbName(scope)) === undefined;
+}
 
 /** Declares the Job that dumps the databases in an init container, and then encrypts and uploads them. */
 function uploadJob(kinds: DataKinds): ManagedResource<Spec> {
@@ -156,7 +173,11 @@ function uploadJob(kinds: DataKinds): ManagedResource<Spec> {
       },
     }),
   });
-  const lock = useDatabaseLock<Spec>('dump', mariadbName, ({ action }) => action.verb === 'create');
+  const lock = useDatabaseLock<Spec>(
+    'dump',
+    mariadbName,
+    ({ scope, action }) => action.verb === 'create' && !sharesLockOfRestore(scope),
+  );
   return withHold(withHold(job, holdForLock(lock)), ({ scope, action }) => {
     const blocker = action.verb === 'create' ? findDumpBlocker(scope, kinds) : undefined;
     return blocker && { ...blocker.blocked, health: 'blocked' };

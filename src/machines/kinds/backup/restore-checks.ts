@@ -40,12 +40,14 @@ import { checkServicesCanStop } from './service-pause.ts';
 import { getCheckedBackup, type RestoreScope as Scope, type RestoreSpec as Spec } from './restore-spec.ts';
 import { confirmationReason, undoUnavailableReason, type CommonSpec } from '../../openstack/backup/spec.ts';
 import { defineEntry, withEntries, type EntryUpdates } from '../../engine/checkpoint-entry.ts';
+import { allNodes } from '../../resources/workloads/change-checks.ts';
 
-/** The UID of the matching control plane, and the IDs of the restored backup and of the undo backup. */
+/** The UID of the matching control plane, and the IDs of the restored backup and of the two undo backups. */
 export const RestoreEntry = {
   controlPlane: defineEntry('control-plane', 'resource', z.string()),
   source: defineEntry('source', 'resource', z.string()),
   undo: defineEntry('undo', 'resource', z.string()),
+  finalUndo: defineEntry('final-undo', 'resource', z.string()),
 };
 
 type Backup = StoredResource<CommonSpec, { readonly backupID?: string }>;
@@ -161,6 +163,15 @@ function checkInstanceProtection(scope: Scope, kinds: DataKinds): BlockedResult 
   return { blocked: { ...waitFor(scope, nova, message, 'RestoreUnsafe').blocked, stalled: true } };
 }
 
+/** Waits for an upgrade of the broker or of OVN. A stuck upgrade does not delay the restore. */
+function waitForServerUpgrades(scope: Scope): BlockedResult | undefined {
+  const server = [
+    scope.getCustomResource('RabbitMQ', componentName(scope, 'rabbitmq')),
+    scope.getCustomResource('OVNNetwork', componentName(scope, 'ovn')),
+  ].find((each) => each?.status?.state === 'Upgrading');
+  return server && waitFor(scope, server, `Waiting for the upgrade of ${describeObject(server)} to finish`);
+}
+
 /** Returns true if the backup names another control plane as its writer. */
 export function isFromOtherInstallation(scope: Scope): boolean {
   const own = RestoreEntry.controlPlane.read(scope.checkpoint);
@@ -212,23 +223,59 @@ function describeUndoBackup(scope: Scope, backup: Backup): BlockedResult {
   return { blocked: { ...blocked, stalled: true, ...(isFinal && { isFinal }) } };
 }
 
-function undoBackup({ type }: KindDefinition): ManagedResource<Spec> {
+/** Creates the backup `<restore>-<suffix>`, and waits until it has succeeded. */
+function runBackup(
+  scope: Scope,
+  { type }: KindDefinition,
+  suffix: string,
+  describeWait: (scope: Scope, backup: Backup) => BlockedResult,
+): TaskProgress {
+  const name = () => managedResourceName(scope, suffix);
+  const backup = getBackup(scope, name());
+  if (backup === undefined) {
+    const { controlPlaneRef, startDeadline, timeout, resources } = scope.cr.spec;
+    const [storage, publicKeySecretName] = [getStorage(scope), publicKeySecret.name(scope)];
+    const spec = { controlPlaneRef, storage, publicKeySecretName, startDeadline, timeout, resources };
+    const object = buildManagedObject(scope, { id: 'undo', type, retain: false, name }, 'undo');
+    return { verb: 'create', type, object: { ...object, spec } };
+  }
+  if (getControllerRef(backup)?.uid !== scope.cr.metadata.uid) {
+    const message = `${describeObject(backup)} already exists. Delete it, or recreate the restore with another name`;
+    return waitFor(scope, backup, message, 'NameConflict');
+  }
+  return backup.status?.state === 'Succeeded' ? undefined : describeWait(scope, backup);
+}
+
+const finalUndoSuffix = 'undo-final';
+
+/**
+ * Repeats the undo backup after the services have stopped, so that it contains their last writes. The first backup has
+ * shown that this is possible. Once the data is marked, the import may have started, and a backup would be worthless.
+ */
+export function runFinalUndoBackup(scope: Scope, kind: KindDefinition): TaskProgress {
+  if (!scope.cr.spec.backupCurrentState || findRestoreOfData(scope, mariadbName(scope)) !== undefined) return undefined;
+  return runBackup(scope, kind, finalUndoSuffix, (_, backup) => {
+    const { cause, waitingFor } = backup.status ?? {};
+    if (cause?.needs !== 'UserAction')
+      return waitFor(scope, backup, `Waiting for ${describeObject(backup)}, which backs up the last changes`);
+    const message = `The services are stopped, but their last changes cannot be backed up. No data was replaced. To retry, delete ${describeObject(backup)}. To cancel, delete the restore and resume the services. Cause: ${waitingFor}`;
+    return { blocked: { ...waitFor(scope, backup, message, 'FinalUndoBackupFailed').blocked, stalled: true } };
+  });
+}
+
+/** Makes a resource record the ID of the final undo backup when it completes. */
+export function recordFinalUndoBackup(resource: ManagedResource<Spec>): ManagedResource<Spec> {
+  return recordOnCompletion(resource, (scope) => {
+    const backup = getBackup(scope, managedResourceName(scope, finalUndoSuffix));
+    const id = backup && getControllerRef(backup)?.uid === scope.cr.metadata.uid ? backup.status?.backupID : undefined;
+    return id === undefined ? {} : RestoreEntry.finalUndo.write(id);
+  });
+}
+
+function undoBackup(kind: KindDefinition): ManagedResource<Spec> {
+  const { type } = kind;
   const name = (scope: Scope) => managedResourceName(scope, 'undo');
-  const next = (scope: Scope): TaskProgress => {
-    const backup = getBackup(scope, name(scope));
-    if (backup === undefined) {
-      const { controlPlaneRef, startDeadline, timeout, resources } = scope.cr.spec;
-      const [storage, publicKeySecretName] = [getStorage(scope), publicKeySecret.name(scope)];
-      const spec = { controlPlaneRef, storage, publicKeySecretName, startDeadline, timeout, resources };
-      const object = buildManagedObject(scope, { id: 'undo', type, retain: false, name }, 'undo');
-      return { verb: 'create', type, object: { ...object, spec } };
-    }
-    if (getControllerRef(backup)?.uid !== scope.cr.metadata.uid) {
-      const message = `${describeObject(backup)} already exists. Delete it, or recreate the restore with another name`;
-      return waitFor(scope, backup, message, 'NameConflict');
-    }
-    return backup.status?.state === 'Succeeded' ? undefined : describeUndoBackup(scope, backup);
-  };
+  const next = (scope: Scope) => runBackup(scope, kind, 'undo', describeUndoBackup);
   const { isForeign: _, ...resource } = task<Spec>({
     id: 'undo',
     type,
@@ -249,7 +296,8 @@ export function defineRestoreChecks(kinds: DataKinds, backup: KindDefinition) {
   const preconditions = controlPlaneTask(
     'preconditions',
     'The services can be stopped and restored safely',
-    (scope) => checkInstanceProtection(scope, kinds) ?? checkServicesCanStop(scope, kinds),
+    (scope) =>
+      checkInstanceProtection(scope, kinds) ?? checkServicesCanStop(scope, kinds) ?? waitForServerUpgrades(scope),
   );
   return {
     SecretsReady: {
@@ -279,7 +327,7 @@ export function defineRestoreChecks(kinds: DataKinds, backup: KindDefinition) {
         recordOnCompletion(compatibility, (scope) =>
           RestoreEntry.controlPlane.write(getControlPlane(scope)?.metadata.uid),
         ),
-        preconditions,
+        { ...preconditions, watches: () => [allNodes] },
       ],
     },
     Confirmed: {

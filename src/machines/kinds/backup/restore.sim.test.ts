@@ -87,6 +87,41 @@ it('the undo backup does not start an upgrade that waits for a backup', async ()
   expect(cloud.cr('Keystone', 'c-keystone')?.spec?.release).toBe('2025.2');
 });
 
+it('the final undo backup runs after the services have stopped, and its failure replaces no data', async () => {
+  const cloud = await startCloud();
+  const { admin, cr, get, job, typeOf, until, world } = cloud;
+  await backUp(cloud);
+  const repair = world.overridePodBehavior(({ metadata }) => metadata.name.includes('undo-final-upload'), {
+    exitCode: 1,
+  });
+  await cloud.restore('r', { backupRef: 'b' });
+  await until(() => job('r-undo-final-upload') !== undefined);
+  expect(get(Builtin.Deployment, 'c-keystone-api')?.status?.replicas ?? 0).toBe(0);
+  await until(() => cr(kind, 'r')?.status?.cause?.reason === 'FinalUndoBackupFailed');
+  expect([job('r-import'), cr('MariaDB', 'c-mariadb')?.metadata.annotations?.[Annotation.restore]]).toEqual([
+    undefined,
+    undefined,
+  ]);
+  repair();
+  await admin.delete(typeOf('OpenStackBackup'), { namespace, name: 'r-undo-final' });
+  await until(() => isReady(cr(kind, 'r')));
+  expect(cr(kind, 'r')?.status?.['undoBackupID']).toMatch(/^r-undo-final-/);
+});
+
+it('a broker upgrade that is requested during the import waits for it', async () => {
+  const cloud = await startCloud();
+  const { clock, cr, job, patch, until } = cloud;
+  const release = () => cr('RabbitMQ', 'c-rabbitmq')?.spec?.release;
+  await backUp(cloud);
+  cloud.override('import', { runMs: 5 * minute });
+  await cloud.restore('r', { backupRef: 'b' });
+  await until(() => job('r-import') !== undefined);
+  await patch('OpenStackControlPlane', 'c', { spec: { rabbitmq: { release: '2026.1' } } });
+  await clock.advance(2 * minute);
+  expect(release()).toBe('2025.2');
+  await until(() => isReady(cr(kind, 'r')) && release() === '2026.1');
+});
+
 it('the services can be resumed if their restore is deleted before its import', async () => {
   const cloud = await startCloud();
   const { admin, cr, job, patch, until, typeOf } = cloud;
@@ -233,7 +268,10 @@ describe('the keys of a restored cloud', () => {
 });
 
 describe('the Jobs after a restore', () => {
-  const own = (name: string) => ['check', 'import', 'undo-upload', 'undo-verify'].map((id) => `${name}-${id}`);
+  const own = (name: string) =>
+    ['check', 'import', 'undo-final-upload', 'undo-final-verify', 'undo-upload', 'undo-verify'].map(
+      (id) => `${name}-${id}`,
+    );
   const always = ['c-glance-audit', 'c-neutron-ovn-sync'];
 
   it('repeat only the runs that the backup lacks, also after an earlier restore', async () => {

@@ -27,7 +27,14 @@ import {
   type DataKinds,
 } from './cloud.ts';
 import { archiveContainer, databaseContainer, jobWithTimeout } from './containers.ts';
-import { controlPlaneTask, defineRestoreChecks, isFromOtherInstallation, RestoreEntry } from './restore-checks.ts';
+import {
+  controlPlaneTask,
+  defineRestoreChecks,
+  isFromOtherInstallation,
+  RestoreEntry,
+  recordFinalUndoBackup,
+  runFinalUndoBackup,
+} from './restore-checks.ts';
 import { replaceKeys } from './restore-keys.ts';
 import {
   getCheckedBackup,
@@ -36,7 +43,7 @@ import {
   type RestoreScope as Scope,
   type RestoreSpec as Spec,
 } from './restore-spec.ts';
-import { restartComputes, resumeServices, stopServices } from './service-pause.ts';
+import { restartComputes, resumeServices, stopServices, markDataAsIncomplete } from './service-pause.ts';
 import { releaseStatusField } from '../../openstack/backup/spec.ts';
 import { defineEntry } from '../../engine/checkpoint-entry.ts';
 
@@ -138,7 +145,9 @@ function waitForControlPlane(scope: Scope): TaskProgress {
     isServingWithHeldChange({ kind: object.kind, name: object.metadata.name, object });
   const awaited = unready.find((object) => !isHeld(object));
   const { cause, observedGeneration } = controlPlane.status ?? {};
-  const isExplained = cause?.reason === 'ChangeHeld' || unready.some(({ metadata }) => metadata.name === cause?.name);
+  const isExplained =
+    ['ChangeHeld', 'InvalidSpec'].includes(cause?.reason ?? '') ||
+    unready.some(({ metadata }) => metadata.name === cause?.name);
   if (awaited === undefined && isExplained && observedGeneration === controlPlane.metadata.generation) return undefined;
   const object = awaited ?? controlPlane;
   return waitFor(scope, object, `Waiting for ${describeObject(object)} to become Ready`, 'DependencyNotReady');
@@ -148,7 +157,7 @@ const getImportTime = ({ checkpoint }: Scope): string => importTimeEntry.read(ch
 
 function buildStatus(scope: Scope) {
   const { id, releases, time } = getCheckedBackup(scope);
-  const undoBackupID = RestoreEntry.undo.read(scope.checkpoint);
+  const undoBackupID = RestoreEntry.finalUndo.read(scope.checkpoint) ?? RestoreEntry.undo.read(scope.checkpoint);
   return {
     ...(id && { backupID: id, release: listReleases(releases).join(', ') }),
     ...(!Number.isNaN(time) && { backupTime: toKubernetesTime(time) }),
@@ -163,14 +172,22 @@ export function defineRestore(kinds: DataKinds, backup: KindDefinition): KindDef
   const lock = useDatabaseLock<Spec>('restore', mariadbName);
   const replacement = {
     ServicesStopped: {
-      description: 'The services that use the databases are paused and have no running Pods.',
+      description:
+        'The services that use the databases are paused and have no running Pods. The undo backup contains their last changes.',
       completeWhen: 'Pods terminated',
       lock,
       resources: [
-        startedTask('stop', 'The services are stopped', (scope) => {
-          const mariadb = requireAvailableMariaDB(scope);
-          return isWaiting(mariadb) ? mariadb : stopServices(scope, kinds, mariadb);
-        }),
+        recordFinalUndoBackup(
+          startedTask('stop', 'The services are stopped', (scope) => {
+            const mariadb = requireAvailableMariaDB(scope);
+            if (isWaiting(mariadb)) return mariadb;
+            return (
+              stopServices(scope, kinds) ??
+              runFinalUndoBackup(scope, backup) ??
+              markDataAsIncomplete(scope, kinds, mariadb)
+            );
+          }),
+        ),
       ],
     },
     Imported: {

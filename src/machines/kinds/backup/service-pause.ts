@@ -13,7 +13,7 @@ import type { CachedPod, RenderContext } from '../../engine/render-context.ts';
 import { readStoredStatus, type StoredResource } from '../../engine/status/stored-status.ts';
 import { buildDeleteAction } from '../../resources/delete-action.ts';
 import type { BlockedResult } from '../../resources/jobs/job.ts';
-import { hasPodFinished, isNodeUnreachable, isPodTerminating } from '../../resources/pods/pods.ts';
+import { hasPodFinished, isPodTerminating } from '../../resources/pods/pods.ts';
 import {
   componentName,
   describeObject,
@@ -29,16 +29,21 @@ import type { CommonSpec } from '../../openstack/backup/spec.ts';
 import { annotate, type TaskProgress } from '../../resources/operation.ts';
 import { findRestoreOfData, getRetainedObjects } from '../../openstack/database/restore-state.ts';
 import { Annotation } from '../../openstack/operator.ts';
+import { isPodNodeDown } from '../../resources/workloads/daemon-set.ts';
 
 type Scope = RenderContext<CommonSpec>;
 
 /**
- * Pauses the services, scales their Deployments to zero and then marks the MariaDB, one request per call. Returns the next
- * request, a reason to wait, or undefined when all services have stopped.
+ * Pauses the services and scales their Deployments to zero, one request per call. Returns the next request, a reason to
+ * wait, or undefined when all services have stopped.
  */
-export function stopServices(scope: Scope, kinds: DataKinds, mariadb: StoredResource): TaskProgress {
+export function stopServices(scope: Scope, kinds: DataKinds): TaskProgress {
   const steps = listServices(scope, kinds).flatMap((service) => stopService(scope, service) ?? []);
-  if (steps.length > 0) return steps.find((step) => 'verb' in step) ?? steps[0];
+  return steps.find((step) => 'verb' in step) ?? steps[0];
+}
+
+/** Returns the next request that marks the data as incomplete, or undefined when it is marked. */
+export function markDataAsIncomplete(scope: Scope, kinds: DataKinds, mariadb: StoredResource): TaskProgress {
   if (getRetainedObjects(scope, mariadb.metadata.name).secret === undefined)
     return waitFor(
       scope,
@@ -105,7 +110,7 @@ function listPodsToStop(scope: Scope, live: KubeObject): CachedPod[] {
 
 /** A Pod on an unreachable node does not terminate, and may still write to the database. */
 function waitForLostPod(scope: Scope, pods: readonly CachedPod[]): BlockedResult | undefined {
-  const pod = pods.find(isNodeUnreachable);
+  const pod = pods.find((each) => isPodNodeDown(scope, each));
   if (pod === undefined) return undefined;
   const message =
     `The restore cannot stop ${describeObject(pod)}, because Node/${pod.nodeName} is unreachable. Bring the node back online. ` +

@@ -20,7 +20,7 @@ import { sortCallersFirst } from './service-order.ts';
 import { buildServiceTlsSpec } from './service-tls.ts';
 import { sectionOf, type ComponentSection, type ControlPlaneSpec } from './spec.ts';
 import { defineTlsMigration, type TlsMigration } from './tls-migration.ts';
-import { defineControlPlaneUpgrade, listServersWaitingForBackup, type ControlPlaneUpgrade } from './upgrade.ts';
+import { defineControlPlaneUpgrade, findHeldServerUpgrade, type ControlPlaneUpgrade } from './upgrade.ts';
 import { Annotation } from '../../openstack/operator.ts';
 import { brokerNotifications, serviceNotifications, usesOwnBroker } from './notifications.ts';
 
@@ -257,8 +257,8 @@ function releaseFields(
   return release === undefined ? {} : { release: findReleaseBeforeStuckUpgrade(live) ?? release };
 }
 
-/** Returns the fields that keep a server at its current version while its upgrade waits for a backup. */
+/** Returns the fields that keep a server at its current version while its upgrade waits. */
 function heldVersionFields(scope: Scope, { kind }: ComponentSection): ImageSpec {
-  const server = listServersWaitingForBackup(scope).find((each) => each.kind === kind.type.kind);
+  const server = findHeldServerUpgrade(scope, kind.type.kind)?.server;
   return server === undefined ? {} : { release: server.spec?.release, image: server.spec?.image };
 }

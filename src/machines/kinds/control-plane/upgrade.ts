@@ -2,7 +2,7 @@
 
 import { cachedPerContext, managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import type { ManagedResource } from '../../engine/managed-resource.ts';
-import { claimLock } from '../../engine/lock.ts';
+import { claimLock, checkLock } from '../../engine/lock.ts';
 import { dependencyNotReady } from '../../engine/status/dependencies.ts';
 import { readStatusCheckpoint, type StoredResource } from '../../engine/status/stored-status.ts';
 import { defineWorkflow, type Workflow, type WorkflowGuard, type WorkflowState } from '../../engine/workflow.ts';
@@ -124,9 +124,8 @@ export function defineControlPlaneUpgrade(
       },
     }),
     findHold: (scope, kind) => {
-      const server = listServersWaitingForBackup(scope).find((each) => each.kind === kind);
-      if (server !== undefined)
-        return { currentRelease: specRelease(server) ?? '', ...describeBackupWait(scope, `of ${kind}`) };
+      const held = findHeldServerUpgrade(scope, kind);
+      if (held !== undefined) return { currentRelease: specRelease(held.server) ?? '', ...held.wait };
       const progress = listProgress(scope);
       const service = progress.find((each) => each.kind === kind);
       if (service?.pending === undefined || service.isAtTarget) return undefined;
@@ -239,10 +238,20 @@ function isBackupMissing(scope: Scope): boolean {
 }
 
 /** Returns the servers that keep their version until a backup exists. Their upgrades cannot be rolled back. */
-export function listServersWaitingForBackup(scope: Scope): readonly StoredResource[] {
+function listServersWaitingForBackup(scope: Scope): readonly StoredResource[] {
   const requested = scope.cr.spec.backupBeforeUpgrade === undefined ? [] : listRequestedServerUpgrades(scope);
   return requested.length > 0 && isBackupMissing(scope) ? requested : [];
 }
+
+/** Returns the server of this kind if it keeps its version, because its upgrade waits for a backup or a restore. */
+export const findHeldServerUpgrade = cachedPerContext((scope: Scope, kind: string) => {
+  const unsaved = listServersWaitingForBackup(scope).find((each) => each.kind === kind);
+  if (unsaved !== undefined) return { server: unsaved, wait: describeBackupWait(scope, `of ${kind}`) };
+  // MariaDB checks the lock itself, because a new image can be the repair of a failed restore.
+  const server = kind === 'MariaDB' ? undefined : listRequestedServerUpgrades(scope).find((each) => each.kind === kind);
+  const wait = server && checkLock(scope, lock);
+  return server && wait && { server, wait: { message: `${kind}/${server.metadata.name} keeps its version`, ...wait } };
+});
 
 function observeService(scope: Scope, kind: OpenStackServiceKind, inputs: UpgradeInputs): ServiceProgress | undefined {
   const live = inputs.followsTarget(scope, kind) ? inputs.getService(scope, kind) : undefined;

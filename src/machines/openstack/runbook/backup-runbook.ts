@@ -42,6 +42,13 @@ export const backupRunbook: Readonly<Record<string, RunbookEntry>> = {
     commands: [describeResourceCommand],
     docsPage: 'operate/restore.md',
   },
+  FinalUndoBackupFailed: {
+    requiresUserAction: true,
+    description:
+      'The restore has stopped the services, but cannot back up their last changes. It has replaced no data. Fix the cause, and delete the failed backup to repeat it. To cancel the restore, delete it and resume each service.',
+    commands: ['kubectl -n $NS get openstackbackups'],
+    docsPage: 'operate/restore.md',
+  },
   UndoBackupUnavailable: {
     requiresUserAction: true,
     description:
