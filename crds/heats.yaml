@@ -1290,6 +1290,10 @@ spec:
                       type: string
                       maxLength: 1024
                       description: Internal. Time since which the service has been available without interruption.
+                    progressTime:
+                      type: string
+                      maxLength: 1024
+                      description: Internal. Time of the last progress, while the custom resource waits.
                     retryAt:
                       type: string
                       maxLength: 1024
@@ -1365,7 +1369,14 @@ spec:
                           additionalProperties:
                             type: string
                             maxLength: 32768
-                          description: Internal. Saved output of the completed Jobs. This field also records which software versions have written to each persistent volume.
+                          description: Internal. Saved output of the completed Jobs.
+                        entries:
+                          type: object
+                          maxProperties: 256
+                          additionalProperties:
+                            type: string
+                            maxLength: 32768
+                          description: Internal. Progress that other objects do not show, such as the software versions that have written to a volume. Each value is JSON. Each key starts with the lifetime of the entry.
                         handledRequests:
                           type: object
                           maxProperties: 256
@@ -1384,7 +1395,7 @@ spec:
                         spec:
                           type: string
                           maxLength: 8192
-                          description: Internal. Accepted spec, as JSON.
+                          description: Internal. Accepted spec, as JSON. A large spec is compressed with gzip, and encoded in Base64.
                         signature:
                           type: string
                           maxLength: 64

@@ -20,10 +20,7 @@ const gateCases = listCases('Single').filter(({ condition, operation }) =>
   ].includes(`${operation} with ${condition}`),
 );
 const allCases = [
-  // An upgrade that waits for a broken node agent has no deadline, so it has neither of the two outcomes.
-  ...listCases('Single').filter(
-    ({ condition, operation }) => condition !== 'a broken node agent' || operation !== 'upgrade',
-  ),
+  ...listCases('Single'),
   ...listCases('HA').filter(
     ({ condition, operation }) =>
       ['a held Keystone selector', 'a lost control node'].includes(condition) &&

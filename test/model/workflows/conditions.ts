@@ -20,6 +20,8 @@ export interface LastingCondition {
 export interface RequestedOperation {
   /** The kind of the custom resource that reports the progress. */
   readonly kind: string;
+  /** The condition that reports a stall. Defaults to `Stalled=True`. */
+  readonly stall?: { readonly type: string; readonly status: string };
   /** Requests the work, and returns a test of its effect on the cluster. */
   readonly start: (run: WorkflowRun) => Promise<() => boolean>;
 }
@@ -54,8 +56,10 @@ export async function replayDuringCondition(
     if (await run.waitFor(isDone, deadlineMs)) outcome = 'completes';
     else {
       const cr = run.cr(operation.kind);
-      const { status, message = '' } = conditionOf(cr, 'Stalled') ?? {};
-      outcome = status === 'True' && condition.blocker.test(message) ? 'stalls' : `waits: ${cr.status?.waitingFor}`;
+      const { stall = { type: 'Stalled', status: 'True' } } = operation;
+      const { status, message = '' } = conditionOf(cr, stall.type) ?? {};
+      outcome =
+        status === stall.status && condition.blocker.test(message) ? 'stalls' : `waits: ${cr.status?.waitingFor}`;
     }
     await run.waitFor(() => listLost().length === 0, settlingMs);
     for (const { kind, status } of listLost()) problems.push(`${kind} became unavailable: ${status?.waitingFor}`);

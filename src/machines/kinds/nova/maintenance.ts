@@ -247,7 +247,10 @@ function withDrainReport(scope: Scope, observation: Observation): Observation {
   const merged = [...latest, ...reports.filter(({ host }) => !latest.some((report) => report.host === host))];
   const output = formatDrainReport(merged.toSorted((a, b) => (a.host < b.host ? -1 : 1)));
   const hasOutput = merged.length > 0 || jobId in scope.checkpoint.jobOutputs;
-  const jobProblem = health === 'failed' || observation.warning === true ? { reason, message } : undefined;
+  const jobProblem =
+    health === 'failed' || observation.warning === true || observation.stalled === true
+      ? { reason, message }
+      : undefined;
   const isBlocked = scope.workflowState(nodeMaintenance) === 'Blocked';
   const problem =
     jobProblem ?? (isBlocked ? { reason: 'DrainBlocked', message: describeBlockedDrain(scope) } : undefined);

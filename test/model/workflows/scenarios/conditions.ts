@@ -65,6 +65,10 @@ function injectFault(specOf: (run: WorkflowRun) => string, blocker: RegExp): Las
 }
 
 const typo = { nodeSelector: { role: 'contrl' } };
+const unrelatedGroup = (name: string) => ({
+  name,
+  selector: { matchLabels: { [`${name}-a`]: 'x', [`${name}-b`]: 'x' } },
+});
 const rejection = { exitCode: rejectionExitCode, terminationMessage: "option '[DEFAULT] debug' is not a boolean" };
 
 export const conditions = {
@@ -83,6 +87,23 @@ export const conditions = {
     ({ world }) =>
       world.overridePodBehavior((pod) => JSON.stringify(pod['spec']).includes(':missing'), { imageMissing: true }),
   ),
+  // The API server accepts these selectors, but the operator does not.
+  'an invalid spec': badEdit(
+    { nodeGroups: Array.from({ length: 8 }, (_, index) => unrelatedGroup(`g${index}`)) },
+    { nodeGroups: null },
+    /label keys/,
+  ),
+  'a missing Secret': {
+    start: async ({ admin }) => {
+      const ref = { namespace, name: 'c-barbican-kek' };
+      const { metadata, ...secret } = await admin.get(Builtin.Secret, ref);
+      const { labels: secretLabels = {}, annotations = {} } = metadata;
+      await admin.delete(Builtin.Secret, ref);
+      return () => admin.create(Builtin.Secret, { ...secret, metadata: { ...ref, labels: secretLabels, annotations } });
+    },
+    blocker: /c-barbican-kek/,
+  },
+  'rejected Pod creation': injectFault(() => 'webhook-dead', /dead\.sandbox\.example/),
   'a lost compute node': injectFault(() => 'node-lost:n3', /n3/),
   // The node runs an API, but no server whose loss would stop a cloud without high availability.
   'a lost control node': injectFault((run) => {
@@ -133,13 +154,19 @@ export const operations = {
     kind: 'Placement',
     start: async (run) => {
       const read = () => run.world.api.get(Builtin.Secret, { namespace, name: 'c-placement-db-password' })['data'];
-      const before = JSON.stringify(read());
+      const listUids = () => listPods(run, 'c-placement-api').map(({ metadata }) => metadata.uid);
+      const [before, oldPods] = [JSON.stringify(read()), listUids()];
       await run.patch('Placement', { metadata: { annotations: { [Annotation.rotate]: 'db-password=1' } } });
-      return () => JSON.stringify(read()) !== before && isReady(run.cr('Placement'));
+      return () =>
+        JSON.stringify(read()) !== before &&
+        listUids().every((uid) => !oldPods.includes(uid)) &&
+        isReady(run.cr('Placement'));
     },
   },
   drain: {
     kind: 'Nova',
+    // A blocked drain leaves Nova Ready, because its instances keep running.
+    stall: { type: 'NodesDrainable', status: 'False' },
     start: async (run) => {
       await run.admin.mergePatch(Builtin.Node, { name: 'n1' }, { metadata: { annotations: { 'sim/instances': '2' } } });
       const evictPods = startDrain(run.world.api, 'n1');
@@ -180,6 +207,9 @@ const stalls: Readonly<Record<keyof typeof conditions, readonly OperationName[]>
   'a held Nova selector': ['upgrade'],
   'a rejected Keystone option': ['upgrade'],
   'a held MariaDB image': ['upgrade'],
+  'an invalid spec': ['edit', 'upgrade'],
+  'a missing Secret': ['backup', 'restore', 'upgrade'],
+  'rejected Pod creation': ['edit', 'rotation', 'drain', 'backup', 'restore', 'upgrade'],
   'a lost compute node': [],
   'a lost control node': ['restore', 'upgrade'],
   'a broken node agent': ['restore', 'upgrade'],
