@@ -59,15 +59,19 @@ const sim: ProjectOptions[] = [
     // Each of these files changes a whole control plane many times.
     exclude: byTier({
       gate: [
+        'kinds/backup/run-once',
         'kinds/barbican/control-plane',
         'kinds/cinder/control-plane',
         'kinds/control-plane/exposure-changes',
+        'kinds/control-plane/first-start',
         'kinds/control-plane/pod-settings',
+        'kinds/control-plane/public-endpoints',
         'kinds/control-plane/security-settings',
         'kinds/control-plane/tls-migration',
         'kinds/control-plane/tls-workflows',
         'kinds/horizon/control-plane',
         'kinds/keystone/credential-keys',
+        'kinds/nova/drain-guard',
         'kinds/nova/maintenance',
         'kinds/nova/migration-credentials',
         'kinds/nova/scale',
@@ -78,6 +82,7 @@ const sim: ProjectOptions[] = [
         'openstack/nodes/node-rollout',
         'openstack/pods/image-pins',
         'openstack/service/policy',
+        'resources/clustering/cluster-sequences',
         'tls/certificates',
       ].map((name) => `src/machines/${name}.sim.test.ts`),
       nightly: [],
@@ -92,11 +97,13 @@ const sim: ProjectOptions[] = [
 const integration: ProjectOptions[] = [
   {
     name: 'integration:config-escaping',
-    // These files need a Python environment with all OpenStack services for each release.
+    // These files need a Python environment with all OpenStack services for each release, or take minutes.
     ...testFiles('config-escaping', {
       nightlyOnly: [
         'clouds-yaml',
+        'compute-host-jobs',
         'config-check',
+        'create-cell',
         'documented-commands',
         'hash-ring',
         'housekeeping',
@@ -111,6 +118,7 @@ const integration: ProjectOptions[] = [
         's3-check',
         'service-clients',
         'upgrade-programs',
+        'uwsgi-shutdown',
       ],
     }),
     globalSetup: ['test/config-escaping/setup.ts'],
@@ -150,7 +158,7 @@ const integration: ProjectOptions[] = [
   {
     name: 'integration:api-server',
     // These files wait for real back-off timers and leases, store 120 MB of Secrets, restore etcd, or check only
-    // Kubernetes itself (`contract`). `server-defaults` takes minutes.
+    // Kubernetes itself (`contract`). `preflight` and `server-defaults` take minutes.
     ...testFiles('api-server', {
       nightlyOnly: [
         'contract',
@@ -161,6 +169,7 @@ const integration: ProjectOptions[] = [
         'node-access',
         'outage-reporting',
         'pod-admission',
+        'preflight',
         'server-defaults',
       ],
     }),
