@@ -51,7 +51,10 @@ export function createFaultyClient(
       send(refRequest('list', type, { name: '' }, undefined), signal, () => server.list(type, rest)),
     watch: (type, options) => watchWithFaults({ process, network, server, oldestVersions }, type, options),
     create: (type, object, { signal, ...rest } = {}) =>
-      send(objectRequest('create', type, object, rest.subresource), signal, () => server.create(type, object, rest)),
+      // A dry run stores nothing, so the invariants treat it as a read.
+      send(objectRequest(rest.dryRun === true ? 'get' : 'create', type, object, rest.subresource), signal, () =>
+        server.create(type, object, rest),
+      ),
     apply: (type, object, { signal, ...rest } = {}) =>
       send(objectRequest('apply', type, object, rest.subresource), signal, () => server.apply(type, object, rest)),
     replace: (type, object, { signal, ...rest } = {}) =>

@@ -102,7 +102,10 @@ function normalizeObject(api: SandboxApi, object: KubeObject, secrets: ReadonlyM
       )
       // Replaces the UID of the db-create Job with a fixed placeholder. The result is the same whether the Job exists
       // or was replaced.
-      .replaceAll(/(db-create|dataID)(\W+)<uid of (Job\/[^>]*-db-create|a deleted object)>/g, '$1$2<uid of its Job>')
+      .replaceAll(
+        /(database-instance|dataID)(\W+)<uid of (Job\/[^>]*-db-create|a deleted object)>/g,
+        '$1$2<uid of its Job>',
+      )
       .replaceAll(/\b10(\.\d{1,3}){3}\b/g, (address) => nameOfAddress(api, address))
   );
 }

@@ -437,7 +437,7 @@ function isEffect({ verb, type, name }: SimulatedRequest): boolean {
   return writeVerbs.includes(verb) && type.kind !== 'Event' && !name.endsWith('/status');
 }
 
-/** Returns a client that passes each write through `around`. */
+/** Returns a client that passes each write through `around`. A dry run is not a write. */
 function wrapWrites(
   client: KubeClient,
   around: <T>(type: ResourceType, subresource: string | undefined, write: () => Promise<T>) => Promise<T>,
@@ -446,7 +446,10 @@ function wrapWrites(
     get: (...args) => client.get(...args),
     list: (...args) => client.list(...args),
     watch: (...args) => client.watch(...args),
-    create: (type, object, options) => around(type, options?.subresource, () => client.create(type, object, options)),
+    create: (type, object, options) => {
+      const create = () => client.create(type, object, options);
+      return options?.dryRun === true ? create() : around(type, options?.subresource, create);
+    },
     apply: (type, object, options) => around(type, options?.subresource, () => client.apply(type, object, options)),
     replace: (type, object, options) => around(type, options?.subresource, () => client.replace(type, object, options)),
     mergePatch: (type, ref, patch, options) =>
