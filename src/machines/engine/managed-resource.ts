@@ -1,8 +1,9 @@
-import type { KubeObject, ObjectRef, ResourceType, WithPodTemplate } from '../../kube/object.ts';
+import type { KubeObject, ObjectRef, ResourceType } from '../../kube/object.ts';
 import type { CertificateRequest, PrivateKeyType } from './certificates.ts';
 import type { CheckpointPatch } from './checkpoint.ts';
 import { callCached, type RenderContext } from './render-context.ts';
 import type { SecretTemplate } from './secret-template.ts';
+import type { PodReplacement } from './pod-replacement.ts';
 
 /** Declares one Kubernetes object that the operator manages for a custom resource. */
 export interface ManagedResource<Spec> {
@@ -268,22 +269,6 @@ export interface PendingDiagnosis {
   /** The creation time of the workload, in milliseconds since the epoch. */
   readonly createdAt?: number;
 }
-
-/** A running Pod, and the template of the Pod that is about to replace it. */
-export interface PodReplacement {
-  readonly podName: string;
-  readonly template: PodTemplate;
-}
-
-/** The result of checking a `PodReplacement`. It is empty if the new Pod can run. */
-export interface ReplacementVerdict {
-  /** The message with which the API server rejects the new Pod. */
-  readonly rejection?: string;
-  /** A clause that explains why no node has room for the new Pod. */
-  readonly misfit?: string;
-}
-
-type PodTemplate = NonNullable<NonNullable<WithPodTemplate['spec']>['template']>;
 
 /** The content of a Kubernetes Event to record. */
 export interface EventSpec {

@@ -5,7 +5,7 @@ import type { SecretCertificates } from './certificates.ts';
 import type { KeyedDigestFn } from './digest.ts';
 import { isSameInputValue, type Checkpoint } from './checkpoint.ts';
 import type { ResolvedIngressRules } from './ingress-rules.ts';
-import type { ReplacementVerdict } from './managed-resource.ts';
+import type { ReplacementVerdict } from './pod-replacement.ts';
 import type { CustomResource } from './custom-resource.ts';
 import type { OperatorConfig, OperatorDefinition } from './operator-definition.ts';
 

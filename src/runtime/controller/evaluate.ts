@@ -50,7 +50,7 @@ export async function evaluateResource(
   state: ReconcileState,
   pass: number,
 ): Promise<ReconcileEvaluation | ReconcileResult> {
-  const { context, kind, key, signal } = state;
+  const { context, kind, signal } = state;
   const cr = context.caches.get(kind.type, state.ref);
   if (cr === undefined || cr.metadata.uid !== state.initialResource.metadata.uid) return { result: 'requeue' };
   // Restart the reconcile if the resource has just been marked for deletion. `state.termination` is then outdated, and
@@ -77,6 +77,30 @@ export async function evaluateResource(
   // progress). That checkpoint may supersede the progress of earlier passes.
   if (pass === 0) state.hasTrustedCheckpoint = snapshot.durable !== undefined;
   else if (!state.hasTrustedCheckpoint && snapshot.durable !== undefined) return { result: 'requeue' };
+  let observed = await observeWithInputs(state, parsed, snapshot, pass);
+  for (const event of observed.events) state.events.set(event.message, event);
+  if (invalid !== undefined) observed = holdInvalidSpec(kind, observed);
+  const failure = state.failure ?? invalid;
+  if (failure !== undefined)
+    observed = { ...observed, machineInput: { ...observed.machineInput, failure: failureToStepStatus(failure) } };
+  const decision = nextState(kind, state.machineState, observed.machineInput);
+  state.appendTransitions(buildTransitionRecords(kind, decision, observed, state.trigger, context.clock.now()));
+  state.machineState = { version: kind.plan.version, value: decision.value };
+  const entries = writeAheadEntries(observed, decision);
+  const writeAhead = findUnsavedEntries(entries, snapshot);
+  observed = { ...observed, checkpoint: applyCheckpointPatches(observed.checkpoint, ...entries) };
+  state.progress = { checkpoint: observed.checkpoint, attempts: observed.attempts };
+  return { cr, parsed, snapshot, observed, decision, failure, writeAhead };
+}
+
+/** Observes the custom resource, and fetches the watched objects and the diagnoses that the observation requests. */
+async function observeWithInputs(
+  state: ReconcileState,
+  parsed: CustomResource<unknown>,
+  snapshot: ClusterSnapshot,
+  pass: number,
+): Promise<ObservedState> {
+  const { context, kind, key, signal } = state;
   // Most resources are idle during a resync and after a restart, so a cache for them would only use memory.
   const cache = state.trigger.type === 'Resync' && pass === 0 ? undefined : context.observationCaches.acquire(key);
   let observed = context.observe(kind, parsed, snapshot, cache);
@@ -92,19 +116,7 @@ export async function evaluateResource(
     if (!hasNewWatches && !hasNewDiagnosis) break;
     observed = context.observe(kind, parsed, snapshot, cache);
   }
-  for (const event of observed.events) state.events.set(event.message, event);
-  if (invalid !== undefined) observed = holdInvalidSpec(kind, observed);
-  const failure = state.failure ?? invalid;
-  if (failure !== undefined)
-    observed = { ...observed, machineInput: { ...observed.machineInput, failure: failureToStepStatus(failure) } };
-  const decision = nextState(kind, state.machineState, observed.machineInput);
-  state.appendTransitions(buildTransitionRecords(kind, decision, observed, state.trigger, context.clock.now()));
-  state.machineState = { version: kind.plan.version, value: decision.value };
-  const entries = writeAheadEntries(observed, decision);
-  const writeAhead = findUnsavedEntries(entries, snapshot);
-  observed = { ...observed, checkpoint: applyCheckpointPatches(observed.checkpoint, ...entries) };
-  state.progress = { checkpoint: observed.checkpoint, attempts: observed.attempts };
-  return { cr, parsed, snapshot, observed, decision, failure, writeAhead };
+  return observed;
 }
 
 /** Returns the custom resource with its accepted spec, if it has a valid one and is not being deleted. */

@@ -3,9 +3,10 @@ import type { KubeClient } from '../../kube/client.ts';
 import { isApiError } from '../../kube/errors.ts';
 import type { Clock } from '../../kube/clock.ts';
 import type { KubeEvent } from '../../kube/object.ts';
-import type { PendingDiagnosis, PodReplacement, ReplacementVerdict } from '../../machines/engine/managed-resource.ts';
+import type { PendingDiagnosis } from '../../machines/engine/managed-resource.ts';
 import { listEventsForObject } from './list-events.ts';
 import { checkReplacement } from './replacement-check.ts';
+import type { PodReplacement, ReplacementVerdict } from '../../machines/engine/pod-replacement.ts';
 
 /**
  * How long to wait for a workload's Pods before reading Events. Pods normally appear immediately. If one is still

@@ -6,8 +6,8 @@ import { describeAmount, findMisfit, sumPodLimits, sumPodRequests } from '../../
 import { matchesTerm } from '../../kube/node-selector-terms.ts';
 import { Builtin, omitUndefined, PersistentVolume, type Pod } from '../../kube/object.ts';
 import { parseQuantity } from '../../kube/quantity.ts';
-import type { PodReplacement, ReplacementVerdict } from '../../machines/engine/managed-resource.ts';
 import { getControllerRef } from '../../machines/engine/ownership.ts';
+import type { PodReplacement, ReplacementVerdict } from '../../machines/engine/pod-replacement.ts';
 
 type Client = Pick<KubeClient, 'list' | 'get' | 'create'>;
 type Amounts = Readonly<Record<string, number>>;

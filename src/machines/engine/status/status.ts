@@ -60,17 +60,13 @@ export function buildStatus(
   const outageInput = buildOutageInput(cr, observed, decision, now, since, blocker);
   const { activeWorkflows: workflows = [], lifecycle } = observed.machineInput;
   const waitingFor = blocker && truncateMessage(blocker.message);
-  const progressTime =
-    cause && hasUnfinishedWork(observed.machineInput)
-      ? getProgressTime(previous, { observedGeneration: generation, cause, waitingFor, workflows }, now)
-      : undefined;
-  const { awaited = [] } = observed;
-  const isOverdue = now >= (getWaitDeadline({ cause, progressTime, awaited }) ?? Infinity);
-  const stalled = stalledCondition(
+  const { progressTime, overdue } = assessWait(
+    cr,
     observed,
-    failure,
-    isOverdue ? describeOverdueWait(cr, waitingFor ?? '', awaited) : undefined,
+    { observedGeneration: generation, cause, waitingFor },
+    now,
   );
+  const stalled = stalledCondition(observed, failure, overdue);
   const health = assessHealth(kind, {
     state: decision.state,
     workflows,
@@ -123,6 +119,26 @@ export function buildStatus(
       ...omitUndefined({ revision: observed.revision, progressTime }),
     },
   };
+}
+
+/** Returns the time of the last progress of a waiting resource, and the cause of its stall after the deadline. */
+function assessWait(
+  cr: KubeObject,
+  { machineInput, awaited = [] }: ObservedState,
+  {
+    cause,
+    ...status
+  }: { observedGeneration: number; cause: NotReadyCause | undefined; waitingFor: string | undefined },
+  now: number,
+): { progressTime?: string; overdue?: Blocker } {
+  if (cause === undefined || !hasUnfinishedWork(machineInput)) return {};
+  const progressTime = getProgressTime(
+    readStoredStatus(cr),
+    { ...status, cause, workflows: machineInput.activeWorkflows },
+    now,
+  );
+  if (now < (getWaitDeadline({ cause, progressTime, awaited }) ?? Infinity)) return { progressTime };
+  return { progressTime, overdue: describeOverdueWait(cr, status.waitingFor ?? '', awaited) };
 }
 
 function signatureField({ completed }: Checkpoint, sign: ((images: Checkpoint['completed']) => string) | undefined) {

@@ -1,6 +1,5 @@
 /** Gives every wait a deadline, and finds custom resources that wait for each other (ADR 97). */
 
-import { isDeepStrictEqual } from 'node:util';
 import { toKubernetesTime } from '../../../kube/time.ts';
 import { findPlannedChange, type MachineInput } from '../machine/machine-input.ts';
 import type { CacheReader } from '../render-context.ts';
@@ -72,14 +71,15 @@ type Progress = Partial<Pick<CustomResourceStatus, 'observedGeneration' | 'cause
 export function getProgressTime(previous: CustomResourceStatus | undefined, current: Progress, now: number): string {
   // The message about one Pod changes with each restart and each failed probe.
   const [before, after] = [previous ?? {}, current].map(
-    ({ observedGeneration, cause, waitingFor, workflows = [] }: Progress) => [
-      observedGeneration,
-      cause?.kind === 'Pod' ? cause.name : waitingFor,
-      workflows,
-    ],
+    ({ observedGeneration, cause, waitingFor, workflows = [] }: Progress) =>
+      JSON.stringify([
+        observedGeneration,
+        cause?.kind === 'Pod' ? cause.name : waitingFor,
+        workflows.map(({ name, state, message }) => [name, state, message]),
+      ]),
   );
   const stored = previous?.machine.progressTime;
-  return stored !== undefined && isDeepStrictEqual(before, after) ? stored : toKubernetesTime(now);
+  return stored !== undefined && before === after ? stored : toKubernetesTime(now);
 }
 
 /** A wait of a custom resource. `awaited` is the result of `followWaits`. */

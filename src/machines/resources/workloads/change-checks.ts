@@ -11,7 +11,7 @@ import {
   omitUndefined,
 } from '../../../kube/object.ts';
 import { isProvisioned } from '../../engine/checkpoint.ts';
-import type { HoldReport, ObjectQuery, Observation, PodReplacement } from '../../engine/managed-resource.ts';
+import type { HoldReport, ObjectQuery, Observation } from '../../engine/managed-resource.ts';
 import { getControllerRef } from '../../engine/ownership.ts';
 import type { skippableChecks } from '../../engine/request-annotations.ts';
 import type { CachedPod, RenderContext } from '../../engine/render-context.ts';
@@ -19,6 +19,7 @@ import { isNodeUnreachable, isPodReady, isPodTerminating } from '../pods/pods.ts
 import { specReplicas } from './rollout.ts';
 import { unkeyedHash } from '../../engine/digest.ts';
 import { truncateMessage } from '../../engine/status/truncate.ts';
+import type { PodReplacement } from '../../engine/pod-replacement.ts';
 
 type Scope = RenderContext<unknown>;
 type Check = (typeof skippableChecks)[number];
@@ -105,11 +106,15 @@ export function checkWorkloadChange(
       message: `${misfit.message}, so ${live.kind}/${live.metadata.name} could not run`,
     };
   });
-  // A rolling update of a Deployment keeps each Pod until its replacement is ready.
-  const stopsPodFirst = live.kind !== 'Deployment' || isRecreated(desired);
-  if (scheduling.changeHold !== undefined || !stopsPodFirst) return scheduling;
-  if (!isRestarted && !removesSetting(before, after)) return scheduling;
+  if (scheduling.changeHold !== undefined || !stopsPodFirst(live, desired)) return scheduling;
   return { ...scheduling, ...checkReplacement(scope, live, pods, after) };
+}
+
+/** Returns true if the update stops a Pod before it replaces it. A rolling update of a Deployment does not. */
+function stopsPodFirst(live: Workload, desired: WithPodTemplate): boolean {
+  if (live.kind === 'Deployment' && !isRecreated(desired)) return false;
+  const [before, after] = [live.spec?.template, desired.spec?.template];
+  return findFirstDifference(after, before) !== undefined || removesSetting(before, after);
 }
 
 type PodTemplate = PodReplacement['template'] | undefined;

@@ -41,16 +41,21 @@ export function hasImage(live: WithPodTemplate, desired: string, completed: stri
   return current === completed ? current === desired : isSameImage(desired, current);
 }
 
+/** A rejected Pod also causes the progress deadline to pass, so it is the more specific cause. */
+function findFailedCondition(conditions: readonly Wire<V1DeploymentCondition>[] = []) {
+  return (
+    conditions.find(({ type, status }) => type === 'ReplicaFailure' && status === 'True') ??
+    conditions.find(({ type, status }) => type === 'Progressing' && status === 'False')
+  );
+}
+
 export function deploymentRolloutStatus(live: Deployment): RolloutStatus {
   const status = live.status ?? {};
   const desired = specReplicas(live);
   const { replicas = 0, updatedReplicas = 0, availableReplicas = 0 } = status;
   const isObserved = (status.observedGeneration ?? 0) >= (live.metadata.generation ?? 0);
   const complete = isObserved && [updatedReplicas, replicas, availableReplicas].every((count) => count === desired);
-  // A rejected Pod also causes the deadline to pass, so it is the more specific cause.
-  const failedCondition =
-    status.conditions?.find((condition) => condition.type === 'ReplicaFailure' && condition.status === 'True') ??
-    status.conditions?.find((condition) => condition.type === 'Progressing' && condition.status === 'False');
+  const failedCondition = findFailedCondition(status.conditions);
   const progress = status.conditions?.find(({ type }) => type === 'Progressing')?.reason ?? '';
   return {
     complete,

@@ -1,0 +1,15 @@
+import type { WithPodTemplate } from '../../kube/object.ts';
+
+/** A running Pod, and the template of the Pod that is about to replace it. */
+export interface PodReplacement {
+  readonly podName: string;
+  readonly template: NonNullable<NonNullable<WithPodTemplate['spec']>['template']>;
+}
+
+/** The result of checking a `PodReplacement`. It is empty if the new Pod can run. */
+export interface ReplacementVerdict {
+  /** The message with which the API server rejects the new Pod. */
+  readonly rejection?: string;
+  /** A clause that explains why no node has room for the new Pod. */
+  readonly misfit?: string;
+}
