@@ -16,7 +16,7 @@ const { values } = parseScriptArgs({
 /** The counted functions, as `file:name`. They are synchronous, because V8 also counts each resumption. */
 const counters = {
   reconciles: 'queue/enqueue-filter.ts:takeTrigger',
-  evaluations: 'engine/observe.ts:observeCustomResource',
+  evaluations: 'engine/promotion.ts:observeCustomResource',
   observations: 'engine/images.ts:observeWithImagePolicy',
   'rendered objects': 'resources/applied-resource.ts:withAppliedDigest',
   'rendered Jobs': 'jobs/job.ts:buildJobManifest',

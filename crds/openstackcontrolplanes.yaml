@@ -7659,6 +7659,13 @@ spec:
                         type: string
                         maxLength: 64
                         description: Current reconciliation state of the component, such as Pending, Ready, Upgrading or Degraded.
+                      change:
+                        description: Progress of an edit of the control plane. Queued means that the component waits for its turn. NotAccepted means that its new spec is being checked or is held. Accepted means that the new spec has passed the checks, and is being rolled out. Omitted if the component has no unfinished edit.
+                        type: string
+                        enum:
+                          - Queued
+                          - NotAccepted
+                          - Accepted
                       failing:
                         description: Whether the component reports an error of its own.
                         type: boolean

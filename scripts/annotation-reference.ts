@@ -32,7 +32,7 @@ const annotations: Readonly<Record<keyof typeof Annotation, Entry>> = {
   },
   skipChecks: {
     on: anyResource,
-    value: 'A comma-separated list of `scheduling`, `admission`, `image` and `canary`',
+    value: 'A comma-separated list of `scheduling`, `admission`, `image`, `config`, `order`, `canary` and `upgrade`',
     description:
       'Applies changes that these checks would [hold](../concepts/held-changes.md). On a control plane, it covers all components.',
   },
@@ -91,6 +91,10 @@ const annotations: Readonly<Record<keyof typeof Annotation, Entry>> = {
     on: 'Generated Secrets and PVCs',
     description:
       'Version of the stored state. Retained data of another version blocks new custom resources in its namespace. Set it yourself only as described in [Upgrade the operator](../installation/upgrade-operator.md#move-from-version-020).',
+  },
+  acceptedRevision: {
+    on: 'A custom resource whose spec is held',
+    description: 'Signed copy of the last accepted spec. The operator reads this copy if the status is lost.',
   },
   originalUID: {
     on: 'OpenStackBackup and OpenStackRestore',

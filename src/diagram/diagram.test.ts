@@ -190,7 +190,7 @@ it.each([
   ['UpgradingGlance', 'UpgradingPlacement', 'Glance upgraded and Ready'],
   ['PointOfNoReturn', 'Completed', 'Nova upgraded and Ready'],
   ['RollingBackKeystone', 'RolledBack', 'step done'],
-  ['WaitingForBackup', 'Idle', 'backup exists'],
+  ['RollbackRejected', 'Idle', 'release corrected'],
 ])('without optional services, %s leads to %s', (from, to, text) => {
   const omitted = ['Cinder', 'Designate', 'Barbican', 'Heat', 'Octavia', 'Horizon'].map(
     (kind) => `Upgrade.Upgrading${kind}`,

@@ -24,8 +24,8 @@ import type { ReconcileResult } from './controller/reconcile-state.ts';
 import { WorkQueue, type WorkQueueHooks } from './queue/work-queue.ts';
 import { createOperatorView, type OperatorView } from './server/operator-view.ts';
 import { type OperatorConfig, getOperatorOf } from '../machines/engine/operator-definition.ts';
-import { observeCustomResource } from '../machines/engine/observe.ts';
 import { ObservationCaches } from './controller/observation-caches.ts';
+import { observeCustomResource } from '../machines/engine/promotion.ts';
 
 export interface OperatorOptions {
   /** The client for reads and for writes that need no leadership. */

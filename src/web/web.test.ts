@@ -211,7 +211,7 @@ describe('the HTTP API', () => {
     expect(status).toBe(200);
     expect(body).toMatchObject({
       result: 'Change',
-      jobs: [{ object: 'Job/keystone-db-sync' }],
+      jobs: [{ object: 'Job/keystone-image-check' }, { object: 'Job/keystone-db-sync' }],
       workloads: [{ action: 'restart', object: 'Deployment/keystone-api' }],
     });
     expect(cloud.world.api.store.version).toBe(before);

@@ -123,7 +123,7 @@ it.each(oldVersions)('an upgrade from $name keeps a Job that is waiting for its 
     await cluster.apply('kinds', loadSampleManifest('keystone', { image: 'quay.io/openstack.kolla/keystone:missing' }));
     await cluster.waitFor(
       'the Job waits for its image',
-      () => cluster.reasonOf('Keystone', 'kinds', 'keystone') === 'ImagePullBackOff',
+      () => cluster.reasonOf('Keystone', 'kinds', 'keystone') === 'ChangeHeld',
     );
 
     const { eventCount } = cluster;

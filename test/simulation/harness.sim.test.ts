@@ -1,13 +1,13 @@
 import crypto from 'node:crypto';
 import { syncBuiltinESMExports } from 'node:module';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { observeCustomResource } from '../../src/machines/engine/observe.ts';
 import { byTier, everyNthInGate, firstSeed } from '../support/tier.ts';
 import { simulationCampaigns } from './campaigns.ts';
 import type { SimulationWorkload } from './workload.ts';
 import { runFaultSchedule, generateFaultSchedule } from './random.ts';
 import { runSimulation, type SimulationReport } from './simulation.ts';
 import { serviceWorkloads } from './service-workloads.ts';
+import { observeCustomResource } from '../../src/machines/engine/promotion.ts';
 
 const requestsOf = ({ log }: SimulationReport): string[] =>
   log.map(({ number, verb, type, name, process }) => `${number} ${process.identity} ${verb} ${type.kind}/${name}`);

@@ -1,7 +1,7 @@
 import { deepStrictEqual } from 'node:assert';
 import { isProxy } from 'node:util/types';
-import { observeCustomResource } from '../../src/machines/engine/observe.ts';
 import { byTier, firstSeed } from './tier.ts';
+import { observeCustomResource } from '../../src/machines/engine/promotion.ts';
 
 /** One evaluation in this many is compared. `TEST_COMPARE_CACHE=1` compares all of them in any tier. */
 const defaultInterval = process.env['TEST_COMPARE_CACHE'] === '1' ? 1 : byTier({ gate: 25, nightly: 1 });

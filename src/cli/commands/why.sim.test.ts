@@ -32,7 +32,7 @@ it('reports that an upgrade needs a backup, and does not blame Keystone', async 
   await patch(controlPlane, 'c', { spec: { release: '2026.1', backupBeforeUpgrade: {} } });
   await cliTestCluster.clock.advance(60_000);
   expect(await why('oscp/c')).toMatchObject({
-    workflows: [{ name: 'Upgrade', state: 'WaitingForBackup' }],
+    workflows: [{ name: 'Change', state: 'WaitingForBackup' }],
     root: { kind: controlPlane, reason: 'BackupRequired', needs: 'UserAction' },
     advice: {},
   });

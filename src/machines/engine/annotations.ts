@@ -25,6 +25,8 @@ export const annotationKeys = <Additional>(group: string, additional: Additional
     allowAdoptionBy: `${group}/allow-adoption-by`,
     /** On a custom resource: the namespace of the operator that manages it. Other operators ignore the resource. */
     operator: `${group}/operator`,
+    /** On a custom resource whose newest spec is held: a copy of its accepted revision, in case the status is lost. */
+    acceptedRevision: `${group}/accepted-revision`,
     /** On a run-once operation: its UID. An exported copy has another UID, and therefore does not run. */
     originalUID: `${group}/original-uid`,
     /** On a managed resource: the kind and name of its custom resource, in human-readable form. */

@@ -101,7 +101,7 @@ export interface ObservedResource {
 interface ActionGate {
   readonly isTriggeredBy: (resource: ObservedResource, all: readonly ObservedResource[]) => boolean;
   /** Returns true if the gate holds back `action`. `kind` is the kind of the object that the action changes. */
-  readonly withholds: (kind: string, action: Action, observation: Observation) => boolean;
+  readonly appliesTo: (kind: string, action: Action, observation: Observation) => boolean;
 }
 
 const isWorkload = (kind: string): boolean => ['Deployment', 'StatefulSet', 'DaemonSet'].includes(kind);
@@ -126,37 +126,37 @@ const actionGates: Readonly<Record<string, ActionGate>> = {
   // outage of another workload, which the change may repair.
   heldChange: {
     isTriggeredBy: ({ observation }, all) => observation.changeHold !== undefined && !all.some(needsRepair),
-    withholds: (kind, action, { nonBlocking }) => nonBlocking !== true && isRequestedChange(kind, action),
+    appliesTo: (kind, action, { nonBlocking }) => nonBlocking !== true && isRequestedChange(kind, action),
   },
   // Start no Pods while a Secret has a pending change. A Pod could otherwise start with the old password but be
   // recorded as having the new one.
   pendingSecret: {
     isTriggeredBy: ({ managed, observation: { action } }) =>
       managed.type.kind === 'Secret' && action !== undefined && action.verb !== 'relabel',
-    withholds: startsPods,
+    appliesTo: startsPods,
   },
   // Do not create or update workloads while a configuration Secret cannot be rendered, because their desired
   // configuration is unknown.
   unknownConfig: {
     isTriggeredBy: ({ managed, observation }) =>
       managed.type.kind === 'Secret' && managed.verb === 'apply' && observation.health === 'blocked',
-    withholds: isRollout,
+    appliesTo: isRollout,
   },
   // While a Secret holds an invalid value, do not rewrite the configuration or start Pods. The rendered configuration
   // Secret holds the only remaining copy of the previous value.
   invalidValue: {
     isTriggeredBy: ({ observation }) => observation.dataRisk === 'invalidValue',
-    withholds: (kind, action) => rewritesConfig(kind, action) || startsPods(kind, action),
+    appliesTo: (kind, action) => rewritesConfig(kind, action) || startsPods(kind, action),
   },
   replacedKey: {
     isTriggeredBy: ({ observation }) => observation.dataRisk === 'replacedKey',
-    withholds: (kind, action) => rewritesConfig(kind, action) || isRollout(kind, action),
+    appliesTo: (kind, action) => rewritesConfig(kind, action) || isRollout(kind, action),
   },
   // Do not change existing workloads while a PVC is terminating. Kubernetes deletes the PVC as soon as its Pod stops,
   // and the user needs that Pod to rescue the data.
   terminatingVolume: {
     isTriggeredBy: ({ observation }) => observation.dataRisk === 'terminatingVolume',
-    withholds: (kind, { verb }) => isWorkload(kind) && verb !== 'create',
+    appliesTo: (kind, { verb }) => isWorkload(kind) && verb !== 'create',
   },
 };
 
@@ -174,7 +174,7 @@ export function collectActions(
   const actions = new Map<string, readonly Action[]>();
   for (const { declarationId, managed, observation } of resources) {
     const { action } = observation;
-    if (action === undefined || gates.some((gate) => gate.withholds(managed.type.kind, action, observation))) continue;
+    if (action === undefined || gates.some((gate) => gate.appliesTo(managed.type.kind, action, observation))) continue;
     // While a dependency is missing, skip updates to the desired state. That state was rendered without the dependency
     // and may be wrong.
     if (hasMissingDependency && action.verb === 'apply' && action.cause === 'desiredState') continue;

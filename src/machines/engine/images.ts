@@ -40,6 +40,7 @@ export function observeWithImagePolicy(
   const involvedObject = { kind: managed.type.kind, name };
   return withoutAction(observation, {
     health: 'blocked',
+    refusesSpec: true,
     reason: 'ImageNotAllowed',
     message: `${objectName} cannot be ${createdOrUpdated}: ${cause}`,
     involvedObject,

@@ -216,6 +216,8 @@ export interface Observation {
    * the spec. If the spec is not the cause, it withholds the related changes, such as a renewed certificate.
    */
   readonly changeHold?: HoldReport | undefined;
+  /** True if the spec requests an image or a version that must not run. The engine then does not accept the spec. */
+  readonly refusesSpec?: boolean;
   /** Objects to watch for this observation, in addition to `ManagedResource.watches`. */
   readonly watches?: readonly ExternalWatch[];
   /** The workflow whose current state runs `action`. Only the engine sets this field. */

@@ -14,7 +14,7 @@ import {
 import { planDeletion, type DeletionPlan } from './deletion.ts';
 import { namespacedDigest } from './digest.ts';
 import { observeWithImagePolicy, describeToleratedImage } from './images.ts';
-import { parseSpec, resolveIngressRules, type KindDefinition, type ConditionInput } from './kind.ts';
+import { resolveIngressRules, type KindDefinition, type ConditionInput } from './kind.ts';
 import {
   serializeJobInputs,
   applyCheckpointPatches,
@@ -56,7 +56,6 @@ import {
 } from './holds.ts';
 import { advanceOperation, getOutcome, getStartDeadline, openRecord, selectStepResources } from './operation.ts';
 import type { PauseCause } from './operator-definition.ts';
-import { createRevision, getStoredRevision, readAcceptedSpec } from './revision.ts';
 import type { AcceptedRevision } from './status/accepted-revision.ts';
 import type { ObservationCache } from './observation-cache.ts';
 import { clearResourceEntries } from './checkpoint-entry.ts';
@@ -107,134 +106,8 @@ export interface ObservedState {
   readonly awaited?: readonly StoredResource[];
 }
 
-/**
- * Observes every managed resource of a custom resource and aggregates the results by step. It is pure and reads only
- * the snapshot. `cache` saves work, and does not change the result.
- *
- * The desired state follows the accepted revision until the newest spec has passed its checks (ADR 94).
- */
-export function observeCustomResource(
-  kind: KindDefinition,
-  cr: CustomResource<unknown>,
-  cluster: ClusterSnapshot,
-  cache?: ObservationCache,
-): ObservedState {
-  const { resources, ...newest } = observeSpec(kind, cr, cluster, cache);
-  // The spec of an operation is immutable.
-  if (kind.plan.operation !== undefined) return newest;
-  const [stored, revision] = [getStoredRevision(cr), createRevision(cluster.digest, cr)];
-  if (newest.machineInput.lifecycle === 'deleting') return { ...newest, revision: stored };
-  if (revision !== undefined && revision.spec === stored?.spec) return { ...newest, revision };
-  const blocker = findUnpassedCheck(cr, resources);
-  if (blocker === undefined) return isProvisioned(newest.checkpoint, cr) ? { ...newest, revision } : newest;
-  const acceptedSpec = readAcceptedSpec(cluster.digest, cr);
-  const spec = acceptedSpec && parseSpec(kind, acceptedSpec);
-  // Without a revision, the holds of the single resources still keep the running Pods.
-  if (stored === undefined || typeof spec !== 'object') return newest;
-  const outdated = { spec: stored.spec, signature: stored.signature, isOutdated: true } as const;
-  // The result of the check arrives within this reconcile, so rendering the accepted revision would be wasted.
-  if (blocker.observation.changeHold?.health === 'progressing')
-    return { ...newest, actions: new Map(), checkpoint: cluster.checkpoint, revision: outdated };
-  const newestChecks = resources.filter(({ managed }) => managed.checksSpec === true);
-  const { resources: kept, ...accepted } = observeSpec(
-    kind,
-    { ...cr, spec },
-    { ...cluster, newestChecks },
-    cache?.nested,
-  );
-  if (isUnsafeToKeep(kind, accepted.machineInput, kept, blocker)) return newest;
-  const pendingDiagnoses = [
-    ...accepted.pendingDiagnoses,
-    ...newest.pendingDiagnoses.filter(({ replacement }) => replacement),
-  ];
-  return reportUnpassedCheck(kind, { ...accepted, pendingDiagnoses, revision: outdated }, blocker);
-}
-
-/**
- * Returns true if the accepted revision must be discarded. Its upgrade could pass the point of no return while a rollback
- * is being checked. Its fault could keep the check of the repair from starting.
- */
-function isUnsafeToKeep(
-  { plan }: KindDefinition,
-  input: MachineInput,
-  resources: readonly ObservedResource[],
-  { declarationId, managed, observation }: ObservedResource,
-): boolean {
-  if (hasActiveUpgrade(plan, input)) return true;
-  if (observation.stalled === true || managed.checksSpec !== true) return false;
-  const index = Object.values(plan.steps).findIndex((step) => step.resources.some(({ id }) => id === declarationId));
-  const earlierSteps = Object.values(input.steps).slice(0, index);
-  return (
-    resources.some((each) => each.observation.dataRisk !== undefined) ||
-    earlierSteps.some(({ progress }) => progress === 'blocked' || progress === 'failed')
-  );
-}
-
-/** Returns the resource that keeps the newest spec from being accepted. A failed check precedes a running one. */
-function findUnpassedCheck(cr: StoredResource, resources: readonly ObservedResource[]): ObservedResource | undefined {
-  // A deleted workload cannot fail a check, so the held spec waits until the workload is recreated.
-  const wasHeld =
-    getStoredRevision(cr)?.isOutdated === true && cr.status?.observedGeneration === cr.metadata.generation;
-  const unpassed = resources.filter(({ managed, observation: { changeHold, completed, action } }) => {
-    if (managed.checksSpec === true) return !completed;
-    const isRecreated = managed.desiredImage !== undefined && action?.verb === 'create' && action.isRecreation === true;
-    return changeHold !== undefined || (wasHeld && isRecreated);
-  });
-  return unpassed.find(({ observation }) => observation.stalled === true) ?? unpassed[0];
-}
-
-/** Adds the check of the newest spec to the state of the accepted revision. The progress of the steps is unchanged. */
-function reportUnpassedCheck(
-  { plan, operator }: KindDefinition,
-  accepted: ObservedState & { readonly revision: AcceptedRevision },
-  { declarationId, observation }: ObservedResource,
-): ObservedState {
-  const { steps } = accepted.machineInput;
-  const check = aggregateStep(
-    [{ ...observation, ...observation.changeHold, nonBlocking: false }],
-    undefined,
-    operator.runbook,
-  );
-  const withCheck = Object.entries(steps).map(([name, step]) => {
-    const hasCheck = plan.steps[name]?.resources.some(({ id }) => id === declarationId) === true;
-    const isReported = hasCheck && (step.healthy || check.stalled === true);
-    return [name, isReported ? { ...check, progress: step.progress } : step] as const;
-  });
-  const requeueTimes = [accepted, observation].flatMap(({ requeueAt }) => requeueAt ?? []);
-  return {
-    ...accepted,
-    machineInput: { ...accepted.machineInput, steps: Object.fromEntries(withCheck) },
-    watches: [...accepted.watches, ...(observation.watches ?? [])],
-    requeueAt: requeueTimes.length === 0 ? undefined : Math.min(...requeueTimes),
-    revision: {
-      ...accepted.revision,
-      ...(isSettled(accepted.machineInput) && check.stalled === true && { isReady: true }),
-    },
-  };
-}
-
-/**
- * Marks the revision of `accepted` as outdated, because the newest spec is invalid. An upgrade gets no actions, because
- * that spec may request its rollback.
- */
-export function holdInvalidSpec({ plan }: KindDefinition, accepted: ObservedState): ObservedState {
-  const flags = { isOutdated: true, ...(isSettled(accepted.machineInput) && { isReady: true }) };
-  const actions = hasActiveUpgrade(plan, accepted.machineInput) ? new Map() : accepted.actions;
-  return { ...accepted, actions, revision: accepted.revision && { ...accepted.revision, ...flags } };
-}
-
-function hasActiveUpgrade({ workflows = [] }: KindDefinition['plan'], { activeWorkflows = [] }: MachineInput): boolean {
-  return workflows.some(
-    ({ name, activity }) => activity === 'Upgrading' && activeWorkflows.some((each) => each.name === name),
-  );
-}
-
-function isSettled({ steps, activeWorkflows = [] }: MachineInput): boolean {
-  return activeWorkflows.length === 0 && Object.values(steps).every(({ healthy }) => healthy);
-}
-
-/** Observes the custom resource with the spec that `cr` has. */
-function observeSpec(
+/** Observes the custom resource with the spec that `cr` has. `observeCustomResource` selects that spec. */
+export function observeSpec(
   kind: KindDefinition,
   cr: CustomResource<unknown>,
   cluster: ClusterSnapshot,

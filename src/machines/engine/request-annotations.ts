@@ -5,7 +5,7 @@ import { hasMultipleRotationTargets } from './render-context.ts';
 import type { AnnotationFormat, OperatorDefinition } from './operator-definition.ts';
 
 /** The values of the `skip-checks` annotation. */
-export const skippableChecks = ['scheduling', 'admission', 'image', 'canary', 'upgrade'] as const;
+export const skippableChecks = ['scheduling', 'admission', 'image', 'config', 'order', 'canary', 'upgrade'] as const;
 
 /** Returns the formats of all annotations that users set. */
 const listAnnotationFormats = ({

@@ -12,8 +12,8 @@ import type { EventRecorder } from './event-recorder.ts';
 import type { PodLogRedactor } from './log-redactor.ts';
 import type { PodDiagnoser } from './pod-diagnoser.ts';
 import type { OperatorConfig } from '../../machines/engine/operator-definition.ts';
-import type { observeCustomResource } from '../../machines/engine/observe.ts';
 import type { ObservationCaches } from './observation-caches.ts';
+import type { observeCustomResource } from '../../machines/engine/promotion.ts';
 
 /** The dependencies that all reconciles share. */
 export interface ReconcileContext {

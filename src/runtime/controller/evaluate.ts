@@ -4,7 +4,7 @@ import type { KubeObject } from '../../kube/object.ts';
 import { containsPatch, applyCheckpointPatches, type CheckpointPatch } from '../../machines/engine/checkpoint.ts';
 import { effectKey } from '../../machines/engine/machine/machine.ts';
 import { nextState, type MachineDecision } from '../../machines/engine/machine/next-state.ts';
-import { type ObservedState, holdInvalidSpec } from '../../machines/engine/observe.ts';
+import type { ObservedState } from '../../machines/engine/observe.ts';
 import type { CustomResource } from '../../machines/engine/custom-resource.ts';
 import {
   failureToStepStatus,
@@ -19,6 +19,7 @@ import { triggerFor } from './trigger.ts';
 import { parseCustomResource, buildClusterSnapshot, type ReconcileSnapshot } from './snapshot.ts';
 import { parseSpec } from '../../machines/engine/kind.ts';
 import { readAcceptedSpec } from '../../machines/engine/revision.ts';
+import { holdInvalidSpec } from '../../machines/engine/promotion.ts';
 
 /** Limits how often one evaluation fetches new inputs and observes again. */
 const maxInputRounds = 5;
@@ -122,7 +123,7 @@ async function observeWithInputs(
 /** Returns the custom resource with its accepted spec, if it has a valid one and is not being deleted. */
 function parseAcceptedRevision({ context, kind }: ReconcileState, cr: KubeObject): CustomResource<unknown> | undefined {
   const accepted =
-    cr.metadata.deletionTimestamp === undefined ? readAcceptedSpec(context.effectContext.digest, cr) : undefined;
+    cr.metadata.deletionTimestamp === undefined ? readAcceptedSpec(context.effectContext, cr) : undefined;
   const spec = accepted && parseSpec(kind, accepted);
   return typeof spec === 'object' ? { ...cr, spec } : undefined;
 }

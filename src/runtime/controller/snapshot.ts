@@ -198,7 +198,7 @@ export async function buildClusterSnapshot(
     getCustomResource: (kindName, name) => {
       const type = kinds.find((candidate) => candidate.declaration.kind === kindName)?.type;
       const found = type && caches.get(type, { namespace, name });
-      return found && withAcceptedSpec(effectContext.digest, found);
+      return found && withAcceptedSpec(effectContext, found);
     },
   };
   const readStoredCheckpoint = (): Checkpoint =>

@@ -17,8 +17,8 @@ import type { ReconcileEvaluation } from './evaluate.ts';
 import { eventsForStatusChange } from './status-events.ts';
 import { isMessageOnlyChange } from './status-rate-limiter.ts';
 import type { ReconcileResult, ReconcileState } from './reconcile-state.ts';
-import { getStoredRevision } from '../../machines/engine/revision.ts';
-import { omitUndefined, qualifiedResourceName, type KubeObject } from '../../kube/object.ts';
+import { getStoredRevision, serializeRevisionCopy } from '../../machines/engine/revision.ts';
+import { omitUndefined, qualifiedResourceName, type KubeObject, refOf } from '../../kube/object.ts';
 import { hasIncompatibleState } from '../../machines/engine/state-version.ts';
 import { getWaitDeadline } from '../../machines/engine/status/wait-deadline.ts';
 
@@ -83,6 +83,7 @@ export async function updateStatus(
   // Report the status change now if it was written now. If the write was delayed, a later reconcile reports the change.
   if (delayMs === 0) reportStatusChange(state, cr, status);
   for (const event of state.events.values()) recorder.record(cr, event, 'Observe');
+  await updateRevisionCopy(state, cr, status);
   if (lastError !== undefined) {
     const errorClass = classifyError(lastError);
     if (errorClass === 'conflict') return { result: 'requeue' };
@@ -135,6 +136,24 @@ export async function saveRevision(state: ReconcileState, { cr, observed }: Reco
   updateCache(kind.type, written);
   state.initialMachineState = readStoredStatus(written)?.machine;
   return getStoredRevision(written)?.spec === observed.revision?.spec;
+}
+
+/** Sets or removes the annotation `accepted-revision`. The copy is optional, so a failed write waits for the next reconcile. */
+async function updateRevisionCopy(
+  { context, kind, signal }: ReconcileState,
+  cr: KubeObject,
+  status: CustomResourceStatus,
+) {
+  const [key, copy] = [kind.operator.annotations.acceptedRevision, serializeRevisionCopy(status.machine.revision)];
+  if (cr.metadata.annotations?.[key] === copy || cr.metadata.deletionTimestamp !== undefined) return;
+  const { client, updateCache } = context.effectContext;
+  const patch = { metadata: { uid: cr.metadata.uid, annotations: { [key]: copy ?? null } } };
+  try {
+    updateCache(kind.type, await client.mergePatch(kind.type, refOf(cr), patch, { signal }));
+  } catch (error) {
+    // An error must not cancel the timers of this reconcile, such as the renewal of a certificate.
+    if (!isApiError(error)) throw error;
+  }
 }
 
 /** Returns the unfinished run of the child custom resource that keeps `cr` from being Ready. */

@@ -10,7 +10,6 @@ import {
 import type { KindDefinition } from '../../machines/engine/kind.ts';
 import { nextState, type MachineDecision } from '../../machines/engine/machine/next-state.ts';
 import type { MachineInput } from '../../machines/engine/machine/machine-input.ts';
-import { observeCustomResource } from '../../machines/engine/observe.ts';
 import { readStoredStatus } from '../../machines/engine/status/stored-status.ts';
 import { hasPodSucceeded, isPodReady } from '../../machines/resources/pods/pods.ts';
 import type { StoreChange } from '../cache/store.ts';
@@ -19,6 +18,7 @@ import { listEventsForObject } from '../controller/list-events.ts';
 import { reconcileKey, ownerReconcileKey } from '../controller/keys.ts';
 import { getTerminationState } from '../controller/live-reads.ts';
 import { parseCustomResource, buildClusterSnapshot } from '../controller/snapshot.ts';
+import { observeCustomResource } from '../../machines/engine/promotion.ts';
 
 /** A read-only view of the operator's state. A standby replica has the same view as the leader. */
 export interface OperatorView {

@@ -2,7 +2,7 @@ import { Builtin, type KubeObject, type ResourceType, type ObjectRef } from '../
 import { Label } from '../../machines/engine/annotations.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
 import { emptyCheckpoint, readCheckpoint } from '../../machines/engine/checkpoint.ts';
-import { observeCustomResource, createRenderContext, type ObservedState } from '../../machines/engine/observe.ts';
+import { createRenderContext, type ObservedState } from '../../machines/engine/observe.ts';
 import type { CustomResource } from '../../machines/engine/custom-resource.ts';
 import {
   managedResourceName,
@@ -15,6 +15,7 @@ import type { ClusterSnapshot } from '../../machines/engine/cluster-snapshot.ts'
 import { cacheTransform } from '../../runtime/cache/transform.ts';
 import { parseCustomResource } from '../../runtime/controller/snapshot.ts';
 import type { ModelCluster } from './cluster.ts';
+import { observeCustomResource } from '../../machines/engine/promotion.ts';
 
 /**
  * Computes the state that the operator would observe for a custom resource. It reads the cluster directly, because the

@@ -44,7 +44,7 @@ describe('A change that is reverted before it completes', () => {
     const pods = await listApiPodUids();
     await setImage(image);
     await waitFor('a Pod to wait for the image', 60, async () =>
-      (await listObjects(namespace, 'pods', ...componentSelector('db-sync'))).some(
+      (await listObjects(namespace, 'pods', ...componentSelector('image-check'))).some(
         (pod) => firstContainerImage(pod['spec']) === image && isWaitingForImage(pod),
       ),
     );

@@ -3,8 +3,8 @@ import { isGate, isOnDemand } from '../../support/tier.ts';
 import { replayWorkflow, sampleByTier, shapeOf } from './replay.ts';
 import { registeredWorkflows } from './scenarios/index.ts';
 
-/** These workflows take minutes. In the gate, the other simulations of Neutron and Nova cover their upgrades. */
-const nightlyOnly = ['Neutron Upgrade', 'Nova Upgrade'];
+/** These workflows take minutes. In the gate, other simulations cover them. */
+const nightlyOnly = ['Neutron Upgrade', 'Nova Upgrade', 'OpenStackControlPlane Change'];
 const workflows = sampleByTier(registeredWorkflows, shapeOf).filter(
   ({ title }) => !isGate || !nightlyOnly.includes(title),
 );

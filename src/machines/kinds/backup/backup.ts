@@ -15,7 +15,7 @@ import { lastBackupTime } from '../../openstack/database/backup-time.ts';
 import { qualifiedDatabaseName } from '../../openstack/database/database.ts';
 import { dbSyncJobId } from '../../openstack/database/db-sync.ts';
 import { schemaRelease, targetReleaseEntry } from '../../openstack/upgrade/releases.ts';
-import { upgradeWorkflowName, waitingForBackupState } from '../../openstack/upgrade/upgrade-workflow.ts';
+import { upgradeWorkflowName } from '../../openstack/upgrade/upgrade-workflow.ts';
 import { getLiveJob, type BlockedResult } from '../../resources/jobs/job.ts';
 import { backupJob, useDatabaseLock } from '../../openstack/database/database-lock.ts';
 import { optionalResource, type DisabledReason } from '../../resources/optional-resource.ts';
@@ -110,9 +110,8 @@ function findDumpBlocker(scope: Scope, kinds: DataKinds): BlockedResult | undefi
     }
   const controlPlane = getControlPlane(scope) ?? mariadb;
   const isUpgrading =
-    controlPlane.status?.workflows?.some(
-      ({ name, state }) => name === upgradeWorkflowName && state !== waitingForBackupState,
-    ) === true && new Set(services.map(({ release }) => release)).size > 1;
+    controlPlane.status?.workflows?.some(({ name }) => name === upgradeWorkflowName) === true &&
+    new Set(services.map(({ release }) => release)).size > 1;
   if (!isUpgrading && services.some(({ kind }) => kind.type.kind === 'Keystone')) return undefined;
   const change = isUpgrading ? 'upgrade' : 'first deployment';
   return waitFor(scope, controlPlane, `Waiting for the ${change} of ${describeObject(controlPlane)} to finish`);

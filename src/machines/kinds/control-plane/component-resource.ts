@@ -190,6 +190,7 @@ function assessComponentHealth<Spec>(
 export function getComponentStatus<Spec>(
   scope: RenderContext<Spec>,
   { id, kind }: ControlPlaneComponent<Spec>,
+  change: ComponentChange | undefined,
 ): ComponentStatus {
   const name = managedResourceName(scope, id);
   const live = scope.lookup.get(kind.type, { namespace: scope.namespace, name });
@@ -202,6 +203,7 @@ export function getComponentStatus<Spec>(
     name,
     ready: isReady,
     state: status.state ?? 'Pending',
+    ...(change && { change }),
     ...(hasOwnFailure(status) && { failing: true }),
     ...(status.step === undefined ? {} : { step: status.step.slice(0, 64) }),
     ...(release === undefined || kind.plan.api === undefined ? {} : { release: release.slice(0, 16) }),
@@ -213,6 +215,9 @@ function hasOwnFailure({ cause, machine }: NonNullable<StoredResource['status']>
   return cause?.needs === 'Retry' || cause?.needs === 'UserAction' || Object.keys(machine?.attempts ?? {}).length > 0;
 }
 
+const ComponentChange = z.enum(['Queued', 'NotAccepted', 'Accepted']);
+export type ComponentChange = z.output<typeof ComponentChange>;
+
 export const componentStatusSchema = z.object({
   kind: z.string().max(64).describe("Kind of the component's custom resource, such as Keystone."),
   name: z.string().max(64).describe("Name of the component's custom resource."),
@@ -221,6 +226,9 @@ export const componentStatusSchema = z.object({
     .string()
     .max(64)
     .describe('Current reconciliation state of the component, such as Pending, Ready, Upgrading or Degraded.'),
+  change: ComponentChange.optional().describe(
+    'Progress of an edit of the control plane. Queued means that the component waits for its turn. NotAccepted means that its new spec is being checked or is held. Accepted means that the new spec has passed the checks, and is being rolled out. Omitted if the component has no unfinished edit.',
+  ),
   failing: z.boolean().optional().describe('Whether the component reports an error of its own.'),
   step: z
     .string()

@@ -20,7 +20,7 @@ import { sortCallersFirst } from './service-order.ts';
 import { buildServiceTlsSpec } from './service-tls.ts';
 import { sectionOf, type ComponentSection, type ControlPlaneSpec } from './spec.ts';
 import { defineTlsMigration, type TlsMigration } from './tls-migration.ts';
-import { defineControlPlaneUpgrade, findHeldServerUpgrade, type ControlPlaneUpgrade } from './upgrade.ts';
+import { defineControlPlaneUpgrade, type ControlPlaneUpgrade } from './upgrade.ts';
 import { Annotation } from '../../openstack/operator.ts';
 import { brokerNotifications, serviceNotifications, usesOwnBroker } from './notifications.ts';
 
@@ -172,7 +172,7 @@ export function defineComponents(
           ...referenceFields(scope, referenced),
           ...releaseFields(scope, services, upgrade, component),
           ...configured,
-          ...(!isOpenStackService(kind) && heldVersionFields(scope, component)),
+          ...heldVersionFields(scope, upgrade, component),
           ...(housekeeping &&
             'housekeeping' in shape && { housekeeping: { ...housekeeping, ...configured.housekeeping } }),
           ...nodeGroupSpecFields(scope.cr.spec.nodeGroups, section, configured),
@@ -257,8 +257,8 @@ function releaseFields(
   return release === undefined ? {} : { release: findReleaseBeforeStuckUpgrade(live) ?? release };
 }
 
-/** Returns the fields that keep a server at its current version while its upgrade waits. */
-function heldVersionFields(scope: Scope, { kind }: ComponentSection): ImageSpec {
-  const server = findHeldServerUpgrade(scope, kind.type.kind)?.server;
-  return server === undefined ? {} : { release: server.spec?.release, image: server.spec?.image };
+/** Returns the fields that keep a component at its current version while its upgrade waits. */
+function heldVersionFields(scope: Scope, upgrade: ControlPlaneUpgrade, { kind }: ComponentSection): ImageSpec {
+  const live = upgrade.findHeldVersion(scope, kind.type.kind)?.live;
+  return live === undefined ? {} : { release: live.spec?.release, image: live.spec?.image };
 }

@@ -159,6 +159,8 @@ export interface HaRollout {
   readonly workflow: Workflow<AvailabilitySpec>;
   /** Returns `status.availability`. */
   readonly acceptedAvailability: (scope: Scope) => 'Single' | 'HA';
+  /** Returns the state of the check that precedes the conversion, or undefined if it has passed or is not needed. */
+  readonly findCheckResult: (scope: Scope) => 'running' | 'failed' | undefined;
   /** Makes a resource of the first step report why the conversion has not started. Its actions are not affected. */
   readonly withStartCheck: <Spec extends AvailabilitySpec>(resource: ManagedResource<Spec>) => ManagedResource<Spec>;
   /** Returns the fields that a highly available control plane adds to the spec of one component. */
@@ -243,6 +245,11 @@ export function defineHaRollout(
     workflow,
     acceptedAvailability: (scope) =>
       scope.cr.spec.availability === 'HA' && checkStart(scope)?.changeHold === undefined ? 'HA' : 'Single',
+    findCheckResult: (scope) => {
+      const { mustWait = false, changeHold } = checkStart(scope) ?? {};
+      if (!mustWait) return undefined;
+      return changeHold?.stalled === true ? 'failed' : 'running';
+    },
     withStartCheck: (resource) => ({
       ...resource,
       observe: (scope) => {

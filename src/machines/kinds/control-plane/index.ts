@@ -22,6 +22,8 @@ import { mariadb } from '../mariadb/index.ts';
 import { nova } from '../nova/index.ts';
 import { ovnNetwork } from '../ovn/index.ts';
 import { backendTlsResources } from './backend-tls.ts';
+import { describeChange } from './change-progress.ts';
+import { defineChange } from './change.ts';
 import { componentStatusSchema, getComponentStatus, type ControlPlaneComponent } from './component-resource.ts';
 import {
   defineComponents,
@@ -33,7 +35,6 @@ import {
   upgradeFor,
 } from './components.ts';
 import { infrastructureCurrentCondition } from './infrastructure-versions.ts';
-import { orderedComponentResources } from './ordered-rollout.ts';
 import { listPublicApis, optionalApiHostnameRule } from './public-endpoints-spec.ts';
 import { publicEndpointResources } from './public-endpoints.ts';
 import { controlPlaneSpecSchema, joinWithAnd, type ControlPlaneSpec } from './spec.ts';
@@ -137,9 +138,11 @@ export function defineControlPlane(services: readonly OpenStackServiceKind[]): K
   const upgrade = upgradeFor(services);
   const tls = tlsWorkflowsFor(services, apis);
   const components = defineComponents(services, apis, haRollout, tls, upgrade);
-  const resources = orderedComponentResources(components);
+  const change = defineChange(components, haRollout, upgrade);
   const inPhase = (phase: ReturnType<typeof phaseOf>) =>
-    resources.filter(({ id }) => components.some((component) => component.id === id && phaseOf(component) === phase));
+    change.resources.filter(({ id }) =>
+      components.some((component) => component.id === id && phaseOf(component) === phase),
+    );
   const optionalNames = services.flatMap(({ service }) => (service.controlPlane.isRequired ? [] : [service.name]));
   const requiredCoreKinds = inPhase('CoreServices').flatMap(({ id, type }) =>
     optionalNames.includes(id) ? [] : [type.kind],
@@ -175,7 +178,13 @@ export function defineControlPlane(services: readonly OpenStackServiceKind[]): K
     },
     {
       version: 1,
-      workflows: [upgrade.workflow, haRollout.workflow, tls.migration.workflow, tls.caRollover.workflow],
+      workflows: [
+        upgrade.workflow,
+        haRollout.workflow,
+        tls.migration.workflow,
+        tls.caRollover.workflow,
+        change.workflow,
+      ],
       steps: {
         InfrastructureReady: phaseStep(
           'infrastructure deployed',
@@ -252,7 +261,13 @@ function isWaitingForRestore(scope: RenderContext<Spec>): boolean {
 function buildStatus(scope: RenderContext<Spec>, enabled: readonly ControlPlaneComponent<Spec>[]) {
   const { computes } = getComponent(scope, nova, 'nova')?.status ?? {};
   const { publicEndpoint } = getComponent(scope, keystone, 'keystone')?.status ?? {};
-  const services = enabled.map((component) => getComponentStatus(scope, component));
+  const services = enabled.map((component) =>
+    getComponentStatus(
+      scope,
+      component,
+      describeChange(scope, component.id, getComponent(scope, component.kind, component.id)),
+    ),
+  );
   const firstPending = enabled.find(({ id }) => scope.checkpoint.completed[id] !== 'Ready');
   const diagnosis = diagnoseComponents(enabled.flatMap(({ kind, id }) => getComponent(scope, kind, id) ?? []));
   return {

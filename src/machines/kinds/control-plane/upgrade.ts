@@ -1,5 +1,6 @@
 /** The `Upgrade` workflow of a control plane, which changes the release of one service at a time (ADR 21, ADR 39). */
 
+import * as z from 'zod';
 import { cachedPerContext, managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import type { ManagedResource } from '../../engine/managed-resource.ts';
 import { claimLock, checkLock } from '../../engine/lock.ts';
@@ -14,6 +15,7 @@ import {
   schemaRelease,
   specRelease,
   type RollbackSupport,
+  requestedRelease,
 } from '../../openstack/upgrade/releases.ts';
 import type { OpenStackServiceKind } from '../../openstack/service/service-descriptor.ts';
 import { migratingSchemaState } from '../../openstack/upgrade/service-upgrade.ts';
@@ -21,12 +23,13 @@ import {
   releaseRejectedState,
   rollbackStatePrefix,
   upgradeWorkflowName,
-  waitingForBackupState,
 } from '../../openstack/upgrade/upgrade-workflow.ts';
 import { mariadb } from '../mariadb/index.ts';
 import { findUpgradingServer, listRequestedServerUpgrades } from './infrastructure-versions.ts';
-import type { ControlPlaneSpec } from './spec.ts';
+import { type ControlPlaneSpec, sectionOf } from './spec.ts';
 import { durationToSeconds } from '../../../kube/time.ts';
+import { isOlderVersion } from '../../openstack/upgrade/downgrade-guard.ts';
+import { defineEntry, addEntries } from '../../engine/checkpoint-entry.ts';
 
 type Scope = RenderContext<ControlPlaneSpec>;
 
@@ -39,11 +42,20 @@ interface UpgradeHold {
   readonly involvedObject?: { readonly kind: string; readonly name: string };
 }
 
+interface HeldVersion {
+  readonly live: StoredResource;
+  readonly wait: Omit<UpgradeHold, 'currentRelease'>;
+}
+
 /** The upgrade of a control plane. */
 export interface ControlPlaneUpgrade {
   readonly workflow: Workflow<ControlPlaneSpec>;
   /** Returns why a component must wait before it moves to its requested release, or undefined if it can move now. */
   readonly findHold: (scope: Scope, kind: string) => UpgradeHold | undefined;
+  /** Returns why the requested upgrades cannot start, or undefined unless one of them needs a backup. */
+  readonly findBackupWait: (scope: Scope) => Omit<UpgradeHold, 'currentRelease'> | undefined;
+  /** Returns a component with its own `release` or `image` if it must keep its version, and the reason. */
+  readonly findHeldVersion: (scope: Scope, kind: string) => HeldVersion | undefined;
   /** Makes a resource record the release of the last finished upgrade in `checkpoint.release`. */
   readonly recordSettledRelease: (resource: ManagedResource<ControlPlaneSpec>) => ManagedResource<ControlPlaneSpec>;
   /** Returns the status fields `release` and `rollback`. */
@@ -84,6 +96,9 @@ type Direction = 'upgrade' | 'rollback';
 
 const lock = useDatabaseLock<ControlPlaneSpec>('upgrade', (scope) => managedResourceName(scope, 'mariadb'));
 
+/** The target release of the upgrade that is in progress. */
+const startedEntry = defineEntry('upgrade-started', 'resource', z.string());
+
 const pointOfNoReturnState = 'PointOfNoReturn';
 const rollbackRejectedState = 'RollbackRejected';
 const upgradingState = (kind: string): string => `Upgrading${kind}`;
@@ -94,7 +109,6 @@ const rollingBackState = (kind: string): string => rollbackStatePrefix + kind;
  *
  * - Idle → UpgradingKeystone → … → UpgradingNova → PointOfNoReturn → UpgradingBarbican
  * - Idle → RollingBackBarbican → … → RollingBackKeystone
- * - Idle → WaitingForBackup
  * - Idle → RollbackRejected
  *
  * Each service waits until the previous services are Ready at the target release, so a failure affects only one. A new
@@ -109,23 +123,46 @@ export function defineControlPlaneUpgrade(
   );
   const kinds = services.map(({ type }) => type.kind);
   const irreversibleKind = services.find(({ service }) => service.rollback === 'until-first-pod')?.type.kind;
-  const workflow = buildWorkflow(services, irreversibleKind, listProgress, inputs.targetRelease);
+  const listUnsaved = cachedPerContext((scope: Scope) =>
+    isBackupMissing(scope) ? [...listRequestedServerUpgrades(scope), ...listOwnUpgrades(scope, services, inputs)] : [],
+  );
+  const findBackupWait = cachedPerContext((scope: Scope) => {
+    if (!isBackupMissing(scope)) return undefined;
+    const [target, [unsaved], progress] = [inputs.targetRelease(scope), listUnsaved(scope), listProgress(scope)];
+    // The backup precedes the first service that changes. Earlier services can have the release already.
+    const starting = startedEntry.read(scope.checkpoint) === target ? progress.slice(0, 1) : progress;
+    const isRollback = progress.some(({ pending }) => pending === 'rollback');
+    if (!isRollback && starting.some(({ pending, isAtTarget }) => pending && !isAtTarget))
+      return describeBackupWait(scope, `to release ${target}`);
+    return unsaved && describeBackupWait(scope, `of ${unsaved.kind}`);
+  });
+  const findHeldVersion = cachedPerContext((scope: Scope, kind: string): HeldVersion | undefined => {
+    const live = listUnsaved(scope).find((each) => each.kind === kind);
+    return live === undefined ? findLockedServer(scope, kind) : { live, wait: describeBackupWait(scope, `of ${kind}`) };
+  });
+  const workflow = buildWorkflow(services, irreversibleKind, listProgress, { ...inputs, findBackupWait });
   const laterKinds = kinds.slice(kinds.findIndex((kind) => kind === irreversibleKind) + 1);
   const irreversibleStates = [pointOfNoReturnState, ...laterKinds.map(upgradingState)];
 
   return {
     workflow,
+    findBackupWait,
+    findHeldVersion,
     recordSettledRelease: (resource) => ({
       ...resource,
       observe: (scope) => {
         const observation = resource.observe(scope);
-        const release = scope.workflowState(workflow) === 'Idle' ? inputs.targetRelease(scope) : undefined;
-        return { ...observation, checkpointPatch: { ...observation.checkpointPatch, release } };
+        const [isIdle, target] = [scope.workflowState(workflow) === 'Idle', inputs.targetRelease(scope)];
+        if (isIdle && findBackupWait(scope) !== undefined) return observation;
+        const isUpgrading = listProgress(scope).some(({ pending, isAtTarget }) => pending === 'upgrade' && isAtTarget);
+        const started = isIdle || isUpgrading ? startedEntry.write(isIdle ? undefined : target) : {};
+        const patch = addEntries(observation.checkpointPatch, started);
+        return { ...observation, checkpointPatch: { ...patch, release: isIdle ? target : undefined } };
       },
     }),
     findHold: (scope, kind) => {
-      const held = findHeldServerUpgrade(scope, kind);
-      if (held !== undefined) return { currentRelease: specRelease(held.server) ?? '', ...held.wait };
+      const held = findHeldVersion(scope, kind);
+      if (held !== undefined) return { currentRelease: specRelease(held.live) ?? '', ...held.wait };
       const progress = listProgress(scope);
       const service = progress.find((each) => each.kind === kind);
       if (service?.pending === undefined || service.isAtTarget) return undefined;
@@ -134,8 +171,8 @@ export function defineControlPlaneUpgrade(
       const ownState = (isRollback ? rollingBackState : upgradingState)(kind);
       const skipsWait =
         isRollback && state !== rollbackRejectedState && (service.isFailing || isChangingRelease(service));
-      if (state === waitingForBackupState)
-        return { currentRelease: service.release, ...describeBackupWait(scope, `to release ${target}`) };
+      const backupWait = state === 'Idle' ? findBackupWait(scope) : undefined;
+      if (backupWait !== undefined) return { currentRelease: service.release, ...backupWait };
       const lockWait = workflow.states[state]?.lock && claimLock(scope, lock).wait;
       if (lockWait !== undefined)
         return {
@@ -237,21 +274,23 @@ function isBackupMissing(scope: Scope): boolean {
   return !(live !== undefined && scope.now - lastBackupTime(live, scope.now) <= durationToSeconds(maxAge) * 1000);
 }
 
-/** Returns the servers that keep their version until a backup exists. Their upgrades cannot be rolled back. */
-function listServersWaitingForBackup(scope: Scope): readonly StoredResource[] {
-  const requested = scope.cr.spec.backupBeforeUpgrade === undefined ? [] : listRequestedServerUpgrades(scope);
-  return requested.length > 0 && isBackupMissing(scope) ? requested : [];
+/** Returns the services whose own `release` or `image` requests a newer release than their specs have. */
+function listOwnUpgrades(scope: Scope, services: readonly OpenStackServiceKind[], inputs: UpgradeInputs) {
+  return services.flatMap((kind) => {
+    const live = inputs.followsTarget(scope, kind) ? undefined : inputs.getService(scope, kind);
+    const requested =
+      requestedRelease(sectionOf(scope.cr.spec, kind.service.name) ?? {}) ?? inputs.targetRelease(scope);
+    return live !== undefined && isOlderVersion(requestedRelease(live.spec ?? {}), requested) ? live : [];
+  });
 }
 
-/** Returns the server of this kind if it keeps its version, because its upgrade waits for a backup or a restore. */
-export const findHeldServerUpgrade = cachedPerContext((scope: Scope, kind: string) => {
-  const unsaved = listServersWaitingForBackup(scope).find((each) => each.kind === kind);
-  if (unsaved !== undefined) return { server: unsaved, wait: describeBackupWait(scope, `of ${kind}`) };
+/** Returns the server of this kind if its upgrade waits for a restore. */
+function findLockedServer(scope: Scope, kind: string): HeldVersion | undefined {
   // MariaDB checks the lock itself, because a new image can be the repair of a failed restore.
-  const server = kind === 'MariaDB' ? undefined : listRequestedServerUpgrades(scope).find((each) => each.kind === kind);
-  const wait = server && checkLock(scope, lock);
-  return server && wait && { server, wait: { message: `${kind}/${server.metadata.name} keeps its version`, ...wait } };
-});
+  const live = kind === 'MariaDB' ? undefined : listRequestedServerUpgrades(scope).find((each) => each.kind === kind);
+  const wait = live && checkLock(scope, lock);
+  return live && wait && { live, wait: { message: `${kind}/${live.metadata.name} keeps its version`, ...wait } };
+}
 
 function observeService(scope: Scope, kind: OpenStackServiceKind, inputs: UpgradeInputs): ServiceProgress | undefined {
   const live = inputs.followsTarget(scope, kind) ? inputs.getService(scope, kind) : undefined;
@@ -333,18 +372,13 @@ function buildWorkflow(
   services: readonly OpenStackServiceKind[],
   irreversibleKind: string | undefined,
   listProgress: (scope: Scope) => readonly ServiceProgress[],
-  targetRelease: (scope: Scope) => string,
+  { targetRelease, findBackupWait }: UpgradeInputs & Pick<ControlPlaneUpgrade, 'findBackupWait'>,
 ): Workflow<ControlPlaneSpec> {
   const kinds = services.map(({ type }) => type.kind);
   const isPending = (direction: Direction) => (scope: Scope) =>
     listProgress(scope).some(({ pending }) => pending === direction);
   const guards: Record<string, WorkflowGuard<ControlPlaneSpec>> = {
-    'newer release requested': isPending('upgrade'),
-    'upgrade needs a backup': (scope) => {
-      const [first] = listProgress(scope);
-      const isRequested = first?.pending !== undefined && !first.isAtTarget;
-      return (isRequested && isBackupMissing(scope)) || listServersWaitingForBackup(scope).length > 0;
-    },
+    'newer release requested': (scope) => isPending('upgrade')(scope) && findBackupWait(scope) === undefined,
     'older release requested': isPending('rollback'),
     'a service rejects the rollback': (scope) => listProgress(scope).some(({ rejectsRollback }) => rejectsRollback),
   };
@@ -401,13 +435,8 @@ function buildWorkflow(
         transitions: [
           { guard: 'a service rejects the rollback', target: rollbackRejectedState },
           { guard: 'older release requested', target: rollingBackState(kinds.at(-1) ?? '') },
-          { guard: 'upgrade needs a backup', target: waitingForBackupState },
           { guard: 'newer release requested', target: upgradingState(kinds[0] ?? '') },
         ],
-      },
-      [waitingForBackupState]: {
-        description: 'The next step of the upgrade starts as soon as a recent backup exists.',
-        waitsUntil: 'backup exists',
       },
       ...states,
       [rollbackRejectedState]: {

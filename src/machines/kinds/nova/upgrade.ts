@@ -137,6 +137,7 @@ export function checkPreviousUpgradeFinished<Spec extends ImageSpec>(
   return {
     blocked: {
       stalled: true,
+      refusesSpec: true,
       reason: 'IncompatibleRelease',
       message,
       involvedObject: { kind: scope.kind, name: scope.name },

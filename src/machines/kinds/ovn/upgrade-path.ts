@@ -28,7 +28,14 @@ export function addUpgradePathCheck<Spec>(steps: ReconcilePlan<Spec, never>['ste
     const message = findRejection(scope);
     if (message === undefined) return undefined;
     // The `skip-checks` annotation of a control plane does not trigger a reconcile.
-    return { health: 'blocked', stalled: true, reason: 'IncompatibleRelease', message, requeueAt: scope.now + 60_000 };
+    return {
+      health: 'blocked',
+      stalled: true,
+      refusesSpec: true,
+      reason: 'IncompatibleRelease',
+      message,
+      requeueAt: scope.now + 60_000,
+    };
   };
   const entries = Object.entries(steps).map(([name, step]) => {
     const resources = step.resources.map((resource) =>

@@ -2,6 +2,7 @@ import { withoutAction } from '../../engine/holds.ts';
 import type { ManagedResource, Observation } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { listComponentPods } from '../../resources/pods/pods.ts';
+import { pollForOverride } from '../../resources/workloads/change-checks.ts';
 
 /** The exit code with which a check rejects a field of the spec. */
 export const rejectionExitCode = 65;
@@ -26,7 +27,7 @@ export function withRejection<Spec>(
     const { requeueAt: _, ...rejected } =
       scope.pendingRequest('retry') === undefined ? withoutAction(observation) : observation;
     const message = `${field} is invalid, so the operator does not update the Pods: ${exit.message.trim()}`;
-    return { ...rejected, reason, message, stalled: true };
+    return { ...rejected, reason, message, stalled: true, ...pollForOverride(scope) };
   };
   return { ...job, observe };
 }

@@ -15,6 +15,7 @@ import type { ExtraConfigEntry } from '../config/oslo-config.ts';
 import { jobOutputPatterns } from '../job-outputs.ts';
 import { withRejection } from './check-job.ts';
 import { kollaVenvBinary } from './service-container.ts';
+import { isCheckSkipped } from '../../resources/workloads/change-checks.ts';
 
 export const extraConfigConditionType = 'ExtraConfigRecognized';
 export const configCheckScript = asset(import.meta.url, 'scripts/check_config.py');
@@ -79,7 +80,9 @@ export function checkedConfigResources<Spec extends ExtraConfigSpec>(
   );
   const whileConfigured = (resource: ManagedResource<Spec>) =>
     optionalResource(resource, (scope) =>
-      listEntries(scope).length > 0 ? undefined : { ...unneeded, message: 'extraConfig has no entries' },
+      listEntries(scope).length > 0 && !isCheckSkipped(scope, 'config')
+        ? undefined
+        : { ...unneeded, message: 'extraConfig needs no check' },
     );
   const check = whileConfigured({ ...job, observe: (scope) => warnAboutUnknownOptions(scope, job.observe(scope)) });
   // A missing Secret has no previous configuration to protect.

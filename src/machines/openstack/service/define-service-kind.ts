@@ -374,11 +374,7 @@ function withHoldsAndUpgrade(
   );
   const workloadIds = upgrade.groups.flatMap(({ workloads }) => workloads);
   const isRejected = (scope: RenderContext<BaseServiceSpec>) => blockIfRejected(scope, migration) !== undefined;
-  // The db-sync Job proves the image of a service that has only an API.
-  const checked =
-    workloadIds.length > 1
-      ? addImageCheck(held, workloadIds, { id: dbSyncJobId, image: migration.image, isRejected })
-      : held;
+  const checked = addImageCheck(held, workloadIds, { id: dbSyncJobId, isRejected });
   // The check reads the state of the workflow, so the guards must observe the workloads without it.
   return { steps: checked, workflow: defineServiceUpgrade(migration, { ...upgrade, groups }, held) };
 }

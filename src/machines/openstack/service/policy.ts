@@ -15,6 +15,7 @@ import { optionalResource } from '../../resources/optional-resource.ts';
 import { configSecret } from '../config/config-secret.ts';
 import { withRejection } from './check-job.ts';
 import { kollaVenvBinary } from './service-container.ts';
+import { isCheckSkipped } from '../../resources/workloads/change-checks.ts';
 
 const ruleNamePattern = /^[A-Za-z][\w.:*/-]*$/;
 
@@ -117,7 +118,7 @@ export function policyResources<Spec extends PolicySpec>(options: {
   const secret = withHold(
     configSecret<Spec>({ id: secretId, files: policyFiles }),
     waitingFor(({ scope }) =>
-      scope.isSpecChecked === true || job.observe(scope).completed
+      scope.isSpecChecked === true || isCheckSkipped(scope, 'config') || job.observe(scope).completed
         ? undefined
         : `Job/${job.name(scope)} to check spec.policyOverrides`,
     ),
@@ -126,8 +127,13 @@ export function policyResources<Spec extends PolicySpec>(options: {
     optionalResource(resource, (scope) =>
       hasOverrides(scope) ? undefined : { ...unneeded, message: 'spec.policyOverrides has no rules' },
     );
+  const skippable = optionalResource(check, (scope) =>
+    isCheckSkipped(scope, 'config')
+      ? { ...unneeded, message: 'The check of spec.policyOverrides is skipped' }
+      : undefined,
+  );
   return [
-    { ...whileOverridden(check), checksSpec: true },
+    { ...whileOverridden(skippable), checksSpec: true },
     keepWhileMounted(whileOverridden(secret), options.workloads),
   ];
 }

@@ -114,16 +114,19 @@ describe.each([
 
   it('is rejected if the operator was down while the new version ran, and the StatefulSet is gone', async () => {
     await startWith(1, older);
+    const first = operator;
     cloud.world.api.store.subscribe(Builtin.StatefulSet, ({ object }) => {
-      if (usesImage(object, newer)) operator.kill();
+      if (usesImage(object, newer)) first.kill();
     });
     await deploy(1, newer);
     await cloud.admin.delete(Builtin.StatefulSet, { namespace, name: 'a' });
+    // The Pod of a recreated StatefulSet must not count as proof that the new version never started.
+    cloud.world.overridePodBehavior((pod) => usesImage(pod, newer), { imageMissing: true });
     await deploy(1, older);
     operator = await cloud.start();
     await cloud.clock.advance(60_000);
     expect(isRejected(kind)).toBe(true);
-    expect(statefulSet()).toBeUndefined();
+    expect(usesImage(statefulSet(), older)).toBe(false);
   });
 
   it('is rejected after member 0 has lost its volume', async () => {

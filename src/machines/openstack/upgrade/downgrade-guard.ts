@@ -58,7 +58,13 @@ export function readVersionHistory<Spec>(scope: RenderContext<Spec>, id: string,
   const isSameData = claims.some(({ uid = '' }) => read('claims').includes(uid));
   const recorded = (list: 'started' | 'applied'): string[] => (isSameData ? read(list) : []);
   const startedImages = pods.filter((pod) => hasAnyPodStarted([pod])).flatMap((pod) => podImage(pod, live) ?? []);
-  const started = newestVersions([...recorded('started'), ...startedImages.flatMap((image) => versionsIn(image))]);
+  // The operator recreates a deleted StatefulSet from the accepted revision, and the new Pods reveal nothing of the old.
+  const unprovable = live === undefined && scope.isSpecChecked === true ? recorded('applied') : [];
+  const started = newestVersions([
+    ...recorded('started'),
+    ...unprovable,
+    ...startedImages.flatMap((image) => versionsIn(image)),
+  ]);
   // Assume that the Pod template's version may have run. The exception is a StatefulSet that is scaled to zero and has
   // a saved version history.
   const template =
@@ -87,6 +93,7 @@ function observeWithDowngradeGuard<Spec>(
       health: 'blocked',
       completed: live !== undefined,
       stalled: true,
+      refusesSpec: true,
       reason: 'IncompatibleRelease',
       message,
     });

@@ -181,7 +181,8 @@ export function releaseBeforeRestore(checkpoint: Checkpoint): string | undefined
   return schemaRelease(checkpoint) !== undefined || previous === '' ? undefined : previous;
 }
 
-function requestedRelease({ image, release }: ImageSpec): string | undefined {
+/** Returns the release in the tag of `image`, or else `release`. */
+export function requestedRelease({ image, release }: ImageSpec): string | undefined {
   return releaseInImageTag(image) ?? release;
 }
 

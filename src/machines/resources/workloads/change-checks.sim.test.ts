@@ -13,6 +13,8 @@ import {
 import { ApiError } from '../../../kube/errors.ts';
 import { Builtin } from '../../../kube/object.ts';
 import { Annotation, MANAGED_BY } from '../../openstack/operator.ts';
+import { podTemplateImages } from '../../engine/images.ts';
+import { rejectionExitCode } from '../../openstack/service/check-job.ts';
 
 const [kind, name] = minimalControlPlane;
 const hugeDatabase = { mariadb: { resources: { requests: { cpu: '500' } } } };
@@ -23,7 +25,7 @@ const newImage = 'quay.io/openstack.kolla/mariadb-server:2026.1-new';
 async function startCloud(getNodeError?: () => ApiError | undefined) {
   const cluster = await createReadyCluster([minimalControlPlane], { nodes: [{ name: 'a' }] });
   const { world, clock, admin } = cluster;
-  world.overridePodBehavior((pod) => JSON.stringify(pod['spec']).includes(':missing'), { imageMissing: true });
+  world.overridePodBehavior((pod) => JSON.stringify(pod['spec']).includes('missing"'), { imageMissing: true });
   const client = world.client({ manager: MANAGED_BY });
   const list: typeof client.list = (type, options) => {
     const error = type.kind === 'Node' ? getNodeError?.() : undefined;
@@ -159,6 +161,73 @@ it('recreates a deleted workload from the accepted revision', async () => {
   await clock.advance(120_000);
   expect(get(Builtin.Deployment, 'cloud-keystone-api')?.spec?.template.spec?.nodeSelector?.['role']).toBeUndefined();
   expect([conditionOf(cloud(), 'Available')?.status, message()]).toEqual(['True', expect.stringContaining('contrl')]);
+});
+
+it.each([
+  ['an image that cannot be pulled', { image: 'quay.io/openstack.kolla/keystone:2026.2-missing' }, /spec\.image/],
+  ['an image that is not allowed', { image: 'example.org/keystone:2026.2' }, /allowed/],
+  ['a release that is too old', { release: '2025.1' }, /incompatible/],
+])('renews the certificate of a service whose spec has %s', async (_, keystone, blocker) => {
+  const { patch, until, untilReady, message, get, restartOperator, clock, cloud } = await startCloud();
+  const read = () => get(Builtin.Deployment, 'cloud-keystone-api');
+  await patch({ keystone: { release: '2026.2' } });
+  await untilReady();
+  const before = read();
+  await patch({ keystone });
+  await until(() => blocker.test(message()));
+  await restartOperator(() => clock.advance(70 * 24 * 3_600_000));
+  await until(() => read()?.metadata.generation !== before?.metadata.generation);
+  await clock.advance(600_000);
+  expect(podTemplateImages(read())).toEqual(podTemplateImages(before));
+  expect([conditionOf(cloud(), 'Available')?.status, message()]).toEqual(['True', expect.stringMatching(blocker)]);
+});
+
+it.each([
+  ['Keystone', 'cloud-keystone-api'],
+  ['Memcached', 'cloud-memcached'],
+])('keeps the accepted revision of %s if its status is lost during a hold', async (component, workload) => {
+  const { hold, admin, get, clock, cr, typeOf, restartOperator, patch, untilReady } = await startCloud();
+  const section = component.toLowerCase();
+  const read = () => cr(component, `cloud-${section}`)!;
+  await hold({ [section]: { nodeSelector: { role: 'contrl' } } });
+  await restartOperator(async () => {
+    await admin.replace(typeOf(component), { ...read(), status: {} }, { subresource: 'status' });
+    await admin.delete(Builtin.Deployment, { namespace, name: workload });
+  });
+  await clock.advance(120_000);
+  expect(get(Builtin.Deployment, workload)?.status?.readyReplicas).toBe(1);
+  await patch({ [section]: { nodeSelector: null } });
+  await untilReady();
+  expect(read().metadata.annotations).not.toHaveProperty([Annotation.acceptedRevision]);
+});
+
+it('reverts drift while an invalid spec has stopped an upgrade', async () => {
+  const { admin, patch, until, get, cr, typeOf, world, message } = await startCloud();
+  await disableSpecValidation(admin, typeOf(kind));
+  world.overridePodBehavior(({ metadata }) => metadata.name.startsWith('cloud-keystone-db-sync'), { runMs: 600_000 });
+  await patch({ release: '2026.2' });
+  await until(() => cr('Keystone', 'cloud-keystone')?.spec?.release === '2026.2');
+  await patch({ fromLater: true });
+  await until(() => message().includes('fromLater'));
+  await admin.mergePatch(
+    typeOf('Placement'),
+    { namespace, name: 'cloud-placement' },
+    { spec: { deletionPolicy: 'Delete' } },
+  );
+  await until(() => cr('Placement', 'cloud-placement')?.spec?.deletionPolicy === 'Retain');
+  expect(get(Builtin.Deployment, 'cloud-placement-api')?.metadata.generation).toBe(1);
+});
+
+it('applies a rejected option if the config check is skipped', async () => {
+  const { world, patch, until, untilReady, message, get } = await startCloud();
+  const rejection = { exitCode: rejectionExitCode, terminationMessage: "option '[DEFAULT] debug' is not a boolean" };
+  world.overridePodBehavior(({ metadata }) => metadata.name.includes('config-check'), rejection);
+  const extraConfig = [{ file: 'keystone.conf', section: 'DEFAULT', key: 'debug', value: 'maybe' }];
+  await patch({ keystone: { extraConfig } });
+  await until(() => message().includes('extraConfig'));
+  await patch({}, { annotations: { [Annotation.skipChecks]: 'config' } });
+  await untilReady();
+  expect(get(Builtin.Deployment, 'cloud-keystone-api')?.metadata.generation).toBe(2);
 });
 
 it('does not continue an upgrade while its rollback is being checked', async () => {

@@ -48,10 +48,13 @@ export function reportHeldChange(scope: Scope, check: Check, field: string, caus
 const describeOverride = ({ operator }: Scope, check: Check): string =>
   `To apply it anyway, set the annotation ${operator.annotations.skipChecks}=${check}`;
 
+/** Returns the time to read `skip-checks` again, because an annotation on the parent does not trigger a reconcile. */
+export function pollForOverride(scope: Scope): Pick<Observation, 'requeueAt'> {
+  return getControllerRef(scope.cr) === undefined ? {} : { requeueAt: scope.now + 15_000 };
+}
+
 function reportHold(scope: Scope, message: string): HoldReport {
-  // An annotation on the parent does not trigger a reconcile.
-  const poll = getControllerRef(scope.cr) && { requeueAt: scope.now + 15_000 };
-  return { health: 'blocked', stalled: true, reason: 'ChangeHeld', message, ...poll };
+  return { health: 'blocked', stalled: true, reason: 'ChangeHeld', message, ...pollForOverride(scope) };
 }
 
 /**

@@ -36,10 +36,9 @@ const nobodyUid = 65_534;
 
 type CheckedSpec = PodScheduling & { readonly image?: string | undefined; readonly imagePins?: unknown };
 
-/** A Job that cannot be undone, and so waits for the check. It runs before the workloads and proves its own image. */
+/** A Job that cannot be undone, and so waits for the check. */
 interface Migration<Spec> {
   readonly id: string;
-  readonly image: (scope: RenderContext<Spec>) => string;
   readonly isRejected: (scope: RenderContext<Spec>) => boolean;
 }
 
@@ -57,7 +56,7 @@ export function withImageCheck<Spec extends CheckedSpec>(
       ? { health: 'ready', completed: true }
       : undefined;
   return {
-    job: { ...job, checksSpec: true as const },
+    job,
     workload: withHold(workload, hold),
     config: withHold(config, holdConfig),
   };
@@ -87,8 +86,7 @@ function defineImageCheck<Spec extends CheckedSpec>(
   declared: readonly ManagedResource<Spec>[],
   migration?: Migration<Spec>,
 ) {
-  const listCandidates = (scope: RenderContext<Spec>) =>
-    listWorkloadsWithPods(scope, declared).filter(({ image }) => image !== migration?.image(scope));
+  const listCandidates = (scope: RenderContext<Spec>) => listWorkloadsWithPods(scope, declared);
   // Include the workloads that already have their new image, so that the Job runs only once during a staged upgrade.
   const job = imageCheckJob(
     cachedPerContext((scope: RenderContext<Spec>) => {
@@ -132,7 +130,7 @@ function defineImageCheck<Spec extends CheckedSpec>(
     const held = pullFailures.has(observation.reason) && reportFailedPull(scope, observation.message);
     return withEntries({ ...observation, ...held }, failedPullEntry.write(failure));
   };
-  return { hold, job: { ...optional, observe } };
+  return { hold, job: { ...optional, observe, checksSpec: true as const } };
 }
 
 /** Keeps the resource from being Ready while the Pod of a canceled check is terminating, unless that Pod is stuck. */

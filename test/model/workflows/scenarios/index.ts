@@ -1,6 +1,7 @@
 import { kinds } from '../../../../src/machines/index.ts';
 import { listWorkflows } from '../replay.ts';
 import type { WorkflowScenario } from '../scenario.ts';
+import { changeScenarios } from './change.ts';
 import { haRolloutScenarios } from './ha-rollout.ts';
 import { membershipScenarios } from './membership.ts';
 import { rotationScenarios } from './rotation.ts';
@@ -10,6 +11,7 @@ import { nodeMaintenanceScenarios } from './node-maintenance.ts';
 
 /** The scenarios of all workflows. Each workflow of each registered kind needs at least one. */
 export const scenarios: readonly WorkflowScenario[] = [
+  ...changeScenarios,
   ...haRolloutScenarios,
   ...rotationScenarios,
   ...tlsScenarios,

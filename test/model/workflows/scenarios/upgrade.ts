@@ -1,10 +1,8 @@
 import { Builtin } from '../../../../src/kube/object.ts';
-import { mariadb } from '../../../../src/machines/kinds/mariadb/index.ts';
 import { testCeph } from '../../../support/ceph.ts';
 import { fakeReleaseName, registerFakeRelease } from '../../../support/fake-release.ts';
 import { namespace } from '../../../support/test-cluster.ts';
 import type { ScenarioAction, WorkflowScenario } from '../scenario.ts';
-import { Annotation } from '../../../../src/machines/openstack/operator.ts';
 
 const workflow = 'Upgrade';
 const [oldRelease, newRelease] = ['2025.2', '2026.1'];
@@ -141,19 +139,6 @@ const failureAfterRejectionScenario: WorkflowScenario = {
   },
 };
 
-const recordBackup: ScenarioAction = (cluster) => {
-  const annotations = { [Annotation.backedUpAt]: new Date(cluster.now()).toISOString() };
-  return cluster.admin.mergePatch(mariadb.type, cluster.list(mariadb.type)[0]!.metadata, { metadata: { annotations } });
-};
-
-const requiredBackupScenario: WorkflowScenario = {
-  kind: controlPlane,
-  workflow,
-  title: 'upgrade that waits for a backup',
-  specs: { [controlPlane]: { release: oldRelease, backupBeforeUpgrade: {} } },
-  start: inSequence(setRelease(controlPlane, newRelease), recordBackup),
-};
-
 const refusesInAnyState = { 'Idle → ReleaseRejected removed': 'The workloads refuse the version in any state.' };
 const upgradeBroker = setRelease('RabbitMQ', '2026.2');
 
@@ -210,5 +195,4 @@ export const upgradeScenarios: readonly WorkflowScenario[] = [
   },
   rollbackDuringNovaMigration(controlPlane),
   failureAfterRejectionScenario,
-  requiredBackupScenario,
 ];

@@ -35,6 +35,8 @@ async function startCloud() {
     change: (changes: object) => patch('OpenStackControlPlane', 'c', { spec: changes }),
     pause: (kind: string, value: 'true' | null) =>
       patch(kind, nameOf(kind), { metadata: { annotations: { [Annotation.paused]: value } } }),
+    skipOrder: () =>
+      patch('OpenStackControlPlane', 'c', { metadata: { annotations: { [Annotation.skipChecks]: 'order' } } }),
     labeled: (team: string) => order.filter((kind) => recordAt(get(kind), 'spec', 'podLabels')['team'] === team),
     breakPods: (kind: string, ...teams: (string | undefined)[]) =>
       cluster.world.overridePodBehavior(
@@ -71,7 +73,13 @@ it.each(['MariaDB', 'Glance'])('stops at a failure of %s, and reverts that compo
   await restartOperator();
   await settle();
   expect(labeled('a')).toEqual(upTo(kind));
-  expect(cloud().status?.cause?.kind).toBe(kind);
+  expect(cloud().status).toMatchObject({
+    cause: { kind },
+    workflows: [{ name: 'Change', state: `Updating${kind}` }],
+    services: order.map((each) =>
+      each === kind ? { change: 'Accepted' } : each === 'Nova' ? { change: 'Queued' } : {},
+    ),
+  });
   await change(label(null));
   await waitFor(() => !labeled('a').includes(kind));
   expect(labeled('a')).toEqual(upTo(kind).slice(1, -1));
@@ -108,6 +116,47 @@ it('does not hold an unrelated edit behind a failed change', async () => {
   await waitFor(() => conditionOf(get('Keystone'), 'Stalled')?.status === 'True');
   await change({ nova: label('a') });
   await waitFor(() => labeled('a').includes('Nova'));
+});
+
+it('continues an edit after a newer, unrelated edit has failed', async () => {
+  const { change, labeled, waitFor } = await startCloud();
+  await change({ mariadb: label('a'), placement: label('a') });
+  await waitFor(() => labeled('a').includes('MariaDB'));
+  await change({ nova: { image: 'example.org/nova-api:2026.1' } });
+  await waitFor(() => labeled('a').includes('Placement'));
+});
+
+it('passes a failed component if the order is skipped', async () => {
+  const { change, labeled, waitFor, skipOrder } = await startCloud();
+  await change({ ...label('a'), keystone: refusedImage });
+  await waitFor(() => labeled('a').includes('Keystone'));
+  await skipOrder();
+  await waitFor(() => labeled('a').length === order.length);
+});
+
+it('applies only a repair while the release of one service waits for a backup', async () => {
+  const { change, labeled, waitFor, waitForReady, breakPods, settle, get, cloud } = await startCloud();
+  breakPods('Glance', undefined);
+  await waitFor(() => get('Glance').status?.state === 'Degraded');
+  await change({ ...label('a'), glance: { release: '2026.2' }, backupBeforeUpgrade: {} });
+  await settle();
+  expect([labeled('a'), isReady(get('Glance')), get('Glance').spec?.release]).toEqual([['Glance'], true, '2026.1']);
+  expect(cloud().status).toMatchObject({ workflows: [{ name: 'Change', state: 'WaitingForBackup' }] });
+  await change({ backupBeforeUpgrade: null });
+  await waitForReady();
+  expect([labeled('a'), get('Glance').spec?.release]).toEqual([order, '2026.2']);
+});
+
+it.each([
+  ['a service has an image without a release', { nova: { image: 'quay.io/openstack.kolla/nova-api:custom' } }, {}],
+  ['Keystone has the release already', { keystone: { release: null } }, { keystone: { release: '2026.2' } }],
+])('upgrades nothing without a backup if %s', async (_, edit, earlierEdit) => {
+  const { change, waitForReady, settle, get } = await startCloud();
+  await change({ ...earlierEdit, backupBeforeUpgrade: null });
+  await waitForReady();
+  await change({ ...edit, release: '2026.2', backupBeforeUpgrade: {} });
+  await settle();
+  expect(['Glance', 'Nova'].map((kind) => get(kind).spec?.release)).toEqual(['2026.1', '2026.1']);
 });
 
 it('repairs a component while the rollout is stopped at an earlier one', async () => {

@@ -1,22 +1,23 @@
-/** Passes a change of the control plane to one component at a time, and stops at the first failure (ADR 62). */
+/** Records which edits of the control plane each component has not finished yet (ADR 99). */
 
 import * as z from 'zod';
 import { createMergePatch } from '../../../kube/foreign-fields.ts';
 import { refOf, type KubeObject } from '../../../kube/object.ts';
-import { isSameInputValue } from '../../engine/checkpoint.ts';
+import { isSameInputValue, type CheckpointPatch } from '../../engine/checkpoint.ts';
+import { defineEntryPerResource } from '../../engine/checkpoint-entry.ts';
 import { unkeyedHash } from '../../engine/digest.ts';
-import { withoutAction } from '../../engine/holds.ts';
 import { lifecycleOf } from '../../engine/machine/machine-input.ts';
-import type { Action, ManagedResource, Observation } from '../../engine/managed-resource.ts';
-import { cachedPerContext, type RenderContext } from '../../engine/render-context.ts';
+import type { Action, Observation } from '../../engine/managed-resource.ts';
+import type { RenderContext } from '../../engine/render-context.ts';
 import { isResourceNotReady } from '../../engine/status/dependencies.ts';
 import { readStoredStatus } from '../../engine/status/stored-status.ts';
-import { componentResource, hasBeenDeployed, type ControlPlaneComponent } from './component-resource.ts';
-import { addEntries, defineEntryPerResource } from '../../engine/checkpoint-entry.ts';
+import { isCheckSkipped } from '../../resources/workloads/change-checks.ts';
+import type { ComponentChange, ControlPlaneComponent } from './component-resource.ts';
+import { getStoredRevision } from '../../engine/revision.ts';
 
 /**
- * A change of one of these fields never waits, even if other fields do. The upgrade, HA, TLS and CA workflows and the public endpoints have
- * their own order. An outdated `deletionPolicy` could delete data that the user wants to retain.
+ * A change of one of these fields never waits for its turn, even if other fields do. The upgrade, HA, TLS and CA
+ * workflows and the public endpoints have their own order. An outdated `deletionPolicy` could delete data that the user wants to retain.
  */
 const unorderedFields = /^(release|availability|tls|\w+Endpoint|deletionPolicy)$/;
 
@@ -32,15 +33,19 @@ const UnfinishedChange = z.object({
   specHash: z.string(),
   /** True if the component was failing, or had not finished its previous spec, at the last edit. */
   mayRepair: z.boolean(),
+  /** True if the edits include a field that is not one of the `unorderedFields`. */
+  isOrdered: z.boolean().optional(),
+  isQueued: z.boolean().optional(),
 });
 type UnfinishedChange = z.output<typeof UnfinishedChange>;
 
-interface ComponentProgress {
+/** The progress of one deployed component. */
+export interface ComponentProgress {
   /** The digest of the last manifest with which the component was Ready. */
   readonly readyDigest?: string | undefined;
   readonly change?: UnfinishedChange | undefined;
   /** True if the component has a pending update that must wait for its turn. */
-  readonly isQueued?: boolean;
+  readonly isQueued?: boolean | undefined;
   /** The update of only the `unorderedFields`, if the queued update also changes one of them. */
   readonly unorderedUpdate?: Action | undefined;
   /** True if later components do not wait for this one. */
@@ -50,50 +55,30 @@ interface ComponentProgress {
 const readyKey = (id: string): string => `rollout:${id}`;
 const changeEntry = defineEntryPerResource('change', 'resource', UnfinishedChange);
 
-/** Declares the custom resources of the components. Each component must be listed after its dependencies. */
-export function orderedComponentResources<Spec>(
-  components: readonly ControlPlaneComponent<Spec>[],
-): ManagedResource<Spec>[] {
-  const members = components.map((component) => {
-    const resource = componentResource(component);
-    const observe = cachedPerContext((scope: RenderContext<Spec>) => {
-      const observation = resource.observe(scope);
-      const target = { kind: resource.type.kind, name: resource.name(scope) };
-      const live = scope.lookup.get(resource.type, { namespace: scope.namespace, name: target.name });
-      const isRunning = live !== undefined && component.isEnabled(scope.cr.spec) && hasBeenDeployed(live);
-      return { observation, target, ...(isRunning && observeProgress(scope, component, live, observation)) };
-    });
-    return { resource, observe };
-  });
-  return members.map(({ resource, observe }, index) => ({
-    ...resource,
-    observe: (scope) => {
-      const { observation, target, readyDigest, change, isQueued, unorderedUpdate } = observe(scope);
-      // A component that fails after it was Ready still stops the rollout, so keep its record while others wait.
-      const isKept = change?.firstGeneration !== 0 || members.some((each) => each.observe(scope).isQueued);
-      const checkpointPatch = {
-        ...addEntries(observation.checkpointPatch, changeEntry(resource.id).write(isKept ? change : undefined)),
-        digests: { [readyKey(resource.id)]: readyDigest },
-      };
-      const recorded = { ...observation, checkpointPatch };
-      if (isQueued !== true || change === undefined) return recorded;
-      const awaited = members
-        .slice(0, index)
-        .map((earlier) => earlier.observe(scope))
-        .find(
-          (each) =>
-            each.isSkipped !== true && (each.change?.lastGeneration ?? 0) >= Math.max(change.firstGeneration, 1),
-        )?.target;
-      if (awaited === undefined) return recorded;
-      if (unorderedUpdate !== undefined) return { ...recorded, action: unorderedUpdate };
-      if (observation.health !== 'ready') return withoutAction(recorded);
-      const message = `${target.kind}/${target.name} keeps its previous spec until ${awaited.kind}/${awaited.name} has applied the change and is Ready`;
-      return withoutAction(recorded, { health: 'progressing', reason: 'Waiting', message, involvedObject: awaited });
-    },
-  }));
+/** Returns the patch that stores the progress of a component. */
+export function saveProgress(id: string, { readyDigest, change, isQueued }: ComponentProgress) {
+  return {
+    entries: changeEntry(id).write(change && { ...change, isQueued }),
+    digests: { [readyKey(id)]: readyDigest },
+  } satisfies CheckpointPatch;
 }
 
-function observeProgress<Spec>(
+/** Returns the field `change` of a component's entry in `status.services`. */
+export function describeChange(
+  scope: RenderContext<unknown>,
+  id: string,
+  live: KubeObject | undefined,
+): ComponentChange | undefined {
+  const { isQueued, isOrdered, firstGeneration } = changeEntry(id).read(scope.checkpoint) ?? {};
+  if (live === undefined) return undefined;
+  if (isQueued === true) return 'Queued';
+  if (getStoredRevision(live)?.isOutdated === true) return 'NotAccepted';
+  if (isOrdered !== true || firstGeneration === 0) return undefined;
+  return readStoredStatus(live)?.observedGeneration === live.metadata.generation ? 'Accepted' : 'NotAccepted';
+}
+
+/** Compares a deployed component with its recorded progress. `observation` includes its pending update. */
+export function observeProgress<Spec>(
   scope: RenderContext<Spec>,
   component: ControlPlaneComponent<Spec>,
   live: KubeObject,
@@ -102,7 +87,9 @@ function observeProgress<Spec>(
   const { action, available } = observation;
   const applied = live.metadata.annotations?.[scope.operator.annotations.applied];
   const isReady = !isResourceNotReady(live);
-  const readyDigest = isReady ? applied : scope.checkpoint.digests[readyKey(component.id)];
+  // After the loss of the status, a component that only waits for a dependency has no edit of its own to finish.
+  const isSettled = isReady || (scope.statusCheckpoint === undefined && isWaitingForDependency(live));
+  const readyDigest = isSettled ? applied : scope.checkpoint.digests[readyKey(component.id)];
   const wasReady = isSameInputValue(readyDigest, applied);
   const isPending = action !== undefined && 'cause' in action && action.cause === 'desiredState';
   const previous = changeEntry(component.id).read(scope.checkpoint);
@@ -113,13 +100,16 @@ function observeProgress<Spec>(
 
   const desired = component.spec(scope);
   const change = updateChange(previous, {
+    isPending,
     generation: scope.cr.metadata.generation ?? 1,
     specHash: unkeyedHash(JSON.stringify(desired)),
     isFailing: isComponentFailing(live, observation),
     isUpdating: !wasReady && (readyDigest !== undefined || !isPending),
   });
-  if (!isPending || change.mayRepair) return { readyDigest, change, isSkipped };
-  return { readyDigest, change, isSkipped, ...splitUpdate(component, live, desired) };
+  if (!isPending || (change.mayRepair && change === previous)) return { readyDigest, change, isSkipped };
+  const update = splitUpdate(component, live, desired);
+  const progress = { readyDigest, change: update.isQueued ? { ...change, isOrdered: true } : change, isSkipped };
+  return change.mayRepair || isCheckSkipped(scope, 'order') ? progress : { ...progress, ...update };
 }
 
 /**
@@ -128,17 +118,24 @@ function observeProgress<Spec>(
  */
 function updateChange(
   previous: UnfinishedChange | undefined,
-  current: { generation: number; specHash: string; isFailing: boolean; isUpdating: boolean },
+  current: { generation: number; specHash: string; isPending: boolean; isFailing: boolean; isUpdating: boolean },
 ): UnfinishedChange {
-  const { generation, specHash, isFailing, isUpdating } = current;
-  if (previous?.specHash === specHash) return previous;
+  const { generation, specHash, isPending, isFailing, isUpdating } = current;
+  // An update of only the annotations reopens a finished change.
+  if (previous?.specHash === specHash && (previous.firstGeneration > 0 || !isPending)) return previous;
   const hasOlderFault = isFailing && (previous === undefined ? !isUpdating : previous.lastGeneration === 0);
   return {
     firstGeneration: previous?.firstGeneration || generation,
     lastGeneration: hasOlderFault ? 0 : generation,
     specHash,
     mayRepair: isFailing || isUpdating,
+    ...(previous?.isOrdered === true && previous.firstGeneration > 0 && { isOrdered: true }),
   };
+}
+
+function isWaitingForDependency(live: KubeObject): boolean {
+  const { cause, observedGeneration } = readStoredStatus(live) ?? {};
+  return cause?.needs === 'Dependency' && observedGeneration === live.metadata.generation;
 }
 
 /** Returns false for a component that serves requests and only reports the fault of a dependency. */

@@ -1,0 +1,168 @@
+/** Decides whether the operator reconciles the newest spec or the accepted revision (ADR 94). */
+
+import { applyCheckpointPatches, isProvisioned } from './checkpoint.ts';
+import type { ClusterSnapshot } from './cluster-snapshot.ts';
+import type { CustomResource } from './custom-resource.ts';
+import type { ObservedResource } from './holds.ts';
+import { parseSpec, type KindDefinition } from './kind.ts';
+import { aggregateStep, type MachineInput } from './machine/machine-input.ts';
+import { effectKey } from './machine/machine.ts';
+import type { ObservationCache } from './observation-cache.ts';
+import { observeSpec, type ObservedState } from './observe.ts';
+import { createRevision, findRevision, readAcceptedSpec } from './revision.ts';
+import type { AcceptedRevision } from './status/accepted-revision.ts';
+import type { StoredResource } from './status/stored-status.ts';
+
+/**
+ * Observes every managed resource of a custom resource and aggregates the results by step. It is pure and reads only
+ * the snapshot. `cache` saves work, and does not change the result.
+ *
+ * The desired state follows the accepted revision until the newest spec has passed its checks (ADR 94).
+ */
+export function observeCustomResource(
+  kind: KindDefinition,
+  cr: CustomResource<unknown>,
+  snapshot: ClusterSnapshot,
+  cache?: ObservationCache,
+): ObservedState {
+  const acceptedSpec = readAcceptedSpec({ digest: snapshot.digest, operator: kind.operator }, cr);
+  // Only a deployed resource has a revision. The checks depend on that fact, which can be lost with the status.
+  const provisioned = acceptedSpec && cr.metadata.uid;
+  const cluster = { ...snapshot, checkpoint: applyCheckpointPatches(snapshot.checkpoint, { provisioned }) };
+  const { resources, ...newest } = observeSpec(kind, cr, cluster, cache);
+  // The spec of an operation is immutable.
+  if (kind.plan.operation !== undefined) return newest;
+  const [stored, revision] = [findRevision(kind.operator, cr), createRevision(cluster.digest, cr)];
+  if (newest.machineInput.lifecycle === 'deleting') return { ...newest, revision: stored };
+  if (revision !== undefined && revision.spec === stored?.spec) return { ...newest, revision };
+  const promoted = isProvisioned(newest.checkpoint, cr) ? { ...newest, revision } : newest;
+  const refusal = resources.find(({ observation }) => observation.refusesSpec === true);
+  const unpassed = findUnpassedCheck(kind, cr, resources);
+  let blocker = refusal ?? unpassed;
+  if (blocker === undefined) return promoted;
+  const spec = acceptedSpec && parseSpec(kind, acceptedSpec);
+  // Without a revision, the holds of the single resources still keep the running Pods.
+  if (stored === undefined || typeof spec !== 'object') return newest;
+  const outdated = { spec: stored.spec, signature: stored.signature, isOutdated: true } as const;
+  // The result of the check arrives within this reconcile, so rendering the accepted revision would be wasted.
+  if (blocker.observation.changeHold?.health === 'progressing')
+    return { ...newest, actions: new Map(), checkpoint: cluster.checkpoint, revision: outdated };
+  const newestChecks = resources.filter(({ managed }) => managed.checksSpec === true);
+  const { resources: kept, ...accepted } = observeSpec(
+    kind,
+    { ...cr, spec },
+    { ...cluster, newestChecks },
+    cache?.nested,
+  );
+  // A refusal that also applies to the accepted revision is not caused by the edit.
+  if (kept.some(({ managed, observation }) => observation.refusesSpec && !managed.checksSpec)) blocker = unpassed;
+  if (blocker === undefined) return promoted;
+  if (blocksCheck(kind, accepted.machineInput, kept, blocker)) return newest;
+  const held = reportUnpassedCheck(kind, { ...mergeWithNewest(kind, accepted, newest), revision: outdated }, blocker);
+  return newest.isRefused === true ? reportRefusedUpgrade(kind, held, newest) : held;
+}
+
+/** Shows the upgrade workflows in the states that the newest spec gives them, which name the refusal. */
+function reportRefusedUpgrade({ plan }: KindDefinition, held: ObservedState, newest: ObservedState): ObservedState {
+  const names = (plan.workflows ?? []).map(({ name }) => name);
+  const inputOf = (name: string) => (listUpgrades(plan).includes(name) ? newest : held).machineInput;
+  const workflows = Object.fromEntries(names.map((name) => [name, inputOf(name).workflows?.[name] ?? {}]));
+  const activeWorkflows = names.flatMap(
+    (name) => inputOf(name).activeWorkflows?.find((each) => each.name === name) ?? [],
+  );
+  return { ...held, isRefused: true, machineInput: { ...held.machineInput, workflows, activeWorkflows } };
+}
+
+/**
+ * Adds what the newest spec contributes while it is not accepted. If it requests another version, the upgrade of the
+ * accepted revision stops, because it could pass the point of no return while a rollback is being checked.
+ */
+function mergeWithNewest(kind: KindDefinition, accepted: ObservedState, newest: ObservedState): ObservedState {
+  const replacements = newest.pendingDiagnoses.filter(({ replacement }) => replacement);
+  const merged = { ...accepted, pendingDiagnoses: [...accepted.pendingDiagnoses, ...replacements] };
+  if (newest.targetVersion === accepted.targetVersion && newest.isRefused !== true) return merged;
+  return { ...merged, actions: omitUpgradeActions(kind, accepted), targetVersion: newest.targetVersion };
+}
+
+function omitUpgradeActions({ plan }: KindDefinition, { actions }: ObservedState): ObservedState['actions'] {
+  const suffixes = listUpgrades(plan).map((workflow) => effectKey({ workflow }));
+  return new Map([...actions].filter(([key]) => !suffixes.some((suffix) => key.endsWith(suffix))));
+}
+
+function listUpgrades({ workflows = [] }: KindDefinition['plan']): string[] {
+  return workflows.flatMap(({ name, activity }) => (activity === 'Upgrading' ? name : []));
+}
+
+/** Returns true if a fault of the accepted revision could keep the check of its repair from starting. */
+function blocksCheck(
+  { plan }: KindDefinition,
+  input: MachineInput,
+  resources: readonly ObservedResource[],
+  { declarationId, managed, observation }: ObservedResource,
+): boolean {
+  if (observation.stalled === true || managed.checksSpec !== true) return false;
+  const index = Object.values(plan.steps).findIndex((step) => step.resources.some(({ id }) => id === declarationId));
+  const earlierSteps = Object.values(input.steps).slice(0, index);
+  return (
+    resources.some((each) => each.observation.dataRisk !== undefined) ||
+    earlierSteps.some(({ progress }) => progress === 'blocked' || progress === 'failed')
+  );
+}
+
+/** Returns the resource that keeps the newest spec from being accepted. A failed check precedes a running one. */
+function findUnpassedCheck({ operator }: KindDefinition, cr: StoredResource, resources: readonly ObservedResource[]) {
+  const { generation } = cr.metadata;
+  // A deleted workload cannot fail a check, so the held spec waits until the workload is recreated.
+  const wasHeld =
+    findRevision(operator, cr)?.isOutdated === true && (cr.status?.observedGeneration ?? generation) === generation;
+  const unpassed = resources.filter(({ managed, observation: { changeHold, completed, action } }) => {
+    if (managed.checksSpec === true) return !completed;
+    const isRecreated = action?.verb === 'create' && (action.isRecreation === true || cr.status?.machine === undefined);
+    return changeHold !== undefined || (wasHeld && isRecreated && managed.desiredImage !== undefined);
+  });
+  return unpassed.find(({ observation }) => observation.stalled === true) ?? unpassed[0];
+}
+
+/** Adds the check of the newest spec to the state of the accepted revision. The progress of the steps is unchanged. */
+function reportUnpassedCheck(
+  { plan, operator }: KindDefinition,
+  accepted: ObservedState & { readonly revision: AcceptedRevision },
+  { declarationId, observation }: ObservedResource,
+): ObservedState {
+  const { steps } = accepted.machineInput;
+  const check = aggregateStep(
+    [{ ...observation, ...observation.changeHold, nonBlocking: false }],
+    undefined,
+    operator.runbook,
+  );
+  const withCheck = Object.entries(steps).map(([name, step]) => {
+    const hasCheck = plan.steps[name]?.resources.some(({ id }) => id === declarationId) === true;
+    const isReported = hasCheck && (step.healthy || check.stalled === true);
+    return [name, isReported ? { ...check, progress: step.progress } : step] as const;
+  });
+  const requeueTimes = [accepted, observation].flatMap(({ requeueAt }) => requeueAt ?? []);
+  return {
+    ...accepted,
+    machineInput: { ...accepted.machineInput, steps: Object.fromEntries(withCheck) },
+    watches: [...accepted.watches, ...(observation.watches ?? [])],
+    requeueAt: requeueTimes.length === 0 ? undefined : Math.min(...requeueTimes),
+    revision: {
+      ...accepted.revision,
+      ...(isSettled(accepted.machineInput) && check.stalled === true && { isReady: true }),
+    },
+  };
+}
+
+/**
+ * Marks the revision of `accepted` as outdated, because the newest spec is invalid. An upgrade stops, because that spec
+ * may request its rollback.
+ */
+export function holdInvalidSpec(kind: KindDefinition, accepted: ObservedState): ObservedState {
+  const flags = { isOutdated: true, ...(isSettled(accepted.machineInput) && { isReady: true }) };
+  const revision = accepted.revision && { ...accepted.revision, ...flags };
+  return { ...accepted, actions: omitUpgradeActions(kind, accepted), revision };
+}
+
+function isSettled({ steps, activeWorkflows = [] }: MachineInput): boolean {
+  return activeWorkflows.length === 0 && Object.values(steps).every(({ healthy }) => healthy);
+}

@@ -1,0 +1,60 @@
+import { mariadb } from '../../../../src/machines/kinds/mariadb/index.ts';
+import { Annotation } from '../../../../src/machines/openstack/operator.ts';
+import { testCeph } from '../../../support/ceph.ts';
+import type { ScenarioAction, WorkflowScenario } from '../scenario.ts';
+
+const [kind, workflow] = ['OpenStackControlPlane', 'Change'];
+const optionalServices = { barbican: {}, cinder: {}, designate: {}, heat: {}, octavia: {}, horizon: {} };
+
+const edit =
+  (spec: object): ScenarioAction =>
+  (cluster) =>
+    cluster.patch(kind, { spec });
+
+const recordBackup: ScenarioAction = (cluster) => {
+  const annotations = { [Annotation.backedUpAt]: new Date(cluster.now()).toISOString() };
+  return cluster.admin.mergePatch(mariadb.type, cluster.list(mariadb.type)[0]!.metadata, { metadata: { annotations } });
+};
+
+/** Applies an edit that cannot proceed, and removes the obstacle ten minutes later. */
+const blockedUntil =
+  (spec: object, remedy: ScenarioAction): ScenarioAction =>
+  (cluster) => {
+    cluster.later(remedy);
+    return edit(spec)(cluster);
+  };
+
+export const changeScenarios: readonly WorkflowScenario[] = [
+  {
+    kind,
+    workflow,
+    title: 'edit of all components',
+    specs: { [kind]: { ...optionalServices, ceph: testCeph } },
+    start: edit({ podLabels: { team: 'a' } }),
+    actions: { revert: edit({ podLabels: null }) },
+  },
+  {
+    kind,
+    workflow,
+    title: 'edit that waits for a backup',
+    specs: { [kind]: { release: '2025.1', backupBeforeUpgrade: {} } },
+    start: blockedUntil({ placement: { podLabels: { team: 'a' } }, mariadb: { release: '2026.1' } }, recordBackup),
+  },
+  {
+    kind,
+    workflow,
+    title: 'edit that fails a check',
+    nodes: [{ name: 'a' }],
+    start: blockedUntil(
+      { placement: { podLabels: { team: 'a' } }, availability: 'HA' },
+      edit({ availability: 'Single' }),
+    ),
+  },
+  {
+    kind,
+    workflow,
+    title: 'edit that passes a check',
+    start: edit({ availability: 'HA' }),
+    unreachable: { Checking: 'The check ends with the next status update, which a stopped workflow may still write.' },
+  },
+];
