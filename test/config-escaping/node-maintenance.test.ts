@@ -170,6 +170,14 @@ describe('the node maintenance Job', () => {
     expect(instances.map(({ host }) => host)).toEqual(['node2', 'node10', 'node2', 'node2']);
   });
 
+  it('reports only ten of many hosts, and the empty ones first', async () => {
+    const hosts = ['node1', ...Array.from({ length: 11 }, (_, index) => `node${index + 20}`)];
+    services = hosts.map((host) => service(host));
+    instances = [instance(1, { status: 'RESCUE' })];
+    const expected = hosts.slice(1, 11).map((host) => `${host}=0/0`);
+    expect(await runJob(hosts.join(), hosts.join())).toBe(expected.join());
+  });
+
   it('runs two migrations at a time, also across runs', async () => {
     instances = [1, 2, 3].map((digit) => instance(digit, { migration: 'hangs' }));
     expect(await runJob('node1', 'node1', await runJob('node1', 'node1'))).toBe('node1=3/3');

@@ -4,6 +4,7 @@ import type { PodBehavior } from './behavior.ts';
 
 /** The run time of a simulated node maintenance Job when instances remain but none of them can be migrated. */
 const idleRunMs = 30_000;
+const maxReportedHosts = 10;
 
 /**
  * Simulates the Job that migrates Nova instances off draining nodes. The first run reports the number of instances, and
@@ -28,7 +29,10 @@ export function emulateNodeMaintenance(
       before === undefined ? total : Math.max(stuck, Number.parseInt(before.slice(host.length + 1)) - 1);
     return `${host}=${remaining}/${total}${stuck > 0 ? `:${getNode(host)?.metadata.uid}=failed` : ''}`;
   });
-  const terminationMessage = entries.join(',') || 'none';
+  // Like the real Job, report a limited number of hosts, and the empty ones first.
+  const byUrgency = entries.toSorted((a, b) => Number(b.includes('=0/')) - Number(a.includes('=0/')));
+  const reported = byUrgency.slice(0, maxReportedHosts);
+  const terminationMessage = entries.filter((entry) => reported.includes(entry)).join(',') || 'none';
   const isWaiting = terminationMessage === previous && /=[1-9]/.test(previous);
   return { terminationMessage, ...(isWaiting && { runMs: idleRunMs }) };
 }

@@ -4,7 +4,7 @@
  * A drain ignores DaemonSet Pods, and Kubernetes does not record a refused eviction. Each compute node therefore runs
  * two idle "guard" Pods, with a PodDisruptionBudget that requires one of them. The eviction of the first Pod signals to
  * the operator that a drain has started. The budget refuses the second eviction until the node has no instances, and
- * the operator deletes the Pods and the budget.
+ * the operator releases the guard: it deletes the budget, and scales the Deployment of the Pods to zero.
  */
 
 import type { V1PodSpec, V1Toleration } from '@kubernetes/client-node';
@@ -53,6 +53,18 @@ export function listHostsWithGuard<Spec>(scope: RenderContext<Spec>): string[] {
     const host = required?.nodeSelectorTerms[0]?.matchFields?.[0]?.values?.[0];
     return host !== undefined && metadata.labels?.[Label.component] === guardComponent(host) ? host : [];
   });
+}
+
+/**
+ * Returns true if the operator has released the guard of a host. These objects are the only record of a finished drain,
+ * so that the checkpoint does not grow with the drained nodes. A Deployment that a user scaled down still has its budget.
+ */
+export function isGuardReleased<Spec>(scope: RenderContext<Spec>, host: string): boolean {
+  const budget = { namespace: scope.namespace, name: managedResourceName(scope, guardComponent(host)) };
+  return (
+    getGuardDeployment(scope, host)?.spec?.replicas === 0 &&
+    scope.lookup.get(Builtin.PodDisruptionBudget, budget) === undefined
+  );
 }
 
 /** The Eviction API applies a PodDisruptionBudget only to Pods in the phase `Running`. */
@@ -109,19 +121,31 @@ export function findUnguardedHosts<Spec>(scope: RenderContext<Spec>, hosts: read
   };
 }
 
+type HostList<Spec> = (scope: RenderContext<Spec>) => readonly string[];
+
 /**
- * Declares a Deployment of guard Pods and a PodDisruptionBudget for each of `guardedHosts`. They do not affect the
- * Ready condition of Nova.
+ * Declares a Deployment of guard Pods for each of `hosts`, and a PodDisruptionBudget for each one that is not drained.
+ * They do not affect the Ready condition of Nova.
  */
 export function drainGuards<Spec extends LibvirtSpec>(options: {
-  readonly guardedHosts: (scope: RenderContext<Spec>) => readonly string[];
+  readonly hosts: HostList<Spec>;
+  readonly drainedHosts: HostList<Spec>;
   readonly user: number;
 }): ManagedResource<Spec>[] {
   const hostsByName = cachedPerContext(
-    (scope: RenderContext<Spec>) => new Map(options.guardedHosts(scope).map((host) => [shortHostName(host), host])),
+    (scope: RenderContext<Spec>) => new Map(options.hosts(scope).map((host) => [shortHostName(host), host])),
   );
   const hostOf = cachedPerContext((scope: RenderContext<Spec>, name: string) => hostsByName(scope).get(name) ?? name);
-  const perHost = (id: string, type: ResourceType, spec: (scope: RenderContext<Spec>, host: string) => object) => {
+  const isDrained = cachedPerContext((scope: RenderContext<Spec>, host: string) =>
+    options.drainedHosts(scope).includes(host),
+  );
+  const guardedHosts: HostList<Spec> = (scope) => options.hosts(scope).filter((host) => !isDrained(scope, host));
+  const perHost = (
+    id: string,
+    type: ResourceType,
+    hosts: HostList<Spec>,
+    spec: (scope: RenderContext<Spec>, host: string) => object,
+  ) => {
     const resourceFor = (instanceId: string, name: string) =>
       serverSideAppliedResource<Spec>({
         id: instanceId,
@@ -131,17 +155,21 @@ export function drainGuards<Spec extends LibvirtSpec>(options: {
           object: { ...buildManagedObject(scope, self, instanceId), spec: spec(scope, hostOf(scope, name)) },
         }),
       });
-    const all = resourcePerName<Spec>({ id, names: (_, scope) => [...hostsByName(scope).keys()], resourceFor });
+    const all = resourcePerName<Spec>({
+      id,
+      names: (_, scope) => hosts(scope).map((host) => shortHostName(host)),
+      resourceFor,
+    });
     return wrapWithInstances(all, withActionOnly);
   };
   const podLabels = (scope: RenderContext<Spec>, host: string) => selectorLabels(scope, guardComponent(host));
   return [
-    perHost('drain-budget', Builtin.PodDisruptionBudget, (scope, host) => ({
+    perHost('drain-budget', Builtin.PodDisruptionBudget, guardedHosts, (scope, host) => ({
       minAvailable: guardReplicas - 1,
       selector: { matchLabels: podLabels(scope, host) },
     })),
-    perHost(guardId, Builtin.Deployment, (scope, host) => ({
-      replicas: guardReplicas,
+    perHost(guardId, Builtin.Deployment, options.hosts, (scope, host) => ({
+      replicas: isDrained(scope, host) ? 0 : guardReplicas,
       selector: { matchLabels: podLabels(scope, host) },
       template: {
         metadata: podMetadata(withoutDrainOptOuts(scope.cr.spec), {

@@ -1,15 +1,25 @@
 /** The progress of node drains, as the maintenance Job reports it. `scripts/node_maintenance.py` defines the format. */
 
+import * as z from 'zod';
+import { defineEntry } from '../../engine/checkpoint-entry.ts';
+
 /** The state of one draining compute host. */
-export interface HostDrainReport {
-  readonly host: string;
+const HostDrainReport = z.object({
+  host: z.string(),
   /** The number of instances that are still on the host. */
-  readonly remaining: number;
+  remaining: z.number(),
   /** The highest number of instances on the host since the drain started. */
-  readonly total: number;
+  total: z.number(),
   /** Some of the instances that cannot move. `cause` is `failed`, `rejected`, `unconfirmed`, `down` or a Nova status in lowercase. */
-  readonly blocked: readonly { readonly instance: string; readonly cause: string }[];
-}
+  blocked: z.array(z.object({ instance: z.string(), cause: z.string() })),
+});
+export type HostDrainReport = z.output<typeof HostDrainReport>;
+
+/** The Job drains all hosts, but reports at most this many in one run. It equals `MAX_REPORTED_HOSTS` of the script. */
+export const maxReportedHosts = 10;
+
+/** The latest reports of the draining hosts whose guards are not released yet. */
+export const drainReportsEntry = defineEntry('drain-reports', 'resource', z.array(HostDrainReport));
 
 export function parseDrainReport(text = ''): HostDrainReport[] {
   return text.split(',').flatMap((entry) => {

@@ -1,6 +1,5 @@
 import { Builtin } from '../../../kube/object.ts';
 import { asset } from '../../engine/asset.ts';
-import { unkeyedHash } from '../../engine/digest.ts';
 import { jobOutputPatterns } from '../../openstack/job-outputs.ts';
 import { type ManagedResource, type Observation, unneeded } from '../../engine/managed-resource.ts';
 import { isJobRunInvalidated, invalidateJobRun, parseJobInputs, type JobInputs } from '../../engine/checkpoint.ts';
@@ -20,8 +19,7 @@ import { placementApiPort } from '../placement.ts';
 import { listHostsWithGuard } from './drain-guard.ts';
 import { Annotation } from '../../openstack/operator.ts';
 import { listNodesWithComputePod, listReadyComputeHosts } from './compute-hosts.ts';
-
-export const nodeMaintenanceJobId = 'node-maintenance';
+import { isHashOfHosts, isHostListHash, joinHostList, splitHostList, toHostListInput } from './host-list.ts';
 
 /** Options for the Jobs that map and deregister compute hosts. Hosts are identified by their Nova host names. */
 interface ComputeHostJobOptions<Spec> {
@@ -112,13 +110,16 @@ const readHostMappingState = cachedPerContext((scope: RenderContext<unknown>): H
   const isSameCell = discoveryInputs['cell'] === cell;
   const isSameRound =
     isSameCell && deregistrationInputs['cell'] === cell && deregistrationInputs['round'] === discoveryInputs['round'];
-  const deregistrationRequested = isSameRound ? splitHostList(deregistrationInputs['hosts']) : [];
-  const isResultValid = isSameRound && !isJobRunInvalidated(deregistrationInputs);
+  const removed = isSameRound ? listRequestedHosts(scope, deregistrationInputs['hosts']) : [];
+  const mapped = isSameCell ? listMappedHosts(scope, discoveryInputs['hosts'] ?? '', removed ?? []) : [];
+  // If the hosts are unknown, any host may have been deregistered. A discovery then maps the present ones again.
+  const deregistrationRequested = removed ?? mapped;
+  const isResultValid = isSameRound && removed !== undefined && !isJobRunInvalidated(deregistrationInputs);
   const retained = isResultValid
     ? parseRetainedHosts(checkpoint.jobOutputs['deregister-hosts'])
     : new Map<string, string>();
   return {
-    mapped: isSameCell ? listMappedHosts(scope, discoveryInputs['hosts'] ?? '', deregistrationRequested) : [],
+    mapped,
     deregistrationRequested,
     deregistered: isResultValid ? deregistrationRequested.filter((host) => !retained.has(host)) : [],
     retained,
@@ -127,26 +128,31 @@ const readHostMappingState = cachedPerContext((scope: RenderContext<unknown>): H
   };
 });
 
-/** The checkpoint stores only a digest of a longer list of mapped hosts, so that its size is bounded (ADR 85). */
-const maxHostListLength = 2048;
-const digestPrefix = 'hash:';
-
-const joinHostList = (hosts: readonly string[]): string => [...new Set(hosts)].sort().join(',');
-const digestHostList = (text: string): string => `${digestPrefix}${text.length}/${unkeyedHash(text)}`;
+/** The checkpoint stores only a hash of a longer list of mapped hosts. */
+const maxMappedListLength = 2048;
 
 /**
- * Returns the hosts that the input `recorded` of the last discovery stands for. For a digest, they are derived from
- * the cluster: a mapped host has a drain guard, unless it is drained, deregistered or was mapped a moment ago.
+ * Returns the hosts that the input `recorded` of the last deregistration stands for. A hash stands for the hosts that
+ * have a drain guard but no compute Pod. Returns undefined once these have changed, for example after a successful run.
+ */
+function listRequestedHosts(scope: RenderContext<unknown>, recorded = ''): string[] | undefined {
+  if (!isHostListHash(recorded)) return splitHostList(recorded);
+  const present = new Set(listNodesWithComputePod(scope));
+  const removed = listHostsWithGuard(scope).filter((host) => !present.has(host));
+  return isHashOfHosts(recorded, removed) ? removed : undefined;
+}
+
+/**
+ * Returns the hosts that the input `recorded` of the last discovery stands for. For a hash, they are derived from
+ * the cluster: a mapped host has a drain guard, unless it is deregistered or was mapped a moment ago.
  */
 function listMappedHosts(scope: RenderContext<unknown>, recorded: string, deregistering: readonly string[]): string[] {
-  if (!recorded.startsWith(digestPrefix)) return splitHostList(recorded);
-  const cordoned = splitHostList(scope.checkpoint.jobs[nodeMaintenanceJobId]?.['cordoned']);
-  const known = [...listHostsWithGuard(scope), ...cordoned, ...deregistering];
-  for (const list of [listReadyComputeHosts, listNodesWithComputePod]) {
-    const hosts = joinHostList([...known, ...list(scope)]);
-    if (digestHostList(hosts) === recorded) return splitHostList(hosts);
-  }
-  return splitHostList(joinHostList(known));
+  if (!isHostListHash(recorded)) return splitHostList(recorded);
+  const known = [...listHostsWithGuard(scope), ...deregistering];
+  const hosts = [listReadyComputeHosts, listNodesWithComputePod]
+    .map((list) => [...known, ...list(scope)])
+    .find((candidates) => isHashOfHosts(recorded, candidates));
+  return splitHostList(joinHostList(hosts ?? known));
 }
 
 /**
@@ -156,11 +162,6 @@ function listMappedHosts(scope: RenderContext<unknown>, recorded: string, deregi
 export function listRegisteredHosts<Spec>(scope: RenderContext<Spec>): string[] {
   const { mapped, deregistered } = readHostMappingState(scope);
   return mapped.filter((host) => !deregistered.includes(host));
-}
-
-/** Splits the comma-separated host names of a Job input. */
-export function splitHostList(text = ''): string[] {
-  return text.split(',').filter((name) => name !== '');
 }
 
 function buildJobInputs(cell: string, hosts: string, round: number): JobInputs {
@@ -179,12 +180,11 @@ function discoveryJobInputs<Spec>(scope: RenderContext<Spec>, desiredHosts: read
     const recorded = mapped.length === 0 ? undefined : scope.checkpoint.jobs['discover-hosts']?.['hosts'];
     return buildJobInputs(cell, recorded ?? '', round);
   }
-  const hosts = joinHostList([...listRegisteredHosts(scope), ...desiredHosts]);
-  // Hosts of the fake driver have no drain guards.
-  const isListed = hosts.length <= maxHostListLength || listReadyComputeHosts(scope).length === 0;
+  // Hosts of the fake driver have no drain guards. Their number is small.
+  const maxLength = listReadyComputeHosts(scope).length === 0 ? Infinity : maxMappedListLength;
   return buildJobInputs(
     cell,
-    isListed ? hosts : digestHostList(hosts),
+    toHostListInput([...listRegisteredHosts(scope), ...desiredHosts], maxLength),
     deregistrationRequested.length === 0 ? round : round + 1,
   );
 }
@@ -214,8 +214,10 @@ function deregistrationJob<Spec>(
       // can then move the instances off those hosts and rerun the Job.
       const canRetry = lastDeregistration === undefined || retained.size > 0;
       const retry = canRetry ? scope.cr.metadata.annotations?.[Annotation.retry] : lastDeregistration['retry'];
+      // A list of mapped hosts already bounds its part that is removed.
+      const maxLength = isHostListHash(scope.checkpoint.jobs['discover-hosts']?.['hosts']) ? undefined : Infinity;
       return {
-        ...buildJobInputs(getCellUuid(scope), joinHostList(removedHosts(scope)), round),
+        ...buildJobInputs(getCellUuid(scope), toHostListInput(removedHosts(scope), maxLength), round),
         ...(retry === undefined ? {} : { retry }),
       };
     },
@@ -260,7 +262,9 @@ function deregistrationJob<Spec>(
           Builtin.Job,
           live,
           'Foreground',
-          `canceling the deregistration from Nova because compute host ${returnedHost} has rejoined the cloud`,
+          isHostListHash(runningJobHosts)
+            ? 'the set of removed compute hosts has changed'
+            : `canceling the deregistration from Nova because compute host ${returnedHost} has rejoined the cloud`,
         ),
       };
     }

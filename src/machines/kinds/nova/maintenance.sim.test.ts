@@ -159,9 +159,22 @@ describe('node maintenance', () => {
     await cloud.waitFor(() => lastRun()?.['CORDONED'] === '' && state() === 'Idle');
   });
 
+  it('does not count a node as drained because a user has scaled its guard to zero', async () => {
+    await setInstances('n1', 1, 1);
+    await setCordon('n1', true);
+    await cloud.waitFor(() => state() === 'Cordoned');
+    const guard = cloud.get(Builtin.Deployment, 'c-nova-drain-guard-n1')!;
+    await cloud.withOperatorStopped(async () => {
+      await cloud.admin.mergePatch(Builtin.Deployment, guard.metadata, { spec: { replicas: 0 } });
+      await cloud.clock.advance(30_000);
+    });
+    await cloud.waitFor(() => state() !== 'Cordoned' && state() !== 'Migrating');
+    expect(state()).toBe('Blocked');
+  });
+
   it('does not reuse the result of an earlier drain', async () => {
     await cloud.waitFor(cloud.drain('n1'));
-    // A Pod of the deleted guard Deployment would start after the uncordon, and then be garbage collected.
+    // A pending Pod of the released guard would start after the uncordon, and then be deleted.
     await cloud.waitFor(() =>
       cloud.world.api.store.list(Builtin.Pod).every(({ metadata }) => !metadata.name.includes('drain-guard-n1')),
     );

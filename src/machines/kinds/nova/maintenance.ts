@@ -17,18 +17,29 @@ import {
   findUnguardedHosts,
   hasDrainStarted,
   hasRunningGuard,
+  isGuardReleased,
   listUntoleratedTaints,
 } from './drain-guard.ts';
 import { restoreLockModule } from '../../openstack/backup/restore-lock.ts';
 import { auditJobId } from '../../openstack/service/audit.ts';
-import { describeBlockedInstances, formatDrainReport, parseDrainReport } from './drain-report.ts';
+import {
+  describeBlockedInstances,
+  drainReportsEntry,
+  formatDrainReport,
+  maxReportedHosts,
+  parseDrainReport,
+} from './drain-report.ts';
 import { allNodes, isNodeCordoned } from './drain-tools.ts';
-import { listRegisteredHosts, nodeMaintenanceJobId as jobId, splitHostList } from './host-jobs.ts';
+import { listRegisteredHosts } from './host-jobs.ts';
+import { isHashOfHosts, isHostListHash, splitHostList, toHostListInput } from './host-list.ts';
+import { withEntries } from '../../engine/checkpoint-entry.ts';
 import type { LibvirtSpec } from './libvirt.ts';
 import { Annotation } from '../../openstack/operator.ts';
 import { listReadyComputeHosts } from './compute-hosts.ts';
 
 type Scope = RenderContext<LibvirtSpec>;
+
+const jobId = 'node-maintenance';
 
 /** The Python program of the maintenance Job. */
 export const nodeMaintenanceScript = withKeystoneClient(
@@ -41,14 +52,23 @@ function listComputeHosts(scope: Scope): readonly string[] {
 
 const readMaintenance = cachedPerContext((scope: Scope) => {
   const lastRun = scope.checkpoint.jobs[jobId];
-  const disabled = splitHostList(lastRun?.['cordoned']);
-  // Until the Node watch has synced, assume that the cordoned nodes are the same as in the last maintenance Job.
-  const cordoned = listComputeHosts(scope).filter((host) => isNodeCordoned(scope, host) ?? disabled.includes(host));
+  const recorded = lastRun?.['cordoned'] ?? '';
+  const isHashed = isHostListHash(recorded);
+  const disabled = isHashed ? [] : splitHostList(recorded);
+  const stored = drainReportsEntry.read(scope.checkpoint) ?? [];
+  const hosts = listComputeHosts(scope);
+  // Until the Node watch has synced, assume that the cordoned nodes are the same as in the last maintenance Job. If it
+  // has recorded only a hash, just the nodes with a drain report or a released guard are known.
+  const wasCordoned = (host: string) =>
+    isHashed ? isGuardReleased(scope, host) || stored.some((each) => each.host === host) : disabled.includes(host);
+  const cordoned = hosts.filter((host) => isNodeCordoned(scope, host) ?? wasCordoned(host));
+  const isIncomplete = isHashed && hosts.some((host) => isNodeCordoned(scope, host) === undefined);
   const draining = cordoned.filter((host) => hasDrainStarted(scope, host));
-  const reports = parseDrainReport(scope.checkpoint.jobOutputs[jobId]).filter(({ host }) => draining.includes(host));
+  const released = hasUnrecordedGuests(scope) ? [] : draining.filter((host) => isGuardReleased(scope, host));
+  const reports = stored.filter(({ host }) => draining.includes(host) && !released.includes(host));
   const drained = hasUnrecordedGuests(scope)
     ? []
-    : reports.filter(({ remaining }) => remaining === 0).map(({ host }) => host);
+    : [...released, ...reports.filter(({ remaining }) => remaining === 0).map(({ host }) => host)].sort();
   return {
     lastRun,
     /** The hosts that are cordoned, or that a drain tool has tainted instead. */
@@ -57,12 +77,16 @@ const readMaintenance = cachedPerContext((scope: Scope) => {
     draining,
     drained,
     reports,
-    notDisabled: cordoned.filter((host) => !disabled.includes(host)),
+    /** True if `cordoned` may lack some hosts. A Job would enable them. */
+    isIncomplete,
+    areDisabled: isHashed
+      ? isIncomplete || isHashOfHosts(recorded, cordoned)
+      : cordoned.every((host) => disabled.includes(host)),
     /**
      * True if the maintenance Job may have left a nova-compute service disabled. A Job that started but did not report
      * success may have disabled any host.
      */
-    mayHaveDisabled: disabled.length > 0 || (lastRun !== undefined && isJobRunInvalidated(lastRun)),
+    mayHaveDisabled: recorded !== '' || (lastRun !== undefined && isJobRunInvalidated(lastRun)),
   };
 });
 
@@ -93,7 +117,7 @@ export const nodeMaintenance = defineWorkflow({
   activity: 'Progressing',
   guards: {
     'compute node cordoned': (scope: Scope) => hostGuard(readMaintenance(scope).cordoned, 'cordoned'),
-    'compute services disabled': (scope: Scope) => readMaintenance(scope).notDisabled.length === 0,
+    'compute services disabled': (scope: Scope) => readMaintenance(scope).areDisabled,
     'drain started': (scope: Scope) => hostGuard(readMaintenance(scope).draining, 'drain started'),
     'no instances left': (scope: Scope) => {
       const { draining, drained } = readMaintenance(scope);
@@ -171,17 +195,17 @@ export function nodeMaintenanceResources<Spec extends LibvirtSpec>(options: {
       pattern: jobOutputPatterns.drains,
     },
     container: (scope) => {
-      const { cordoned, draining } = jobInputs(scope);
+      const { cordoned, draining, drained, reports } = readMaintenance(scope);
+      const unfinished = jobInputs(scope).draining === '' ? [] : draining.filter((host) => !drained.includes(host));
       return options.container(scope, jobId, {
-        CORDONED: cordoned,
-        DRAINING: draining,
-        PREVIOUS_REPORT: formatDrainReport(readMaintenance(scope).reports),
+        CORDONED: cordoned.join(','),
+        DRAINING: unfinished.join(','),
+        PREVIOUS_REPORT: formatDrainReport(reports.filter(({ host }) => unfinished.includes(host))),
         WAIT_SECONDS: String(Math.min(600, Math.floor(scope.settings.jobDeadlineSeconds / 2))),
       });
     },
   });
-  const guardedHosts = (scope: Scope) =>
-    listComputeHosts(scope).filter((host) => !readMaintenance(scope).drained.includes(host));
+  const drainedHosts = (scope: Scope) => readMaintenance(scope).drained;
   return [
     {
       ...job,
@@ -192,7 +216,7 @@ export function nodeMaintenanceResources<Spec extends LibvirtSpec>(options: {
         isUnneeded: true,
       }),
     },
-    ...drainGuards<Spec>({ guardedHosts, user: options.user }),
+    ...drainGuards<Spec>({ hosts: listComputeHosts, drainedHosts, user: options.user }),
   ];
 }
 
@@ -205,16 +229,19 @@ function jobInputs(scope: Scope) {
   const state = scope.workflowState(nodeMaintenance);
   const needsAnotherRound = state === 'Migrating' || state === 'Blocked';
   return {
-    cordoned: cordoned.join(','),
-    draining: needsAnotherRound || state === 'Drained' ? draining.join(',') : '',
+    cordoned: toHostListInput(cordoned),
+    draining: needsAnotherRound || state === 'Drained' ? toHostListInput(draining) : '',
     round: String(Number(lastRun?.['round'] ?? 0) + Number(needsAnotherRound)),
   };
 }
 
 function observeJob<Spec extends LibvirtSpec>(scope: RenderContext<Spec>, job: ManagedResource<Spec>): Observation {
-  if (scope.workflowState(nodeMaintenance) === 'Idle') {
-    const involvedObject = { kind: job.type.kind, name: job.name(scope) };
+  const involvedObject = { kind: job.type.kind, name: job.name(scope) };
+  if (scope.workflowState(nodeMaintenance) === 'Idle')
     return { health: 'ready', completed: true, ...unneeded, message: 'No compute node is cordoned', involvedObject };
+  if (readMaintenance(scope).isIncomplete) {
+    const [message, requeueAt] = ['The operator is listing the Nodes', scope.now + 1000];
+    return { health: 'progressing', completed: false, reason: 'Waiting', message, involvedObject, requeueAt };
   }
   const observation = job.observe(scope);
   const live = getLiveJob(scope, jobId);
@@ -236,7 +263,7 @@ function hasSameHosts(scope: Scope, annotations: Readonly<Record<string, string>
 }
 
 /**
- * Saves the latest drain report of each host in the checkpoint. Sets `NodesDrainable` to False if the Job fails or an
+ * Saves the latest drain reports in the checkpoint, in place of the Job's output. Sets `NodesDrainable` to False if the Job fails or an
  * instance cannot move. The report of an uncordoned host is dropped immediately, so that the next drain does not rely
  * on an outdated report of zero instances.
  */
@@ -244,9 +271,11 @@ function withDrainReport(scope: Scope, observation: Observation): Observation {
   const { checkpointPatch, health, reason, message } = observation;
   const { reports } = readMaintenance(scope);
   const latest = parseDrainReport(checkpointPatch?.jobOutputs?.[jobId]);
-  const merged = [...latest, ...reports.filter(({ host }) => !latest.some((report) => report.host === host))];
-  const output = formatDrainReport(merged.toSorted((a, b) => (a.host < b.host ? -1 : 1)));
-  const hasOutput = merged.length > 0 || jobId in scope.checkpoint.jobOutputs;
+  // The report of an empty host is needed until its guard is released. Later runs omit that host.
+  const kept = reports.filter(
+    ({ host, remaining }) => latest.length === 0 || (remaining === 0 && !latest.some((each) => each.host === host)),
+  );
+  const merged = [...latest, ...kept].slice(0, maxReportedHosts).toSorted((a, b) => (a.host < b.host ? -1 : 1));
   const jobProblem =
     health === 'failed' || observation.warning === true || observation.stalled === true
       ? { reason, message }
@@ -255,8 +284,10 @@ function withDrainReport(scope: Scope, observation: Observation): Observation {
   const problem =
     jobProblem ?? (isBlocked ? { reason: 'DrainBlocked', message: describeBlockedDrain(scope) } : undefined);
   return {
-    ...observation,
-    checkpointPatch: { ...checkpointPatch, jobOutputs: hasOutput ? { [jobId]: output } : {} },
+    ...withEntries(
+      { ...observation, checkpointPatch: { ...checkpointPatch, jobOutputs: {} } },
+      drainReportsEntry.write(merged.length === 0 ? undefined : merged),
+    ),
     ...(problem && {
       condition: { type: 'NodesDrainable', status: 'False', ...problem },
       events: [{ type: 'Warning', ...problem }],

@@ -20,9 +20,9 @@ const listGuards = () =>
   cloud.world.api.store.list(Builtin.Deployment, namespace).filter(({ metadata }) => metadata.name.includes('guard'));
 const getGuard = (host: string) => listGuards().find((guard) => JSON.stringify(guard['spec']).includes(host));
 const getJob = (id: string) => cloud.get(Builtin.Job, `c-nova-${id}`);
-const hostsOfJob = (id: string) =>
+const hostsOfJob = (id: string, variable = 'HOSTS') =>
   recordsAt(recordsAt(getJob(id), 'spec', 'template', 'spec', 'containers')[0], 'env').find(
-    ({ name }) => name === 'HOSTS',
+    ({ name }) => name === variable,
   )?.['value'];
 const waitForGuards = (count: number) =>
   cloud.waitFor(
@@ -135,10 +135,10 @@ describe('Nova with too many compute hosts to list in its checkpoint', () => {
     cloud.loseNode(second);
     await cloud.waitFor(cloud.drain(first));
     await cloud.withOperatorStopped(() => cloud.clock.advance(60_000));
-    expect(getGuard(first)).toBeUndefined();
+    expect(getGuard(first)).toMatchObject({ spec: { replicas: 0 } });
     await cloud.admin.mergePatch(Builtin.Node, { name: first }, { spec: { unschedulable: false } });
     await cloud.waitFor(() => recordAt(nova(), 'status', 'machine', 'value')['NodeMaintenance'] === 'Idle');
-    expect(listGuards()).toHaveLength(hosts.length);
+    expect(listGuards().filter((guard) => recordAt(guard, 'spec')['replicas'] === 2)).toHaveLength(hosts.length);
     expect([getJob('discover-hosts')?.metadata.uid, getJob('deregister-hosts')]).toEqual([discovery, undefined]);
   });
 
@@ -157,6 +157,68 @@ describe('Nova with too many compute hosts to list in its checkpoint', () => {
     await waitForGuards(hosts.length);
     await cloud.waitFor(() => isReady(nova()));
     expect(getJob('discover-hosts')?.metadata.uid).not.toBe(discovery);
+  });
+
+  it('does not grow its checkpoint or status while 30 hosts are drained and removed', async () => {
+    const leaving = hosts.slice(0, 30);
+    const state = () => recordAt(nova(), 'status', 'machine', 'value')['NodeMaintenance'];
+    const measure = () =>
+      [cloud.get(Builtin.Secret, 'c-nova-db-password')?.metadata.annotations, recordAt(nova(), 'status')].map(
+        (stored) => JSON.stringify(stored, (key, value: unknown) => (key === 'recorder' ? undefined : value)).length,
+      );
+    const before = measure();
+    const waitFor = (isDone: () => boolean) =>
+      cloud.waitFor(() => {
+        expect(Math.max(...measure().map((bytes, index) => bytes - before[index]!))).toBeLessThan(4000);
+        return isDone();
+      });
+    const label = async (names: string[], value: string | null) => {
+      const metadata = { labels: { 'openstack.k8s.io/compute': value } };
+      for (const name of names) await cloud.admin.mergePatch(Builtin.Node, { name }, { metadata });
+    };
+
+    const drains = leaving.map((host) => cloud.drain(host));
+    await waitFor(() => drains.every((isDrained) => isDrained()) && state() === 'Drained');
+    await cloud.clock.advance(60_000);
+    expect(hostsOfJob('node-maintenance', 'CORDONED')).toBe(leaving.join());
+    expect(measure()[0]! - before[0]!).toBeLessThan(300);
+    const lastRun = getJob('node-maintenance')?.metadata.uid;
+    await cloud.withOperatorStopped(() => cloud.clock.advance(1000));
+    await cloud.clock.advance(60_000);
+    expect([state(), getJob('node-maintenance')?.metadata.uid]).toEqual(['Drained', lastRun]);
+
+    const deregistered = new Set<string>();
+    await cloud.withOperatorStopped(async () => {
+      await label(leaving, null);
+      await cloud.clock.advance(120_000);
+    });
+    await waitFor(() => {
+      for (const host of String(hostsOfJob('deregister-hosts') ?? '').match(/\S+/g) ?? []) deregistered.add(host);
+      return listGuards().length === hosts.length - leaving.length && state() === 'Idle' && isReady(nova());
+    });
+    expect([...deregistered].sort()).toEqual(leaving);
+    await cloud.clock.advance(60_000);
+    expect(measure()[0]! - before[0]!).toBeLessThan(800);
+
+    await label([first], `${namespace}.c-nova`);
+    await cloud.waitFor(() => String(hostsOfJob('discover-hosts')).includes(first) && getGuard(first) !== undefined);
+  });
+
+  it('maps a host again that returns while many hosts are being deregistered', async () => {
+    const label = (name: string, value: string | null) =>
+      cloud.admin.mergePatch(Builtin.Node, { name }, { metadata: { labels: { 'openstack.k8s.io/compute': value } } });
+    const discovery = getJob('discover-hosts')?.metadata.uid;
+    const release = cloud.world.overridePodBehavior(({ metadata }) => metadata.name.includes('deregister-hosts'), {
+      hang: true,
+    });
+    for (const host of hosts.slice(0, 12)) await label(host, null);
+    await cloud.waitFor(() => hostsOfJob('deregister-hosts') === hosts.slice(0, 12).join(' '));
+    await cloud.clock.advance(10_000);
+    release();
+    await label(first, `${namespace}.c-nova`);
+    await cloud.waitFor(() => listGuards().length === hosts.length - 11 && isReady(nova()));
+    expect(getJob('discover-hosts')?.metadata.uid).not.toBe(discovery);
+    expect(hostsOfJob('discover-hosts')).toContain(first);
   });
 
   it('recreates the deleted guard of an unreachable host', async () => {

@@ -8,7 +8,7 @@ Environment:
 The program keeps no state, and can be interrupted at any time. It exits when its report differs from the previous one,
 so that the operator can show the progress. Migrations continue in Nova until the next run.
 
-The termination message is "none", or one entry for each draining host, separated by commas:
+The termination message is "none", or one entry for each of up to ten draining hosts, separated by commas:
 HOST=REMAINING/TOTAL, followed by :INSTANCE=CAUSE for some of the instances that cannot move.
 """
 
@@ -27,6 +27,7 @@ from restore_lock import LOCK_REASON
 # Identifies the services that this program disabled. It never enables any other service.
 DISABLED_REASON = "Kubernetes node is cordoned (openstack-operator)"
 MAX_CONCURRENT_MIGRATIONS = 2
+MAX_REPORTED_HOSTS = 10
 MAX_REPORTED_INSTANCES = 3
 RETRY_DELAY = timedelta(minutes=2)
 FAILED = ("error", "failed", "cancelled")
@@ -177,12 +178,14 @@ def is_active(migration: Any) -> bool:
 
 def format_report(results: dict[str, tuple[int, dict[str, str]]], previous: str) -> str:
     totals = {host: int(total) for host, total in re.findall(r"([^,=:]+)=\d+/(\d+)", previous)}
+    # Empty hosts come first, because their drains wait for the report. The operator omits them from the next run.
+    by_urgency = sorted(results, key=lambda host: (results[host][0] > 0, not results[host][1], host))
     report = ""
-    for host, (remaining, obstacles) in results.items():
+    for host in sorted(by_urgency[:MAX_REPORTED_HOSTS]):
+        remaining, obstacles = results[host]
+        report += f",{host}={remaining}/{max(remaining, totals.get(host, 0))}"
         # Kubernetes truncates a termination message to 4096 bytes. The counts are more important than the causes.
-        if len(report) < 3700:
-            report += f",{host}={remaining}/{max(remaining, totals.get(host, 0))}"
-        if len(report) < 1500:
+        if len(report) < 1200:
             report += "".join(f":{id}={cause}" for id, cause in sorted(obstacles.items())[:MAX_REPORTED_INSTANCES])
     return report[1:] or "none"
 
