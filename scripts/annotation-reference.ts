@@ -157,10 +157,6 @@ const annotations: Readonly<Record<keyof typeof Annotation, Entry>> = {
     description: 'Digest of the configuration that the Pods read. A new digest triggers a rollout.',
   },
   certificates: { on: 'Pod templates', description: 'IDs of the certificates that the Pods mount.' },
-  tlsChange: {
-    on: 'Services of a control plane',
-    description: 'TLS changes that the control plane is rolling out: `enable`, `disable`, `cancel` or `remove-ca`.',
-  },
 };
 
 const labelKeys = { ...Label, ...openStackOperator.labels };

@@ -38,12 +38,6 @@ const annotations = {
    * change, the operator creates a new object instead of updating this one.
    */
   exposure: `${API_GROUP}/exposure`,
-  /**
-   * On a service of a control plane: the TLS changes that are being rolled out, such as `enable,remove-ca`. In the last
-   * stage of a change, the service's spec already has its final value. Only this annotation then shows that the running
-   * rollout belongs to the TLS change.
-   */
-  tlsChange: `${API_GROUP}/tls-change`,
 } as const;
 
 /** The operator that all OpenStack kinds belong to. */

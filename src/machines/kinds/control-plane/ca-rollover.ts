@@ -22,11 +22,7 @@ export interface ApiCARollover {
   readonly workflow: Workflow<ControlPlaneTlsSpec>;
   /** Returns the CA bundles to put in the spec of the service `id`, according to the workflow's current state. */
   readonly trustOf: (scope: Scope, id: string) => TrustBundles;
-  /**
-   * Returns the value for the `tls-change` annotation of the services: `remove-ca` in the state `RemovingOldCA`, and
-   * otherwise undefined. In that state the old CA is already gone from the specs, so only the annotation shows that the
-   * rollover is still running.
-   */
+  /** Returns `remove-ca` in the state `RemovingOldCA`, and otherwise undefined. */
   readonly change: (scope: Scope) => TlsChange | undefined;
   /** Returns why the rollover waits for the service `id` although it is Ready, or undefined if it does not. */
   readonly findHold: (scope: Scope, id: string) => ComponentHold | undefined;
@@ -40,7 +36,7 @@ export interface ApiCARollover {
 export function defineApiCARollover(serviceIds: readonly string[], getApis: (scope: Scope) => LiveApis): ApiCARollover {
   const observe = cachedPerContext((scope: Scope) => {
     const apis = Object.values(getApis(scope));
-    return observeCAs(apis, () => apis.some((api) => findDrainingPod(scope, api) !== undefined));
+    return observeCAs(scope, apis);
   });
   const workflow = defineWorkflow({
     name: 'CARollover',
@@ -110,7 +106,8 @@ function findDrainingPod(scope: Scope, { metadata: { name } }: KubeObject): Kube
 }
 
 /** Compares the CAs that the APIs use, or are about to use, with the CAs that the services trust. */
-function observeCAs(apis: readonly KubeObject[], hasDrainingPods: () => boolean) {
+function observeCAs(scope: Scope, apis: readonly KubeObject[]) {
+  const hasDrainingPods = () => apis.some((api) => findDrainingPod(scope, api) !== undefined);
   const certificates = apis.map(getCertificateStatus);
   const activeCAs = mergePemBundles(...new Set(certificates.map((certificate) => certificate?.caBundle)));
   const newCAs = mergePemBundles(...certificates.map((certificate) => certificate?.nextCABundle));
@@ -122,7 +119,7 @@ function observeCAs(apis: readonly KubeObject[], hasDrainingPods: () => boolean)
   return {
     activeCAs,
     newCAs,
-    isReplaced: newCAs !== '' || isOldCAListed || isRollingOut(apis, 'remove-ca'),
+    isReplaced: newCAs !== '' || isOldCAListed || isRollingOut(scope, apis, 'remove-ca'),
     // The new CA is trusted once all services are Ready with it in `nextCABundle`. A CA that is already in `caBundle`
     // also counts, because the workflow moves it there only after that rollout.
     isNewCATrusted: bundles.every(

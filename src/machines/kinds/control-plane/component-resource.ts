@@ -11,7 +11,12 @@ import { specRelease } from '../../openstack/upgrade/releases.ts';
 import { isLastApplied, serverSideAppliedResource, type HealthResult } from '../../resources/applied-resource.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
 import { clearEmptiedMaps } from './emptied-maps.ts';
-import { defineEntryPerResource, withEntries } from '../../engine/checkpoint-entry.ts';
+import {
+  defineEntryPerResource,
+  withEntries,
+  withWriteAheadEntries,
+  type EntryUpdates,
+} from '../../engine/checkpoint-entry.ts';
 
 /** A custom resource that the control plane creates and owns, such as its Keystone or MariaDB. */
 export interface ControlPlaneComponent<Spec> {
@@ -27,7 +32,8 @@ export interface ControlPlaneComponent<Spec> {
   readonly isEnabled: (spec: Spec) => boolean;
   /** Returns the desired spec, or undefined if the component is disabled. */
   readonly spec: (scope: RenderContext<Spec>) => object | undefined;
-  readonly annotations?: (scope: RenderContext<Spec>) => Readonly<Record<string, string>>;
+  /** Returns checkpoint entries that the operator saves before it changes the component's spec. */
+  readonly entries?: (scope: RenderContext<Spec>) => EntryUpdates;
   /** Returns the `deletionPolicy` that applies to the component when the control plane itself is deleted. */
   readonly deletionPolicy: (spec: Spec) => string | undefined;
   /**
@@ -55,7 +61,7 @@ export function componentResource<Spec>(component: ControlPlaneComponent<Spec>):
     type: component.kind.type,
     desired: (scope, self) => ({
       object: {
-        ...buildManagedObject(scope, self, component.id, component.annotations?.(scope)),
+        ...buildManagedObject(scope, self, component.id),
         spec: component.spec(scope) ?? {},
       },
     }),
@@ -89,7 +95,11 @@ export function componentResource<Spec>(component: ControlPlaneComponent<Spec>):
           ...observed,
           checkpointPatch: { completed: { [component.id]: undefined }, entries: entry.write(undefined) },
         };
-      const observation = withEntries(observed, entry.write(currentComponentRelease(scope, component)));
+      const entries = component.entries?.(scope);
+      const observation = withEntries(entries ? withWriteAheadEntries(observed, entries) : observed, {
+        ...entries,
+        ...entry.write(currentComponentRelease(scope, component)),
+      });
       const hold = observation.health === 'ready' ? component.findHold?.(scope) : undefined;
       if (hold === undefined) return observation;
       const { reason = 'Waiting', message, requeueAt, involvedObject = observation.involvedObject } = hold;

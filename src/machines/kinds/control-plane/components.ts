@@ -17,11 +17,10 @@ import { withCloudPodSettings } from './pod-settings.ts';
 import type { PublicApi } from './public-endpoints-spec.ts';
 import { publicEndpointSpecFields } from './public-endpoints.ts';
 import { sortCallersFirst } from './service-order.ts';
-import { buildServiceTlsSpec } from './service-tls.ts';
+import { buildServiceTlsSpec, tlsChangesEntry } from './service-tls.ts';
 import { sectionOf, type ComponentSection, type ControlPlaneSpec } from './spec.ts';
 import { defineTlsMigration, type TlsMigration } from './tls-migration.ts';
 import { defineControlPlaneUpgrade, type ControlPlaneUpgrade } from './upgrade.ts';
-import { Annotation } from '../../openstack/operator.ts';
 import { brokerNotifications, serviceNotifications, usesOwnBroker } from './notifications.ts';
 
 type Scope = RenderContext<ControlPlaneSpec>;
@@ -120,9 +119,9 @@ export function defineComponents(
 ): readonly ControlPlaneComponent<ControlPlaneSpec>[] {
   const sections = listComponentSections(services);
 
-  const serviceAnnotations = (scope: Scope): Record<string, string> => {
+  const recordTlsChanges = (scope: Scope) => {
     const changes = [migration.change(scope), caRollover.change(scope)].filter((change) => change !== undefined);
-    return changes.length === 0 ? {} : { [Annotation.tlsChange]: changes.join(',') };
+    return tlsChangesEntry.write(changes.length === 0 ? undefined : changes);
   };
   const serviceFields = (scope: Scope, { type, service }: OpenStackServiceKind): object => {
     const live = getComponent(scope, { type }, service.name);
@@ -150,7 +149,7 @@ export function defineComponents(
       id,
       kind,
       isOptionalService,
-      ...(isOpenStackService(kind) && { annotations: serviceAnnotations }),
+      ...(isOpenStackService(kind) && { entries: recordTlsChanges }),
       findHold: (scope) =>
         upgrade.findHold(scope, kind.type.kind) ?? migration.findHold(scope, id) ?? caRollover.findHold(scope, id),
       deletionPolicy: (spec) => getSection(spec) && (getSection(spec)?.deletionPolicy ?? spec.deletionPolicy),

@@ -9,7 +9,7 @@ import { certificateOptionsField } from '../../tls/certificate-options.ts';
 import { caSecretNameField, issuerRefField, type tlsModes, type TlsSpec } from '../../tls/tls-spec.ts';
 import type { PublicEndpointsSpec } from './public-endpoints-spec.ts';
 import { CertificateSecretID } from '../../tls/certificate-secrets.ts';
-import { Annotation } from '../../openstack/operator.ts';
+import { defineEntry } from '../../engine/checkpoint-entry.ts';
 
 /** Schema of the control plane's `spec.tls`, which applies to all APIs. */
 export const controlPlaneTlsField = z
@@ -54,8 +54,14 @@ export type TrustBundles = Pick<NonNullable<TlsSpec['tls']>, 'caBundle' | 'nextC
  */
 export type LiveApis = Readonly<Record<string, KubeObject>>;
 
-/** A value in the annotation `openstack.k8s.io/tls-change`. */
-export type TlsChange = 'enable' | 'disable' | 'cancel' | 'remove-ca';
+const TlsChange = z.enum(['enable', 'disable', 'cancel', 'remove-ca']);
+export type TlsChange = z.output<typeof TlsChange>;
+
+/**
+ * The TLS changes that the control plane is rolling out. In the last stage of a change, the specs of the services already
+ * have their final values. Only this entry then shows that the running rollouts belong to the change.
+ */
+export const tlsChangesEntry = defineEntry('tls-changes', 'resource', z.array(TlsChange));
 
 /**
  * Returns the `tls` field for the spec of one service. The `TLSMigration` workflow provides `mode`, and the
@@ -91,15 +97,9 @@ function issuerSpecOf({ issuerRef: issuer, caSecretName: secret }: IssuerSpec): 
   return issuer === undefined ? secretSpec : { issuerRef: issuer, ...secretSpec };
 }
 
-/**
- * Returns true if a TLS change is still being rolled out: a service lists `change` in its `tls-change` annotation, and
- * at least one service is not Ready at its current generation.
- */
-export function isRollingOut(apis: readonly KubeObject[], change: TlsChange): boolean {
-  return (
-    apis.some(({ metadata }) => metadata.annotations?.[Annotation.tlsChange]?.split(',').includes(change)) &&
-    !apis.every(isReadyAtCurrentGeneration)
-  );
+/** Returns true if `change` has started, and at least one service is not Ready at its current generation. */
+export function isRollingOut(scope: RenderContext<unknown>, apis: readonly KubeObject[], change: TlsChange): boolean {
+  return tlsChangesEntry.read(scope.checkpoint)?.includes(change) === true && !apis.every(isReadyAtCurrentGeneration);
 }
 
 /** Returns the spec of a service's custom resource, typed for access to its `tls` field. */

@@ -24,10 +24,7 @@ export interface TlsMigration {
   readonly workflow: Workflow<ControlPlaneTlsSpec>;
   /** Returns the TLS mode to put in the spec of the service `id`, according to the workflow's current state. */
   readonly modeOf: (scope: Scope, id: string) => TlsMode;
-  /**
-   * Returns the value for the `tls-change` annotation of the services, such as `enable`. Returns undefined in the
-   * states `Idle` and `Pending`.
-   */
+  /** Returns the change that is being rolled out, such as `enable`. Returns undefined in `Idle` and `Pending`. */
   readonly change: (scope: Scope) => TlsChange | undefined;
   /**
    * Returns a status message if the HTTP ports cannot close yet, because a terminating Pod of the service `id` may
@@ -47,8 +44,8 @@ const rankOf = (mode: TlsMode): number => modeSequence.indexOf(mode);
 const currentMode = (api: KubeObject): TlsMode => getTlsSpec(api).tls?.mode;
 
 /**
- * Maps a workflow state to the TLS mode that it sets on the APIs (undefined means plain HTTP), and to the value of the
- * `tls-change` annotation. In a state that is not listed, each API keeps its mode. With `callersFirst`, an API changes
+ * Maps a workflow state to the TLS mode that it sets on the APIs (undefined means plain HTTP), and to the change that
+ * it belongs to. In a state that is not listed, each API keeps its mode. With `callersFirst`, an API changes
  * its mode only after the services that call it have changed and are Ready.
  */
 const stages: Readonly<Record<string, { mode: TlsMode; change: TlsChange; callersFirst?: true }>> = {
@@ -76,7 +73,7 @@ export function defineTlsMigration(
 ): TlsMigration {
   const observe = cachedPerContext((scope: Scope) => {
     const target = isTlsEnabled(scope) ? (needsPlainHttp(scope) ? 'Preferred' : 'Required') : undefined;
-    return observeModes(Object.values(getApis(scope)), target);
+    return observeModes(scope, Object.values(getApis(scope)), target);
   });
   const when = (holds: (modes: ReturnType<typeof observe>) => boolean) => (scope: Scope) => holds(observe(scope));
   // Old Pods can outlive a completed rollout while they finish their requests, and they still call other APIs over
@@ -191,14 +188,14 @@ function findTerminatingPod({ lookup, now }: Scope, api: KubeObject): KubeObject
 }
 
 /** Compares the modes of the existing APIs with the target mode. */
-function observeModes(apis: readonly KubeObject[], target: TlsMode) {
+function observeModes(scope: Scope, apis: readonly KubeObject[], target: TlsMode) {
   const ranks = apis.length === 0 ? [rankOf(target)] : apis.map((api) => rankOf(currentMode(api)));
   const [lowest, highest] = [Math.min(...ranks), Math.max(...ranks)];
   const isSettled = lowest === highest && apis.every(isReadyAtCurrentGeneration);
   const findChange = (): TlsChange | undefined => {
     if (rankOf(target) > lowest) return 'enable';
     if (rankOf(target) === highest)
-      return (['enable', 'disable', 'cancel'] as const).find((change) => isRollingOut(apis, change));
+      return (['enable', 'disable', 'cancel'] as const).find((change) => isRollingOut(scope, apis, change));
     // An API that never received a certificate cannot become Ready and has no TLS clients. The operator therefore does
     // not wait for it when it disables TLS.
     const withoutCertificate = apis.filter((api) => currentMode(api) && getCertificateStatus(api) === undefined).length;

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { startHeldWorkflow } from '../../../../test/support/held-workflow.ts';
 import { mergePemBundles } from '../../tls/ca-bundle.ts';
-import { getTlsSpec } from './service-tls.ts';
-import { Annotation } from '../../openstack/operator.ts';
+import { readStatusCheckpoint } from '../../engine/status/stored-status.ts';
+import { getTlsSpec, tlsChangesEntry } from './service-tls.ts';
 
 const kind = 'OpenStackControlPlane';
 /** The APIs in the order in which they close their HTTPS ports. */
@@ -32,7 +32,7 @@ async function start(workflow: string, enabled: boolean) {
     ...held,
     setTls: (tls: object) => held.cloud.apply(kind, 'c', { ...spec, tls }),
     modes: () => services().map((service) => getTlsSpec(service).tls?.mode),
-    changes: () => services().map((service) => service?.metadata.annotations?.[Annotation.tlsChange]),
+    changes: () => tlsChangesEntry.read(readStatusCheckpoint(held.cloud.cr(kind, 'c')!)),
     readAll: (suffix: string, key: string) =>
       apis.map((api) => held.readSecret(`c-${api.toLowerCase()}-${suffix}`, key)),
   };
@@ -59,9 +59,9 @@ it('enables TLS one state at a time, and not before all services are Ready', asy
   expect(modes()).toEqual(forAll('Preferred'));
   expect(tokenCacheKey()).not.toBe(keyOfHttpCatalog);
   expect(workloadsIn(await holdIn('ClosingHTTPPorts'))).toEqual(apiWorkloads);
-  expect(modes()).toEqual(forAll('Required'));
+  expect([modes(), changes()]).toEqual([forAll('Required'), ['enable']]);
   await finish();
-  expect([modes(), changes()]).toEqual([forAll('Required'), forAll(undefined)]);
+  expect([modes(), changes()]).toEqual([forAll('Required'), undefined]);
 });
 
 it('disables TLS one state at a time, and stays active until the last API has restarted', async () => {
@@ -91,5 +91,5 @@ it('replaces the CA of the APIs one state at a time', async () => {
   expect(workloadsIn(await holdIn('RemovingOldCA'))).toEqual(clientWorkloads);
   expect(trustedAndServed()).toEqual([forAll(newCA), forAll(newCA)]);
   await finish();
-  expect(changes()).toEqual(forAll(undefined));
+  expect(changes()).toBeUndefined();
 });
