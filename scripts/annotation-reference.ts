@@ -70,7 +70,7 @@ const annotations: Readonly<Record<keyof typeof Annotation, Entry>> = {
     on: 'MariaDB',
     value: 'RFC 3339 timestamp',
     description:
-      'Records the time of the last backup of all databases. Each OpenStackBackup sets it. Set it yourself if you use another backup tool.',
+      'Declares the time at which another tool has backed up all databases. The operator never sets it. See [Record backups of another tool](../operate/manual-backup.md#record-backups-of-another-tool).',
   },
   confirmRestore: {
     on: 'OpenStackRestore',

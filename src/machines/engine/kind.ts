@@ -95,6 +95,8 @@ export interface ReconcilePlan<Spec, DependencyName extends string = string> {
    * name suffix as that workload.
    */
   readonly api?: ApiEndpoint;
+  /** Returns a custom resource in the same namespace that reads the status of this one. A change reconciles it. */
+  readonly notifies?: (spec: Spec) => { readonly kind: string; readonly name: string };
   /** The allowed ingress traffic. By default, any client may connect to the `api` ports. */
   readonly allowFrom?: IngressRules;
   /** Returns the settings that all Pods of the custom resource get. By default there are none. */

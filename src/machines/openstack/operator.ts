@@ -25,7 +25,7 @@ const annotations = {
    * join the running cluster.
    */
   discardClusterData: `${API_GROUP}/discard-cluster-data`,
-  /** On a MariaDB: the time of the last backup of all databases (RFC 3339). The backup tool sets it. */
+  /** On a MariaDB: the time of the last backup that another tool has taken (RFC 3339). Only users set it. */
   backedUpAt: `${API_GROUP}/backed-up-at`,
   /** On a MariaDB or a service: the name of the OpenStackRestore that has locked or paused it. */
   restore: `${API_GROUP}/restore`,

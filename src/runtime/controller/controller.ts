@@ -96,6 +96,7 @@ export class Controller {
     yield [ownerReconcileKey(this.#options.kinds, object), significance];
     for (const key of this.#dependents(kind, object.metadata.namespace ?? '', object.metadata.name))
       yield [key, significance];
+    if (significance === 'significant') yield [findNotifiedKey(kind, object), significance];
     if (resourceGenerationFingerprint(old) === resourceGenerationFingerprint(updated)) return;
     for (const key of this.#terminatingChildren(object)) yield [key, 'significant'];
     // Enqueue this resource's terminating dependencies. Their deletion waits for their dependents, so this change may
@@ -274,4 +275,13 @@ export interface ControllerOptions {
   /** A reconcile that takes longer is aborted and retried. */
   readonly timeoutMs: number;
   readonly onResult: (kind: KindDefinition, key: string, result: ReconcileResult, durationMs: number) => void;
+}
+
+/** Returns the key of the custom resource that reads the status of `object`, if its kind declares one. */
+function findNotifiedKey(kind: KindDefinition, object: KubeObject): string | undefined {
+  const { notifies } = kind.plan;
+  if (notifies === undefined) return undefined;
+  const parsed = parseCustomResource(kind, object);
+  const reader = typeof parsed === 'string' ? undefined : notifies(parsed.spec);
+  return reader && `${reader.kind}/${object.metadata.namespace ?? ''}/${reader.name}`;
 }

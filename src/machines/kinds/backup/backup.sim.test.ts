@@ -17,7 +17,7 @@ const reasonOf = (resource: KubeObject | undefined) => conditionOf(resource, 'Re
 
 describe('OpenStackBackup', () => {
   it('records the backup only after its verification, and prunes only after that', async () => {
-    const { apply, cr, controlPlane, job, override, until } = await startCloud();
+    const { admin, apply, clock, cr, controlPlane, job, override, restartOperator, typeOf, until } = await startCloud();
     const repair = override('verify', { exitCode: 1 });
     await apply('OpenStackBackup', 'b', { ...backupSpec, keep: 2 });
     const backup = () => cr('OpenStackBackup', 'b');
@@ -27,13 +27,31 @@ describe('OpenStackBackup', () => {
     expect(conditionOf(controlPlane(), 'BackedUp')?.reason).toBe('NoBackupRecorded');
 
     repair();
-    await until(() => isReady(backup()) && conditionOf(controlPlane(), 'BackedUp')?.status === 'True');
+    await until(() => isReady(backup()));
+    await clock.advance(10_000);
+    expect(conditionOf(controlPlane(), 'BackedUp')?.status).toBe('True');
     expect(backup()?.status?.['backupID']).toMatch(/^b-\w{8}$/);
     expect(backup()?.status).toMatchObject({ release: '2025.2', sizeBytes: 250_000 });
     expect(job('b-prune')).toBeDefined();
     // A size limit would evict the Pods of a large backup.
     for (const name of ['b-upload', 'b-verify'])
       expect(job(name)?.spec?.template.spec?.volumes?.flatMap(({ emptyDir }) => emptyDir ?? [])).toEqual([{}]);
+
+    // The time outlives the OpenStackBackup and the status of the MariaDB.
+    const [mariadb, time] = [() => cr('MariaDB', 'c-mariadb'), job('b-upload')?.metadata.creationTimestamp];
+    await admin.delete(typeOf('OpenStackBackup'), { namespace, name: 'b' });
+    await until(() => backup() === undefined);
+    await restartOperator(() =>
+      admin.mergePatch(
+        typeOf('MariaDB'),
+        { namespace, name: 'c-mariadb' },
+        { status: null },
+        { subresource: 'status' },
+      ),
+    );
+    await until(() => isReady(mariadb()));
+    expect(mariadb()?.status?.['lastBackupTime']).toBe(time);
+    expect(mariadb()?.metadata.annotations).not.toHaveProperty([Annotation.backedUpAt]);
   });
 
   it('delays a schema migration until its dump has finished', async () => {

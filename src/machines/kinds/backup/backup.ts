@@ -11,7 +11,6 @@ import type { RenderContext } from '../../engine/render-context.ts';
 import type { StoredResource } from '../../engine/status/stored-status.ts';
 import { listReleases, parseReleases } from '../../openstack/backup/archive.ts';
 import { jobOutputPatterns } from '../../openstack/job-outputs.ts';
-import { lastBackupTime } from '../../openstack/database/backup-time.ts';
 import { qualifiedDatabaseName } from '../../openstack/database/database.ts';
 import { dbSyncJobId } from '../../openstack/database/db-sync.ts';
 import { schemaRelease, targetReleaseEntry } from '../../openstack/upgrade/releases.ts';
@@ -23,7 +22,6 @@ import {
   componentName,
   describeObject,
   getControlPlane,
-  getMariaDB,
   isWaiting,
   listKeySecretIds,
   listKeySecrets,
@@ -37,8 +35,8 @@ import {
 } from './cloud.ts';
 import { archiveContainer, databaseContainer, jobWithTimeout, publicKeySecret, s3Credentials } from './containers.ts';
 import { backupFields, keepField, minimalCommonSpec, releaseStatusField } from '../../openstack/backup/spec.ts';
-import { annotate, defineOperation, task } from '../../resources/operation.ts';
-import { Annotation, openStackOperator } from '../../openstack/operator.ts';
+import { defineOperation } from '../../resources/operation.ts';
+import { openStackOperator } from '../../openstack/operator.ts';
 import { defineEntry } from '../../engine/checkpoint-entry.ts';
 import { findRestoreOfData } from '../../openstack/database/restore-state.ts';
 import { Builtin } from '../../../kube/object.ts';
@@ -210,34 +208,13 @@ function buildStatus(scope: Scope) {
   const [, size, releases = ''] = scope.checkpoint.jobOutputs['verify']?.split(' ') ?? [];
   const release = listReleases(parseReleases(releases)).join(', ');
   const partlyMigrated = partlyMigratedEntry.read(scope.checkpoint) ?? [];
+  const backupTime = startTimeEntry.read(scope.checkpoint);
   return {
     backupID: backupID(scope),
+    ...(backupTime && { backupTime }),
     ...(size && { release, sizeBytes: Number(size) }),
     ...(partlyMigrated.length > 0 && { partlyMigrated }),
   };
-}
-
-/**
- * Declares the task that records the time of the verified backup in an annotation on the MariaDB resource. The
- * `BackedUp` condition is derived from that annotation.
- */
-function recordBackupTime({ mariadb: kind }: DataKinds): ManagedResource<Spec> {
-  return task<Spec>({
-    id: 'record',
-    type: kind.type,
-    name: mariadbName,
-    done: 'The time of the backup is recorded',
-    next: (scope) => {
-      // An undo backup holds data that is about to be replaced. It must not start an upgrade that waits for a backup.
-      if (getControllerRef(scope.cr)?.kind === 'OpenStackRestore') return undefined;
-      const [mariadb, time] = [getMariaDB(scope), startTimeEntry.read(scope.checkpoint)];
-      if (scope.checkpoint.jobs['verify'] === undefined || time === undefined)
-        return { blocked: { ...waitFor(scope, scope.cr, 'Waiting for the verification').blocked, nonBlocking: true } };
-      if (mariadb === undefined || mariadb.metadata.annotations?.[Annotation.backedUpAt] === time) return undefined;
-      if (lastBackupTime(mariadb, scope.now) > Date.parse(time)) return undefined;
-      return annotate(kind.type, mariadb, { [Annotation.backedUpAt]: time }, 'recording the time of the backup');
-    },
-  });
 }
 
 export function defineBackup(kinds: DataKinds): KindDefinition {
@@ -258,6 +235,11 @@ export function defineBackup(kinds: DataKinds): KindDefinition {
           .max(64)
           .optional()
           .describe('ID of the backup, for spec.backupID of an OpenStackRestore. Set when the backup is verified.'),
+        backupTime: z
+          .string()
+          .max(32)
+          .optional()
+          .describe('Time at which the dump started, in RFC 3339 format. Set when the backup is verified.'),
         release: releaseStatusField,
         partlyMigrated: z
           .array(z.string().max(64))
@@ -276,6 +258,7 @@ export function defineBackup(kinds: DataKinds): KindDefinition {
     {
       version: 2,
       startDeadline: ({ startDeadline }) => startDeadline,
+      notifies: ({ controlPlaneRef }) => ({ kind: 'MariaDB', name: `${controlPlaneRef}-mariadb` }),
       checks: {
         SecretsReady: {
           description: 'The Secrets with the public key and the storage credentials exist.',
@@ -293,7 +276,7 @@ export function defineBackup(kinds: DataKinds): KindDefinition {
           Verified: {
             description: 'The stored files match their checksums, and the backup can be restored.',
             completeWhen: 'verify Job succeeded',
-            resources: [archiveJob('verify'), recordBackupTime(kinds)],
+            resources: [archiveJob('verify')],
           },
           Pruned: {
             description: 'The backups beyond spec.keep are deleted from the storage.',

@@ -9,7 +9,7 @@ import { mariadbAccountFiles } from './accounts.ts';
 import { preventDowngrade } from '../../openstack/upgrade/downgrade-guard.ts';
 import { diskSpaceProbeScript } from '../../resources/pods/disk-space-probe.ts';
 import { generatedSecret, passwordGenerator } from '../../resources/data/secret.ts';
-import { backedUpCondition, backupMaxAgeField } from './backup.ts';
+import { backedUpCondition, backupMaxAgeField, lastBackupEntry, recordLatestBackup } from './backup.ts';
 import { configSecret, configSourceDigest } from '../../openstack/config/config-secret.ts';
 import { replicatedVolumes, getReplicatedDataID } from '../../resources/clustering/replicated-volumes.ts';
 import {
@@ -118,6 +118,11 @@ export const mariadb = defineKind(
         .describe(
           'Identifier of the MariaDB data, derived from the UID of the PersistentVolumeClaim or from the address of the external server. The operator uses the identifier to detect that the database volume was replaced.',
         ),
+      lastBackupTime: z
+        .string()
+        .max(32)
+        .optional()
+        .describe('Time of the latest verified OpenStackBackup, in RFC 3339 format. Undo backups do not count.'),
       acceptedData: z
         .string()
         .max(128)
@@ -148,7 +153,7 @@ export const mariadb = defineKind(
         description: 'The Secrets that contain the root password, the TLS certificate and the configuration exist.',
         completeWhen: 'Secrets exist',
         resources: [
-          ingressNetworkPolicy<Spec>(),
+          recordLatestBackup(ingressNetworkPolicy<Spec>()),
           generatedSecret<Spec>({
             id: mariadbCheckpointSecretId,
             keys: { password: passwordGenerator(32) },
@@ -210,9 +215,10 @@ export const mariadb = defineKind(
     conditions: (scope) => [backedUpCondition(scope)],
     status: (scope) => ({
       ...dataIDStatus(scope),
-      ...(scope.checkpoint.handledRequests['acceptData'] === undefined
-        ? {}
-        : { acceptedData: scope.checkpoint.handledRequests['acceptData'] }),
+      ...omitUndefined({
+        acceptedData: scope.checkpoint.handledRequests['acceptData'],
+        lastBackupTime: lastBackupEntry.read(scope.checkpoint),
+      }),
     }),
   },
 );

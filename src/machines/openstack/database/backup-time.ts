@@ -1,4 +1,5 @@
 import type { KubeObject } from '../../../kube/object.ts';
+import type { StoredResource } from '../../engine/status/stored-status.ts';
 import { Annotation } from '../operator.ts';
 import { externalServerOf } from './external-server.ts';
 
@@ -8,13 +9,24 @@ import { externalServerOf } from './external-server.ts';
  */
 const clockSkewMs = 10 * 60_000;
 
+/** Returns the time that a user has declared for a backup of another tool, or NaN if there is none. */
+export function declaredBackupTime(mariadb: KubeObject): number {
+  return Date.parse(mariadb.metadata.annotations?.[Annotation.backedUpAt] ?? '');
+}
+
 /**
- * Returns the time of the latest backup of a MariaDB, in milliseconds since the epoch. Returns -Infinity if the time is
- * missing, invalid or in the future.
+ * Returns the time of the latest backup of a MariaDB, in milliseconds since the epoch, or -Infinity if there is none. It
+ * ignores a time that is invalid or in the future.
+ *
+ * @param recorded The time of the latest OpenStackBackup. Defaults to the one in the status.
  */
-export function lastBackupTime(mariadb: KubeObject, now: number): number {
-  const time = Date.parse(mariadb.metadata.annotations?.[Annotation.backedUpAt] ?? '');
-  return time <= now + clockSkewMs ? time : -Infinity;
+export function lastBackupTime(
+  mariadb: StoredResource<unknown, { lastBackupTime: string }>,
+  now: number,
+  recorded = mariadb.status?.lastBackupTime,
+): number {
+  const times = [declaredBackupTime(mariadb), Date.parse(recorded ?? '')];
+  return Math.max(...times.filter((time) => time <= now + clockSkewMs));
 }
 
 /** Returns how to take and record a backup of an external server, or undefined if the operator runs the server. */
