@@ -28,7 +28,7 @@ const annotations: Readonly<Record<keyof typeof Annotation, Entry>> = {
     on: anyResource,
     value: '`"true"`',
     description:
-      '[Pauses reconciliation](../operate/pause.md). The operator keeps updating the status. Pausing does not block the deletion of the resource.',
+      '[Pauses reconciliation](../operate/pause.md). The operator keeps updating the status. Pausing does not block the deletion of the resource. A restore pauses a service with the value `OpenStackRestore/NAME`.',
   },
   skipChecks: {
     on: anyResource,
@@ -84,8 +84,8 @@ const annotations: Readonly<Record<keyof typeof Annotation, Entry>> = {
     description: 'Runs the [audit](../operate/after-restore.md) of the service. `kubectl openstack audit` sets it.',
   },
   restore: {
-    on: 'MariaDB, its root password Secret, its first PVC, and services',
-    description: 'Name of the OpenStackRestore that has locked the MariaDB or paused the service.',
+    on: 'MariaDB, its root password Secret and its first PVC',
+    description: 'Name of the OpenStackRestore whose import is incomplete. No service uses data with this mark.',
   },
   stateVersion: {
     on: 'Generated Secrets and PVCs',

@@ -12,6 +12,7 @@ import {
 } from '../machines/engine/status/stored-status.ts';
 import { findLastSpecWriteTime } from './history/managed-fields.ts';
 import { formatResourceKey, parseResourceKey } from './keys.ts';
+import { isPauseRequest } from '../machines/engine/annotations.ts';
 
 /** A one-row summary of a custom resource, derived only from its metadata and status. */
 export const ResourceSummary = z.object({
@@ -90,7 +91,7 @@ export function summarizeResource(kind: KindDefinition, cr: StoredResource, now?
   const { state, machine, cause, waitingFor, observedGeneration = 0 }: Partial<CustomResourceStatus> = status ?? {};
   const { attempts = {}, retryAt }: Partial<CustomResourceStatus['machine']> = machine ?? {};
   const failures = Math.max(0, ...Object.values(attempts).map(({ failures }) => failures));
-  const paused = metadata.annotations?.[kind.operator.annotations.paused] === 'true';
+  const paused = isPauseRequest(metadata.annotations?.[kind.operator.annotations.paused]);
   const reconciledGeneration = Math.max(observedGeneration, readyGeneration);
   const isReconcileOverdue =
     now !== undefined && now - unreconciledSince(cr, reconciledGeneration, now) > reconcileGracePeriodMs;

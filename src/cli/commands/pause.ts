@@ -2,6 +2,7 @@ import { isControlledBy } from '../../diagnosis/owned.ts';
 import { ExitCode, type CommandDefinition } from '../command.ts';
 import { annotateResource, resourceDisplayName, loadResource, resourceArgument } from '../resources.ts';
 import { Annotation } from '../../machines/openstack/operator.ts';
+import { isPauseRequest } from '../../machines/engine/annotations.ts';
 
 export const pauseCommand: CommandDefinition = {
   name: 'pause',
@@ -19,7 +20,7 @@ export const pauseCommand: CommandDefinition = {
       `${resourceName} is now paused. The operator does not change the Kubernetes objects of this custom resource until you run kubectl openstack resume.\n`,
     );
     const components = all.filter(
-      ({ cr }) => isControlledBy(cr, entry.cr) && cr.metadata.annotations?.[Annotation.paused] !== 'true',
+      ({ cr }) => isControlledBy(cr, entry.cr) && !isPauseRequest(cr.metadata.annotations?.[Annotation.paused]),
     );
     if (components.length > 0) {
       const names = components.map((component) => `  ${resourceDisplayName(component)}\n`).join('');

@@ -93,7 +93,7 @@ it.each([
 it.each([
   {
     by: 'a deleted restore',
-    annotations: { [Annotation.restore]: 'r' },
+    annotations: { [Annotation.paused]: 'OpenStackRestore/r' },
     root: { name: 'r', reason: 'RestoreIncomplete' },
   },
   { by: 'a user', annotations: {}, root: { reason: 'Paused' }, fields: [Annotation.paused] },

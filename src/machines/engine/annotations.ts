@@ -1,3 +1,8 @@
+/** The values of the `paused` annotation that pause. A user sets `true`. Another custom resource sets its `Kind/name`. */
+export const pauseRequestPattern = /^(true|[A-Z][A-Za-z]*\/[-a-z0-9.]+)$/;
+
+export const isPauseRequest = (value = ''): boolean => pauseRequestPattern.test(value);
+
 /** Returns the keys of the annotations that the engine reads or sets, together with those in `additional`. */
 export const annotationKeys = <Additional>(group: string, additional: Additional) =>
   ({

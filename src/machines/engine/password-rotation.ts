@@ -3,6 +3,7 @@ import type { ManagedResource, Observation } from './managed-resource.ts';
 import { cachedPerContext, type RenderContext } from './render-context.ts';
 import { dependencyNotReady } from './status/dependencies.ts';
 import { defineWorkflow, type Workflow } from './workflow.ts';
+import { isPauseRequest } from './annotations.ts';
 
 /** The condition type that reports a requested rotation that has not started. */
 export const ROTATION_PENDING = 'RotationPending';
@@ -161,8 +162,8 @@ function observeRotation<Spec>(
 }
 
 function findBlocker<Spec>(scope: RenderContext<Spec>, dependents: readonly KubeObject[]): Rotation['blocker'] {
-  const paused = [scope.cr, ...dependents].find(
-    ({ metadata }) => metadata.annotations?.[scope.operator.annotations.paused] === 'true',
+  const paused = [scope.cr, ...dependents].find(({ metadata }) =>
+    isPauseRequest(metadata.annotations?.[scope.operator.annotations.paused]),
   );
   if (paused !== undefined) return { reason: 'Paused', message: `${paused.kind}/${paused.metadata.name} is paused` };
   const unhealthy =

@@ -3,6 +3,7 @@ import type { EventSpec } from './managed-resource.ts';
 import type { KindDefinition } from './kind.ts';
 import { hasMultipleRotationTargets } from './render-context.ts';
 import type { AnnotationFormat, OperatorDefinition } from './operator-definition.ts';
+import { pauseRequestPattern } from './annotations.ts';
 
 /** The values of the `skip-checks` annotation. */
 export const skippableChecks = ['scheduling', 'admission', 'image', 'config', 'order', 'canary', 'upgrade'] as const;
@@ -15,7 +16,7 @@ const listAnnotationFormats = ({
 }: OperatorDefinition): readonly AnnotationFormat[] => [
   [
     annotations.paused,
-    /^(true|false)$/,
+    new RegExp(`^false$|${pauseRequestPattern.source}`),
     `Set ${annotations.paused} to "true" to pause reconciliation, or to "false" to resume it`,
   ],
   [

@@ -2,7 +2,7 @@ import { defineOperator } from '../engine/operator-definition.ts';
 import type { StoredResource } from '../engine/status/stored-status.ts';
 import { certificateSecrets } from '../tls/certificate-secrets.ts';
 import { secretEncodings } from './config/secret-encodings.ts';
-import { describeRestore, findRestoreOfData } from './database/restore-state.ts';
+import { describeRestore, findPausingRestore, findRestoreOfData } from './database/restore-state.ts';
 import { jobOutputPatterns } from './job-outputs.ts';
 import { explainMissingPin } from './pods/image-tags.ts';
 import { runbook } from './runbook/runbook.ts';
@@ -27,7 +27,7 @@ const annotations = {
   discardClusterData: `${API_GROUP}/discard-cluster-data`,
   /** On a MariaDB: the time of the last backup that another tool has taken (RFC 3339). Only users set it. */
   backedUpAt: `${API_GROUP}/backed-up-at`,
-  /** On a MariaDB or a service: the name of the OpenStackRestore that has locked or paused it. */
+  /** On a MariaDB, its first PVC and its Secret: the name of the OpenStackRestore whose import is incomplete. */
   restore: `${API_GROUP}/restore`,
   /** On an OpenStackRestore: allows it to replace the data. The value must equal its `metadata.uid`. */
   confirmRestore: `${API_GROUP}/confirm-restore`,
@@ -101,8 +101,8 @@ export const openStackOperator = defineOperator({
   explainRejectedImage: explainMissingPin,
   explainPause: (scope) => {
     const { metadata, spec }: StoredResource<{ mariadbRef: string }> = scope.cr;
-    const name = metadata.annotations?.[annotations.restore];
-    if (name === undefined || metadata.annotations?.[`${API_GROUP}/paused`] !== 'true') return undefined;
+    const name = findPausingRestore(scope, scope.cr);
+    if (name === undefined) return undefined;
     const isDataIntact = findRestoreOfData(scope, spec?.mariadbRef ?? metadata.name) === undefined;
     return { ...describeRestore(scope, name, isDataIntact), runType: 'Restore' };
   },

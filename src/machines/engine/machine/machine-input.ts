@@ -4,6 +4,7 @@ import type { Observation } from '../managed-resource.ts';
 import { isFault } from '../status/faults.ts';
 import type { WorkflowStatus } from '../status/workflow-status.ts';
 import type { Runbook } from '../status/runbook-entry.ts';
+import { isPauseRequest } from '../annotations.ts';
 
 /** The progress of a step. Guards use this value to decide whether the step is complete. */
 export type StepProgress = 'todo' | 'working' | 'done' | 'failed' | 'lost' | 'blocked';
@@ -54,7 +55,7 @@ export type LifecyclePhase = 'live' | 'paused' | 'deleting';
 /** Returns the lifecycle phase of a custom resource. */
 export function lifecycleOf({ annotations }: OperatorDefinition, { metadata }: KubeObject): LifecyclePhase {
   if (metadata.deletionTimestamp !== undefined) return 'deleting';
-  return metadata.annotations?.[annotations.paused] === 'true' ? 'paused' : 'live';
+  return isPauseRequest(metadata.annotations?.[annotations.paused]) ? 'paused' : 'live';
 }
 
 export const lifecyclePhases = ['live', 'paused', 'deleting'] as const satisfies LifecyclePhase[];

@@ -11,7 +11,7 @@ import type { OpenStackServiceKind } from '../../openstack/service/service-descr
 import type { BlockedResult } from '../../resources/jobs/job.ts';
 import type { KubeObject, ResourceType } from '../../../kube/object.ts';
 import { type BackupStorage, type CommonSpec, storageField } from '../../openstack/backup/spec.ts';
-import { Annotation, API_GROUP, API_VERSION } from '../../openstack/operator.ts';
+import { API_GROUP, API_VERSION } from '../../openstack/operator.ts';
 import { defineEntry } from '../../engine/checkpoint-entry.ts';
 
 /** The definitions of the custom resource kinds, such as MariaDB and Keystone, whose data a backup contains. */
@@ -104,11 +104,6 @@ export function listPodsOf(scope: Scope, kind: string, name: string): CachedPod[
 export function listSiblings(scope: Scope, kind: string): StoredResource[] {
   const resources: readonly StoredResource<Partial<CommonSpec>>[] = scope.lookup.namespaceResources();
   return resources.filter((each) => each.kind === kind && each.spec?.controlPlaneRef === scope.cr.spec.controlPlaneRef);
-}
-
-/** Returns the name of the OpenStackRestore that has locked or paused a component. */
-export function restoreOf(component: KubeObject | undefined): string | undefined {
-  return component?.metadata.annotations?.[Annotation.restore];
 }
 
 export const describeObject = ({ kind, metadata }: KubeObject): string => `${kind}/${metadata.name}`;

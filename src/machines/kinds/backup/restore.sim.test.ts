@@ -122,7 +122,7 @@ it('a broker upgrade that is requested during the import waits for it', async ()
   await until(() => isReady(cr(kind, 'r')) && release() === '2026.1');
 });
 
-it('the services can be resumed if their restore is deleted before its import', async () => {
+it('the services can be resumed, and paused by a user, if their restore is deleted before its import', async () => {
   const cloud = await startCloud();
   const { admin, cr, job, patch, until, typeOf } = cloud;
   await backUp(cloud);
@@ -141,6 +141,12 @@ it('the services can be resumed if their restore is deleted before its import', 
   for (const each of listPaused())
     await patch(each, `c-${each.toLowerCase()}`, { metadata: { annotations: { [Annotation.paused]: null } } });
   await until(() => isReady(cloud.controlPlane()));
+
+  // A later pause belongs to the user, so the next restore does not end it.
+  await patch('Glance', 'c-glance', { metadata: { annotations: { [Annotation.paused]: 'true' } } });
+  await cloud.restore('second', { backupRef: 'b', backupCurrentState: false });
+  await until(() => cr(kind, 'second')?.status?.state === 'ServicesResumed');
+  expect(cr('Glance', 'c-glance')?.metadata.annotations?.[Annotation.paused]).toBe('true');
 });
 
 it('a restore without its undo backup does not start after another restore has repaired the cloud', async () => {

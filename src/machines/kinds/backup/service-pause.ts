@@ -3,7 +3,6 @@
  *
  * The `restore` annotation holds the name of an OpenStackRestore. On the MariaDB resource and its retained objects, it
  * marks the data as incomplete, and keeps the database lock even if the restore or the control plane is deleted.
- * On a service's resource, it records that a restore, and not a user, paused it.
  */
 
 import { Builtin, refOf, type KubeObject, type ResourceType } from '../../../kube/object.ts';
@@ -20,14 +19,13 @@ import {
   getMariaDB,
   listPodsOf,
   listServices,
-  restoreOf,
   waitFor,
   type CloudService,
   type DataKinds,
 } from './cloud.ts';
 import type { CommonSpec } from '../../openstack/backup/spec.ts';
 import { annotate, type TaskProgress } from '../../resources/operation.ts';
-import { findRestoreOfData, getRetainedObjects } from '../../openstack/database/restore-state.ts';
+import { findPausingRestore, findRestoreOfData, getRetainedObjects } from '../../openstack/database/restore-state.ts';
 import { Annotation } from '../../openstack/operator.ts';
 import { isPodNodeDown } from '../../resources/workloads/daemon-set.ts';
 
@@ -58,7 +56,7 @@ export function markDataAsIncomplete(scope: Scope, kinds: DataKinds, mariadb: St
 function markData(scope: Scope, kinds: DataKinds, mariadb: StoredResource, name: string | null): TaskProgress {
   const why = `${name === null ? 'unlocking' : 'locking'} the databases`;
   const mark = (type: ResourceType, object: KubeObject | undefined) =>
-    object && (restoreOf(object) ?? null) !== name
+    object && (object.metadata.annotations?.[Annotation.restore] ?? null) !== name
       ? annotate(type, object, { [Annotation.restore]: name }, why)
       : undefined;
   const { secret, claim } = getRetainedObjects(scope, mariadb.metadata.name);
@@ -69,11 +67,10 @@ function markData(scope: Scope, kinds: DataKinds, mariadb: StoredResource, name:
 }
 
 function stopService(scope: Scope, { kind, live }: CloudService): TaskProgress {
-  const { annotations } = live.metadata;
-  if (annotations?.[Annotation.paused] !== 'true' || (restoreOf(live) ?? scope.name) !== scope.name) {
-    const pause = { [Annotation.paused]: 'true', [Annotation.restore]: scope.name };
-    return annotate(kind.type, live, pause, `pausing ${describeObject(live)}`);
-  }
+  const request = `${scope.kind}/${scope.name}`;
+  // The pause of a user stays in place, so that the restore does not resume that service.
+  if (!['true', request].includes(live.metadata.annotations?.[Annotation.paused] ?? ''))
+    return annotate(kind.type, live, { [Annotation.paused]: request }, `pausing ${describeObject(live)}`);
   if (readStoredStatus(live)?.state !== 'Paused')
     return waitFor(scope, live, `Waiting for ${describeObject(live)} to pause`);
   const running = listDeploymentsToStop(scope, live).find(({ spec }) => spec?.replicas !== 0);
@@ -152,8 +149,12 @@ export function resumeServices(scope: Scope, kinds: DataKinds, importedAt: strin
   if (mariadb === undefined || findRestoreOfData(scope, mariadb.metadata.name) !== scope.name) return undefined;
   const restart = restartPod(listPodsOf(scope, 'Memcached', componentName(scope, 'memcached')), importedAt);
   if (restart !== undefined) return restart;
-  const paused = listServices(scope, kinds).find(({ live }) => restoreOf(live) !== undefined);
+  const paused = listServices(scope, kinds).find(({ live }) => findPausingRestore(scope, live) !== undefined);
   if (paused === undefined) return markData(scope, kinds, mariadb, null);
-  const resume = { [Annotation.paused]: null, [Annotation.restore]: null };
-  return annotate(paused.kind.type, paused.live, resume, `resuming ${describeObject(paused.live)}`);
+  return annotate(
+    paused.kind.type,
+    paused.live,
+    { [Annotation.paused]: null },
+    `resuming ${describeObject(paused.live)}`,
+  );
 }

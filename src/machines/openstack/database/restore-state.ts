@@ -26,8 +26,14 @@ export function findRestoreOfData(scope: PauseContext, mariadb: string): string 
   return read(secret) ?? read(claim) ?? read(scope.getCustomResource('MariaDB', mariadb));
 }
 
+/** Returns the name of the restore that has paused a service. Its `paused` annotation then is `OpenStackRestore/NAME`. */
+export function findPausingRestore({ operator }: PauseContext, service: KubeObject): string | undefined {
+  const [requester, name] = service.metadata.annotations?.[operator.annotations.paused]?.split('/') ?? [];
+  return requester === kind ? name : undefined;
+}
+
 /**
- * Explains why a service is stopped while a `restore` annotation has the value `name`. The result has a time to check
+ * Explains why a service is stopped for the restore `name`. The result has a time to check
  * again, because a change of the restore triggers no reconcile of the service.
  *
  * @param isDataIntact Set if no import has started.
