@@ -38,7 +38,8 @@ describe.each(Object.keys(supportedReleases))('OpenStack %s', (release) => {
     expect(migration.code, migration.stdout + migration.stderr).toBe(0);
     const database = `${fixture.name}__${kind.type.kind.toLowerCase()}`;
     const jobs = recordedJobRuns(fixture, 'db-create', 'db-sync');
-    const run = () => runJob('housekeeping', { jobs, release, handledRequests: { housekeeping: scheduledFor } });
+    const run = () =>
+      runJob('housekeeping', { jobs, release, entries: { 'data/housekeeping-time': JSON.stringify(scheduledFor) } });
     return {
       name: fixture.name,
       database,

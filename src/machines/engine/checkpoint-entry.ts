@@ -1,6 +1,6 @@
 /** Typed entries of the checkpoint, in which a kind stores progress that the cluster does not show (ADR 95). */
 
-import type * as z from 'zod';
+import * as z from 'zod';
 import { parseJson, type Checkpoint, type CheckpointPatch } from './checkpoint.ts';
 import type { Observation } from './managed-resource.ts';
 
@@ -67,3 +67,6 @@ export function withWriteAheadEntries(observation: Observation, entries: EntryUp
   if (action?.verb !== 'create' && action?.verb !== 'apply') return observation;
   return { ...observation, action: { ...action, writeAhead: addEntries(action.writeAhead, entries) } };
 }
+
+/** The writes of other clients to generated Secrets that the engine has handled, each as `<Secret ID> <time>`. */
+export const restoredSecretsEntry = defineEntry('restored-secrets', 'data', z.array(z.string()));

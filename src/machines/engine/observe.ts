@@ -58,7 +58,7 @@ import { advanceOperation, getOutcome, getStartDeadline, openRecord, selectStepR
 import type { PauseCause } from './operator-definition.ts';
 import type { AcceptedRevision } from './status/accepted-revision.ts';
 import type { ObservationCache } from './observation-cache.ts';
-import { clearResourceEntries } from './checkpoint-entry.ts';
+import { clearResourceEntries, restoredSecretsEntry } from './checkpoint-entry.ts';
 import { followWaits } from './status/wait-deadline.ts';
 
 /** The state of a custom resource and its managed resources at one instant, with the pending actions. */
@@ -490,23 +490,23 @@ function patchForRestoredSecrets(kind: KindDefinition, scope: RenderContext<unkn
     const secret = lookup.get(Builtin.Secret, { namespace, name });
     return secret?.externallyModifiedAt === undefined ? [] : [`${managed.id} ${secret.externallyModifiedAt}`];
   });
-  const handledWrites = checkpoint.handledRequests['restoredSecrets']?.split(', ') ?? [];
+  const handledWrites = restoredSecretsEntry.read(checkpoint) ?? [];
   if (writes.every((write) => handledWrites.includes(write))) return undefined;
   const isSameOwner = checkpoint.owner === undefined || checkpoint.owner === cr.metadata.uid;
-  const rewrites = { restoredSecrets: writes.join(', ') };
+  const rewrites = restoredSecretsEntry.write(writes);
   if (!isSameOwner) {
     const invalidated = Object.entries(checkpoint.jobs).map(
       ([id, inputs]) => [id, invalidateForNewData(inputs)] as const,
     );
-    return { jobs: Object.fromEntries(invalidated), handledRequests: rewrites };
+    return { jobs: Object.fromEntries(invalidated), entries: rewrites };
   }
   const jobs = Object.entries(checkpoint.jobs).filter(([, inputs]) =>
     Object.keys(inputs).some((inputName) => inputName.endsWith('password')),
   );
   const fromStatus = {
     jobOutputs: statusCheckpoint?.jobOutputs ?? {},
-    entries: statusCheckpoint?.entries ?? {},
-    handledRequests: { ...statusCheckpoint?.handledRequests, ...rewrites },
+    entries: { ...statusCheckpoint?.entries, ...rewrites },
+    handledRequests: statusCheckpoint?.handledRequests ?? {},
   };
   const isInStatus = ([id, inputs]: readonly [string, JobInputs]): boolean =>
     serializeJobInputs(statusCheckpoint?.jobs[id] ?? inputs) === serializeJobInputs(inputs);

@@ -1,9 +1,11 @@
+import * as z from 'zod';
 import type { KubeObject } from '../../kube/object.ts';
 import type { ManagedResource, Observation } from './managed-resource.ts';
 import { cachedPerContext, type RenderContext } from './render-context.ts';
 import { dependencyNotReady } from './status/dependencies.ts';
 import { defineWorkflow, type Workflow } from './workflow.ts';
 import { isPauseRequest } from './annotations.ts';
+import { defineEntry, withEntries } from './checkpoint-entry.ts';
 
 /** The condition type that reports a requested rotation that has not started. */
 export const ROTATION_PENDING = 'RotationPending';
@@ -20,11 +22,8 @@ export const FORCE_ROTATION_SUFFIX = ':force';
  */
 const DEPENDENT_POLL_MS = 10_000;
 
-/**
- * A key in `Checkpoint.handledRequests`. It stores the value of the `rotate` annotation after the rotation has finished
- * and all affected Pods have restarted.
- */
-const ROLLED_OUT = 'rotationRolledOut';
+/** The value of the `rotate` annotation whose rotation has finished, including the restart of all affected Pods. */
+const rolledOutEntry = defineEntry('rotation-rolled-out', 'data', z.string());
 
 /** A requested rotation that has not started, or whose Pods are still restarting. */
 interface Rotation {
@@ -119,8 +118,7 @@ export function reportPasswordRotation(
   if (!isGeneratedFor(scope, managed, request)) return observation;
   // The Pods have restarted with the new password. Record the request as finished, so that a later Pod failure does not
   // move the workflow back to `RestartingPods`.
-  const handledRequests = { ...observation.checkpointPatch?.handledRequests, [ROLLED_OUT]: request };
-  return { ...observation, checkpointPatch: { ...observation.checkpointPatch, handledRequests } };
+  return withEntries(observation, rolledOutEntry.write(request));
 }
 
 /**
@@ -151,7 +149,7 @@ function observeRotation<Spec>(
   if (secret === undefined || request === undefined) return undefined;
   const isGenerated = isGeneratedFor(scope, secret, request);
   const isInProgress = isGenerated
-    ? scope.checkpoint.handledRequests[ROLLED_OUT] !== request
+    ? rolledOutEntry.read(scope.checkpoint) !== request
     : isRequestedRotation(secret.observe(scope));
   if (!isInProgress) return undefined;
   const dependents = secret.rotationRestarts === 'dependents' ? scope.dependents() : [];

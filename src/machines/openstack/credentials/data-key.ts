@@ -7,6 +7,7 @@
  * 3. A Job re-encrypts and verifies the data. The old key then becomes a retired key.
  */
 
+import * as z from 'zod';
 import { Builtin } from '../../../kube/object.ts';
 import { waitingFor, withHold } from '../../engine/holds.ts';
 import type { ReconcileStep } from '../../engine/kind.ts';
@@ -26,13 +27,9 @@ import { jobResource } from '../../resources/jobs/job.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
 import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
 import { hasPodFinished, listComponentPods } from '../../resources/pods/pods.ts';
-import {
-  generatedSecret,
-  hasUnrecordedRotation,
-  rotateAction,
-  withoutRotationRequest,
-} from '../../resources/data/secret.ts';
+import { generatedSecret, rotateAction, withoutRotationRequest } from '../../resources/data/secret.ts';
 import { Annotation } from '../operator.ts';
+import { defineEntryPerResource, withEntries } from '../../engine/checkpoint-entry.ts';
 
 type Scope = RenderContext<Spec>;
 type Steps<S> = Readonly<Record<'SecretsReady' | 'Deployed', ReconcileStep<S>>>;
@@ -86,8 +83,14 @@ export function defineDataKey(options: DataKeyOptions) {
   };
 }
 
-/** Returns the key in `checkpoint.digests` that stores the last result of `listActiveEntries`, separated by commas. */
-const activeEntriesKey = ({ id }: DataKeyOptions): string => `${id}-entries`;
+/** The last result of `listActiveEntries`, and the time of the Secret's last rotation at that moment. */
+const activeKeysEntry = defineEntryPerResource(
+  'active-keys',
+  'data',
+  z.object({ names: z.array(z.string()).readonly(), rotatedAt: z.string() }),
+);
+
+const getRotationTime = ({ metadata }: CachedSecret): string => metadata.annotations?.[Annotation.rotatedAt] ?? '';
 
 function getLiveSecret(scope: Scope, { id }: DataKeyOptions): CachedSecret | undefined {
   return scope.lookup.get(Builtin.Secret, { namespace: scope.namespace, name: managedResourceName(scope, id) });
@@ -102,10 +105,12 @@ function listActiveEntries(scope: Scope, options: DataKeyOptions): readonly stri
   const { id, entries } = options;
   const live = getLiveSecret(scope, options);
   if (live === undefined) return [entries.current(live)];
+  const { names = [], rotatedAt = '' } = activeKeysEntry(id).read(scope.checkpoint) ?? {};
+  // An earlier time means that the Secret was restored from a backup.
   const isRemovalExpected =
-    hasUnrecordedRotation(scope, id, live) ||
+    getRotationTime(live) > rotatedAt ||
     live.metadata.annotations?.[Annotation.allowAdoptionBy] === `${scope.kind}/${scope.name}`;
-  const recorded = isRemovalExpected ? [] : (scope.checkpoint.digests[activeEntriesKey(options)]?.split(',') ?? []);
+  const recorded = isRemovalExpected ? [] : names;
   return [
     entries.current(live),
     ...[entries.new, entries.old].filter((entry) => entry in live.digests || recorded.includes(entry)),
@@ -144,16 +149,13 @@ function withRotation<S extends Spec>(
       // Postpone a new rotation request until the current rotation has finished. It would overwrite a key that may be
       // in use.
       const observation = keySecret.observe(isRotating(scope, options) ? withoutRotationRequest(scope) : scope);
-      const { health, checkpointPatch } = observation;
       const live = getLiveSecret(scope, options);
-      if (live === undefined || health !== 'ready') return observation;
+      if (live === undefined || observation.health !== 'ready') return observation;
       const action = observation.action ?? (isTransitionDue(scope) ? nextTransition(scope, options, live) : undefined);
-      const entries = listActiveEntries(scope, options).join(',');
-      const digests = { ...checkpointPatch?.digests, [activeEntriesKey(options)]: entries };
+      const active = { names: listActiveEntries(scope, options), rotatedAt: getRotationTime(live) };
       return {
-        ...observation,
+        ...withEntries(observation, activeKeysEntry(options.id).write(active)),
         ...(action && { action: withIncreasingTime(action) }),
-        checkpointPatch: { ...checkpointPatch, digests },
       };
     },
   };

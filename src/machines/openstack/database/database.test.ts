@@ -275,8 +275,11 @@ describe('the db-create Job', () => {
     const observation = databaseCreateJob<Spec>().observe(
       createScope({ ...withMariadbStatus({ dataID: 'd1' }), objects: [secret, job] }),
     );
-    const entries = { 'data/database-instance': '"uid-of-job"' };
-    const handledRequests = { acceptedData: 'nothing', databaseServer: scope.dependency('database').name };
+    const entries = {
+      'data/database-instance': '"uid-of-job"',
+      'data/database-server': JSON.stringify(scope.dependency('database').name),
+    };
+    const handledRequests = { acceptedData: 'nothing' };
     expect(observation.checkpointPatch).toEqual({
       dataID: 'd1',
       entries,

@@ -197,6 +197,16 @@ export function describeExistingDatabase<Spec>(scope: RenderContext<Spec>): stri
   return undefined;
 }
 
+/** The name of the MariaDB that holds the database. */
+const serverEntry = defineEntry('database-server', 'data', z.string());
+
+/** The `accept-data` value that another MariaDB already had when the custom resource `uid` first referred to it. */
+const earlierAcceptanceEntry = defineEntry(
+  'earlier-acceptance',
+  'data',
+  z.object({ uid: z.string(), server: z.string(), accepted: z.string() }),
+);
+
 /**
  * Returns an update to the checkpoint (the persisted record of completed Jobs), or undefined if nothing changes. The
  * update is due when a user confirms MariaDB's data with the `accept-data` annotation.
@@ -211,11 +221,11 @@ export function checkpointPatchForAcceptedData<Spec>(scope: RenderContext<Spec>)
   if (dataID !== undefined && recordedID !== dataID && isOnOtherServer(scope)) {
     // This resource now refers to a different MariaDB. Any existing `accept-data` annotation on that MariaDB was meant
     // for other services. Save the annotation's value and wait until the user changes it.
-    const reference = `${scope.cr.metadata.uid}/${scope.dependency('database').name} `;
-    const earlier = handledRequests['earlierAcceptance'];
-    if (earlier?.startsWith(reference) !== true)
-      return { handledRequests: { earlierAcceptance: reference + accepted } };
-    if (earlier === reference + accepted) return undefined;
+    const current = { uid: scope.cr.metadata.uid ?? '', server: scope.dependency('database').name, accepted };
+    const earlier = earlierAcceptanceEntry.read(scope.checkpoint);
+    if (earlier?.uid !== current.uid || earlier.server !== current.server)
+      return { entries: earlierAcceptanceEntry.write(current) };
+    if (earlier.accepted === accepted) return undefined;
   }
   const isAccepted = accepted.startsWith(`${dataID}=`);
   if (dataID === undefined || recordedID === undefined || (recordedID !== dataID && !isAccepted)) return undefined;
@@ -241,14 +251,16 @@ function invalidateOutdatedJobs<Spec>(scope: RenderContext<Spec>, dataID: string
   // means that the release is unknown.
   const release = /=restored:(\d{4}\.\d)(:|$)/.exec(accepted)?.[1] ?? '';
   const previous = isEmpty ? '' : (schemaRelease(scope.checkpoint) ?? releaseBeforeRestore(scope.checkpoint));
+  const isSchemaOutdated = !survivesRestore(scope, 'db-sync', backupTime);
   return {
-    handledRequests: { acceptedData: accepted, databaseServer: scope.dependency('database').name },
+    handledRequests: { acceptedData: accepted },
     dataID,
     jobs: Object.fromEntries(invalidatedJobs),
-    ...(!survivesRestore(scope, 'db-sync', backupTime) && {
-      release,
-      entries: { ...releaseBeforeRestoreEntry.write(previous), ...targetReleaseEntry.write(undefined) },
-    }),
+    ...(isSchemaOutdated && { release }),
+    entries: {
+      ...serverEntry.write(scope.dependency('database').name),
+      ...(isSchemaOutdated && { ...releaseBeforeRestoreEntry.write(previous), ...targetReleaseEntry.write(undefined) }),
+    },
   };
 }
 
@@ -266,7 +278,7 @@ function survivesRestore<Spec>(scope: RenderContext<Spec>, id: string, backupTim
 
 /** Returns true if the resource now refers to a different MariaDB than when its database was created. */
 function isOnOtherServer<Spec>(scope: RenderContext<Spec>): boolean {
-  const recorded = scope.checkpoint.handledRequests['databaseServer'];
+  const recorded = serverEntry.read(scope.checkpoint);
   return recorded !== undefined && recorded !== scope.dependency('database').name;
 }
 
@@ -349,11 +361,11 @@ export function databaseCreateJob<Spec extends DatabaseSpec>(
       sqlJobContainer(scope, 'db-create', 'database.sql', escapeGrantWildcardsSql),
     checkpointOnSuccess: (scope) => ({
       dataID: getDatabaseDataID(scope),
-      handledRequests: {
-        acceptedData: getDatabaseServerStatus(scope).acceptedData ?? 'nothing',
-        databaseServer: scope.dependency('database').name,
+      handledRequests: { acceptedData: getDatabaseServerStatus(scope).acceptedData ?? 'nothing' },
+      entries: {
+        ...serverEntry.write(scope.dependency('database').name),
+        ...(isNewDatabase(scope) && databaseInstanceEntry.write(getLiveJob(scope, 'db-create')?.metadata.uid)),
       },
-      ...recordNewDatabaseInstance(scope),
     }),
   });
 }
@@ -372,11 +384,6 @@ export function getDatabaseInstanceID<Spec>({ checkpoint }: RenderContext<Spec>)
 function isNewDatabase<Spec>({ checkpoint }: RenderContext<Spec>): boolean {
   const lastRun = checkpoint.jobs['db-create'];
   return lastRun === undefined || isInvalidatedForNewData(lastRun);
-}
-
-function recordNewDatabaseInstance<Spec>(scope: RenderContext<Spec>): CheckpointPatch {
-  if (!isNewDatabase(scope)) return {};
-  return { entries: databaseInstanceEntry.write(getLiveJob(scope, 'db-create')?.metadata.uid) };
 }
 
 /**

@@ -1,5 +1,6 @@
 /** The read-only Job that compares a service's database with its instances, volumes or images (ADR 59). */
 
+import * as z from 'zod';
 import { asset, withPythonModules } from '../../engine/asset.ts';
 import type { Checkpoint } from '../../engine/checkpoint.ts';
 import type { ConditionInput } from '../../engine/kind.ts';
@@ -14,6 +15,7 @@ import { jobOutputPatterns } from '../job-outputs.ts';
 import { Annotation } from '../operator.ts';
 import { holdUntilSafe } from './background-job.ts';
 import { kollaVenvBinary } from './service-container.ts';
+import { addEntries, defineEntry } from '../../engine/checkpoint-entry.ts';
 
 export const auditJobId = 'audit';
 const id = auditJobId;
@@ -34,6 +36,9 @@ export interface AuditOptions<Spec> {
   /** Returns false if the service has no real objects to compare. Defaults to true. */
   readonly isEnabled?: (spec: Spec) => boolean;
 }
+
+/** The time at which the last repetition of an audit became due, in milliseconds since the epoch. */
+const repetitionEntry = defineEntry('audit-repetition', 'data', z.number());
 
 const getAcceptedData = ({ handledRequests }: Checkpoint): string => handledRequests['acceptedData'] ?? '';
 
@@ -60,7 +65,7 @@ export function auditJob<Spec>(
       return {
         data: getAcceptedData(scope.checkpoint),
         request,
-        repetition: scope.checkpoint.handledRequests[id] ?? '',
+        repetition: String(repetitionEntry.read(scope.checkpoint) ?? ''),
       };
     },
     output: { pattern: jobOutputPatterns.audit, missingMessage: 'it does not contain the result of the audit' },
@@ -83,7 +88,7 @@ export function auditJob<Spec>(
     if (!observation.completed || condition.status !== 'False') return { ...observation, condition };
     const due = Date.parse(getLiveJob(scope, id)?.metadata.creationTimestamp ?? '') + repeatIntervalMs;
     if (scope.now < due) return { ...observation, condition, requeueAt: due };
-    const checkpointPatch = { ...observation.checkpointPatch, handledRequests: { [id]: String(scope.now) } };
+    const checkpointPatch = addEntries(observation.checkpointPatch, repetitionEntry.write(scope.now));
     return { ...observation, condition, checkpointPatch, requeueAt: scope.now };
   };
   return { ...job, observe: (scope) => ({ ...observe(scope), nonBlocking: true, isUnneeded: true }) };

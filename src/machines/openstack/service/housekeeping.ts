@@ -18,6 +18,7 @@ import { holdUntilSafe } from './background-job.ts';
 import { kollaVenvBinary } from './service-container.ts';
 import { upgradeWorkflowName } from '../upgrade/upgrade-workflow.ts';
 import { durationField } from '../../resources/field-validation.ts';
+import { defineEntry } from '../../engine/checkpoint-entry.ts';
 
 const id = 'housekeeping';
 export const housekeepingConditionType = 'HousekeepingSucceeded';
@@ -85,7 +86,10 @@ const runTasksScript = asset(import.meta.url, 'scripts/run_housekeeping.py');
 
 const retentionDays = ({ cr }: Scope): number =>
   durationToSeconds(cr.spec.housekeeping?.retention ?? defaultRetention) / 86_400;
-const storedRunTime = ({ checkpoint }: Scope): string => checkpoint.handledRequests[id] ?? '';
+
+/** The time for which the next or the current run is scheduled (RFC 3339). */
+const runTimeEntry = defineEntry('housekeeping-time', 'data', z.string());
+const storedRunTime = ({ checkpoint }: Scope): string => runTimeEntry.read(checkpoint) ?? '';
 
 /**
  * Declares the `-housekeeping` Job, which never affects the readiness of the service. Add it to the first reconcile
@@ -115,7 +119,7 @@ export function housekeepingJob<Spec extends HousekeepingSpec>(
   const observe = (scope: RenderContext<Spec>): Observation => {
     const { housekeeping } = scope.cr.spec;
     if (housekeeping === undefined || housekeeping.enabled === false) {
-      const checkpointPatch = { jobs: { [id]: undefined }, handledRequests: { [id]: undefined } };
+      const checkpointPatch = { jobs: { [id]: undefined }, entries: runTimeEntry.write(undefined) };
       return { ...disabled.observe(scope), checkpointPatch };
     }
     const isDue = Date.parse(storedRunTime(scope)) <= scope.now;
@@ -148,7 +152,7 @@ function scheduleNextRun(scope: Scope, name: string, lastRun: string | undefined
     message,
     involvedObject: { kind: 'Job', name },
     condition: { type: housekeepingConditionType, ...outcome, message },
-    checkpointPatch: { handledRequests: { [id]: toKubernetesTime(time) } },
+    checkpointPatch: { entries: runTimeEntry.write(toKubernetesTime(time)) },
     requeueAt: Math.min(time, scope.now + dayMs),
   };
 }

@@ -290,7 +290,7 @@ const rotationMarkerKey = '@rotated';
  * Returns true if the Secret's rotation time is later than the one in the checkpoint (the record of completed work). An
  * earlier time returns false: it means that the Secret was restored from a backup, not rotated.
  */
-export function hasUnrecordedRotation<Spec>(scope: RenderContext<Spec>, id: string, live: CachedSecret): boolean {
+function hasUnrecordedRotation<Spec>(scope: RenderContext<Spec>, id: string, live: CachedSecret): boolean {
   const recorded = scope.checkpoint.digests[`${id}/${rotationMarkerKey}`] ?? '';
   return (live.metadata.annotations?.[scope.operator.annotations.rotatedAt] ?? '') > recorded;
 }
