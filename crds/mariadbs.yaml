@@ -422,7 +422,7 @@ spec:
                   x-kubernetes-validations:
                     - rule: self.matches('^([0-9]{1,6}[hms]){1,3}$') && [duration(self).getSeconds()].all(s, s >= 3600 && s <= 31536000)
                       message: the value must be a duration from 1h to 8760h. Use whole numbers with the units h, m and s
-                  description: Maximum age of the latest backup. If the latest backup is older than this, the BackedUp condition becomes False. The operator reads the backup time from the openstack.k8s.io/backed-up-at annotation, which each OpenStackBackup sets. The operator does not create a backup in response. Defaults to 48h. Must be a duration from 1h to 8760h.
+                  description: Maximum age of the latest backup. If the latest backup is older than this, the BackedUp condition becomes False. Each verified OpenStackBackup counts, and so does the time in the openstack.k8s.io/backed-up-at annotation. The operator does not create a backup in response. Defaults to 48h. Must be a duration from 1h to 8760h.
                 scratchSize:
                   description: Size limit of each scratch volume (emptyDir), from 1Gi to 64Ti. Kubernetes evicts a Pod that exceeds it. Defaults to 20Gi.
                   x-kubernetes-validations:
@@ -905,6 +905,10 @@ spec:
                   description: Identifier of the MariaDB data, derived from the UID of the PersistentVolumeClaim or from the address of the external server. The operator uses the identifier to detect that the database volume was replaced.
                   type: string
                   maxLength: 64
+                lastBackupTime:
+                  description: Time of the latest verified OpenStackBackup, in RFC 3339 format. Undo backups do not count.
+                  type: string
+                  maxLength: 32
                 acceptedData:
                   description: Last value of the openstack.k8s.io/accept-data annotation that the operator processed. You set that annotation after you replace or restore the database volume, to allow the OpenStack services to use the data on the volume.
                   type: string

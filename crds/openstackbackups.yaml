@@ -660,6 +660,10 @@ spec:
                   description: ID of the backup, for spec.backupID of an OpenStackRestore. Set when the backup is verified.
                   type: string
                   maxLength: 64
+                backupTime:
+                  description: Time at which the dump started, in RFC 3339 format. Set when the backup is verified.
+                  type: string
+                  maxLength: 32
                 release:
                   description: OpenStack release of the data in the backup. Lists several releases if the services differ.
                   type: string

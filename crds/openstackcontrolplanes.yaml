@@ -1404,7 +1404,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.matches('^([0-9]{1,6}[hms]){1,3}$') && [duration(self).getSeconds()].all(s, s >= 3600 && s <= 31536000)
                           message: the value must be a duration from 1h to 8760h. Use whole numbers with the units h, m and s
-                      description: Maximum age of the latest backup. If the latest backup is older than this, the BackedUp condition becomes False. The operator reads the backup time from the openstack.k8s.io/backed-up-at annotation, which each OpenStackBackup sets. The operator does not create a backup in response. Defaults to 48h. Must be a duration from 1h to 8760h.
+                      description: Maximum age of the latest backup. If the latest backup is older than this, the BackedUp condition becomes False. Each verified OpenStackBackup counts, and so does the time in the openstack.k8s.io/backed-up-at annotation. The operator does not create a backup in response. Defaults to 48h. Must be a duration from 1h to 8760h.
                     scratchSize:
                       description: Size limit of each scratch volume (emptyDir), from 1Gi to 64Ti. Kubernetes evicts a Pod that exceeds it. Defaults to 20Gi.
                       x-kubernetes-validations:

@@ -21,7 +21,7 @@ export function declaredBackupTime(mariadb: KubeObject): number {
  * @param recorded The time of the latest OpenStackBackup. Defaults to the one in the status.
  */
 export function lastBackupTime(
-  mariadb: StoredResource<unknown, { lastBackupTime: string }>,
+  mariadb: StoredResource<unknown, { lastBackupTime: string | undefined }>,
   now: number,
   recorded = mariadb.status?.lastBackupTime,
 ): number {

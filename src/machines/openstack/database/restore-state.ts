@@ -28,7 +28,7 @@ export function findRestoreOfData(scope: PauseContext, mariadb: string): string 
 
 /** Returns the name of the restore that has paused a service. Its `paused` annotation then is `OpenStackRestore/NAME`. */
 export function findPausingRestore({ operator }: PauseContext, service: KubeObject): string | undefined {
-  const [requester, name] = service.metadata.annotations?.[operator.annotations.paused]?.split('/') ?? [];
+  const [requester, name] = service.metadata.annotations?.[`${operator.group}/paused`]?.split('/') ?? [];
   return requester === kind ? name : undefined;
 }
 
