@@ -105,6 +105,7 @@ const integration: ProjectOptions[] = [
         'config-check',
         'create-cell',
         'documented-commands',
+        'galera-proxy',
         'hash-ring',
         'housekeeping',
         'http-proxy',

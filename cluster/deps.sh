@@ -20,7 +20,7 @@ list_packages() {
     go) echo golang-go;;
     release) echo skopeo jq;;
     python) echo python3-venv util-linux;;
-    config-escaping) echo age iproute2 jq memcached mariadb-server-core mariadb-client util-linux dumb-init procps openssl gcc python3-dev libssl-dev libpcre2-dev;;
+    config-escaping) echo age haproxy iproute2 jq memcached mariadb-server-core mariadb-client util-linux dumb-init procps openssl gcc python3-dev libssl-dev libpcre2-dev;;
     *) die "unknown target '$1'";;
   esac
 }

@@ -36,8 +36,9 @@ const ctx = createTestEffectContext();
 export async function renderConfigFiles(
   fixture: ResourceFixture,
   rewriteForHost: HostPathRewriter = (text) => text,
+  id = 'config',
 ): Promise<Record<string, string>> {
-  const action = planConfigSecret(fixture);
+  const action = planConfigSecret(fixture, id);
   const files = Object.fromEntries(
     Object.entries(action.files ?? {}).map(([file, text]) => [
       file,
@@ -120,8 +121,8 @@ export function recordedJobRuns(fixture: ResourceFixture, ...ids: readonly strin
   return Object.fromEntries(ids.map((id) => [id, parseJobInputs(inputsOf(id)) ?? {}]));
 }
 
-function planConfigSecret(fixture: ResourceFixture) {
-  const { action, message } = findManagedResource(fixture.kind, 'config').observe(buildRenderContext(fixture));
+function planConfigSecret(fixture: ResourceFixture, id = 'config') {
+  const { action, message } = findManagedResource(fixture.kind, id).observe(buildRenderContext(fixture));
   if (action?.verb !== 'create')
     throw new Error(`${fixture.kind.declaration.kind}/${fixture.name}: no configuration Secret is created: ${message}`);
   return action;

@@ -255,6 +255,9 @@ function proxyHttpProbe(path: string): V1Probe {
  * - `retries` and `redispatch` retry a failed connection. A restarted member may not be listening yet, but HAProxy
  * treats it as up until the first health check.
  * - `tcp-request` holds a new connection for up to three seconds while no member is the writer.
+ * - `fall` and `fastinter` mark a member as down almost immediately if it rejects the check, but only after six seconds
+ * if it does not respond. By then, Galera has replaced a writer that was not merely slow. A longer timeout is not an
+ * alternative, because HAProxy limits the TLS handshake of a check to `inter`.
  */
 function proxyFiles(scope: GaleraScope): FileTemplates {
   const members = managedResourceName(scope, 'members');
@@ -290,9 +293,10 @@ listen mariadb
     tcp-request content accept if { nbsrv(mariadb) gt 0 } || WAIT_END
     option clitcpka
     option srvtcpka
+    timeout check 2s
     option httpchk GET /writer
     http-check expect status 200
-    default-server resolvers cluster init-addr none check port ${agentPort} check-ssl verify required ca-file /etc/members.crt inter 1s fastinter 300ms fall 2 rise 1 on-marked-down shutdown-sessions
+    default-server resolvers cluster init-addr none check port ${agentPort} check-ssl verify required ca-file /etc/members.crt inter 1s fastinter 50ms fall 6 rise 1 on-marked-down shutdown-sessions
 ${servers.join('\n')}
 `,
     ],

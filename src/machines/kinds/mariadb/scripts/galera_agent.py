@@ -123,6 +123,8 @@ class StateServer(http.server.ThreadingHTTPServer):
     """Performs the TLS handshake in the connection's thread, so a stalled client does not block other clients."""
 
     tls = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)
+    # The kernel drops connections while this queue is full, which would prolong a short delay of the agent.
+    request_queue_size = 256
 
     def finish_request(self, request: Any, address: Any) -> None:
         request.settimeout(5)
