@@ -97,7 +97,7 @@ describe('A new reference cloud', () => {
 
   it('probes the liveness of RabbitMQ with its CLI only if the broker does not respond or was not pinged lately', async () => {
     const pod = `${controlPlaneName}-rabbitmq-0`;
-    const format = 'jsonpath={.spec.containers[0].livenessProbe.exec.command[2]}';
+    const format = 'jsonpath={.spec.containers[0].livenessProbe.exec.command[6]}';
     const probe = await kubectl(['get', 'pod', '-n', namespace, pod, '-o', format]);
     const exec = (script: string) => kubectl(['exec', '-n', namespace, pod, '--', 'bash', '-c', script]);
     // The substitute for the CLI exits the script, so that only a real ping is recorded.

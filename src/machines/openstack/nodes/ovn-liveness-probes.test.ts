@@ -1,3 +1,5 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import type { V1PodSpec, V1Probe } from '@kubernetes/client-node';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { digest, buildLiveObject, createRenderContext } from '../../../../test/support/render-context.ts';
@@ -56,7 +58,8 @@ afterEach(() => shell.dispose());
 
 /** Runs a probe, and returns its exit code and the reset commands that it sent. */
 function runProbe(probe: V1Probe | undefined) {
-  const { status } = shell.runCommand(probe?.exec?.command, { '/proc/net/': '' });
+  // The first four words apply the timeout.
+  const { status } = shell.runCommand(probe?.exec?.command?.slice(4), { '/proc/net/': '' });
   return { status, resets: shell.calls().flatMap((call) => /\S+-cluster-state-reset$/.exec(call) ?? []) };
 }
 
@@ -91,6 +94,24 @@ it.each(['northd', 'controller'])('fails the liveness probe of an unresponsive %
   shell.addStub('ovn-appctl', 'exit 1');
   expect(runProbe(getLivenessProbe(ovnNetwork, id)).status).toBe(1);
 });
+
+it.each(['northd', 'controller'])(
+  'leaves no process behind when the runtime kills a hanging probe of %s',
+  async (id) => {
+    shell.addStub('ovn-appctl', 'echo started >&2; sleep 60');
+    shell.addStub('sleep', 'exec /bin/sleep "$@"');
+    const { exec, timeoutSeconds } = getLivenessProbe(ovnNetwork, id) ?? {};
+    const [program = '', ...args] = (exec?.command ?? []).map((word) =>
+      word.replace(`KILL ${timeoutSeconds} `, 'KILL 1 '),
+    );
+    const probe = spawn(program, args, {
+      env: { PATH: `${shell.folder}:${process.env['PATH']}`, STATE: shell.folder },
+    });
+    probe.stderr.once('data', () => probe.kill('SIGKILL'));
+    // The output stays open until the last process has exited.
+    await once(probe, 'close', { signal: AbortSignal.timeout(30_000) });
+  },
+);
 
 /** A line of /proc/net/tcp for an established connection. */
 const socket = (port: number, inode: number, uid = 42435): string =>

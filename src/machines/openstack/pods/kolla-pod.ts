@@ -1,7 +1,7 @@
 import type { V1Container, V1EnvVar, V1PodSpec, V1Probe, V1Toleration, V1Volume } from '@kubernetes/client-node';
 import type { FileTemplates } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
-import { launchCommand, type LaunchMode } from '../../resources/pods/launch.ts';
+import { launchCommand, withProcessTimeout, type LaunchMode } from '../../resources/pods/launch.ts';
 import { nodeConfigSecretId } from '../config/config-secret.ts';
 import {
   minimalResourceRequests,
@@ -150,7 +150,7 @@ export function kollaPodSpec<Spec>(scope: RenderContext<Spec>, pod: KollaPodOpti
       // A sidecar changes the network of the node, so it decides when SIGTERM may interrupt it.
       ...sidecars.map((sidecar) => ({
         ...buildInitContainer(scope, sidecar, 'direct'),
-        startupProbe: sidecar.startup,
+        startupProbe: withProcessTimeout(sidecar.startup),
       })),
     ],
     volumes: [...volumes.values()],
@@ -203,8 +203,8 @@ function buildContainer<Spec>(scope: RenderContext<Spec>, container: KollaContai
     // filesystem.
     ...(container.capabilities && { securityContext: { capabilities: { add: [...container.capabilities] } } }),
     ...(container.privileged === true ? { securityContext: { privileged: true } } : {}),
-    ...(container.readiness === undefined ? {} : { readinessProbe: container.readiness }),
-    ...(container.liveness === undefined ? {} : { livenessProbe: container.liveness }),
+    ...(container.readiness === undefined ? {} : { readinessProbe: withProcessTimeout(container.readiness) }),
+    ...(container.liveness === undefined ? {} : { livenessProbe: withProcessTimeout(container.liveness) }),
     ...(container.preStop && { lifecycle: { preStop: { exec: { command: container.preStop } } } }),
     terminationMessagePolicy: 'FallbackToLogsOnError',
     volumeMounts: [

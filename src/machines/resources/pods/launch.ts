@@ -1,3 +1,4 @@
+import type { V1Probe } from '@kubernetes/client-node';
 import { asset, shellCommand } from '../../engine/asset.ts';
 
 const launchScript = asset(import.meta.url, 'scripts/launch.sh');
@@ -37,4 +38,14 @@ export function launchCommand(
   const wait = `${waitForServersScript}wait_for_servers ${serverWaitSeconds} ${servers.join(' ')}\n`;
   const prelude = (servers.length === 0 ? '' : wait) + (servesReadiness ? startReadinessServer : '');
   return shellCommand(prelude + launchScript, mode, ...command);
+}
+
+/**
+ * Makes an exec probe kill all of its processes at its timeout. The container runtime kills only the first process, and
+ * waits for the others. That process is a shell here, so `timeout` survives and kills its process group.
+ */
+export function withProcessTimeout(probe: V1Probe): V1Probe {
+  const { exec, timeoutSeconds = 1 } = probe;
+  if (exec?.command === undefined) return probe;
+  return { ...probe, exec: { command: shellCommand(`timeout -s KILL ${timeoutSeconds} "$@"; exit`, ...exec.command) } };
 }

@@ -10,7 +10,7 @@ import type {
 import { selectorLabels } from '../../engine/ownership.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import type { Quantity } from '../../../kube/quantity.ts';
-import { launchCommand, readinessPort } from './launch.ts';
+import { launchCommand, readinessPort, withProcessTimeout } from './launch.ts';
 import { scratchVolumeSource } from './scratch-volumes.ts';
 
 /** CPU and memory requests and limits, as specified in a custom resource. */
@@ -244,9 +244,9 @@ function buildContainer(options: AdditionalContainer, volumeMounts: V1VolumeMoun
           })),
         }),
     ...containerResourcesFor(options),
-    ...(options.startup === undefined ? {} : { startupProbe: options.startup }),
-    ...(options.readiness === undefined ? {} : { readinessProbe: options.readiness }),
-    ...(options.liveness === undefined ? {} : { livenessProbe: options.liveness }),
+    ...(options.startup === undefined ? {} : { startupProbe: withProcessTimeout(options.startup) }),
+    ...(options.readiness === undefined ? {} : { readinessProbe: withProcessTimeout(options.readiness) }),
+    ...(options.liveness === undefined ? {} : { livenessProbe: withProcessTimeout(options.liveness) }),
     ...(options.preStop === undefined ? {} : { lifecycle: { preStop: { exec: { command: [...options.preStop] } } } }),
     securityContext: {
       allowPrivilegeEscalation: false,
