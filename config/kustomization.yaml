@@ -10,6 +10,7 @@ kind: Kustomization
 resources:
   - rbac/generated.yaml
   - rbac/viewer.yaml
+  - admission/deletion.yaml
   - admission/images.yaml
   - admission/secrets.yaml
   - policy/account.yaml

@@ -12,6 +12,9 @@ import { sandboxFlagGroups } from '../src/sandbox-flags.ts';
 import { renderAnnotationReference } from './annotation-reference.ts';
 import { renderPatchReference } from './patch-reference.ts';
 import { updateAccountPolicy } from '../src/codegen/account-policy.ts';
+import { buildDeletionAdmissionPolicy } from '../src/codegen/deletion-policy.ts';
+import { listComponentSections } from '../src/machines/kinds/control-plane/components.ts';
+import { isOpenStackService } from '../src/machines/openstack/service/service-descriptor.ts';
 import { buildSecretAdmissionPolicy } from '../src/codegen/secret-policy.ts';
 import { buildCrd } from '../src/codegen/crd.ts';
 import { buildImageAdmissionPolicy } from '../src/codegen/image-policy.ts';
@@ -20,7 +23,7 @@ import { renderPortReference } from '../src/codegen/port-reference.ts';
 import { updateApiImageTable } from './service-images.ts';
 import { renderCrdReference } from '../src/codegen/crd-reference.ts';
 import { renderConditionReasonsPage } from '../src/codegen/condition-reasons.ts';
-import { kinds } from '../src/machines/index.ts';
+import { kinds, openStackControlPlane } from '../src/machines/index.ts';
 import { renderMetricsReference } from '../src/runtime/server/metrics-reference.ts';
 import { systemClock } from '../src/runtime/system.ts';
 import { getDiagram } from '../src/diagram/layout.ts';
@@ -99,6 +102,8 @@ files.set(
 );
 const accountPolicyPath = 'config/policy/account.yaml';
 files.set(accountPolicyPath, updateAccountPolicy(readFileSync(accountPolicyPath, 'utf8'), namespaced));
+const components = listComponentSections(kinds.filter(isOpenStackService));
+files.set('config/admission/deletion.yaml', toYaml(...buildDeletionAdmissionPolicy(openStackControlPlane, components)));
 files.set('config/admission/secrets.yaml', toYaml(...buildSecretAdmissionPolicy(kinds)));
 files.set(
   'config/admission/images.yaml',

@@ -9,13 +9,15 @@ import { resourceTypeOf, ScenarioContext } from '../scenarios/harness.ts';
 import { findCelRule, celMessagePattern, readPolicyRules } from '../support/cel-rules.ts';
 import { applyAll, kubectl } from './kubectl.ts';
 import { testClusterEnv, OperatorProcess } from './operator.ts';
-import { ENABLED_LABEL } from '../../src/machines/openstack/operator.ts';
+import { Annotation, deletionPolicyName, ENABLED_LABEL } from '../../src/machines/openstack/operator.ts';
 import { buildRbacRules } from '../../src/codegen/rbac.ts';
 import { kinds } from '../../src/machines/index.ts';
-import { checkNamespace } from '../../src/cli/commands/preflight/installation.ts';
+import { checkDeletionProtection, checkNamespace } from '../../src/cli/commands/preflight/installation.ts';
 import { HttpKubeClient } from '../../src/runtime/client/client.ts';
 import { loadKubeConfig } from '../../src/runtime/client/kubeconfig.ts';
 import { systemClock as clock } from '../../src/runtime/system.ts';
+import { runKubectlPlugin } from '../support/plugin.ts';
+import { isGate } from '../support/tier.ts';
 import { readReferenceCloud } from '../support/reference-cloud.ts';
 import { startApiServerHarness } from './harness.ts';
 import { roleWithBinding } from './rbac.ts';
@@ -395,6 +397,136 @@ it('rejects a namespace named svc, which could intercept traffic to other namesp
   expect(await createNamespace(`svc-${process.pid}`)).toBe('allowed');
 });
 
+describe('the deletion protection', () => {
+  const namespace = `protected-${process.pid}`;
+  const controlPlane = (name: string, spec: object = {}) =>
+    object('OpenStackControlPlane', { spec: { ovnNetwork: {}, ...spec } }, { name, namespace, labels: {} });
+  const secret = (name: string) => object('Secret', {}, { name, namespace });
+  const volume = (name: string, owner: string) => {
+    const spec = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } };
+    return object('PersistentVolumeClaim', { spec }, { name, namespace, annotations: { [Annotation.owner]: owner } });
+  };
+  const [cloud, key, database] = [
+    controlPlane('a'),
+    secret('a-keystone-credential-keys'),
+    volume('data-a-mariadb-0', 'MariaDB/a-mariadb'),
+  ];
+  const cloudNamespace = { apiVersion: 'v1', kind: 'Namespace', metadata: { name: namespace } };
+  const unprotected = [
+    controlPlane('a-test', { nova: { virtType: 'fake' } }),
+    secret('a-test-keystone-credential-keys'),
+    volume('data-a-test-mariadb-0', 'MariaDB/a-test-mariadb'),
+    secret('a-horizon-secret-keys'),
+    // The cloud has no Barbican, so this is retained data.
+    secret('a-barbican-kek'),
+  ];
+  const remove = ({ kind, metadata }: KubeObject, user: string | undefined = admin) =>
+    dryRun(user, 'DELETE', `${collectionPath(kind, metadata.namespace)}/${metadata.name}`);
+  const denial = 'is protected from deletion';
+  /** Runs the last command in the error message of a deletion. */
+  const unlock = async (target: KubeObject) => {
+    await eventually(() => remove(target)).toContain(denial);
+    kubectl(...((await remove(target)).split('run: kubectl ').at(-1) ?? '').split(' '));
+    await eventually(() => remove(target)).toBe('allowed');
+  };
+  const annotateCloud = (suffix: string) =>
+    kubectl('annotate', '--overwrite', '-n', namespace, 'openstackcontrolplane/a', Annotation.allowDeletion + suffix);
+
+  beforeAll(async () => {
+    applyAll({ ...cloudNamespace, metadata: { name: namespace, labels: { [ENABLED_LABEL]: 'true' } } });
+    applyAll(cloud, key, database, ...unprotected);
+    await vi.waitFor(async () => expect(await remove(key)).toContain(denial), propagation);
+  });
+
+  it('denies the deletion of a cloud, its namespace, its volumes and its keys, and of nothing else', async () => {
+    for (const target of [cloud, cloudNamespace]) expect(await remove(target)).toContain(`teardown -n ${namespace}`);
+    expect(await remove(database)).toContain(denial);
+    for (const kind of ['Secret', 'PersistentVolumeClaim'])
+      expect(await dryRun(admin, 'DELETE', collectionPath(kind, namespace))).toContain(denial);
+    for (const target of [...unprotected, { ...cloudNamespace, metadata: { name: plain } }])
+      expect(await remove(target), target.metadata.name).toBe('allowed');
+  });
+
+  it('lets the operator delete volumes and keys, but not another ServiceAccount with its name', async () => {
+    for (const target of [key, database]) expect(await remove(target, operator)).toBe('allowed');
+    const subject = `--serviceaccount=${namespace}:openstack-operator`;
+    kubectl('create', 'rolebinding', 'editor', '-n', namespace, '--clusterrole=edit', subject);
+    await eventually(() => remove(key, serviceAccount(namespace, 'openstack-operator'))).toContain(denial);
+  });
+
+  it('unlocks the whole cloud with one command, but not with the UID of another cloud', async () => {
+    await unlock(cloudNamespace);
+    for (const target of [cloud, key, database]) expect(await remove(target)).toBe('allowed');
+    annotateCloud('=0c9d4f0e-6f0f-4a55-9d3c-5b2f3f6f1a77');
+    for (const target of [cloud, key, cloudNamespace]) await eventually(() => remove(target)).toContain(denial);
+  });
+
+  it('unlocks one volume for its replacement', async () => {
+    await unlock(database);
+    for (const target of [cloud, key]) expect(await remove(target)).toContain(denial);
+  });
+
+  it('is reported by preflight if it is missing or not enforced', async () => {
+    const access = await loadKubeConfig({ clock, kubeconfig: testClusterEnv('KUBECONFIG') });
+    const client = new HttpKubeClient(access, { fieldManager: 'test', clock });
+    onTestFinished(async () => {
+      await client.close();
+      kubectl('apply', '-f', 'config/admission/deletion.yaml');
+    });
+    const check = () => checkDeletionProtection(client, namespace, resourceTypeOf(cloud.kind));
+    expect(await check()).toMatchObject([{ status: 'passed' }]);
+    const patch = JSON.stringify({ spec: { validationActions: ['Warn'] } });
+    kubectl('patch', 'validatingadmissionpolicybinding', deletionPolicyName, '--type=merge', '-p', patch);
+    expect(await check()).toMatchObject([{ status: 'warning' }]);
+    kubectl('apply', '-f', 'config/admission/deletion.yaml');
+    kubectl('delete', 'validatingadmissionpolicy', deletionPolicyName);
+    expect(await check()).toMatchObject([{ status: 'warning' }]);
+  });
+
+  it('lets the deletion of a namespace finish although the cloud is locked again', async () => {
+    await unlock(cloud);
+    await eventually(() => remove(cloudNamespace)).toBe('allowed');
+    kubectl('delete', 'namespace', namespace, '--wait=false');
+    // Kubernetes starts to delete the content after five seconds.
+    const patch = { metadata: { annotations: { [Annotation.allowDeletion]: null } } };
+    const headers = { 'Content-Type': 'application/merge-patch+json' };
+    const path = `${collectionPath(cloud.kind, namespace)}/a`;
+    await server.send({ method: 'PATCH', path, headers, body: JSON.stringify(patch) });
+    kubectl('wait', '--for=delete', `namespace/${namespace}`, '--timeout=5m');
+  });
+
+  it.skipIf(isGate)('covers the data that the operator creates, until teardown deletes it', async () => {
+    const name = `deployed-${process.pid}`;
+    const harness = await startApiServerHarness(new OperatorProcess(undefined, { watchNamespace: name }));
+    onTestFinished(() => harness.end());
+    const scene = new ScenarioContext(harness, await harness.createNamespace(name));
+    await scene.create(cloud.kind, 'c', { spec: { deletionPolicy: 'Delete', ovnNetwork: {}, barbican: {}, heat: {} } });
+    const keys = [
+      'c-barbican-kek',
+      'c-heat-encryption-key',
+      'c-keystone-admin-password',
+      'c-keystone-credential-keys',
+      'c-mariadb-root-password',
+      'c-rabbitmq-credentials',
+    ];
+    const listNames = async (kind: string) => (await scene.list(kind)).map(({ metadata }) => metadata.name);
+    const listProtected = async (kind: string) => {
+      const objects = await scene.list(kind);
+      const results = await Promise.all(objects.map((each) => remove(each)));
+      return objects.filter((_, index) => results[index]?.includes(denial)).map(({ metadata }) => metadata.name);
+    };
+    const slowly = { timeout: 600_000, interval: 2000 };
+    await expect.poll(() => listNames('Secret'), slowly).toEqual(expect.arrayContaining(keys));
+    await expect.poll(() => listNames('PersistentVolumeClaim'), slowly).toContain('c-glance-images');
+    expect(await listProtected('Secret')).toEqual(keys);
+    expect(await listProtected('PersistentVolumeClaim')).toEqual(await listNames('PersistentVolumeClaim'));
+
+    await runKubectlPlugin(testClusterEnv('KUBECONFIG'), 'teardown', '-n', name, '--yes');
+    expect([await listNames(cloud.kind), await listNames('PersistentVolumeClaim')]).toEqual([[], []]);
+    kubectl('delete', 'namespace', name, '--timeout=5m');
+  });
+});
+
 describe('the status of a custom resource', () => {
   const roleName = 'openstack-editor';
   beforeAll(() => {
@@ -465,7 +597,7 @@ describe('the admission policy of an operator that was renamed with kustomize', 
     const objects = parseAllDocuments(kubectl('kustomize', folder)).map((each) => each.toJS() as KubeObject);
     const policies = objects.filter(({ kind }) => kind === 'ValidatingAdmissionPolicy');
     const bindings = objects.filter(({ kind }) => kind === 'ValidatingAdmissionPolicyBinding');
-    expect(policies).toHaveLength(7);
+    expect(policies).toHaveLength(8);
     expect(bindings.map(({ spec }) => (spec as { policyName: string }).policyName).toSorted()).toEqual(
       policies.map(({ metadata }) => metadata.name).toSorted(),
     );

@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { ApiError } from '../../src/kube/errors.ts';
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
-import { kinds } from '../../src/machines/index.ts';
+import { kinds, openStackControlPlane } from '../../src/machines/index.ts';
 import { HttpKubeClient } from '../../src/runtime/client/client.ts';
 import { loadKubeConfig } from '../../src/runtime/client/kubeconfig.ts';
 import { systemClock } from '../../src/runtime/system.ts';
@@ -28,7 +28,7 @@ import {
   type RejectedResourceCase,
 } from './validation-cases.ts';
 import { listFieldConstraints, getCrdSchema } from './validation/schema-constraints.ts';
-import { MANAGED_BY, ENABLED_LABEL } from '../../src/machines/openstack/operator.ts';
+import { Annotation, MANAGED_BY, ENABLED_LABEL } from '../../src/machines/openstack/operator.ts';
 
 const namespace = `refusals-${randomUUID().slice(0, 8)}`;
 let client: HttpKubeClient;
@@ -72,8 +72,13 @@ beforeAll(async () => {
 });
 
 afterAll(async () => {
+  const { type } = openStackControlPlane;
+  for (const { metadata } of (await client.list(type, { namespace })).items) {
+    const annotations = { [Annotation.allowDeletion]: metadata.uid };
+    await client.mergePatch(type, { namespace, name: metadata.name }, { metadata: { annotations } });
+  }
   kubectl('apply', '-f', 'config/admission/images.yaml');
-  await client.delete(Builtin.Namespace, { name: namespace });
+  await vi.waitFor(() => client.delete(Builtin.Namespace, { name: namespace }), { timeout: 60_000 });
   await client.close();
 });
 

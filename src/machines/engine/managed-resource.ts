@@ -58,6 +58,8 @@ export interface ManagedResource<Spec> {
   readonly podImages?: (scope: RenderContext<Spec>) => readonly string[] | undefined;
   /** For a generated Secret: true if its keys encrypt data in a database, so that a backup must contain them. */
   readonly encryptsData?: true | undefined;
+  /** For a generated Secret: true if the operator cannot regenerate it once data depends on it. */
+  readonly isIrreplaceable?: boolean;
   /** True if the resource checks a changed spec. The operator accepts that spec only after the resource has completed. */
   readonly checksSpec?: true;
   /** True if the custom resource only reads and patches the object, and never creates or owns it. */

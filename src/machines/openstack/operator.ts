@@ -14,6 +14,9 @@ export const API_VERSION = 'v1alpha1';
 /** On a namespace: the value `true` lets the operator write there. `config/policy/account.yaml` enforces it. */
 export const ENABLED_LABEL = `${API_GROUP}/enabled`;
 
+/** The name of the admission policy that protects clouds from deletion, and of its binding. */
+export const deletionPolicyName = `deletion-protection.${API_GROUP}`;
+
 const annotations = {
   /**
    * On a Glance, Cinder or Nova: confirms a spec change that stops using a storage location, such as a Ceph pool. The
@@ -31,6 +34,11 @@ const annotations = {
   restore: `${API_GROUP}/restore`,
   /** On an OpenStackRestore: allows it to replace the data. The value must equal its `metadata.uid`. */
   confirmRestore: `${API_GROUP}/confirm-restore`,
+  /**
+   * On a control plane, or on one of its PVCs or key Secrets: lifts the deletion protection. The value must equal the
+   * object's `metadata.uid`.
+   */
+  allowDeletion: `${API_GROUP}/allow-deletion`,
   /** On a Glance, Cinder or Nova: a new value requests an audit of its data. */
   audit: `${API_GROUP}/audit`,
   /**

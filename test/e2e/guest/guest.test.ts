@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import {
+  allowDeletion,
   allowPrivilegedPods,
   waitForCondition,
   installOperator,
@@ -128,6 +129,13 @@ describe('A control plane with a real hypervisor', () => {
       return containerStatuses.some(({ restartCount }) => restartCount > 0) ? [pod.metadata.name] : [];
     });
     expect(restarted).toEqual([]);
+    await allowDeletion(namespace, controlPlane);
+    await waitFor('the API server to observe the annotation', 60, () =>
+      kubectl(['delete', 'namespace', namespace, '--dry-run=server']).then(
+        () => true,
+        () => false,
+      ),
+    );
     await kubectl(['delete', 'namespace', namespace, kubectlTimeoutFlag(180)]);
   });
 });

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { recordAt, recordsAt } from '../../../src/sandbox/json.ts';
 import { outside } from '../guest/cloud.ts';
 import { openPage, submitPassword } from '../services/browser.ts';
-import { waitForCondition } from '../support/cluster.ts';
+import { allowDeletion, waitForCondition } from '../support/cluster.ts';
 import { beforeFirstTest } from '../support/fixture.ts';
 import type { OpenStackResource } from '../support/gateway.ts';
 import { getObject, kubectl, kubectlTimeoutFlag, listObjects, waitFor } from '../support/kubectl.ts';
@@ -137,6 +137,7 @@ export function describeLoadBalancers(getCloud: () => SiteCloud): void {
         const before = await getJobUid();
 
         const server = `${controlPlaneName}-ovn-nb-db-0`;
+        await allowDeletion(namespace, `pvc/data-${server}`);
         await kubectl(['delete', '-n', namespace, `pvc/data-${server}`, `pod/${server}`, '--wait=false']);
         await waitFor('a new sync Job', 300, async () => ![before, undefined].includes(await getJobUid()), 2000);
         await waitForCondition(namespace, `octavia/${name}`, 'Ready', 300);

@@ -11,7 +11,7 @@ import {
   kubectlTimeoutFlag,
 } from './kubectl.ts';
 import { getTransitionHistory } from '../../../src/machines/engine/status/run.ts';
-import { ENABLED_LABEL } from '../../../src/machines/openstack/operator.ts';
+import { Annotation, ENABLED_LABEL } from '../../../src/machines/openstack/operator.ts';
 
 export const operatorNamespace = 'openstack-operator';
 const managedTypes = 'deployments,statefulsets,services,secrets,persistentvolumeclaims,jobs';
@@ -57,6 +57,12 @@ export async function allowPrivilegedPods(namespace: string): Promise<void> {
   await kubectl(['patch', ...deployment, '--type=json', '-p', JSON.stringify(flag)]);
   await kubectl(['rollout', 'status', ...deployment, kubectlTimeoutFlag(90)]);
   await kubectl(['label', 'namespace', namespace, 'pod-security.kubernetes.io/enforce=privileged', '--overwrite']);
+}
+
+/** Lifts the deletion protection of a control plane, or of one of its PVCs or Secrets. */
+export async function allowDeletion(namespace: string, resource: string): Promise<void> {
+  const uid = await kubectl(['get', '-n', namespace, resource, '-o', 'jsonpath={.metadata.uid}']);
+  await kubectl(['annotate', '--overwrite', '-n', namespace, resource, `${Annotation.allowDeletion}=${uid.trim()}`]);
 }
 
 /** Waits until the DaemonSet is scheduled on exactly one node and its Pod is ready. */

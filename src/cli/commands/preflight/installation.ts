@@ -1,16 +1,18 @@
 /** Checks whether the current user can install the operator in the cluster. */
+import type { V1ValidatingAdmissionPolicy, V1ValidatingAdmissionPolicyBinding } from '@kubernetes/client-node';
 import { ignoreApiError, isApiError } from '../../../kube/errors.ts';
 import type { KubeClient } from '../../../kube/client.ts';
 import {
   apiVersionOf,
   Builtin,
   qualifiedResourceName,
+  type ApiObject,
   type KubeObject,
   type ResourceType,
 } from '../../../kube/object.ts';
 import type { CommandContext } from '../../command.ts';
 import { failed, passed, unknown, warning, type Finding } from './result.ts';
-import { ENABLED_LABEL } from '../../../machines/openstack/operator.ts';
+import { deletionPolicyName, ENABLED_LABEL } from '../../../machines/openstack/operator.ts';
 
 /** The oldest supported minor version of Kubernetes 1. */
 const minMinorVersion = 31;
@@ -117,4 +119,44 @@ export async function checkNamespace(
     return [report(`Namespace/${namespace} does not have the label ${ENABLED_LABEL}=true.`, remedy)];
   }
   return [enabled];
+}
+
+const admissionApi = { group: 'admissionregistration.k8s.io', version: 'v1', namespaced: false };
+const AdmissionPolicy: ResourceType<ApiObject<'ValidatingAdmissionPolicy', V1ValidatingAdmissionPolicy>> = {
+  ...admissionApi,
+  kind: 'ValidatingAdmissionPolicy',
+  plural: 'validatingadmissionpolicies',
+};
+const AdmissionBinding: ResourceType<
+  ApiObject<'ValidatingAdmissionPolicyBinding', V1ValidatingAdmissionPolicyBinding>
+> = {
+  ...admissionApi,
+  kind: 'ValidatingAdmissionPolicyBinding',
+  plural: 'validatingadmissionpolicybindings',
+};
+
+/** Checks that the policy that protects control planes from deletion is enforced. Reports nothing without their CRD. */
+export async function checkDeletionProtection(
+  client: KubeClient,
+  namespace: string,
+  controlPlaneType: ResourceType,
+): Promise<Finding[]> {
+  if ((await ignoreApiError(client.list(controlPlaneType, { namespace, limit: 1 }), 'NotFound')) === undefined)
+    return [];
+  const policies = await ignoreApiError(client.list(AdmissionPolicy), 'NotFound');
+  const bindings = await ignoreApiError(client.list(AdmissionBinding), 'NotFound');
+  // Kustomize can add a prefix or a suffix to the name.
+  const names = policies?.items
+    .map(({ metadata }) => metadata.name)
+    .filter((name) => name.includes(deletionPolicyName));
+  const isEnforced = bindings?.items.some(
+    ({ spec }) => names?.includes(spec?.policyName ?? '') && spec?.validationActions?.includes('Deny'),
+  );
+  if (isEnforced) return [passed('An admission policy protects clouds with real compute nodes from deletion.')];
+  return [
+    warning(
+      'No admission policy protects clouds with real compute nodes from deletion.',
+      "As a cluster administrator, run 'kubectl apply -f config/admission/deletion.yaml'.",
+    ),
+  ];
 }

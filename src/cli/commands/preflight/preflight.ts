@@ -7,7 +7,7 @@ import { ExitCode, outputOption, timeoutOption, toJson, type CommandDefinition }
 import { pluralize } from '../../format.ts';
 import { filesOption, findOperator, operatorFlagsOption, readManifests, selectNamespace } from '../plan/input.ts';
 import { checkCluster } from './cluster.ts';
-import { checkNamespace, checkPermissions, checkVersion } from './installation.ts';
+import { checkDeletionProtection, checkNamespace, checkPermissions, checkVersion } from './installation.ts';
 import { checkNodes } from './node-pods.ts';
 import { formatCheckResults, runChecks, type CheckResult } from './result.ts';
 
@@ -35,7 +35,7 @@ export const preflightCommand: CommandDefinition<Flags> = {
   name: 'preflight',
   summary: 'Check whether the cluster can run a cloud',
   description:
-    'Check the Kubernetes version, your permissions, the namespace, the IP family, StorageClasses, capacity, Pod Security, and the Gateway or IngressClass. The operator does not need to be installed. Without --nodes, the command changes nothing.\n\n' +
+    'Check the Kubernetes version, your permissions, the namespace, the deletion protection, the IP family, StorageClasses, capacity, Pod Security, and the Gateway or IngressClass. The operator does not need to be installed. Without --nodes, the command changes nothing.\n\n' +
     'The exit code is 0 if the checks pass or only warn, 1 if a check could not run, 2 if a check fails, and 3 for an error.\n\n' +
     'Requires permission to read the checked objects, including all Nodes and Pods, and to create Pods in a dry run. With --nodes, it creates and deletes Pods. Unless the namespace has the Pod Security level privileged, it runs them in a temporary namespace with that level.',
   options: [
@@ -75,10 +75,14 @@ export const preflightCommand: CommandDefinition<Flags> = {
     const types = cli.kinds.map(({ type }) => type).filter((type) => manifests.some(({ kind }) => kind === type.kind));
     const [firstType] = types;
     const probe = manifests.find(({ kind }) => kind === firstType?.kind);
+    const controlPlaneType = types.find(({ kind }) => kind === minimalCloud.kind);
     const results = await runChecks({
       Kubernetes: () => checkVersion(context),
       Permissions: () => checkPermissions(client, namespace, types),
       ...(firstType && probe && { Namespace: () => checkNamespace(client, namespace, firstType, probe) }),
+      ...(controlPlaneType && {
+        'Deletion protection': () => checkDeletionProtection(client, namespace, controlPlaneType),
+      }),
     });
     results.push(...cloud.results);
     if (nodes) {

@@ -9,8 +9,9 @@ import {
   type TestCluster,
 } from '../../../../test/support/test-cluster.ts';
 import { mentioning, mentions } from '../../../../test/support/messages.ts';
+import { fakeLogReader } from '../../../../test/support/pod-log.ts';
 import { ApiError } from '../../../kube/errors.ts';
-import { Builtin } from '../../../kube/object.ts';
+import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import { kinds } from '../../../machines/index.ts';
 import type { CliEnvironment } from '../../environment.ts';
 import { runCli } from '../../run.ts';
@@ -129,6 +130,30 @@ describe('kubectl openstack teardown', () => {
     expect(order).toEqual(['Keystone', 'OpenStackControlPlane']);
     expect(out).toMatch(/^default +OpenStackControlPlane\/cloud +Retain/m);
     expect(out).toMatch(/^default + {2}MariaDB\/cloud-mariadb +Retain/m);
+  });
+
+  it('shows the instances of a cloud with compute nodes, and unlocks it only after confirmation', async () => {
+    await cloud.start();
+    await cloud.apply('OpenStackControlPlane', 'cloud', { ovnNetwork: {} });
+    await cloud.clock.advanceUntil(() => cloud.cr('Nova', 'cloud-nova') !== undefined, 3_600_000);
+    const uid = cloud.cr('OpenStackControlPlane', 'cloud')?.metadata.uid;
+    const unlocks = new Set<string | undefined>();
+    cloud.world.api.store.subscribe(undefined, ({ object: { metadata } }) => {
+      if (metadata.uid === uid && metadata.deletionTimestamp === undefined)
+        unlocks.add(metadata.annotations?.[Annotation.allowDeletion]);
+    });
+    cli = { ...cli, readLog: fakeLogReader(() => 'the last line') };
+    expect(await runCommand('teardown')).toBe(1);
+    expect(out).toMatch(/Nova\/cloud-nova .*lose their network.*\n {2}the last line\n/);
+    expect(unlocks).not.toContain(uid);
+    const isListing = ({ metadata }: KubeObject) => metadata.name.startsWith('openstack-list-instances-');
+    expect(cloud.world.api.store.list(Builtin.Job).filter(isListing)).toEqual([]);
+
+    cloud.world.overridePodBehavior(isListing, { exitCode: 1 });
+    isConfirmed = true;
+    expect(await runCommand('teardown')).toBe(0);
+    expect(out).toMatch(/could not be listed.*the last line/);
+    expect(unlocks).toContain(uid);
   });
 
   it('shows the policy that a control plane gives an optional service during the deletion', async () => {

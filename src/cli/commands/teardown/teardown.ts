@@ -1,6 +1,6 @@
 import type { KubeClient } from '../../../kube/client.ts';
 import { isApiError } from '../../../kube/errors.ts';
-import { refOf } from '../../../kube/object.ts';
+import { refOf, type KubeObject } from '../../../kube/object.ts';
 import { sanitizeForTerminal } from '../../../kube/sanitize.ts';
 import { sleep } from '../../../kube/clock.ts';
 import { formatResourceKey } from '../../../diagnosis/keys.ts';
@@ -16,6 +16,9 @@ import {
   formatTeardownPlan,
   formatUninstallInstructions,
 } from './format.ts';
+import { printInstances } from './instances.ts';
+import type { StoredResource } from '../../../machines/engine/status/stored-status.ts';
+import { Annotation } from '../../../machines/openstack/operator.ts';
 import { requireCompatibleState } from '../../resources.ts';
 
 interface Flags {
@@ -28,8 +31,8 @@ export const teardownCommand: CommandDefinition<Flags> = {
   name: 'teardown',
   summary: 'Delete all OpenStack custom resources in dependency order',
   description:
-    'Delete all OpenStack custom resources in dependency order. The command first shows which data will be deleted and which will be retained, and prompts for confirmation. The operator and the CRDs are not deleted. You can interrupt the command and run it again. To delete a single custom resource, use kubectl delete.\n\n' +
-    'Requires permission to list and delete the custom resources.',
+    'Delete all OpenStack custom resources in dependency order. The command first shows which data will be deleted and which will be retained, lists the instances on real compute nodes, and prompts for confirmation. It then unlocks the control planes that are protected from deletion. The operator and the CRDs are not deleted. You can interrupt the command and run it again. To delete a single custom resource, use kubectl delete.\n\n' +
+    'Requires permission to list, patch and delete the custom resources. To list the instances, it needs permission to get Deployments, to create, get and delete Jobs, and to read Pods and their logs.',
   options: [allNamespacesOption, yesOption, timeoutOption],
   examples: {
     'Delete the OpenStack custom resources in one namespace': 'teardown -n openstack',
@@ -46,6 +49,7 @@ async function tearDown(context: CommandContext, { yes, timeout }: Flags): Promi
   if (entries.length > 0) {
     const ownerless = await listOwnerlessManagedObjects(client, namespace);
     cli.print(formatTeardownPlan(groupByRootResource(entries), ownerless, namespace));
+    await printInstances(context, entries);
     await requireConfirmation(cli, yes, `Delete ${pluralize(entries.length, 'resource')}?`);
     const remaining = await deleteInOrder(context, entries, timeout);
     if (remaining.length > 0) {
@@ -89,14 +93,24 @@ function isNotTerminating({ root }: TeardownGroup): boolean {
   return root.cr.metadata.deletionTimestamp === undefined;
 }
 
+/** Returns true for the resources that `config/admission/deletion.yaml` protects. */
+function isProtected(cr: KubeObject): boolean {
+  const { spec }: StoredResource<{ nova: { virtType: string } }> = cr;
+  return cr.kind === 'OpenStackControlPlane' && spec?.nova?.virtType !== 'fake';
+}
+
 /**
- * Deletes a custom resource with background propagation. Foreground propagation would also delete the cleanup Jobs that
+ * Unlocks a custom resource and deletes it with background propagation. Foreground propagation would also delete the cleanup Jobs that
  * the operator runs during the deletion.
  */
 async function deleteResource(client: KubeClient, { kind, cr }: ResourceEntry): Promise<void> {
   const { uid } = cr.metadata;
   const preconditions = uid === undefined ? {} : { preconditions: { uid } };
   try {
+    if (isProtected(cr)) {
+      const metadata = { uid, annotations: { [Annotation.allowDeletion]: uid } };
+      await client.mergePatch(kind.type, refOf(cr), { metadata });
+    }
     await client.delete(kind.type, refOf(cr), { propagationPolicy: 'Background', ...preconditions });
   } catch (error) {
     // NotFound means that the resource is already deleted. Conflict means that it was recreated and must be kept.

@@ -114,6 +114,7 @@ export function generatedSecret<Spec>(options: GeneratedSecretOptions<Spec>): Ma
       : { rotationTargets: [options.rotate.target, ...(options.rotate.separateKeys ?? [])] }),
     rotationRestarts: options.rotate?.restarts,
     encryptsData: options.encryptsData,
+    isIrreplaceable: options.findDependentData !== undefined,
     name: (scope) => managedResourceName(scope, options.id),
     observe: (scope) => observeGeneratedSecret(scope, options, resource),
   };
