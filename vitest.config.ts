@@ -109,6 +109,7 @@ const integration: ProjectOptions[] = [
         'hash-ring',
         'housekeeping',
         'http-proxy',
+        'mariadb-collation',
         'memcached',
         'identity',
         'migrated-port',

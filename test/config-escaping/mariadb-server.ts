@@ -51,7 +51,7 @@ export class MariaDBTestServer {
    * Restarts the server with a new root password, as a rotation does. `extraStatements` run before those in init.sql.
    */
   async restart(password: string, extraStatements: InitStatements = noStatements): Promise<void> {
-    await this.#terminate();
+    await this.terminate();
     const files = await renderConfigFiles(
       { ...mariadbFixture('mariadb', password), spec: this.#spec },
       this.rewriteForHost,
@@ -117,7 +117,7 @@ export class MariaDBTestServer {
   }
 
   async stop(): Promise<void> {
-    await this.#terminate();
+    await this.terminate();
     rmSync(this.folder, { recursive: true, force: true });
   }
 
@@ -135,7 +135,8 @@ export class MariaDBTestServer {
     }
   }
 
-  async #terminate(): Promise<void> {
+  /** Stops the server and keeps its files. */
+  async terminate(): Promise<void> {
     const child = this.#child;
     if (child === undefined || child.exitCode !== null || child.signalCode !== null) return;
     const exited = new Promise((resolve) => child.once('exit', resolve));

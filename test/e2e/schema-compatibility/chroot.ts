@@ -1,6 +1,6 @@
 import { execFile, spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -58,6 +58,11 @@ export class ImageChroot {
     await Promise.race([once(mountProcess.stdout, 'data'), exited]);
     exited.catch(() => undefined);
     return new ImageChroot(mountProcess, join(workDir, 'root'));
+  }
+
+  /** Copies a directory of the host to the same path in the chroot. */
+  copyFromHost(directory: string): void {
+    cpSync(directory, join(this.#path, directory), { recursive: true });
   }
 
   writeFile(file: string, text: string): void {

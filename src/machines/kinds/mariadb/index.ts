@@ -282,6 +282,10 @@ function renderConfigFiles(scope: RenderContext<Spec>): FileTemplates {
         'skip-name-resolve': 'ON',
         ...tuning.server,
         'character-set-server': 'utf8mb3',
+        // MariaDB 11.5 changed the collation of `CHARSET=utf8`, and a foreign key needs equal collations. A session in a
+        // database with the earlier collation therefore gets the earlier defaults. Older servers ignore the statement.
+        init_connect:
+          "/*M!110201 SET character_set_collations = IF(@@collation_database = 'utf8mb3_general_ci', '', @@character_set_collations) */",
         log_bin_trust_function_creators: 1,
         // Disable snapshot isolation, which is on by default since MariaDB 11.6. It makes concurrent updates fail with
         // an error that OpenStack does not retry.
