@@ -12,7 +12,7 @@ import { sandboxFlagGroups } from '../src/sandbox-flags.ts';
 import { renderAnnotationReference } from './annotation-reference.ts';
 import { renderPatchReference } from './patch-reference.ts';
 import { updateAccountPolicy } from '../src/codegen/account-policy.ts';
-import { buildDeletionAdmissionPolicy } from '../src/codegen/deletion-policy.ts';
+import { buildDeletionAdmissionPolicy } from './deletion-policy.ts';
 import { listComponentSections } from '../src/machines/kinds/control-plane/components.ts';
 import { isOpenStackService } from '../src/machines/openstack/service/service-descriptor.ts';
 import { buildSecretAdmissionPolicy } from '../src/codegen/secret-policy.ts';

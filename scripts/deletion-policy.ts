@@ -1,7 +1,7 @@
-import { Builtin } from '../kube/object.ts';
-import type { KindDefinition } from '../machines/engine/kind.ts';
-import type { ComponentSection } from '../machines/kinds/control-plane/spec.ts';
-import { Annotation, deletionPolicyName as name } from '../machines/openstack/operator.ts';
+import { Builtin } from '../src/kube/object.ts';
+import type { KindDefinition } from '../src/machines/engine/kind.ts';
+import type { ComponentSection } from '../src/machines/kinds/control-plane/spec.ts';
+import { Annotation, deletionPolicyName as name } from '../src/machines/openstack/operator.ts';
 
 /**
  * Builds a ValidatingAdmissionPolicy and its binding. They reject the deletion of a control plane with real compute
