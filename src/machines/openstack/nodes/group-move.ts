@@ -8,7 +8,7 @@ import { asWorkload, Builtin, omitUndefined, type DaemonSet, type KubeObject } f
 import { defineEntryPerResource, withEntries, withWriteAheadEntries } from '../../engine/checkpoint-entry.ts';
 import { withoutAction } from '../../engine/holds.ts';
 import type { Action, HoldReport, ManagedResource, Observation } from '../../engine/managed-resource.ts';
-import { hasPassed, type CachedPod, type RenderContext } from '../../engine/render-context.ts';
+import { cachedPerContext, hasPassed, type CachedPod, type RenderContext } from '../../engine/render-context.ts';
 import { findPodFailure, isPodTerminating, listComponentPods } from '../../resources/pods/pods.ts';
 import { allNodes, isCheckSkipped, reportHeldChange } from '../../resources/workloads/change-checks.ts';
 import { formatNodeList } from '../../resources/workloads/daemon-set-rollout.ts';
@@ -43,81 +43,144 @@ const maxNodeListLength = 32_768;
 interface MoveOptions<Spec> {
   /** The component label of the agent's Pods in all groups. */
   readonly component: string;
-  /** Returns true if the spec assigns the node to another group that runs the agent. */
-  readonly isLeaving: (spec: Spec, node: KubeObject) => boolean;
+  /** Returns the DaemonSets of all groups, in the order in which they release their canaries. */
+  readonly listGroups: (scope: RenderContext<Spec>) => readonly ManagedResource<Spec>[];
+  /** Returns true if the spec assigns the node to a group that runs the agent, other than the one with this resource ID. */
+  readonly isLeaving: (spec: Spec, node: KubeObject, id: string) => boolean;
   readonly maxUnavailable: (spec: Spec) => number | string;
 }
 
-/** Replaces the update or the deletion of a group's DaemonSet with steps that each release some of its nodes. */
-export function withGradualMove<Spec>(group: ManagedResource<Spec>, options: MoveOptions<Spec>): ManagedResource<Spec> {
-  const observe = (scope: RenderContext<Spec>): Observation => {
+/** The progress of a group whose update or deletion may release nodes. */
+interface Move {
+  readonly id: string;
+  readonly live: DaemonSet;
+  /** The nodes that were released last. */
+  readonly batch: readonly string[];
+  readonly isCanary: boolean;
+  /** The hostname label of each node that has not been released, by node name. */
+  readonly remaining: ReadonlyMap<string, string>;
+  /** The remaining nodes whose agent works. A node whose agent is already broken proves nothing, so it moves last. */
+  readonly working: readonly string[];
+  /** The working nodes for which the new group has a pending Pod. Only they can be released. */
+  readonly releasable: readonly string[];
+  /** The Pods of the other groups. */
+  readonly otherPods: readonly CachedPod[];
+  readonly total: number;
+}
+
+/** Returns a wrapper that replaces the update or the deletion of a group's DaemonSet with steps that release its nodes. */
+export function moveGradually<Spec>(
+  options: MoveOptions<Spec>,
+): (group: ManagedResource<Spec>) => ManagedResource<Spec> {
+  const listMoves = cachedPerContext((scope: RenderContext<Spec>) =>
+    options.listGroups(scope).flatMap((group) => readMove(scope, group, options) ?? []),
+  );
+  const observe = (scope: RenderContext<Spec>, group: ManagedResource<Spec>): Observation => {
     const observation = group.observe(scope);
-    const { action } = observation;
-    const live = scope.lookup.get(Builtin.DaemonSet, { namespace: scope.namespace, name: group.name(scope) });
-    const hasStarted = isMoving(scope, live);
-    const changesNodes =
-      action?.verb === 'delete' || (action?.verb === 'apply' && (hasStarted || isAffinityChanged(action.object, live)));
-    if (!changesNodes || live === undefined || isCheckSkipped(scope, 'canary'))
-      return hasStarted ? observation : withEntries(observation, moveEntry(group.id).write(undefined));
-    if (!hasStarted && getDaemonSetPods(scope, group.id, live).total < 2) return observation;
+    const move = listMoves(scope).find(({ id }) => id === group.id);
+    if (move === undefined)
+      return isMoving(scope, getLive(scope, group))
+        ? observation
+        : withEntries(observation, moveEntry(group.id).write(undefined));
     const watched = { ...observation, watches: [...(observation.watches ?? []), allNodes] };
-    if (scope.lookup.isLoading?.(allNodes) !== true) return observeMove(scope, group.id, options, live, watched);
-    const message = `The operator is listing the Nodes of DaemonSet/${live.metadata.name}`;
+    if (scope.lookup.isLoading?.(allNodes) !== true)
+      return observeMove(scope, move, listMoves(scope), options, watched);
+    const message = `The operator is listing the Nodes of DaemonSet/${group.name(scope)}`;
     return withoutAction(watched, { health: 'progressing', reason: 'Waiting', message, requeueAt: scope.now + 1000 });
   };
-  return { ...group, observe };
+  return (group) => ({ ...group, observe: (scope) => observe(scope, group) });
+}
+
+function getLive<Spec>(scope: RenderContext<Spec>, group: ManagedResource<Spec>): DaemonSet | undefined {
+  return scope.lookup.get(Builtin.DaemonSet, { namespace: scope.namespace, name: group.name(scope) });
+}
+
+/** Returns the move of a group, or undefined if its nodes do not change or may change at once. */
+function readMove<Spec>(
+  scope: RenderContext<Spec>,
+  group: ManagedResource<Spec>,
+  { component, isLeaving }: MoveOptions<Spec>,
+): Move | undefined {
+  const [{ id }, { action }, live] = [group, group.observe(scope), getLive(scope, group)];
+  const hasStarted = isMoving(scope, live);
+  const changesNodes =
+    action?.verb === 'apply'
+      ? hasStarted || isAffinityChanged(action.object, live)
+      : action?.verb === 'delete' && action.type === Builtin.DaemonSet;
+  if (!changesNodes || live === undefined || isCheckSkipped(scope, 'canary')) return undefined;
+  const own = getDaemonSetPods(scope, id, live);
+  const allPods = listComponentPods(scope, component);
+  // A canary protects nothing if the agent runs on only one node.
+  if (!hasStarted && new Set(allPods.map((pod) => pod.nodeName ?? pod.targetNodeName)).size < 2) return undefined;
+
+  const selector = toTerm({ matchLabels: live.spec?.template.spec?.nodeSelector });
+  const leaving = new Map(
+    (scope.lookup.query(allNodes) ?? [])
+      .filter((node) => matchesTerm(selector, node.metadata.labels) && isLeaving(scope.cr.spec, node, id))
+      .map(({ metadata }) => [metadata.name, metadata.labels?.[hostnameLabel] ?? metadata.name]),
+  );
+  const ownPods = new Set([...own.reachable, ...own.unreachable]);
+  const otherPods = allPods.filter((pod) => !ownPods.has(pod));
+  // If the checkpoint is lost during a move, wait for every node that may have moved without success.
+  const recorded = moveEntry(id).read(scope.checkpoint) ?? {
+    batch: hasStarted ? nodeNamesOf(otherPods.filter((pod) => !isServing(pod))) : [],
+    isCanary: true,
+  };
+  const batch = recorded.batch.filter((node) => leaving.has(node));
+  const listRemaining = (pods: Iterable<CachedPod>) =>
+    nodeNamesOf([...pods].filter((pod) => !isPodTerminating(pod))).filter(
+      (node) => leaving.has(node) && !batch.includes(node),
+    );
+  const working = listRemaining(own.reachable.filter((pod) => !hasPassed(scope, brokenAt(pod))));
+  return {
+    id,
+    live,
+    batch,
+    isCanary: recorded.isCanary,
+    remaining: new Map(listRemaining(ownPods).map((node) => [node, leaving.get(node) ?? node])),
+    working,
+    releasable: working.filter((node) => otherPods.some(({ targetNodeName }) => targetNodeName === node)),
+    otherPods,
+    total: own.total,
+  };
 }
 
 function observeMove<Spec>(
   scope: RenderContext<Spec>,
-  id: string,
-  { component, isLeaving, maxUnavailable }: MoveOptions<Spec>,
-  live: DaemonSet,
+  move: Move,
+  moves: readonly Move[],
+  { maxUnavailable }: MoveOptions<Spec>,
   observation: Observation,
 ): Observation {
-  const selector = toTerm({ matchLabels: live.spec?.template.spec?.nodeSelector });
-  const nodes = (scope.lookup.query(allNodes) ?? []).filter(
-    (node) => matchesTerm(selector, node.metadata.labels) && isLeaving(scope.cr.spec, node),
-  );
-  const hostnames = new Map(
-    nodes.map(({ metadata }) => [metadata.name, metadata.labels?.[hostnameLabel] ?? metadata.name]),
-  );
-  const own = getDaemonSetPods(scope, id, live);
-  const ownPods = new Set([...own.reachable, ...own.unreachable]);
-  const otherPods = listComponentPods(scope, component).filter((pod) => !ownPods.has(pod));
-  // If the checkpoint is lost during a move, wait for every node that may have moved without success.
-  const recorded = moveEntry(id).read(scope.checkpoint) ?? {
-    batch: isMoving(scope, live) ? nodeNamesOf(otherPods.filter((pod) => !isServing(pod))) : [],
-    isCanary: true,
-  };
-  let [batch, isCanary] = [recorded.batch.filter((node) => hostnames.has(node)), recorded.isCanary];
-  const listRemaining = (pods: Iterable<CachedPod>) =>
-    nodeNamesOf([...pods].filter((pod) => !isPodTerminating(pod))).filter(
-      (node) => hostnames.has(node) && !batch.includes(node),
+  const { id, live, working, releasable, otherPods } = move;
+  const needsSoak = moves.some((each) => each.working.length > 0);
+  const isBatchDone = ({ batch, isCanary, otherPods: pods }: Move): boolean => {
+    const isMoved = (pod: CachedPod) => (isCanary && needsSoak ? hasPassed(scope, soakedAt(pod)) : isServing(pod));
+    // The containers of an unreachable node keep their last status.
+    return batch.every((node) =>
+      pods.some((pod) => pod.nodeName === node && isMoved(pod) && !isPodNodeDown(scope, pod)),
     );
+  };
+  if (isBatchDone(move) && working.length === 0) return observation;
 
-  // A node whose agent is already broken proves nothing, so it moves last.
-  const working = listRemaining(own.reachable.filter((pod) => !hasPassed(scope, brokenAt(pod))));
-  const needsSoak = isCanary && working.length > 0;
-  const isMoved = (pod: CachedPod) => isServing(pod) && (!needsSoak || hasPassed(scope, soakedAt(pod)));
-  const isBatchDone = batch.every((node) => otherPods.some((pod) => pod.nodeName === node && isMoved(pod)));
-  if (isBatchDone && working.length === 0) return observation;
-  // Release only nodes for which the new group has a pending Pod.
-  const next = working.filter((node) => otherPods.some(({ targetNodeName }) => targetNodeName === node));
-  if (isBatchDone && next.length > 0) {
+  let { batch, isCanary } = move;
+  // A group releases its canary when no other node is on its way. The first group that can release one goes first.
+  const next = moves.find((each) => !isBatchDone(each)) ?? moves.find((each) => each.releasable.length > 0);
+  const awaited = batch.length === 0 && next !== move ? next : undefined;
+  if (isBatchDone(move) && releasable.length > 0 && awaited === undefined) {
     isCanary = batch.length === 0;
-    batch = next.slice(0, isCanary ? 1 : toNodeCount(maxUnavailable(scope.cr.spec), own.total));
+    batch = releasable.slice(0, isCanary ? 1 : toNodeCount(maxUnavailable(scope.cr.spec), move.total));
   }
 
-  const kept = listRemaining(ownPods).map((node) => hostnames.get(node) ?? node);
+  const kept = [...move.remaining].flatMap(([node, hostname]) => (batch.includes(node) ? [] : hostname));
   if (JSON.stringify(kept).length > maxNodeListLength) {
     const cause = `${kept.length} nodes are too many to leave DaemonSet/${live.metadata.name} in one edit`;
     return withoutAction(observation, reportHeldChange(scope, 'canary', 'nodeGroups', cause));
   }
   const step = buildStep(scope, live, observation.action, kept);
   const newPods = otherPods.filter(({ nodeName = '' }) => batch.includes(nodeName));
-  const report = describeMove(scope, live, { batch, newPods, remaining: kept.length });
-  const entries = moveEntry(id).write({ batch, isCanary });
+  const report = describeMove(scope, live, { batch, newPods, remaining: kept.length, awaited });
+  const entries = moveEntry(id).write({ batch: [...batch], isCanary });
   const waiting = withEntries(withoutAction(observation, report), entries);
   return step === undefined ? waiting : withWriteAheadEntries({ ...waiting, action: step }, entries);
 }
@@ -157,10 +220,18 @@ function buildStep<Spec>(
   return { verb: 'apply', type: Builtin.DaemonSet, object, uid, cause: 'desiredState', why };
 }
 
+interface MoveProgress {
+  readonly batch: readonly string[];
+  readonly newPods: readonly CachedPod[];
+  readonly remaining: number;
+  /** The move of another group that goes first. */
+  readonly awaited: Move | undefined;
+}
+
 function describeMove<Spec>(
   scope: RenderContext<Spec>,
   { metadata: { name } }: DaemonSet,
-  { batch, newPods, remaining }: { batch: readonly string[]; newPods: readonly CachedPod[]; remaining: number },
+  { batch, newPods, remaining, awaited }: MoveProgress,
 ): HoldReport {
   const common = { health: 'progressing', isUnneeded: false, requeueAt: scope.now + pollIntervalMs } as const;
   const lost = nodeNamesOf(newPods.filter((pod) => isPodNodeDown(scope, pod)));
@@ -169,10 +240,11 @@ function describeMove<Spec>(
     return { ...common, reason: 'NodeLostDuringRollout', message, stalled: true };
   }
   const failure = findPodFailure(newPods);
+  const cause = awaited
+    ? `the nodes that leave DaemonSet/${awaited.live.metadata.name}`
+    : 'the Pods of another node group';
   const progress =
-    batch.length === 0
-      ? 'is waiting for the Pods of another node group'
-      : `is moving ${formatNodeList(batch)} to another node group`;
+    batch.length === 0 ? `is waiting for ${cause}` : `is moving ${formatNodeList(batch)} to another node group`;
   const message = `DaemonSet/${name} ${progress} (nodes that have not moved: ${remaining})${failure ? `; ${failure.message}` : ''}`;
   return { ...common, reason: 'RollingOut', message, ...(failure && { isFault: true }) };
 }

@@ -16,7 +16,7 @@ import { openStackOperator } from '../operator.ts';
 import { negateSelectors, toTerm, matchesTerm } from '../../../kube/node-selector-terms.ts';
 import { withHold } from '../../engine/holds.ts';
 import { holdForOtherGroups } from './group-rollout.ts';
-import { moveEntry, noNodesTerm, withGradualMove } from './group-move.ts';
+import { moveEntry, moveGradually, noNodesTerm } from './group-move.ts';
 
 /** The node group for all nodes that no other group selects. It exists even if the spec does not list it. */
 export const defaultGroupName = 'default';
@@ -135,20 +135,20 @@ export function nodeGroupDaemonSets<Spec extends NodeGroupsSpec<unknown> & Daemo
     ...(namedGroups.instances?.(scope) ?? []),
   ]);
   const hold = holdForOtherGroups(listGroups);
+  const withGradualMove = moveGradually<Spec>({
+    component: id,
+    listGroups,
+    isLeaving: (spec, { metadata }, groupId) => {
+      const groups = listGroupsOfNode(spec, metadata.labels);
+      return (
+        groups.every((name) => nameForGroup(id, name) !== groupId) &&
+        groups.some((name) => options.isEnabled?.(spec, name) !== false)
+      );
+    },
+    maxUnavailable: (spec) => spec.nodeRollout?.maxUnavailable ?? 1,
+  });
   const instances = cachedPerContext((scope: RenderContext<Spec>) =>
-    listGroups(scope).map((group) =>
-      withGradualMove(withHold(group, hold), {
-        component: id,
-        isLeaving: (spec, { metadata }) => {
-          const groups = listGroupsOfNode(spec, metadata.labels);
-          return (
-            groups.every((name) => nameForGroup(id, name) !== group.id) &&
-            groups.some((name) => options.isEnabled?.(spec, name) !== false)
-          );
-        },
-        maxUnavailable: (spec) => spec.nodeRollout?.maxUnavailable ?? 1,
-      }),
-    ),
+    listGroups(scope).map((group) => withGradualMove(withHold(group, hold))),
   );
   return {
     ...defaultGroup,

@@ -189,6 +189,41 @@ it.each([
   expect(cloud.podsOf('c-ovn-controller-a')).toEqual([]);
 });
 
+it('renames one-node groups one at a time, and stops at the first disconnected node', async () => {
+  cloud = await startComputeCluster();
+  const nodes = ['n1', 'n2', 'n3'];
+  const daemonSets = (prefix: string) => nodes.map((node) => `c-ovn-controller-${prefix}${node}`);
+  const rename = (prefix: string) => cloud.change({ nodeGroups: nodes.map((node) => rack(prefix + node, node)) });
+  const hasMovedTo = (prefix: string) =>
+    daemonSets(prefix).flatMap(cloud.updatedNodes).length === 3 && isReady(cloud.controlPlane());
+  await rename('a');
+  await cloud.waitFor(() => hasMovedTo('a'));
+
+  const { lost, pass } = disconnectNodes(daemonSets('b'), isReady);
+  await rename('b');
+  await pass();
+  expectStoppedAt(lost);
+
+  await rename('c');
+  await cloud.clock.advance(180_000);
+  expect(daemonSets('a').flatMap(cloud.podsOf).filter(isReady)).toHaveLength(2);
+  for (const restore of lost.values()) restore();
+  await cloud.waitFor(() => hasMovedTo('c'));
+});
+
+it.each([
+  { cloudSize: 'one node', nodes: ['n1'], before: [], after: [rack('a', 'n1')], seconds: 45 },
+  { cloudSize: 'two nodes', nodes: ['n1', 'n2'], before: [rack('a', 'n2')], after: [rack('a', 'n1')], seconds: 180 },
+])('replaces the only node of a group within $seconds s in a cloud with $cloudSize', async (row) => {
+  cloud = await startComputeCluster(row.before.length === 0 ? {} : { nodeGroups: row.before }, row.nodes);
+  const start = cloud.clock.now();
+  await cloud.change({ nodeGroups: row.after });
+  await cloud.waitFor(() => cloud.updatedNodes('c-ovn-controller-a').join() === 'n1');
+  await cloud.waitFor(() => isReady(cloud.cr('OVNNetwork', 'c-ovn')));
+  expect(cloud.clock.now() - start).toBeLessThan(row.seconds * 1000);
+  await cloud.waitFor(() => isReady(cloud.controlPlane()));
+});
+
 it('moves nodes while a node of another group is lost, and passes a canary that leaves the cloud', async () => {
   cloud = await startComputeCluster();
   const groups = [rack('b', 'n4')];
