@@ -252,16 +252,25 @@ it('swaps the nodes of two groups with at most one node of each group down', asy
   expect(cloud.updatedNodes('c-nova-compute')).toEqual(['n1', 'n2']);
 });
 
-it('a node whose agent was already broken does not block the others', async () => {
+it.each(['stays broken', 'recovers'])('passes an already broken node that %s, one node at a time', async (outcome) => {
   cloud = await startComputeCluster();
-  cloud.breakCompute('n4');
+  const repair = cloud.breakCompute('n4');
   await cloud.clock.advance(180_000);
+  const isOnOtherNode = (pod: KubeObject) => nodeOf(pod) !== 'n4';
+  const listPods = () => cloud.podsOf('c-nova-compute').filter(isOnOtherNode);
+  cloud.world.overridePodBehavior(
+    (pod) => pod.metadata.name.startsWith('c-nova-compute') && isFaulty(pod) && isOnOtherNode(pod),
+    { readyAfterMs: 30_000 },
+  );
   await cloud.change({ nova: { podLabels } });
-  await cloud.waitFor(() => {
-    const working = cloud.podsOf('c-nova-compute').filter((pod) => isReady(pod) && !pod.metadata.deletionTimestamp);
-    expect(working.length).toBeGreaterThanOrEqual(2);
-    return working.filter(isFaulty).length === 3;
-  });
+  const waitForUpdates = (count: number, matches: (pod: KubeObject) => boolean) =>
+    cloud.waitFor(() => {
+      expect(listPods().filter((pod) => isReady(pod) && !pod.metadata.deletionTimestamp).length).toBeGreaterThan(1);
+      return listPods().filter(isFaulty).filter(matches).length === count;
+    });
+  await waitForUpdates(2, isBound);
+  if (outcome === 'recovers') repair();
+  await waitForUpdates(3, isReady);
 });
 
 const controller = 'c-ovn-controller-east';

@@ -2,7 +2,7 @@ import * as z from 'zod';
 import type { V1PodSpec, V1Toleration } from '@kubernetes/client-node';
 import { memoizeByIdentity } from '../../../kube/memoize.ts';
 import { Builtin, type DaemonSet } from '../../../kube/object.ts';
-import type { ExternalWatch, ManagedResource, Observation } from '../../engine/managed-resource.ts';
+import type { Action, ExternalWatch, ManagedResource, Observation } from '../../engine/managed-resource.ts';
 import {
   managedResourceName,
   type RenderContext,
@@ -19,11 +19,14 @@ import {
   brokenAt,
   getSoakEnd,
   isRolloutPaused,
+  isServing,
+  listPodsToReplace,
   type RolloutBudgetInput,
 } from './rollout-budget.ts';
 import { describeSettledRollout, findPodsLostInRollout } from './rollout-losses.ts';
 import { workloadResource, type WorkloadOptions } from './workload.ts';
 import { defineEntryPerResource, withEntries } from '../../engine/checkpoint-entry.ts';
+import { buildDeleteAction } from '../delete-action.ts';
 import { isCheckSkipped } from './change-checks.ts';
 
 /** The fields of a custom resource that apply to all of its DaemonSets. */
@@ -43,7 +46,7 @@ export interface DaemonSetOptions<Spec> extends WorkloadOptions<Spec> {
 
 /** The nodes whose Pod was broken when the current rollout started. */
 const brokenNodesEntry = defineEntryPerResource('broken-nodes', 'resource', z.array(z.string()));
-/** If the skipped nodes recover together, Kubernetes can exceed `maxUnavailable` by this number. */
+/** Limits the size of that entry. */
 const maxSkippedNodes = 3;
 
 /** Declares a DaemonSet that counts as ready once it is rolled out on all reachable nodes (ADR 32). */
@@ -103,32 +106,47 @@ export function daemonSetResource<Spec>(options: DaemonSetOptions<Spec>): Manage
     const soakEnd = getSoakEnd(input);
     const isPaused =
       soakEnd !== undefined && !hasPassed(scope, soakEnd) && !isCheckSkipped(scope, 'canary') && !hasPendingChange();
+    const budget = computeRolloutBudget(input);
+    const [next] = isPaused || isOnDelete(scope) ? [] : listPodsToReplace(input);
     return {
-      budget: computeRolloutBudget(input),
+      budget,
       brokenBefore: input.brokenBefore,
+      isPaused: isPaused || next !== undefined,
       pausedUntil: isPaused ? soakEnd : undefined,
+      replacement: next && replaceWithinBudget(next, pods, budget),
     };
   });
   const resource = withBudget(
     (scope) => readRollout(scope).budget,
-    (scope) => readRollout(scope).pausedUntil !== undefined,
+    (scope) => readRollout(scope).isPaused,
   );
   return {
     ...resource,
     observe: (scope) => {
-      const { brokenBefore, pausedUntil = Infinity } = readRollout(scope);
+      const { brokenBefore, replacement, pausedUntil = Infinity } = readRollout(scope);
       const observation = withNodeDiagnosis(scope, options, resource.observe(scope));
       const soak = pausedUntil !== Infinity && {
         message: `${observation.message}; the other nodes follow if the first one stays ready`,
         requeueAt: Math.min(observation.requeueAt ?? Infinity, pausedUntil),
       };
       return withEntries(
-        { ...observation, ...soak },
+        {
+          ...(observation.health === 'progressing' && replacement && { action: replacement }),
+          ...observation,
+          ...soak,
+        },
         brokenEntry.write(brokenBefore.length === 0 ? undefined : brokenBefore),
       );
     },
     watches: (scope) => listNodeWatches(listOwnPods(scope, options)),
   };
+}
+
+/** Returns the deletion of an outdated Pod, or undefined if the budget does not allow another unavailable node. */
+function replaceWithinBudget(pod: CachedPod, { reachable, total }: DaemonSetPods, budget: number): Action | undefined {
+  if (isServing(pod) && total - reachable.filter(isServing).length >= budget) return undefined;
+  const why = 'replacing the outdated Pod, because the rollout skips a node that was already broken';
+  return { ...buildDeleteAction(Builtin.Pod, pod, 'Background', why), resourceVersion: pod.metadata.resourceVersion };
 }
 
 /** Records the user's limit on the DaemonSet. A new limit is then a change, so it allows another canary. */

@@ -79,10 +79,7 @@ export function computeRolloutBudget(input: RolloutBudgetInput): number {
   // Kubernetes rejects a budget of 0. The lost node uses up a budget of 1.
   if (pods.lostInRollout.length > 0) return 1;
   const unreachable = pods.unreachableNodes.length;
-  // If a broken Pod recovers, Kubernetes can use its share before the budget is lowered. That must not stop a whole group.
-  const isSkipped = ({ nodeName = '' }: CachedPod) =>
-    input.brokenBefore.includes(nodeName) && input.listRedundancyGroups().flat().length === 0;
-  const broken = pods.reachable.filter((pod) => !isServing(pod) && isSkipped(pod)).length;
+  const broken = countSkippedPods(input);
   const limit =
     toNodeCount(input.maxUnavailable, pods.total) + broken + (hasTooManyUnreachableNodes(pods) ? 0 : unreachable);
   const canary = 1 + unreachable + broken;
@@ -105,6 +102,26 @@ export function computeRolloutBudget(input: RolloutBudgetInput): number {
   // Return to the canary at the end, so that `kubectl rollout restart` also starts with one node.
   if (pods.reachable.every((pod) => revisionOf(pod) === revisionOf(first))) return canary;
   return limitFor(groups.filter((nodes) => !updated.some(({ nodeName = '' }) => nodes.includes(nodeName))));
+}
+
+/** Counts the Pods that were broken before the rollout and still are. The agents of redundancy groups skip no node. */
+function countSkippedPods({ pods, brokenBefore, listRedundancyGroups }: RolloutBudgetInput): number {
+  const { length } = pods.reachable.filter((pod) => !isServing(pod) && brokenBefore.includes(pod.nodeName ?? ''));
+  return length > 0 && listRedundancyGroups().flat().length === 0 ? length : 0;
+}
+
+/**
+ * Returns the outdated Pods that the operator must replace itself, with the unready ones first. That is necessary while
+ * a widened rollout skips a Pod: if that Pod recovered, Kubernetes would use its share of the budget for a working Pod.
+ */
+export function listPodsToReplace(input: RolloutBudgetInput): CachedPod[] {
+  const { live, pods } = input;
+  if (live === undefined || pods.lostInRollout.length > 0 || countSkippedPods(input) === 0) return [];
+  const updated = listUpdatedPods(live, pods).find(isServing);
+  if (updated === undefined || input.hasPendingChange()) return [];
+  return pods.reachable
+    .filter((pod) => revisionOf(pod) !== revisionOf(updated) && !isPodTerminating(pod))
+    .sort((a, b) => Number(isServing(a)) - Number(isServing(b)) || (a.metadata.name < b.metadata.name ? -1 : 1));
 }
 
 /** Returns the reachable Pods that were created from the current template. */
