@@ -27,9 +27,6 @@ export const moveEntry = defineEntryPerResource(
 /** A term that matches no node, because a node affinity needs at least one term. */
 export const noNodesTerm = ['Exists', 'DoesNotExist'].map((operator) => ({ key: hostnameLabel, operator }));
 
-/** The Pod of the new group can become ready without a change that triggers a reconcile. */
-const pollIntervalMs = 5000;
-
 /** Marks a DaemonSet between two desired states. It matches neither, so a revert is applied as a change. */
 const movingDigest = 'moving';
 
@@ -63,6 +60,7 @@ interface Move {
   readonly working: readonly string[];
   /** The working nodes for which the new group has a pending Pod. Only they can be released. */
   readonly releasable: readonly string[];
+  readonly ownPods: readonly CachedPod[];
   /** The Pods of the other groups. */
   readonly otherPods: readonly CachedPod[];
   readonly total: number;
@@ -140,6 +138,7 @@ function readMove<Spec>(
     remaining: new Map(listRemaining(ownPods).map((node) => [node, leaving.get(node) ?? node])),
     working,
     releasable: working.filter((node) => otherPods.some(({ targetNodeName }) => targetNodeName === node)),
+    ownPods: own.reachable,
     otherPods,
     total: own.total,
   };
@@ -181,7 +180,13 @@ function observeMove<Spec>(
   const newPods = otherPods.filter(({ nodeName = '' }) => batch.includes(nodeName));
   const report = describeMove(scope, live, { batch, newPods, remaining: kept.length, awaited });
   const entries = moveEntry(id).write({ batch: [...batch], isCanary });
-  const waiting = withEntries(withoutAction(observation, report), entries);
+  // Watches report every other change, but not the end of a soak or the time from which an agent counts as broken.
+  const deadlines = [...newPods.map(soakedAt), ...move.ownPods.map(brokenAt)].filter((time) => !hasPassed(scope, time));
+  const requeueAt = Math.min(observation.requeueAt ?? Infinity, ...deadlines);
+  const waiting = withEntries(
+    withoutAction(observation, { ...report, ...(requeueAt !== Infinity && { requeueAt }) }),
+    entries,
+  );
   return step === undefined ? waiting : withWriteAheadEntries({ ...waiting, action: step }, entries);
 }
 
@@ -233,7 +238,7 @@ function describeMove<Spec>(
   { metadata: { name } }: DaemonSet,
   { batch, newPods, remaining, awaited }: MoveProgress,
 ): HoldReport {
-  const common = { health: 'progressing', isUnneeded: false, requeueAt: scope.now + pollIntervalMs } as const;
+  const common = { health: 'progressing', isUnneeded: false } as const;
   const lost = nodeNamesOf(newPods.filter((pod) => isPodNodeDown(scope, pod)));
   if (lost.length > 0) {
     const message = `DaemonSet/${name} keeps its other nodes, because the move to another node group may have disconnected ${formatNodeList(lost)}. Correct or revert the change, and then restore the connection`;
