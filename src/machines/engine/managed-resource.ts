@@ -56,6 +56,8 @@ export interface ManagedResource<Spec> {
   readonly desiredImage?: (scope: RenderContext<Spec>) => string;
   /** For a workload: returns the desired images of all containers, or undefined if the Pod cannot be rendered yet. */
   readonly podImages?: (scope: RenderContext<Spec>) => readonly string[] | undefined;
+  /** For a DaemonSet: returns true if it needs an update. Unlike `observe`, it does not read the state of its rollout. */
+  readonly hasPendingChange?: (scope: RenderContext<Spec>) => boolean;
   /** For a generated Secret: true if its keys encrypt data in a database, so that a backup must contain them. */
   readonly encryptsData?: true | undefined;
   /** For a generated Secret: true if the operator cannot regenerate it once data depends on it. */

@@ -61,12 +61,14 @@ export async function replayPair(
 /** Returns the scenario `outer` with an initial cluster in which `inner` can also start. */
 export function withSetupOf(outer: WorkflowScenario, inner: WorkflowScenario): WorkflowScenario {
   const innerSpecs = outer.kind === inner.kind ? inner.specs : { [outer.kind]: inner.alsoDuring?.[outer.kind] };
-  const nodes = outer.nodes ?? inner.nodes;
+  const nodes = (inner.nodes?.length ?? 0) > (outer.nodes?.length ?? 0) ? inner.nodes : outer.nodes;
+  const namespaceLabels = outer.namespaceLabels ?? inner.namespaceLabels;
   return {
     ...outer,
     specs: mergeSpecs(innerSpecs ?? {}, outer.specs ?? {}) as Record<string, object>,
     settings: { ...inner.settings, ...outer.settings },
     timeoutMs: (outer.timeoutMs ?? defaultTimeoutMs) + (inner.timeoutMs ?? defaultTimeoutMs),
     ...(nodes && { nodes }),
+    ...(namespaceLabels && { namespaceLabels }),
   };
 }

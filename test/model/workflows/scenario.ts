@@ -20,6 +20,8 @@ export interface ScenarioCluster {
   patch(kind: string, patch: object): Promise<void>;
   /** Overrides the behavior of the current and future Pods whose names match, for ten virtual minutes. */
   failPods(names: RegExp, behavior: PodBehavior): void;
+  /** Makes a node unreachable for ten virtual minutes. */
+  loseNode(name: string): void;
   /** Runs an action after `ms` of virtual time, by default after ten minutes. Use it to undo a change that blocks. */
   later(action: ScenarioAction, ms?: number): void;
 }

@@ -45,6 +45,7 @@ export interface RunSnapshot {
   readonly changes: readonly RecordedChange[];
   readonly jobRuns: readonly string[];
   readonly podFaults: readonly PodFault[];
+  readonly lostNodes: readonly string[];
   readonly scheduled: readonly ScheduledAction[];
 }
 
@@ -105,6 +106,7 @@ export class WorkflowRun implements ScenarioCluster {
   readonly #network: SimulatedNetwork;
   readonly #monitor: InvariantMonitor;
   readonly #podFaults = new Map<PodFault, () => void>();
+  readonly #lostNodes = new Set<string>();
   #scheduled: ScheduledAction[];
   #process: SimulatedProcess | undefined;
   #state: string | undefined;
@@ -130,6 +132,7 @@ export class WorkflowRun implements ScenarioCluster {
     this.#network = this.#createNetwork();
     this.admin = this.#createAdminClient();
     for (const fault of snapshot?.podFaults ?? []) this.#injectPodFault(fault);
+    for (const name of snapshot?.lostNodes ?? []) this.#disconnect(name);
     if (options.hasBackups)
       for (const [names, behavior] of backupPods)
         world.overridePodBehavior(({ metadata }) => names.test(metadata.name), behavior);
@@ -199,6 +202,15 @@ export class WorkflowRun implements ScenarioCluster {
     });
   }
 
+  loseNode(name: string): void {
+    if (this.#lostNodes.has(name)) return;
+    this.#disconnect(name);
+    this.#schedule(10 * minuteMs, (run) => {
+      run.world.faults.clear(`node-lost:${name}`);
+      run.#lostNodes.delete(name);
+    });
+  }
+
   later(action: ScenarioAction, ms = 10 * minuteMs): void {
     this.#schedule(ms, action);
   }
@@ -265,6 +277,7 @@ export class WorkflowRun implements ScenarioCluster {
       changes: [...this.#monitor.changes],
       jobRuns: [...this.#monitor.jobRuns],
       podFaults: [...this.#podFaults.keys()],
+      lostNodes: [...this.#lostNodes],
       scheduled: [...this.#scheduled],
     };
   }
@@ -389,6 +402,11 @@ export class WorkflowRun implements ScenarioCluster {
   #injectPodFault(fault: PodFault): void {
     const matches = ({ metadata }: KubeObject) => fault.names.test(metadata.name);
     this.#podFaults.set(fault, this.world.overridePodBehavior(matches, fault.behavior));
+  }
+
+  #disconnect(name: string): void {
+    this.#lostNodes.add(name);
+    this.world.faults.inject(`node-lost:${name}`);
   }
 
   #schedule(ms: number, action: ScheduledAction['action']): void {

@@ -10,6 +10,7 @@ import { keystoneAuthOptions } from '../../openstack/service/identity.ts';
 import { imageTagRequiredRules } from '../../openstack/pods/images.ts';
 import { nodeAgentsStep } from '../../openstack/nodes/node-agent.ts';
 import { countReadyNodes, toNodesStatus } from '../../openstack/nodes/node-availability.ts';
+import { defineNodeRollout } from '../../openstack/nodes/rollout-workflow.ts';
 import { nodePriorityClassField, nodeRolloutField } from '../../openstack/nodes/node-rollout.ts';
 import { cacheConfigSection } from '../../openstack/config/oslo-config.ts';
 import {
@@ -194,6 +195,7 @@ export const neutron = defineOpenStackService({
     Bootstrapped,
     NodesReady: nodeAgentsStep([metadataAgentResource], 'network'),
   }),
+  workflows: [defineNodeRollout([metadataAgentResource])],
   conditions: ovnSyncConditions,
   onDataAccepted: resyncOvnOnDataAccepted,
   status: (scope) => ({ nodes: toNodesStatus(countReadyNodes(scope, metadataAgentResource)) }),

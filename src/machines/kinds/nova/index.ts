@@ -65,6 +65,7 @@ import { southboundAddressBlocker, withFakeChassisSidecar } from './fake-chassis
 import { computeLauncher } from './compute-launcher.ts';
 import { computeHostJobs, novaApiClientContainer } from './host-jobs.ts';
 import { novaHousekeepingTasks } from './housekeeping.ts';
+import { defineNodeRollout } from '../../openstack/nodes/rollout-workflow.ts';
 import { libvirtDaemonSet } from './libvirt.ts';
 import { shutdownEnv } from './shutdown.ts';
 import { nodeMaintenance, nodeMaintenanceResources } from './maintenance.ts';
@@ -179,6 +180,7 @@ const computeWorkloads = [
 ];
 
 const libvirt = optionalResource(libvirtDaemonSet<Spec>(), (scope) => skipForOtherDriver(scope, false));
+const nodeRollout = defineNodeRollout([libvirt, libvirtComputes]);
 
 const rpcServers = [rpcServerDeployment('conductor'), rpcServerDeployment('scheduler')];
 
@@ -229,7 +231,7 @@ export const nova = defineServiceKind({
   audit: novaAudit,
   api: { port: novaApiPorts.api, otherServices: ['metadata', 'novncproxy'] },
   secrets: [...consoleCertificate.secrets, ...migrationSecrets, libvirtSecrets],
-  workflows: [consoleCertificate.caRollover, ...migrationCARollovers, nodeMaintenance],
+  workflows: [consoleCertificate.caRollover, ...migrationCARollovers, nodeMaintenance, nodeRollout],
   files: renderNovaConfigFiles,
   nodeFiles: renderNovaNodeFiles,
   configFileNames: ['nova.conf'],

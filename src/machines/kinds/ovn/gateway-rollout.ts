@@ -1,136 +1,167 @@
 /**
- * Orders the rollouts of Open vSwitch and ovn-controller. A gateway needs both agents, so concurrent rollouts could stop
- * one agent on each gateway (ADR 85).
+ * The `GatewayRollout` workflow, which orders the rollouts of Open vSwitch and ovn-controller. A gateway needs both
+ * agents, so concurrent rollouts could stop one agent on each gateway (ADR 85).
  */
-import { asWorkload, Builtin, type KubeObject } from '../../../kube/object.ts';
+import { isSameImage } from '../../../kube/difference.ts';
 import { KubernetesLabel } from '../../engine/annotations.ts';
 import { waitingFor } from '../../engine/holds.ts';
-import { type Hold, type HoldReport, type ManagedResource, type PendingAction } from '../../engine/managed-resource.ts';
-import { managedResourceName, type CachedPod, type RenderContext } from '../../engine/render-context.ts';
-import { isAffinityChanged } from '../../openstack/nodes/group-rollout.ts';
+import { expandInstances, type Hold, type ManagedResource } from '../../engine/managed-resource.ts';
+import { cachedPerContext, hasPassed, type CachedPod, type RenderContext } from '../../engine/render-context.ts';
+import { defineWorkflow, type Workflow } from '../../engine/workflow.ts';
+import { isAffinityChanged, readGroupRollout, type GroupRollout } from '../../openstack/nodes/group-rollout.ts';
 import { nameForGroup } from '../../openstack/nodes/node-groups.ts';
-import { rollingDaemonSetStatus } from '../../resources/workloads/daemon-set-rollout.ts';
-import { getDaemonSetPods, nodeNamesOf } from '../../resources/workloads/daemon-set.ts';
+import { nodeNamesOf } from '../../resources/workloads/daemon-set.ts';
 import { isServing, readRolloutBudget, brokenAt, isRolloutPaused } from '../../resources/workloads/rollout-budget.ts';
+import { workloadImage } from '../../resources/workloads/rollout.ts';
 import { openVSwitchAgent, ovnControllerId, type NodeNetworkSpec } from './node-network.ts';
 
-type Scope = RenderContext<NodeNetworkSpec>;
-
-/** The live state of one agent. */
-interface AgentState {
-  readonly displayName: string;
-  /** The Pods of the reachable gateway nodes. */
+/** One agent on the reachable gateway nodes. */
+interface Agent<Spec> {
+  readonly rollouts: readonly GroupRollout<Spec>[];
   readonly pods: readonly CachedPod[];
-  /** True if Kubernetes still has to replace or create a Pod. */
-  readonly isRolling: boolean;
-  /** True if a rollout can continue without an update of the DaemonSet. It may be paused, or lost nodes can use up its budget. */
-  readonly canProgress: boolean;
-  /** True if an unfinished rollout has already replaced a Pod, or if a Pod is missing because it cannot be created. */
-  readonly hasStarted: boolean;
-  /** True if the rollout is stopped because it may have disconnected a node. */
-  readonly isStopped: boolean;
+  /** True if a DaemonSet needs an update or has outdated Pods. */
+  readonly isOutdated: boolean;
+  /** True if the agent is rolled out, and is ready on all gateways. */
+  readonly isSettled: boolean;
+  /** The number of Pods that have been unready for too long. */
+  readonly broken: number;
 }
 
-/** Makes an update of Open vSwitch wait for ovn-controller on the gateway nodes. */
-export function holdForControllers<Spec extends NodeNetworkSpec>(pending: PendingAction<Spec>): HoldReport | undefined {
-  const { scope, managed, action } = pending;
-  if (action.verb !== 'apply') return undefined;
-  const [desired, live] = [action.object, getLive(scope, managed.id)].map(podSpecOf);
-  const { controller, openVSwitch, gateways } = readAgents(scope);
-  const isUpgrade = desired?.containers[0]?.image !== live?.containers[0]?.image;
-  if (!isUpgrade) return holdForAgent(pending, openVSwitch, controller, gateways);
+interface Gateways<Spec> {
+  readonly count: number;
+  readonly openVSwitch: Agent<Spec>;
+  readonly controller: Agent<Spec>;
+}
+
+/** Defines the workflow for the DaemonSet of Open vSwitch and the DaemonSets of ovn-controller. */
+export function defineGatewayRollout<Spec extends NodeNetworkSpec>(
+  openVSwitch: ManagedResource<Spec>,
+  controllers: ManagedResource<Spec>,
+): Workflow<Spec> {
+  const getGateways = cachedPerContext((scope: RenderContext<Spec>) => readGateways(scope, openVSwitch, controllers));
+  const when = (test: (gateways: Gateways<Spec>, scope: RenderContext<Spec>) => boolean) => {
+    return (scope: RenderContext<Spec>) => {
+      const gateways = getGateways(scope);
+      return gateways !== undefined && test(gateways, scope);
+    };
+  };
+  const holdAgent =
+    (name: 'openVSwitch' | 'controller', awaited: string): Hold<Spec> =>
+    (pending) => {
+      const { scope, managed, action, observation } = pending;
+      const gateways = getGateways(scope);
+      const own = gateways?.[name].rollouts.find(({ group }) => group.id === managed.id);
+      if (gateways?.[name].isOutdated !== true || own === undefined || action.verb !== 'apply') return undefined;
+      if (name === 'controller' && isAffinityChanged(action.object, own.live)) return undefined;
+      const deadlines = [...gateways.openVSwitch.pods, ...gateways.controller.pods].map(brokenAt);
+      const requeueAt = Math.min(observation.requeueAt ?? Infinity, ...deadlines.filter((time) => time > scope.now));
+      const report = waitingFor<Spec>(() => `${awaited} to be updated and ready on all gateway nodes`)(pending);
+      return { ...report, ...(requeueAt !== Infinity && { requeueAt }) };
+    };
+  const holdOpenVSwitch = { [openVSwitchAgent.displayName]: holdAgent('openVSwitch', 'ovn-controller') };
+  const holdControllers = { 'ovn-controller': holdAgent('controller', openVSwitchAgent.displayName) };
+
+  return defineWorkflow<Spec, string, string>({
+    name: 'GatewayRollout',
+    description: 'Updates Open vSwitch and ovn-controller sequentially, so that one gateway keeps working.',
+    activity: 'Progressing',
+    guards: {
+      'neither agent can wait': when(
+        (gateways, scope) => mayUpdateOpenVSwitch(gateways, scope) && isUrgent(gateways, 'controller'),
+      ),
+      'Open vSwitch may restart': when(mayUpdateOpenVSwitch),
+      'ovn-controller may restart': when(
+        (gateways) =>
+          isUrgent(gateways, 'controller') || (gateways.controller.isOutdated && gateways.openVSwitch.isSettled),
+      ),
+      'gateway Pods outdated': when((gateways) => gateways.openVSwitch.isOutdated || gateways.controller.isOutdated),
+    },
+    states: {
+      Idle: {
+        description: 'No agent has an update, or there are fewer than two gateways.',
+        transitions: [{ guard: 'gateway Pods outdated', target: 'WaitingForGateways' }],
+      },
+      WaitingForGateways: {
+        description: 'An update waits until the other agent is ready on all gateways.',
+        holds: { ...holdOpenVSwitch, ...holdControllers },
+        transitions: [
+          { guard: 'neither agent can wait', target: 'UpdatingBothAgents' },
+          { guard: 'Open vSwitch may restart', target: 'UpdatingOpenVSwitch' },
+          { guard: 'ovn-controller may restart', target: 'UpdatingControllers' },
+        ],
+      },
+      UpdatingOpenVSwitch: {
+        description: 'Open vSwitch is updated. The gateways keep their ovn-controller Pods.',
+        holds: holdControllers,
+      },
+      UpdatingControllers: {
+        description: 'ovn-controller is updated on the gateways. Open vSwitch keeps its Pods.',
+        holds: holdOpenVSwitch,
+      },
+      UpdatingBothAgents: { description: 'Both agents are updated, because an update may be a repair or has started.' },
+    },
+  });
+}
+
+/** Returns true if the update of an agent must not wait: it may be the repair, or must be widened or reverted. */
+function isUrgent<Spec>(gateways: Gateways<Spec>, name: 'openVSwitch' | 'controller'): boolean {
+  const [own, other] = [gateways[name], gateways[name === 'controller' ? 'openVSwitch' : 'controller']];
+  return own.isOutdated && (own.rollouts.some(hasStarted) || own.broken > 0 || other.broken >= gateways.count);
+}
+
+function mayUpdateOpenVSwitch<Spec>(gateways: Gateways<Spec>, scope: RenderContext<Spec>): boolean {
+  const { openVSwitch, controller, count } = gateways;
+  if (!openVSwitch.isOutdated) return false;
+  if (controller.isSettled || isUrgent(gateways, 'openVSwitch')) return true;
   // An upgrade updates ovn-controller only after Open vSwitch. It cannot wait for an ovn-controller that needs an update.
-  if (controller.pods.some((pod) => brokenAt(pod) <= scope.now)) return undefined;
-  return holdForAgent(
-    pending,
-    openVSwitch,
-    { ...controller, isRolling: controller.canProgress, isStopped: false },
-    gateways,
+  const isUpgrade = openVSwitch.rollouts.some(
+    ({ group, live }) => !isSameImage(group.desiredImage?.(scope) ?? '', workloadImage(live)),
   );
+  const isSteady = !controller.rollouts.some(canProgress) && controller.pods.filter(isServing).length >= count;
+  return isUpgrade && (controller.broken > 0 || isSteady);
 }
 
-/** Makes an update of ovn-controller in a gateway group wait for Open vSwitch, which goes first if both have an update. */
-export function holdForOpenVSwitch<Spec extends NodeNetworkSpec>(resource: ManagedResource<Spec>): Hold<Spec> {
-  return (pending) => {
-    const { scope, managed, action } = pending;
-    if (action.verb !== 'apply' || !listGatewayControllerIds(scope).includes(managed.id)) return undefined;
-    if (isAffinityChanged(action.object, getLive(scope, managed.id))) return undefined;
-    const { controller, openVSwitch, gateways } = readAgents(scope);
-    const isRolling = openVSwitch.isRolling || resource.observe(scope).action?.verb === 'apply';
-    return holdForAgent(pending, controller, { ...openVSwitch, isRolling }, gateways);
-  };
-}
-
-/**
- * Postpones the update of `own` until `other` is rolled out and ready on all gateways. A started rollout never waits, so
- * that it can be widened or reverted. A fault ends the wait if the update may be the repair.
- */
-function holdForAgent<Spec>(
-  pending: PendingAction<Spec>,
-  own: AgentState,
-  other: AgentState,
-  gateways: number,
-): HoldReport | undefined {
-  const { scope, observation } = pending;
-  const isSettled = !other.isRolling && other.pods.filter(isServing).length >= gateways;
-  const isBroken = (pod: CachedPod): boolean => brokenAt(pod) <= scope.now;
-  const mayRepair = own.pods.some(isBroken) || other.pods.filter(isBroken).length >= gateways;
-  // A single gateway has no redundancy to keep, but it must not get a change that has disconnected another node.
-  if ((gateways < 2 && !other.isStopped) || isSettled || own.hasStarted || own.isStopped || mayRepair) return undefined;
-  const awaited = `${other.displayName} to be updated and ready on all gateway nodes`;
-  const deadlines = [...own.pods, ...other.pods].filter((pod) => !isBroken(pod)).map(brokenAt);
-  const requeueAt = Math.min(observation.requeueAt ?? Infinity, ...deadlines);
-  return { ...waitingFor<Spec>(() => awaited)(pending), ...(requeueAt !== Infinity && { requeueAt }) };
-}
-
-/** Returns the state of both agents, and the number of reachable gateway nodes. */
-function readAgents(scope: Scope): { controller: AgentState; openVSwitch: AgentState; gateways: number } {
-  const groups = listGatewayControllerIds(scope).map((id) => readDaemonSet(scope, id));
-  const pods = groups.flatMap((group) => group.pods);
-  const nodes = new Set<string | undefined>(nodeNamesOf(pods));
-  const openVSwitch = readDaemonSet(scope, openVSwitchAgent.id);
-  return {
-    controller: {
-      displayName: 'ovn-controller',
-      pods,
-      isRolling: groups.some(({ isRolling }) => isRolling),
-      canProgress: groups.some(({ canProgress }) => canProgress),
-      hasStarted: groups.some(({ hasStarted }) => hasStarted),
-      isStopped: groups.some(({ isStopped }) => isStopped),
-    },
-    openVSwitch: {
-      ...openVSwitch,
-      displayName: openVSwitchAgent.displayName,
-      pods: openVSwitch.pods.filter(({ nodeName }) => nodes.has(nodeName)),
-    },
-    gateways: groups.reduce((sum, group) => sum + group.nodes, 0),
-  };
-}
-
-function readDaemonSet(scope: Scope, id: string) {
-  const live = getLive(scope, id);
-  if (live === undefined)
-    return { pods: [], nodes: 0, isRolling: false, canProgress: false, hasStarted: false, isStopped: false };
-  const pods = getDaemonSetPods(scope, id, live);
-  const isRolling = readRolloutBudget(live) !== undefined && rollingDaemonSetStatus(live, pods).rolling;
+/** Returns true if an unfinished rollout has replaced a Pod or lost a node, or if a Pod cannot be created. */
+function hasStarted<Spec>({ isRolling, state, pods }: GroupRollout<Spec>): boolean {
   const revisions = new Set(pods.reachable.map(({ metadata }) => metadata.labels?.[KubernetesLabel.revision]));
-  const nodes = pods.total - pods.unreachableNodes.length;
-  return {
-    pods: pods.reachable,
-    nodes,
-    isRolling,
-    canProgress: isRolling && !isRolloutPaused(live) && Number(readRolloutBudget(live)) > pods.unreachableNodes.length,
-    hasStarted: isRolling && (revisions.size > 1 || pods.reachable.length < nodes),
-    isStopped: isRolling && pods.lostInRollout.length > 0,
-  };
+  return isRolling && (state === 'Stopped' || revisions.size > 1 || pods.reachable.length < countReachable(pods));
 }
 
-const listGatewayControllerIds = ({ cr }: Scope): string[] =>
-  (cr.spec.nodeGroups ?? []).flatMap(({ name, gateway }) =>
+/** Returns true if a rollout can continue without an update of the DaemonSet. Lost nodes can use up its budget. */
+function canProgress<Spec>({ isRolling, live, pods }: GroupRollout<Spec>): boolean {
+  return isRolling && !isRolloutPaused(live) && Number(readRolloutBudget(live)) > pods.unreachableNodes.length;
+}
+
+const countReachable = ({ total, unreachableNodes }: GroupRollout<never>['pods']) => total - unreachableNodes.length;
+
+/** Returns undefined if fewer than two gateways are reachable, because there is then no redundancy to keep. */
+function readGateways<Spec extends NodeNetworkSpec>(
+  scope: RenderContext<Spec>,
+  openVSwitch: ManagedResource<Spec>,
+  controllers: ManagedResource<Spec>,
+): Gateways<Spec> | undefined {
+  const ids = (scope.cr.spec.nodeGroups ?? []).flatMap(({ name, gateway }) =>
     gateway === true ? nameForGroup(ovnControllerId, name) : [],
   );
-
-const getLive = (scope: Scope, id: string) =>
-  scope.lookup.get(Builtin.DaemonSet, { namespace: scope.namespace, name: managedResourceName(scope, id) });
-
-const podSpecOf = (object: KubeObject | undefined) => asWorkload(object)?.spec?.template.spec;
+  const listRollouts = (groups: readonly ManagedResource<Spec>[]) =>
+    groups.flatMap((group) => readGroupRollout(scope, group) ?? []);
+  const groups = listRollouts(expandInstances([controllers], scope).filter(({ id }) => ids.includes(id)));
+  const count = groups.reduce((sum, { pods }) => sum + countReachable(pods), 0);
+  if (count < 2) return undefined;
+  const nodes = new Set<string | undefined>(nodeNamesOf(groups.flatMap(({ pods }) => pods.reachable)));
+  const readAgent = (rollouts: readonly GroupRollout<Spec>[], isOnGateway: (pod: CachedPod) => boolean) => {
+    const pods = rollouts.flatMap((rollout) => rollout.pods.reachable).filter(isOnGateway);
+    return {
+      rollouts,
+      pods,
+      isOutdated: rollouts.some(({ group, isInProgress }) => isInProgress || group.hasPendingChange?.(scope)),
+      isSettled: !rollouts.some(({ isRolling }) => isRolling) && pods.filter(isServing).length >= count,
+      broken: pods.filter((pod) => hasPassed(scope, brokenAt(pod))).length,
+    };
+  };
+  return {
+    count,
+    openVSwitch: readAgent(listRollouts([openVSwitch]), ({ nodeName }) => nodes.has(nodeName)),
+    controller: readAgent(groups, () => true),
+  };
+}

@@ -15,7 +15,9 @@ import { singleReplicaVolume } from '../../resources/data/volume.ts';
 import { nodeAvailabilityCondition, countReadyNodes, toNodesStatus } from '../../openstack/nodes/node-availability.ts';
 import { nodeAgentsStep } from '../../openstack/nodes/node-agent.ts';
 import { ovnNodeAgentResources } from './node-agents.ts';
-import { gatewayConditions, listUnusableChassis } from './node-network.ts';
+import { defineNodeRollout } from '../../openstack/nodes/rollout-workflow.ts';
+import { defineGatewayRollout } from './gateway-rollout.ts';
+import { gatewayConditions, listUnusableChassis, openVSwitchAgent } from './node-network.ts';
 import { ovnNetworkValidationRules, ovnNetworkSpecSchema as spec } from './spec.ts';
 import { addUpgradePathCheck } from './upgrade-path.ts';
 import { inactivityProbeMs } from './tuning.ts';
@@ -114,6 +116,9 @@ const workloadGroups: readonly WorkloadGroup[] = [
 const northdReadinessProbe = { exec: { command: shellCommand(northdReadinessScript) }, timeoutSeconds: 5 };
 
 const ovnController = (): ManagedResource<Spec> => nodeResources.find(({ id }) => id === 'controller')!;
+
+const openVSwitch = nodeResources.find(({ id }) => id === openVSwitchAgent.id)!;
+const gatewayRollout = defineGatewayRollout(openVSwitch, ovnController());
 
 const chassisAvailableCondition = nodeAvailabilityCondition<Spec>({
   type: 'ChassisAvailable',
@@ -274,6 +279,8 @@ export const ovnNetwork = defineKind(
       chassisCertificate.caRollover,
       northboundCluster.membership,
       southboundCluster.membership,
+      defineNodeRollout([openVSwitch, ovnController()], [gatewayRollout]),
+      gatewayRollout,
     ],
     status: (scope) => ({
       northboundDBEndpoint: `ssl:${managedResourceName(scope, northboundDb.id)}.${scope.namespace}.svc:${northboundDb.port}`,

@@ -1,4 +1,3 @@
-import { withHold } from '../../engine/holds.ts';
 import type { ManagedResource, FileTemplates } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import type { UndeterminedState } from '../../resources/applied-resource.ts';
@@ -26,7 +25,6 @@ import {
   ovnControllerId,
   type NodeNetworkSpec,
 } from './node-network.ts';
-import { holdForControllers, holdForOpenVSwitch } from './gateway-rollout.ts';
 import { inactivityProbeMs, type OvnTuningSpec } from './tuning.ts';
 
 const checkNoOtherOvsScript = asset(import.meta.url, 'scripts/check_no_other_ovs.sh');
@@ -117,20 +115,16 @@ export function ovnNodeAgentResources<Spec extends OvnNodeAgentSpec>(options: {
     }),
     { displayName: openVSwitchAgent.displayName, nodeSelector: networkNodeSelector },
   );
-  const orderedOpenVSwitch = withHold(openVSwitch, holdForControllers);
   return [
     configSecret<Spec>({ id: configId, files }),
-    orderedOpenVSwitch,
+    openVSwitch,
     nodeGroupDaemonSets<Spec>({
       id: ovnControllerId,
       wrap: (resource, group) =>
-        privilegedNodeAgent(
-          withHold(withNodeNetworkDiagnosis(resource, ovnControllerId, group), holdForOpenVSwitch(orderedOpenVSwitch)),
-          {
-            displayName: 'ovn-controller',
-            nodeSelector: networkNodeSelector,
-          },
-        ),
+        privilegedNodeAgent(withNodeNetworkDiagnosis(resource, ovnControllerId, group), {
+          displayName: 'ovn-controller',
+          nodeSelector: networkNodeSelector,
+        }),
       daemonSet: (group) => ({
         image: (scope) => image(scope, 'ovn-controller'),
         config: configSourceFor(controllerContainers),

@@ -14,7 +14,7 @@ import { allNodes, isCheckSkipped, reportHeldChange } from '../../resources/work
 import { formatNodeList } from '../../resources/workloads/daemon-set-rollout.ts';
 import { getDaemonSetPods, isPodNodeDown, nodeNamesOf } from '../../resources/workloads/daemon-set.ts';
 import { isServing, soakedAt, toNodeCount, brokenAt } from '../../resources/workloads/rollout-budget.ts';
-import { isAffinityChanged } from './group-rollout.ts';
+import { isAffinityChanged, isMoving, movingDigest } from './group-rollout.ts';
 import { matchesTerm, toTerm } from '../../../kube/node-selector-terms.ts';
 
 /** The nodes that a group has released last. It exists while nodes are leaving the group. */
@@ -26,13 +26,6 @@ export const moveEntry = defineEntryPerResource(
 
 /** A term that matches no node, because a node affinity needs at least one term. */
 export const noNodesTerm = ['Exists', 'DoesNotExist'].map((operator) => ({ key: hostnameLabel, operator }));
-
-/** Marks a DaemonSet between two desired states. It matches neither, so a revert is applied as a change. */
-const movingDigest = 'moving';
-
-function isMoving({ operator }: RenderContext<unknown>, live: DaemonSet | undefined): boolean {
-  return live?.metadata.annotations?.[operator.annotations.applied] === movingDigest;
-}
 
 /** The DaemonSet lists the nodes that it keeps, and must stay below the size limit of the cache. */
 const maxNodeListLength = 32_768;

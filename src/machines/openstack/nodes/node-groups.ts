@@ -14,8 +14,6 @@ import { isPodTerminating, listComponentPods } from '../../resources/pods/pods.t
 import { celValidations, patternStringField, labelSelectorField } from '../config/spec-fields.ts';
 import { openStackOperator } from '../operator.ts';
 import { negateSelectors, toTerm, matchesTerm } from '../../../kube/node-selector-terms.ts';
-import { withHold } from '../../engine/holds.ts';
-import { holdForOtherGroups } from './group-rollout.ts';
 import { moveEntry, moveGradually, noNodesTerm } from './group-move.ts';
 
 /** The node group for all nodes that no other group selects. It exists even if the spec does not list it. */
@@ -134,7 +132,6 @@ export function nodeGroupDaemonSets<Spec extends NodeGroupsSpec<unknown> & Daemo
     defaultGroup,
     ...(namedGroups.instances?.(scope) ?? []),
   ]);
-  const hold = holdForOtherGroups(listGroups);
   const withGradualMove = moveGradually<Spec>({
     component: id,
     listGroups,
@@ -147,9 +144,7 @@ export function nodeGroupDaemonSets<Spec extends NodeGroupsSpec<unknown> & Daemo
     },
     maxUnavailable: (spec) => spec.nodeRollout?.maxUnavailable ?? 1,
   });
-  const instances = cachedPerContext((scope: RenderContext<Spec>) =>
-    listGroups(scope).map((group) => withGradualMove(withHold(group, hold))),
-  );
+  const instances = cachedPerContext((scope: RenderContext<Spec>) => listGroups(scope).map(withGradualMove));
   return {
     ...defaultGroup,
     instances,

@@ -44,12 +44,28 @@ export interface DaemonSetOptions<Spec> extends WorkloadOptions<Spec> {
   readonly redundancyGroups?: (scope: RenderContext<Spec>) => readonly (readonly string[])[];
 }
 
+export const nodeRolloutName = 'NodeRollout';
+
+/** The states of the `NodeRollout` workflow, and whether they pause a DaemonSet whose canary has not passed. */
+const pausingStates = {
+  Idle: false,
+  UpdatingCanary: true,
+  VerifyingCanary: true,
+  UpdatingNodes: false,
+  MovingNodes: true,
+  Stopped: true,
+};
+export type NodeRolloutState = keyof typeof pausingStates;
+
 /** The nodes whose Pod was broken when the current rollout started. */
 const brokenNodesEntry = defineEntryPerResource('broken-nodes', 'resource', z.array(z.string()));
 /** Limits the size of that entry. */
 const maxSkippedNodes = 3;
 
-/** Declares a DaemonSet that counts as ready once it is rolled out on all reachable nodes (ADR 32). */
+/**
+ * Declares a DaemonSet that counts as ready once it is rolled out on all reachable nodes (ADR 32). Its kind must declare
+ * the `NodeRollout` workflow.
+ */
 export function daemonSetResource<Spec>(options: DaemonSetOptions<Spec>): ManagedResource<Spec> {
   const isOnDelete = (scope: RenderContext<Spec>): boolean => options.updateStrategy?.(scope.cr.spec) === 'OnDelete';
   const getLive = (scope: RenderContext<Spec>) =>
@@ -84,11 +100,13 @@ export function daemonSetResource<Spec>(options: DaemonSetOptions<Spec>): Manage
     (scope) => readRolloutBudget(getLive(scope)),
     (scope) => isRolloutPaused(getLive(scope)),
   );
+  const needsUpdate = (scope: RenderContext<Spec>) =>
+    getLive(scope) !== undefined && withLiveBudget.observe(scope).action !== undefined;
   const brokenEntry = brokenNodesEntry(options.id);
   const readRollout = cachedPerContext((scope: RenderContext<Spec>) => {
     const live = getLive(scope);
     const pods = getDaemonSetPods(scope, options.id, live);
-    const hasPendingChange = () => withLiveBudget.observe(scope).action !== undefined;
+    const hasPendingChange = () => needsUpdate(scope);
     const listBrokenBefore = (): readonly string[] => {
       if (live !== undefined && rollingDaemonSetStatus(live, pods).rolling)
         return brokenEntry.read(scope.checkpoint) ?? [];
@@ -104,8 +122,10 @@ export function daemonSetResource<Spec>(options: DaemonSetOptions<Spec>): Manage
       hasPendingChange,
     };
     const soakEnd = getSoakEnd(input);
-    const isPaused =
+    const awaitsCanary =
       soakEnd !== undefined && !hasPassed(scope, soakEnd) && !isCheckSkipped(scope, 'canary') && !hasPendingChange();
+    const isPaused =
+      awaitsCanary && pausingStates[scope.workflowState({ name: nodeRolloutName, states: pausingStates })];
     const budget = computeRolloutBudget(input);
     const [next] = isPaused || isOnDelete(scope) ? [] : listPodsToReplace(input);
     return {
@@ -138,6 +158,7 @@ export function daemonSetResource<Spec>(options: DaemonSetOptions<Spec>): Manage
         brokenEntry.write(brokenBefore.length === 0 ? undefined : brokenBefore),
       );
     },
+    hasPendingChange: needsUpdate,
     watches: (scope) => listNodeWatches(listOwnPods(scope, options)),
   };
 }

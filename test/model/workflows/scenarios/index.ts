@@ -8,6 +8,7 @@ import { rotationScenarios } from './rotation.ts';
 import { tlsScenarios } from './tls.ts';
 import { upgradeScenarios } from './upgrade.ts';
 import { nodeMaintenanceScenarios } from './node-maintenance.ts';
+import { rolloutScenarios } from './node-rollout.ts';
 
 /** The scenarios of all workflows. Each workflow of each registered kind needs at least one. */
 export const scenarios: readonly WorkflowScenario[] = [
@@ -18,6 +19,7 @@ export const scenarios: readonly WorkflowScenario[] = [
   ...upgradeScenarios,
   ...membershipScenarios,
   ...nodeMaintenanceScenarios,
+  ...rolloutScenarios,
 ];
 
 export const registeredWorkflows = listWorkflows(kinds, scenarios);
