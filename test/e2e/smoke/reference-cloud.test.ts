@@ -6,8 +6,9 @@ import { expectPlanToComeTrue } from '../../support/plan-oracle.ts';
 import { spawnKubectlPlugin } from '../../support/plugin.ts';
 import { isGate } from '../../support/tier.ts';
 import { openPage, submitPassword } from '../services/browser.ts';
+import { waitForReadyReason } from '../support/ceph.ts';
 import { listStartedJobNames } from '../support/cluster.ts';
-import { showOvnNorthbound } from '../support/control-plane.ts';
+import { patchControlPlaneSpec, showOvnNorthbound } from '../support/control-plane.ts';
 import { expectRecoveryFrom, rotateSecretAndWait, waitForStableReady } from '../support/disruption.ts';
 import { useDeploymentFixture } from '../support/fixture.ts';
 import { requestThroughGateway, type OpenStackResource } from '../support/gateway.ts';
@@ -333,10 +334,7 @@ describe('The reference cloud', () => {
       await rotateSecretAndWait(service, service, target, `${service}-${target}`);
     await waitForStableReady(300);
     await expectIntactWorkload();
-    const restore = ['restore', '-n', namespace, '--yes', backupID];
-    expect(await spawnKubectlPlugin(readClusterInfo().kubeconfig, ...restore).exited).toMatchObject({ code: 0 });
-    await expect(cloud.member.request('GET', 'network/v2.0/networks')).rejects.toThrow('HTTP 401');
-    await Promise.all([cloud.admin.logInAgain(), cloud.member.logInAgain()]);
+    await restoreAndLogIn(backupID);
     expect(await getObject(namespace, 'oscp', controlPlaneName)).toMatchObject({
       status: {
         conditions: expect.arrayContaining([expect.objectContaining({ type: 'DataConsistent', status: 'True' })]),
@@ -345,6 +343,24 @@ describe('The reference cloud', () => {
     await waitForStableReady(180);
     await expectIntactWorkload();
     await expect(cloud.member.request('GET', `network/v2.0/networks/${later.id}`)).rejects.toThrow('HTTP 404');
+    await expectNoPodFailures();
+  });
+
+  it.skipIf(isGate)('is backed up and restored while a mistyped selector is held', async () => {
+    const waitForHold = () => waitForReadyReason(namespace, `keystone/${controlPlaneName}-keystone`, 'ChangeHeld', 60);
+    const expectIntactWorkload = await createWorkload(cloud);
+    await patchControlPlaneSpec({ keystone: { nodeSelector: { role: 'contrl' } } });
+    expect(await waitForHold()).toContain('role=contrl');
+    const backupID = await runScheduledBackup();
+    const later = await cloud.member.json('POST', 'network/v2.0/networks', { network: {} });
+    await restoreAndLogIn(backupID);
+    await expectIntactWorkload();
+    await expect(cloud.member.request('GET', `network/v2.0/networks/${later.id}`)).rejects.toThrow('HTTP 404');
+    await createServer(cloud, (await createImage(cloud)).id);
+    await waitForHold();
+
+    await patchControlPlaneSpec({ keystone: { nodeSelector: null } });
+    await waitForStableReady(180);
     await expectNoPodFailures();
   });
 
@@ -401,6 +417,15 @@ async function expectNoPodFailures(): Promise<void> {
   const failures = events.filter((event) => reasons.includes(String(event['reason'])));
   expect(failures.map((event) => `${event.metadata.name}: ${String(event['message'])}`)).toEqual([]);
   expect(await listRestartedPods()).toEqual([]);
+}
+
+/** Restores a backup with the plugin, and replaces the tokens that the restore has invalidated. */
+async function restoreAndLogIn(backupID: string): Promise<void> {
+  const restore = ['restore', '-n', namespace, '--yes', backupID];
+  const { code, stdout, stderr } = await spawnKubectlPlugin(readClusterInfo().kubeconfig, ...restore).exited;
+  expect(code, stdout + stderr).toBe(0);
+  await expect(cloud.member.request('GET', 'network/v2.0/networks')).rejects.toThrow('HTTP 401');
+  await Promise.all([cloud.admin.logInAgain(), cloud.member.logInAgain()]);
 }
 
 /** Makes the backup schedule due now, and waits until its backup is verified. */
