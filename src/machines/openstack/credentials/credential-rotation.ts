@@ -2,7 +2,7 @@ import { Builtin } from '../../../kube/object.ts';
 import type { Hold, ManagedResource, Observation } from '../../engine/managed-resource.ts';
 import { waitingFor } from '../../engine/holds.ts';
 import { cachedPerContext, type RenderContext } from '../../engine/render-context.ts';
-import { dependencyNotReady } from '../../engine/status/dependencies.ts';
+import { dependencyNotReady, isServingWithHeldChange } from '../../engine/status/dependencies.ts';
 import { defineWorkflow, type Workflow } from '../../engine/workflow.ts';
 import { isPodNodeDown } from '../../resources/workloads/daemon-set.ts';
 import { findUnsettled } from '../../resources/unsettled.ts';
@@ -136,6 +136,7 @@ function writesSecret(observation: Observation | undefined): boolean {
 function findUnreadyDependency<Spec>(scope: RenderContext<Spec>) {
   const dependencies = ['database', 'cache', 'identity', 'messaging'].filter(scope.hasDependency).map(scope.dependency);
   return dependencies
+    .filter((dependency) => !isServingWithHeldChange(dependency))
     .map((dependency) => dependencyNotReady(scope.operator, dependency))
     .find((problem) => problem !== undefined);
 }

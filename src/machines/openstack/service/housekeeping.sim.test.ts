@@ -110,6 +110,15 @@ describe('housekeeping', () => {
     await waitFor(() => condition()?.status === 'True');
   });
 
+  it('runs while a change of MariaDB is held', async () => {
+    const { cluster, condition, firstRun, advanceTo } = await startKeystone();
+    cluster.world.overridePodBehavior(hasComponent('image-check'), { imageMissing: true });
+    await cluster.apply('MariaDB', 'mariadb', { image: 'quay.io/openstack.kolla/mariadb-server:missing' });
+    await advanceTo(firstRun + 5 * minute);
+    expect(conditionOf(cluster.cr('MariaDB', 'mariadb'), 'Ready')?.reason).toBe('ChangeHeld');
+    expect(condition()).toMatchObject({ status: 'True' });
+  });
+
   it('postpones a run until the Pods of an upgrade are replaced', async () => {
     const { condition, job, firstRun, advanceTo, patch, waitFor, overridePods } = await startKeystone({
       release: '2025.1',

@@ -8,7 +8,7 @@ import { toKubernetesTime, durationToSeconds } from '../../../kube/time.ts';
 import { asset } from '../../engine/asset.ts';
 import { type ManagedResource, type Observation, unneeded } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
-import { dependencyNotReady } from '../../engine/status/dependencies.ts';
+import { dependencyNotReady, isServingWithHeldChange } from '../../engine/status/dependencies.ts';
 import { jobResource } from '../../resources/jobs/job.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
 import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
@@ -160,7 +160,8 @@ function scheduleNextRun(scope: Scope, name: string, lastRun: string | undefined
 /** Completes the sentence "The Job is postponed until …". Returns undefined if the Job may run. */
 function describeAwaitedChange(scope: Scope): string | undefined {
   const database = scope.dependency('database');
-  if (dependencyNotReady(scope.operator, database) !== undefined) return `${database.kind}/${database.name} is Ready`;
+  if (dependencyNotReady(scope.operator, database) !== undefined && !isServingWithHeldChange(database))
+    return `${database.kind}/${database.name} is Ready`;
   const isUpgrading = scope.workflowState<string>({ name: upgradeWorkflowName, states: {} }) !== 'Idle';
   return isUpgrading ? 'the upgrade or rollback has finished' : undefined;
 }
