@@ -18,7 +18,14 @@ import {
   type CustomResourceStatus,
   readStoredStatus,
 } from './stored-status.ts';
-import { describeOverdueWait, getProgressTime, getWaitDeadline, hasUnfinishedWork } from './wait-deadline.ts';
+import {
+  appendRootCause,
+  describeOverdueWait,
+  describeWorkflowWait,
+  getProgressTime,
+  getWaitDeadline,
+  hasUnfinishedWork,
+} from './wait-deadline.ts';
 
 /** An error from an action, in the form in which the status reports it. */
 export interface ActionFailure {
@@ -61,6 +68,7 @@ export function buildStatus(
   const { activeWorkflows: workflows = [], lifecycle } = observed.machineInput;
   const waitingFor = blocker && truncateMessage(blocker.message);
   const { progressTime, overdue } = assessWait(
+    kind,
     cr,
     observed,
     { observedGeneration: generation, cause, waitingFor },
@@ -123,6 +131,7 @@ export function buildStatus(
 
 /** Returns the time of the last progress of a waiting resource, and the cause of its stall after the deadline. */
 function assessWait(
+  kind: KindDefinition,
   cr: KubeObject,
   { machineInput, awaited = [] }: ObservedState,
   {
@@ -131,14 +140,15 @@ function assessWait(
   }: { observedGeneration: number; cause: NotReadyCause | undefined; waitingFor: string | undefined },
   now: number,
 ): { progressTime?: string; overdue?: Blocker } {
-  if (cause === undefined || !hasUnfinishedWork(machineInput)) return {};
+  const message = status.waitingFor ?? describeWorkflowWait(kind, machineInput.activeWorkflows ?? []);
+  if (message === undefined || !hasUnfinishedWork(machineInput)) return {};
   const progressTime = getProgressTime(
     readStoredStatus(cr),
     { ...status, cause, workflows: machineInput.activeWorkflows },
     now,
   );
   if (now < (getWaitDeadline({ cause, progressTime, awaited }) ?? Infinity)) return { progressTime };
-  return { progressTime, overdue: describeOverdueWait(cr, status.waitingFor ?? '', awaited) };
+  return { progressTime, overdue: describeOverdueWait(cr, message, awaited) };
 }
 
 function signatureField({ completed }: Checkpoint, sign: ((images: Checkpoint['completed']) => string) | undefined) {
@@ -295,16 +305,18 @@ export function findReadinessBlocker(observed: ObservedState, failure?: ActionFa
 }
 
 function stalledCondition(
-  { machineInput: { lifecycle, steps, deletion }, pauseCause }: ObservedState,
+  { machineInput: { lifecycle, steps, deletion }, pauseCause, awaited = [] }: ObservedState,
   failure: ActionFailure | undefined,
   overdue: Blocker | undefined,
 ): ConditionInput {
   const candidates = Object.values(lifecycle === 'deleting' ? deletion : steps);
   const stalledStep = [lifecycle === 'paused' ? pauseCause : undefined, ...candidates].find((each) => each?.stalled);
   const stalledBy = stalledStep ?? (failure?.terminal === true ? failure : overdue);
-  return stalledBy === undefined
-    ? { type: 'Stalled', status: 'False', reason: 'NotStalled', message: 'No user action is required' }
-    : { type: 'Stalled', status: 'True', reason: stalledBy.reason, message: stalledBy.message };
+  if (stalledBy === undefined)
+    return { type: 'Stalled', status: 'False', reason: 'NotStalled', message: 'No user action is required' };
+  // A step that inherits the stall of another resource may name only that resource.
+  const message = stalledStep && overdue ? appendRootCause(stalledBy.message, awaited) : stalledBy.message;
+  return { type: 'Stalled', status: 'True', reason: stalledBy.reason, message };
 }
 
 const goalMessages = { Ready: 'All components are up to date and healthy', Succeeded: 'The operation has succeeded' };

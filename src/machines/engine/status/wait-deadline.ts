@@ -1,6 +1,8 @@
 /** Gives every wait a deadline, and finds custom resources that wait for each other (ADR 97). */
 
+import { Builtin } from '../../../kube/object.ts';
 import { toKubernetesTime } from '../../../kube/time.ts';
+import type { KindDefinition } from '../kind.ts';
 import { findPlannedChange, type MachineInput } from '../machine/machine-input.ts';
 import type { CacheReader } from '../render-context.ts';
 import type { CustomResourceStatus, StoredResource } from './stored-status.ts';
@@ -62,7 +64,24 @@ export function hasUnfinishedWork(input: MachineInput): boolean {
   );
 }
 
-type Progress = Partial<Pick<CustomResourceStatus, 'observedGeneration' | 'cause'>> & {
+/**
+ * Returns the message of a workflow that is in progress on a Ready resource, such as a CA rollover that waits for a
+ * client. A state that runs a Job is omitted, because the Job has its own deadline.
+ */
+export function describeWorkflowWait(
+  { plan, managedResources }: KindDefinition,
+  active: NonNullable<CustomResourceStatus['workflows']>,
+): string | undefined {
+  return active.find(({ name, state, category }) => {
+    const { runs = [] } = plan.workflows?.find((each) => each.name === name)?.states[state] ?? {};
+    return (
+      category === 'planned' && !managedResources.some(({ id, type }) => type === Builtin.Job && runs.includes(id))
+    );
+  })?.message;
+}
+
+type Progress = Partial<Pick<CustomResourceStatus, 'observedGeneration'>> & {
+  readonly cause?: CustomResourceStatus['cause'] | undefined;
   readonly waitingFor?: string | undefined;
   readonly workflows?: CustomResourceStatus['workflows'] | undefined;
 };
@@ -102,13 +121,19 @@ export function getWaitDeadline({ cause, progressTime, awaited }: Wait): number 
 
 /** Returns the reason and the message of the Stalled condition for a wait that has passed its deadline. */
 export function describeOverdueWait(cr: StoredResource, message: string, awaited: readonly StoredResource[]) {
-  const [names, root] = [[cr, ...awaited].map(describe), awaited.at(-1)];
+  const names = [cr, ...awaited].map(describe);
   if (new Set(names).size < names.length)
     return { reason: 'WaitCycle', message: `Custom resources wait for each other: ${names.join(' → ')}. ${message}` };
-  const { waitingFor } = root?.status ?? {};
-  const cause = root && waitingFor && !message.includes(waitingFor) ? `. ${describe(root)} reports: ${waitingFor}` : '';
   return {
     reason: 'WaitDeadlineExceeded',
-    message: `No progress for ${waitDeadlineMinutes} minutes: ${message}${cause}`,
+    message: `No progress for ${waitDeadlineMinutes} minutes: ${appendRootCause(message, awaited)}`,
   };
+}
+
+/** Quotes the last of the awaited resources, unless the message already does. */
+export function appendRootCause(message: string, awaited: readonly StoredResource[]): string {
+  const root = awaited.at(-1);
+  const { waitingFor } = root?.status ?? {};
+  const isMissing = root && waitingFor && !message.includes(waitingFor);
+  return isMissing ? `${message}. ${describe(root)} reports: ${waitingFor}` : message;
 }

@@ -132,14 +132,15 @@ function withRotation<S extends Spec>(
     ({ id }) => id === 'config' || id === 'api',
   );
   const hasOldPods = (scope: RenderContext<S>) =>
-    findUnsettled(scope, consumers) !== undefined || hasPodWithOldConfig(scope);
+    findUnsettled(scope, consumers) !== undefined || findPodWithOldConfig(scope) !== undefined;
   const job = withHold(
     rewrapJob(options, container),
-    waitingFor(({ scope }) =>
-      !hasOldKey(scope, options) || hasOldPods(scope)
-        ? `every API Pod to ${hasOldKey(scope, options) ? 'encrypt with' : 'load'} the new ${options.label}`
-        : undefined,
-    ),
+    waitingFor(({ scope }) => {
+      if (hasOldKey(scope, options) && !hasOldPods(scope)) return undefined;
+      const pod = findPodWithOldConfig(scope);
+      const goal = `every API Pod to ${hasOldKey(scope, options) ? 'encrypt with' : 'load'} the new ${options.label}`;
+      return pod === undefined ? goal : `${goal}. Pod/${pod} has the previous configuration`;
+    }),
   );
   const isTransitionDue = (scope: RenderContext<S>) =>
     isRotating(scope, options) && !hasOldPods(scope) && (!hasOldKey(scope, options) || job.observe(scope).completed);
@@ -172,16 +173,16 @@ function withRotation<S extends Spec>(
 }
 
 /**
- * Returns true if an API Pod runs with an older configuration than its Deployment specifies. Terminating Pods and Pods
- * on unreachable nodes count, because they can still encrypt new data with the old key.
+ * Returns the name of an API Pod that has an older configuration than its Deployment specifies. Terminating Pods and
+ * Pods on unreachable nodes count, because they can still encrypt new data with the old key.
  */
-function hasPodWithOldConfig(scope: Scope): boolean {
+function findPodWithOldConfig(scope: Scope): string | undefined {
   const name = managedResourceName(scope, 'api');
   const { template } = scope.lookup.get(Builtin.Deployment, { namespace: scope.namespace, name })?.spec ?? {};
   const digest = template?.metadata?.annotations?.[Annotation.config];
-  return listComponentPods(scope, 'api').some(
+  return listComponentPods(scope, 'api').find(
     (pod) => !hasPodFinished(pod) && pod.metadata.annotations?.[Annotation.config] !== digest,
-  );
+  )?.metadata.name;
 }
 
 /**
