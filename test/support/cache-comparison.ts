@@ -3,8 +3,9 @@ import { isProxy } from 'node:util/types';
 import { byTier, firstSeed } from './tier.ts';
 import { observeCustomResource } from '../../src/machines/engine/promotion.ts';
 
-/** One evaluation in this many is compared. `TEST_COMPARE_CACHE=1` compares all of them in any tier. */
-const defaultInterval = process.env['TEST_COMPARE_CACHE'] === '1' ? 1 : byTier({ gate: 25, nightly: 1 });
+/** One evaluation in this many is compared in the gate. `TEST_COMPARE_CACHE=1` compares all of them in any tier. */
+export const sampledInterval = process.env['TEST_COMPARE_CACHE'] === '1' ? 1 : 25;
+const defaultInterval = byTier({ gate: sampledInterval, nightly: 1 });
 
 /** The controller would retry after a thrown error. An uncaught exception fails the test run. */
 function failRun(error: Error): void {

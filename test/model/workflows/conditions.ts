@@ -2,7 +2,7 @@
 
 import type { StoredResource } from '../../../src/machines/engine/status/stored-status.ts';
 import { conditionOf } from '../../support/test-cluster.ts';
-import { runReplay, startReplay, type WorkflowUnderTest } from './replay.ts';
+import { runReplay, startReplay, type Replay, type WorkflowUnderTest } from './replay.ts';
 import type { WorkflowScenario } from './scenario.ts';
 import type { WorkflowRun } from './workflow-run.ts';
 
@@ -10,6 +10,8 @@ type RunAction = (run: WorkflowRun) => unknown;
 
 /** A fault that lasts until a user ends it. */
 export interface LastingCondition {
+  /** Slow steps whose whole result is stored in the cluster. They run once, and the cases share a snapshot. */
+  readonly prepare?: (run: WorkflowRun) => Promise<void>;
   /** Causes the fault, and returns the action that ends it. */
   readonly start: (run: WorkflowRun) => Promise<RunAction> | RunAction;
   /** Matches a status message that names the fault. */
@@ -35,6 +37,21 @@ const deadlineMs = 45 * minuteMs;
 /** Covers the eviction of the Pods on a lost node, and their replacement. */
 const settlingMs = 8 * minuteMs;
 
+const preparedClouds = new Map<string, Map<LastingCondition, Replay>>();
+
+async function prepareCloud(cloud: WorkflowScenario, kinds: WorkflowUnderTest['kinds'], condition: LastingCondition) {
+  const deployed = await startReplay(cloud, kinds);
+  if (condition.prepare === undefined) return deployed;
+  const replays = preparedClouds.get(cloud.title) ?? new Map<LastingCondition, Replay>();
+  preparedClouds.set(cloud.title, replays);
+  if (!replays.has(condition)) {
+    const run = await runReplay(deployed, condition.prepare);
+    if (run.problems.length > 0) throw new Error(`cannot prepare the condition: ${run.problems.join('\n')}`);
+    replays.set(condition, { ...deployed, from: run.snapshot() });
+  }
+  return replays.get(condition)!;
+}
+
 /** Returns the outcome of the operation, and the violated invariants. */
 export async function replayDuringCondition(
   cloud: WorkflowScenario,
@@ -44,7 +61,7 @@ export async function replayDuringCondition(
 ): Promise<{ outcome: string; problems: readonly string[] }> {
   const problems: string[] = [];
   let outcome = '';
-  const finished = await runReplay(await startReplay(cloud, kinds), async (run) => {
+  const finished = await runReplay(await prepareCloud(cloud, kinds, condition), async (run) => {
     const listResources = () => kinds.flatMap(({ type }): readonly StoredResource[] => run.list(type));
     const isAvailable = (cr: StoredResource) => conditionOf(cr, 'Available')?.status === 'True';
     const end = await condition.start(run);
@@ -58,15 +75,15 @@ export async function replayDuringCondition(
       const cr = run.cr(operation.kind);
       const { stall = { type: 'Stalled', status: 'True' } } = operation;
       const { status, message = '' } = conditionOf(cr, stall.type) ?? {};
-      outcome =
-        status === stall.status && condition.blocker.test(message) ? 'stalls' : `waits: ${cr.status?.waitingFor}`;
+      if (status !== stall.status) outcome = `waits: ${cr.status?.waitingFor}`;
+      else outcome = condition.blocker.test(message) ? 'stalls' : `stalls with another cause: ${message}`;
     }
     await run.waitFor(() => listLost().length === 0, settlingMs);
     for (const { kind, status } of listLost()) problems.push(`${kind} became unavailable: ${status?.waitingFor}`);
 
     await run.act(end);
     await run.finish();
-    if (outcome !== 'completes' && !isDone()) problems.push('the operation does not complete after the fault');
+    if (!isDone()) problems.push('the operation is incomplete after the fault');
   });
   return { outcome, problems: [...problems, ...finished.problems] };
 }

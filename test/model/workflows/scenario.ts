@@ -41,6 +41,8 @@ export interface ScenarioSetup {
   readonly namespaceLabels?: Readonly<Record<string, string>>;
   /** If set, the cluster starts with only a control plane named `c`, and has everything that backups and restores need. */
   readonly hasBackups?: true;
+  /** One evaluation in this many is repeated without the observation cache. The default depends on the tier. */
+  readonly cacheComparisonInterval?: number;
 }
 
 /**

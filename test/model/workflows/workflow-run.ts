@@ -328,7 +328,7 @@ export class WorkflowRun implements ScenarioCluster {
       if (kind === observedKind && from.startsWith(`${workflow}.`) && !this.#isInterrupted)
         this.transitions.add(shortTransitionName({ from, to }));
     };
-    const observe = compareWithUncached();
+    const observe = compareWithUncached(undefined, this.#options.cacheComparisonInterval);
     createOperator({
       client: this.#rejectWritesWhileFrozen(createFaultyClient(process, this.#network, this.world.client())),
       clock: process.clock,

@@ -288,9 +288,10 @@ export function createReadinessVerifier(ctx: InvariantContext): ReadinessVerifie
         return `${formatKindAndName(managed)} exists but is not in the control plane spec`;
       if (componentSpec === undefined) continue;
       if (managed === undefined) return `there is no ${kind}`;
-      const desired = {
+      const desired: Readonly<Record<string, unknown>> = {
         ...componentSpec,
         ...(getPath(controlPlane, 'spec', 'availability') === 'HA' ? haDefaults[kind] : {}),
+        ...(componentSpec['replicas'] !== undefined && { replicas: componentSpec['replicas'] }),
       };
       const field = Object.keys(desired).find(
         (name) => !isDeepStrictEqual(desired[name], getPath(managed, 'spec', name)),

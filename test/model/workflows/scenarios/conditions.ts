@@ -1,10 +1,11 @@
 /** The lasting faults of a cloud with compute nodes, the operations to run during them, and the expected outcomes. */
 
-import { Builtin } from '../../../../src/kube/object.ts';
+import { Builtin, type KubeObject } from '../../../../src/kube/object.ts';
 import { Label } from '../../../../src/machines/engine/annotations.ts';
-import { Annotation } from '../../../../src/machines/openstack/operator.ts';
 import { rejectionExitCode } from '../../../../src/machines/openstack/service/check-job.ts';
+import { getPath } from '../../../simulation/invariant-context.ts';
 import { backupSpec, confirmRestore, restoreSpec } from '../../../support/backup-cloud.ts';
+import { sampledInterval } from '../../../support/cache-comparison.ts';
 import { computeNodeTaint, networkNodeLabel, nodeOf } from '../../../support/compute-cluster.ts';
 import { startDrain } from '../../../support/drain.ts';
 import { isReady, namespace } from '../../../support/test-cluster.ts';
@@ -12,6 +13,10 @@ import { getKindByName } from '../../suite.ts';
 import type { LastingCondition, Outcome, RequestedOperation } from '../conditions.ts';
 import type { WorkflowScenario } from '../scenario.ts';
 import type { WorkflowRun } from '../workflow-run.ts';
+import { rotate } from './rotation.ts';
+import { switchToUserCA } from './tls.ts';
+
+export type Availability = 'Single' | 'HA';
 
 const controlPlane = 'OpenStackControlPlane';
 const [oldRelease, newRelease] = ['2025.2', '2026.1'];
@@ -20,7 +25,7 @@ const tolerations = [{ key: computeNodeTaint.key, operator: 'Exists' }];
 const onControlNodes = { nodeSelector: { role: 'control' }, tolerations };
 
 /** Returns a cloud with three control nodes and three compute nodes. */
-export function cloudWith(availability: 'Single' | 'HA'): WorkflowScenario {
+export function cloudWith(availability: Availability): WorkflowScenario {
   const sections = {
     ovnNetwork: onControlNodes,
     neutron: onControlNodes,
@@ -38,6 +43,8 @@ export function cloudWith(availability: 'Single' | 'HA'): WorkflowScenario {
     settings: { allowPrivileged: true },
     namespaceLabels: { 'pod-security.kubernetes.io/enforce': 'privileged' },
     hasBackups: true,
+    // The tests of each workflow already compare all evaluations, which takes most of their time.
+    cacheComparisonInterval: sampledInterval,
     start: () => undefined,
   };
 }
@@ -45,6 +52,7 @@ export function cloudWith(availability: 'Single' | 'HA'): WorkflowScenario {
 const edit = (run: WorkflowRun, spec: object) => run.patch(controlPlane, { spec });
 const listPods = (run: WorkflowRun, prefix: string) =>
   run.list(Builtin.Pod).filter(({ metadata }) => metadata.name.startsWith(prefix) && !metadata.deletionTimestamp);
+const isComputeAgent = ({ metadata }: KubeObject) => metadata.labels?.[Label.component] === 'compute-node';
 
 function badEdit(change: object, revert: object, blocker: RegExp, setUp?: (run: WorkflowRun) => unknown) {
   const start = async (run: WorkflowRun) => {
@@ -101,7 +109,7 @@ export const conditions = {
       await admin.delete(Builtin.Secret, ref);
       return () => admin.create(Builtin.Secret, { ...secret, metadata: { ...ref, labels: secretLabels, annotations } });
     },
-    blocker: /c-barbican-kek/,
+    blocker: /c-barbican-kek|Pod\/c-barbican-api-\S+ to be replaced/,
   },
   'rejected Pod creation': injectFault(() => 'webhook-dead', /dead\.sandbox\.example/),
   'a lost compute node': injectFault(() => 'node-lost:n3', /n3/),
@@ -113,19 +121,16 @@ export const conditions = {
   }, /Pod\/c-/),
   'a broken node agent': {
     start: ({ world }) =>
-      world.overridePodBehavior(
-        (pod) => pod.metadata.labels?.[Label.component] === 'compute-node' && nodeOf(pod) === 'n3',
-        { neverReady: true },
-      ),
-    blocker: /Nova\/c-nova/,
+      world.overridePodBehavior((pod) => isComputeAgent(pod) && nodeOf(pod) === 'n3', { neverReady: true }),
+    blocker: /Nova\/c-nova|Node\/n3/,
   },
   'a crashing Barbican': {
     start: ({ world }) =>
       world.overridePodBehavior(({ metadata }) => metadata.name.startsWith('c-barbican-api'), { crash: true }),
-    blocker: /Barbican\/c-barbican/,
+    blocker: /Barbican\/c-barbican|Pod\/c-barbican-api/,
   },
   'a rolled-back migration': {
-    start: async (run) => {
+    prepare: async (run) => {
       const isMigration = ({ metadata }: { metadata: { name: string } }) => metadata.name.includes('glance-db-sync');
       const repair = run.world.overridePodBehavior(isMigration, { exitCode: 1 });
       await edit(run, { release: newRelease });
@@ -134,33 +139,80 @@ export const conditions = {
       await run.finish();
       repair();
       await run.act(() => undefined);
-      return () => undefined;
     },
+    start: () => () => undefined,
     blocker: /Glance/,
   },
 } satisfies Record<string, LastingCondition>;
 
 const hasSucceeded = (run: WorkflowRun, kind: string) => () => run.cr(kind).status?.state === 'Succeeded';
+const isIdle = (run: WorkflowRun, kind: string, workflow: string) =>
+  (run.cr(kind).status?.workflows ?? []).every(({ name }) => name !== workflow);
+const areReady = (pods: readonly KubeObject[], matches: (pod: KubeObject) => boolean) =>
+  pods.length > 0 && pods.every((pod) => isReady(pod) && matches(pod));
+const readSecret = (run: WorkflowRun, name: string) =>
+  run.world.api.find(Builtin.Secret, { namespace, name })?.['data'] ?? {};
+const listApis = (run: WorkflowRun) =>
+  ['Keystone', 'Glance', 'Placement', 'Neutron', 'Nova', 'Barbican'].map((kind) => run.cr(kind));
+
+const teamLabel = { podLabels: { team: 'a' } };
+const hasTeamLabel = ({ metadata }: KubeObject) => metadata.labels?.['team'] !== undefined;
+
+/** A rotation that changes a Secret and then replaces the Pods with the name prefix `pods`. */
+function rotation(kind: string, workflow: string, target: string, pods: string): RequestedOperation {
+  const start = async (run: WorkflowRun) => {
+    const read = () => JSON.stringify(readSecret(run, `${run.cr(kind).metadata.name}-${target}`));
+    const [before, oldPods] = [read(), listPods(run, pods).map(({ metadata }) => metadata.uid)];
+    await rotate(kind, target)(run);
+    return () =>
+      isIdle(run, kind, workflow) &&
+      read() !== before &&
+      areReady(listPods(run, pods), ({ metadata }) => !oldPods.includes(metadata.uid));
+  };
+  return { kind, start };
+}
+
+/** An edit of the control plane's spec. */
+function specChange(spec: object, isApplied: (run: WorkflowRun) => boolean): RequestedOperation {
+  const start = async (run: WorkflowRun) => {
+    await edit(run, spec);
+    return () => isApplied(run);
+  };
+  return { kind: controlPlane, start };
+}
+
+const labelPlacement = specChange({ placement: teamLabel }, (run) =>
+  areReady(listPods(run, 'c-placement-api'), hasTeamLabel),
+);
 
 export const operations = {
-  edit: {
+  edit: labelPlacement,
+  'reverted edit': {
     kind: controlPlane,
     start: async (run) => {
-      await edit(run, { placement: { podLabels: { team: 'a' } } });
-      return () => listPods(run, 'c-placement-api').every((pod) => pod.metadata.labels?.['team'] && isReady(pod));
+      await run.waitFor(await labelPlacement.start(run), 300_000);
+      await edit(run, { placement: { podLabels: null } });
+      const getDeployment = () => run.world.api.get(Builtin.Deployment, { namespace, name: 'c-placement-api' });
+      return () =>
+        getPath(getDeployment(), 'spec', 'template', 'metadata', 'labels', 'team') === undefined &&
+        areReady(listPods(run, 'c-placement-api'), (pod) => !hasTeamLabel(pod));
     },
   },
-  rotation: {
-    kind: 'Placement',
+  // The faults of a compute node are on n3.
+  'node rollout': specChange({ nova: teamLabel }, (run) =>
+    ['n1', 'n2'].every((node) => {
+      const pods = listPods(run, 'c-nova-').filter((pod) => isComputeAgent(pod) && nodeOf(pod) === node);
+      return areReady(pods, hasTeamLabel);
+    }),
+  ),
+  'password rotation': rotation('Placement', 'PasswordRotation', 'db-password', 'c-placement-api'),
+  'credential rotation': rotation('Nova', 'CredentialRotation', 'broker-user', 'c-nova-conductor'),
+  'key rotation': {
+    kind: 'Barbican',
     start: async (run) => {
-      const read = () => run.world.api.get(Builtin.Secret, { namespace, name: 'c-placement-db-password' })['data'];
-      const listUids = () => listPods(run, 'c-placement-api').map(({ metadata }) => metadata.uid);
-      const [before, oldPods] = [JSON.stringify(read()), listUids()];
-      await run.patch('Placement', { metadata: { annotations: { [Annotation.rotate]: 'db-password=1' } } });
-      return () =>
-        JSON.stringify(read()) !== before &&
-        listUids().every((uid) => !oldPods.includes(uid)) &&
-        isReady(run.cr('Placement'));
+      await rotate('Barbican', 'kek')(run);
+      const listKeys = () => Object.keys(readSecret(run, 'c-barbican-kek')).toSorted();
+      return () => listKeys().join() === 'kek,retired-kek';
     },
   },
   drain: {
@@ -190,33 +242,91 @@ export const operations = {
       return hasSucceeded(run, 'OpenStackRestore');
     },
   },
-  upgrade: {
+  upgrade: specChange({ release: newRelease }, (run) => run.cr(controlPlane).status?.['release'] === newRelease),
+  'infrastructure upgrade': specChange(
+    Object.fromEntries(['mariadb', 'rabbitmq', 'ovnNetwork'].map((section) => [section, { release: newRelease }])),
+    (run) =>
+      ['RabbitMQ', 'OVNNetwork'].every((kind) => isIdle(run, kind, 'Upgrade')) &&
+      ['c-mariadb-0', 'c-rabbitmq-0', 'c-ovn-sb-db-0', 'c-ovn-northd'].every((name) =>
+        areReady(listPods(run, name), (pod) =>
+          String(getPath(pod, 'spec', 'containers', '0', 'image')).includes(newRelease),
+        ),
+      ),
+  ),
+  // Memcached is the last component that switches.
+  'HA conversion': specChange(
+    { availability: 'HA' },
+    (run) => isIdle(run, controlPlane, 'HARollout') && listPods(run, 'c-memcached').filter(isReady).length === 2,
+  ),
+  'cluster scale-down': specChange({ rabbitmq: { replicas: 1 } }, (run) => {
+    const members = listPods(run, 'c-rabbitmq-').filter(({ metadata }) => /-\d$/.test(metadata.name));
+    return members.length === 1 && members.every(isReady);
+  }),
+  'TLS migration': specChange(
+    { tls: { enabled: false } },
+    (run) => isIdle(run, controlPlane, 'TLSMigration') && listApis(run).every((api) => !getPath(api, 'spec', 'tls')),
+  ),
+  'API CA rollover': {
     kind: controlPlane,
     start: async (run) => {
-      await edit(run, { release: newRelease });
-      return () => run.cr(controlPlane).status?.['release'] === newRelease;
+      const readBundle = (api: KubeObject) => String(getPath(api, 'spec', 'tls', 'caBundle'));
+      const oldCA = readBundle(run.cr('Keystone')).trim();
+      await switchToUserCA(run);
+      return () =>
+        isIdle(run, controlPlane, 'CARollover') && listApis(run).every((api) => !readBundle(api).includes(oldCA));
     },
   },
+  'database CA rollover': rotation('MariaDB', 'CARollover', 'tls-ca', 'c-placement-api'),
 } satisfies Record<string, RequestedOperation>;
 
-type OperationName = keyof typeof operations;
+export type ConditionName = keyof typeof conditions;
+export type OperationName = keyof typeof operations;
+
+/** The operations that only one type of cloud supports. */
+export const requiredAvailability: Readonly<Partial<Record<OperationName, Availability>>> = {
+  'HA conversion': 'Single',
+  'cluster scale-down': 'HA',
+};
+
+/** These operations change the spec of every OpenStack service. */
+const serviceChanges = ['upgrade', 'HA conversion', 'TLS migration', 'API CA rollover'] as const;
 
 /** The operations that need the broken part, and therefore stall. All others must complete. */
-const stalls: Readonly<Record<keyof typeof conditions, readonly OperationName[]>> = {
-  'a held Keystone selector': ['upgrade'],
-  'a held Nova selector': ['upgrade'],
-  'a rejected Keystone option': ['upgrade'],
-  'a held MariaDB image': ['upgrade'],
-  'an invalid spec': ['edit', 'upgrade'],
-  'a missing Secret': ['backup', 'restore', 'upgrade'],
-  'rejected Pod creation': ['edit', 'rotation', 'drain', 'backup', 'restore', 'upgrade'],
+const stalls: Readonly<Record<ConditionName, readonly OperationName[]>> = {
+  'a held Keystone selector': serviceChanges,
+  'a held Nova selector': [...serviceChanges, 'node rollout'],
+  'a rejected Keystone option': serviceChanges,
+  'a held MariaDB image': ['upgrade', 'infrastructure upgrade', 'HA conversion'],
+  'an invalid spec': [...serviceChanges, 'edit', 'node rollout', 'infrastructure upgrade', 'cluster scale-down'],
+  'a missing Secret': [...serviceChanges, 'key rotation', 'backup', 'restore', 'database CA rollover'],
+  'rejected Pod creation': (Object.keys(operations) as OperationName[]).filter(
+    (name) => name !== 'reverted edit' && name !== 'cluster scale-down',
+  ),
   'a lost compute node': [],
-  'a lost control node': ['restore', 'upgrade'],
-  'a broken node agent': ['restore', 'upgrade'],
-  'a crashing Barbican': ['restore', 'upgrade'],
+  'a lost control node': [...serviceChanges, 'key rotation', 'restore', 'infrastructure upgrade'],
+  'a broken node agent': [...serviceChanges, 'credential rotation', 'restore'],
+  'a crashing Barbican': [...serviceChanges, 'key rotation', 'restore', 'database CA rollover'],
   'a rolled-back migration': [],
 };
 
-export function expectedOutcome(condition: keyof typeof conditions, operation: OperationName): Outcome {
-  return stalls[condition].includes(operation) ? 'stalls' : 'completes';
+/**
+ * In a highly available cloud, every control node runs a member of MariaDB, RabbitMQ and OVN. These operations change
+ * one of those clusters or its users, and wait until it has all of its members (ADRs 28 and 32).
+ */
+const stallsWithoutMember: readonly OperationName[] = [
+  'password rotation',
+  'credential rotation',
+  'cluster scale-down',
+  'database CA rollover',
+];
+
+export function expectedOutcome(
+  condition: ConditionName,
+  operation: OperationName,
+  availability: Availability,
+): Outcome {
+  const hasLostMember = availability === 'HA' && condition === 'a lost control node';
+  return [...stalls[condition], ...(hasLostMember ? stallsWithoutMember : [])].includes(operation)
+    ? 'stalls'
+    : 'completes';
 }

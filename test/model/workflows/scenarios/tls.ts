@@ -18,7 +18,7 @@ const [enable, disable] = [setTls({ enabled: true }), setTls({ enabled: false })
 const toggle: ScenarioAction = (cluster) =>
   (getPath(cluster.cr(kind), 'spec', 'tls', 'enabled') === true ? disable : enable)(cluster);
 
-async function switchToUserCA(cluster: ScenarioCluster): Promise<void> {
+export async function switchToUserCA(cluster: ScenarioCluster): Promise<void> {
   const { certificate, key } = await createTestCa();
   const data = { 'tls.crt': btoa(certificate), 'tls.key': btoa(key) };
   const metadata = { namespace, name: `user-ca-${cluster.now()}` };
