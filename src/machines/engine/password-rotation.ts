@@ -2,7 +2,7 @@ import * as z from 'zod';
 import type { KubeObject } from '../../kube/object.ts';
 import type { ManagedResource, Observation } from './managed-resource.ts';
 import { cachedPerContext, type RenderContext } from './render-context.ts';
-import { dependencyNotReady } from './status/dependencies.ts';
+import { dependencyNotReady, isServingWithHeldChange } from './status/dependencies.ts';
 import { defineWorkflow, type Workflow } from './workflow.ts';
 import { isPauseRequest } from './annotations.ts';
 import { defineEntry, withEntries } from './checkpoint-entry.ts';
@@ -167,7 +167,9 @@ function findBlocker<Spec>(scope: RenderContext<Spec>, dependents: readonly Kube
   const unhealthy =
     scope.findUnhealthyStep() ??
     dependents
-      .map((object) => dependencyNotReady(scope.operator, { kind: object.kind, name: object.metadata.name, object }))
+      .map((object) => ({ kind: object.kind, name: object.metadata.name, object }))
+      .filter((dependent) => !isServingWithHeldChange(dependent))
+      .map((dependent) => dependencyNotReady(scope.operator, dependent))
       .find((status) => status !== undefined);
   return unhealthy && { reason: 'RolloutBlocked', message: unhealthy.message };
 }

@@ -218,6 +218,16 @@ it('reverts drift while an invalid spec has stopped an upgrade', async () => {
   expect(get(Builtin.Deployment, 'cloud-placement-api')?.metadata.generation).toBe(1);
 });
 
+it('rotates the password of RabbitMQ while a change of a client is held', async () => {
+  const { hold, admin, typeOf, get, until } = await startCloud();
+  const read = () => get(Builtin.Secret, 'cloud-rabbitmq-credentials')?.data?.['password'];
+  const before = read();
+  await hold({ nova: { nodeSelector: { role: 'contrl' } } });
+  const metadata = { annotations: { [Annotation.rotate]: 'password=1' } };
+  await admin.mergePatch(typeOf('RabbitMQ'), { namespace, name: 'cloud-rabbitmq' }, { metadata });
+  await until(() => read() !== before);
+});
+
 it('applies a rejected option if the config check is skipped', async () => {
   const { world, patch, until, untilReady, message, get } = await startCloud();
   const rejection = { exitCode: rejectionExitCode, terminationMessage: "option '[DEFAULT] debug' is not a boolean" };
