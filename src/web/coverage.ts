@@ -21,12 +21,15 @@ export interface TransitionCoverage {
   readonly byStatusRestore: readonly string[];
 }
 
+/** The model-based tests cover only provisioning and deletion. The workflows have their own generated tests. */
+const isProvisioning = (state: string): boolean => !state.includes('.') || state.startsWith('Deleting.');
+
 /**
- * Returns a hash of the source, target and guard of every edge. The hash does not depend on which Kubernetes objects
- * the state machine manages.
+ * Returns a hash of the source, target and guard of every edge that the model-based tests cover. The hash depends
+ * neither on the workflows nor on which Kubernetes objects the state machine manages.
  */
 export function hashTransitions({ edges }: { edges: readonly Record<'from' | 'to' | 'label', string>[] }): string {
-  const lines = edges.map(({ from, to, label }) => `${from}>${to} ${label}`).toSorted();
+  const lines = edges.flatMap(({ from, to, label }) => (isProvisioning(to) ? `${from}>${to} ${label}` : [])).toSorted();
   return createHash('sha256').update(lines.join('\n')).digest('hex').slice(0, 12);
 }
 
@@ -57,9 +60,6 @@ export function buildCoverageOverlay(
   { byClusterChange, byStatusRestore }: TransitionCoverage,
 ): DiagramOverlay {
   const covered = new Set([...byClusterChange, ...byStatusRestore]);
-  // Mark only provisioning and deletion edges, because the model-based tests cover only those. Workflows (operations
-  // that run in parallel with provisioning) are tested separately.
-  const isProvisioning = (state: string): boolean => !state.includes('.') || state.startsWith('Deleting.');
   const marks = edges
     .filter(({ to }) => isProvisioning(to))
     .map(({ id, transitions }): [string, EdgeAnnotation] => [

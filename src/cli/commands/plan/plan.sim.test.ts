@@ -79,7 +79,11 @@ describe('kubectl openstack plan', () => {
     [
       'Keystone',
       newImage,
-      { code: 1, jobs: [{ object: 'Job/keystone-db-sync' }], estimatedSeconds: expect.any(Number) },
+      {
+        code: 1,
+        jobs: [{ object: 'Job/keystone-image-check' }, { object: 'Job/keystone-db-sync' }],
+        estimatedSeconds: expect.any(Number),
+      },
     ],
     ['Keystone', { policyOverrides: { a: '!' } }, { code: 1, jobs: [{ isCheck: true }] }],
     ['MariaDB', { podLabels: { a: 'b' } }, { code: 2, downtime: [{ resource: 'Keystone/keystone' }] }],
