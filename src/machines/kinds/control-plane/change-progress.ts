@@ -2,18 +2,19 @@
 
 import * as z from 'zod';
 import { createMergePatch } from '../../../kube/foreign-fields.ts';
-import { refOf, type KubeObject } from '../../../kube/object.ts';
+import { type KubeObject, omitUndefined } from '../../../kube/object.ts';
 import { isSameInputValue, type CheckpointPatch } from '../../engine/checkpoint.ts';
 import { defineEntryPerResource } from '../../engine/checkpoint-entry.ts';
 import { unkeyedHash } from '../../engine/digest.ts';
 import { lifecycleOf } from '../../engine/machine/machine-input.ts';
-import type { Action, Observation } from '../../engine/managed-resource.ts';
+import type { Action, ManagedResource, Observation } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { isResourceNotReady } from '../../engine/status/dependencies.ts';
 import { readStoredStatus } from '../../engine/status/stored-status.ts';
 import { isCheckSkipped } from '../../resources/workloads/change-checks.ts';
 import type { ComponentChange, ControlPlaneComponent } from './component-resource.ts';
 import { getStoredRevision } from '../../engine/revision.ts';
+import { buildManagedObject } from '../../engine/ownership.ts';
 
 /**
  * A change of one of these fields never waits for its turn, even if other fields do. The upgrade, HA, TLS and CA
@@ -77,21 +78,24 @@ export function describeChange(
   return readStoredStatus(live)?.observedGeneration === live.metadata.generation ? 'Accepted' : 'NotAccepted';
 }
 
+const isUpdate = (action: Action | undefined): boolean =>
+  action !== undefined && 'cause' in action && action.cause === 'desiredState';
+
 /** Compares a deployed component with its recorded progress. `observation` includes its pending update. */
 export function observeProgress<Spec>(
   scope: RenderContext<Spec>,
   component: ControlPlaneComponent<Spec>,
+  resource: ManagedResource<Spec>,
   live: KubeObject,
   observation: Observation,
 ): ComponentProgress {
   const { action, available } = observation;
   const applied = live.metadata.annotations?.[scope.operator.annotations.applied];
   const isReady = !isResourceNotReady(live);
-  // After the loss of the status, a component that only waits for a dependency has no edit of its own to finish.
-  const isSettled = isReady || (scope.statusCheckpoint === undefined && isWaitingForDependency(live));
-  const readyDigest = isSettled ? applied : scope.checkpoint.digests[readyKey(component.id)];
+  const readyDigest =
+    isReady || isWaitingAfterStatusLoss(scope, live) ? applied : scope.checkpoint.digests[readyKey(component.id)];
   const wasReady = isSameInputValue(readyDigest, applied);
-  const isPending = action !== undefined && 'cause' in action && action.cause === 'desiredState';
+  const isPending = isUpdate(action);
   const previous = changeEntry(component.id).read(scope.checkpoint);
   // Pausing a component that the change has taken down must not release that change to the others.
   const isSkipped = lifecycleOf(scope.operator, live) === 'paused' && available === true;
@@ -107,7 +111,7 @@ export function observeProgress<Spec>(
     isUpdating: !wasReady && (readyDigest !== undefined || !isPending),
   });
   if (!isPending || (change.mayRepair && change === previous)) return { readyDigest, change, isSkipped };
-  const update = splitUpdate(component, live, desired);
+  const update = splitUpdate(scope, component, live, desired, resource);
   const progress = { readyDigest, change: update.isQueued ? { ...change, isOrdered: true } : change, isSkipped };
   return change.mayRepair || isCheckSkipped(scope, 'order') ? progress : { ...progress, ...update };
 }
@@ -133,9 +137,12 @@ function updateChange(
   };
 }
 
-function isWaitingForDependency(live: KubeObject): boolean {
+/** After the loss of the status, a component that only waits for a dependency has no edit of its own to finish. */
+function isWaitingAfterStatusLoss({ statusCheckpoint }: RenderContext<unknown>, live: KubeObject): boolean {
   const { cause, observedGeneration } = readStoredStatus(live) ?? {};
-  return cause?.needs === 'Dependency' && observedGeneration === live.metadata.generation;
+  return (
+    statusCheckpoint === undefined && cause?.needs === 'Dependency' && observedGeneration === live.metadata.generation
+  );
 }
 
 /** Returns false for a component that serves requests and only reports the fault of a dependency. */
@@ -143,11 +150,13 @@ function isComponentFailing(live: KubeObject, { isFault, available }: Observatio
   return isFault === true && (available === false || readStoredStatus(live)?.cause?.needs !== 'Dependency');
 }
 
-/** Queues an update, unless it changes only `unorderedFields`. Those fields of a queued update become a patch. */
+/** Queues an update, unless it changes only `unorderedFields`. Those fields of a queued update are applied first. */
 function splitUpdate<Spec>(
-  { kind }: ControlPlaneComponent<Spec>,
+  scope: RenderContext<Spec>,
+  { id, kind }: ControlPlaneComponent<Spec>,
   live: KubeObject,
   desired: object | undefined,
+  resource: ManagedResource<Spec>,
 ): Pick<ComponentProgress, 'isQueued' | 'unorderedUpdate'> {
   const [before, after] = [live['spec'], desired].map((spec) => kind.declaration.spec.safeParse(spec).data);
   if (before === undefined || after === undefined) return { isQueued: true };
@@ -160,12 +169,21 @@ function splitUpdate<Spec>(
   const unordered = changes.filter(([field]) => unorderedFields.test(field) || imageFields.includes(field));
   if (unordered.length === 0) return { isQueued: true };
   if (unordered.length === changes.length) return { isQueued: false };
-  const { uid, resourceVersion } = live.metadata;
+  const { uid = '', resourceVersion, annotations = {} } = live.metadata;
+  const { applied } = scope.operator.annotations;
+  const fields = unordered.map(([field]) => [field, Reflect.get(desired ?? {}, field) as unknown]);
+  const spec = omitUndefined({
+    ...(live['spec'] as object),
+    ...(isScaledExternally && { replicas: undefined }),
+    ...Object.fromEntries(fields),
+  });
+  // A merge patch would become a second owner of the fields, and a later apply could then not remove them.
   const unorderedUpdate: Action = {
-    verb: 'patch',
+    verb: 'apply',
     type: kind.type,
-    ref: refOf(live),
-    patch: { metadata: { uid, resourceVersion }, spec: Object.fromEntries(unordered) },
+    object: { ...buildManagedObject(scope, resource, id, { [applied]: annotations[applied] ?? '' }), spec },
+    uid,
+    resourceVersion,
     cause: 'desiredState',
     why: `updating ${unordered.map(([field]) => `spec.${field}`).join(', ')} ahead of the other changes`,
   };

@@ -162,6 +162,6 @@ function observerOf(component: ControlPlaneComponent<ControlPlaneSpec>, resource
     const live = scope.lookup.get(resource.type, { namespace: scope.namespace, name: target.name });
     if (live === undefined || !component.isEnabled(scope.cr.spec) || !hasBeenDeployed(live))
       return { observation, target };
-    return { observation, target, ...observeProgress(scope, component, live, observation) };
+    return { observation, target, ...observeProgress(scope, component, resource, live, observation) };
   });
 }
