@@ -120,7 +120,9 @@ function findUnpassedCheck({ operator }: KindDefinition, cr: StoredResource, res
     const isRecreated = action?.verb === 'create' && (action.isRecreation === true || cr.status?.machine === undefined);
     return changeHold !== undefined || (wasHeld && isRecreated && managed.desiredImage !== undefined);
   });
-  return unpassed.find(({ observation }) => observation.stalled === true) ?? unpassed[0];
+  const failed = unpassed.filter(({ observation }) => observation.stalled === true);
+  // A held workload can explain why the Job of a check cannot run, for example with a wrong selector.
+  return failed.find(({ observation }) => observation.changeHold !== undefined) ?? failed[0] ?? unpassed[0];
 }
 
 /** Adds the check of the newest spec to the state of the accepted revision. The progress of the steps is unchanged. */
