@@ -62,8 +62,9 @@ describe("the rotation of Keystone's credential keys", () => {
     await until(() => '-1' in keys());
     await restore('r', { backupRef: 'b' });
     await until(() => isReady(cr('OpenStackRestore', 'r')));
-    await untilRetired('-3');
-    expect(keys()).toEqual({ ...current, '-3': old });
+    // The restore has undone the unfinished second rotation, so that rotation runs again after the first.
+    await untilRetired('-4');
+    expect(keys()).toEqual({ 0: current[0], 1: expect.any(String), '-3': old, '-4': current[1] });
   });
 
   it.each(['-1', '-2'])(
