@@ -125,7 +125,7 @@ function updateChange(
   current: { generation: number; specHash: string; isPending: boolean; isFailing: boolean; isUpdating: boolean },
 ): UnfinishedChange {
   const { generation, specHash, isPending, isFailing, isUpdating } = current;
-  // An update of only the annotations reopens a finished change.
+  // A pending update reopens a finished change, even if the desired spec is the same.
   if (previous?.specHash === specHash && (previous.firstGeneration > 0 || !isPending)) return previous;
   const hasOlderFault = isFailing && (previous === undefined ? !isUpdating : previous.lastGeneration === 0);
   return {
@@ -167,8 +167,8 @@ function splitUpdate<Spec>(
   // A release must not run with the images of another one.
   const imageFields = changes.some(([field]) => field === 'release') ? ['image', 'imagePins'] : [];
   const unordered = changes.filter(([field]) => unorderedFields.test(field) || imageFields.includes(field));
-  if (unordered.length === 0) return { isQueued: true };
   if (unordered.length === changes.length) return { isQueued: false };
+  if (unordered.length === 0) return { isQueued: true };
   const { uid = '', resourceVersion, annotations = {} } = live.metadata;
   const { applied } = scope.operator.annotations;
   const fields = unordered.map(([field]) => [field, Reflect.get(desired ?? {}, field) as unknown]);

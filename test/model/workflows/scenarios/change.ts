@@ -39,6 +39,7 @@ export const changeScenarios: readonly WorkflowScenario[] = [
     title: 'edit that waits for a backup',
     specs: { [kind]: { release: '2025.1', backupBeforeUpgrade: {} } },
     start: blockedUntil({ placement: { podLabels: { team: 'a' } }, mariadb: { release: '2026.1' } }, recordBackup),
+    actions: { revert: edit({ placement: { podLabels: null }, mariadb: { release: null } }) },
   },
   {
     kind,
