@@ -10,7 +10,7 @@ import { lifecycleOf } from '../../engine/machine/machine-input.ts';
 import type { Action, ManagedResource, Observation } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { isResourceNotReady } from '../../engine/status/dependencies.ts';
-import { readStoredStatus } from '../../engine/status/stored-status.ts';
+import { readStoredStatus, type StoredResource } from '../../engine/status/stored-status.ts';
 import { isCheckSkipped } from '../../resources/workloads/change-checks.ts';
 import type { ComponentChange, ControlPlaneComponent } from './component-resource.ts';
 import { getStoredRevision } from '../../engine/revision.ts';
@@ -154,11 +154,11 @@ function isComponentFailing(live: KubeObject, { isFault, available }: Observatio
 function splitUpdate<Spec>(
   scope: RenderContext<Spec>,
   { id, kind }: ControlPlaneComponent<Spec>,
-  live: KubeObject,
+  live: StoredResource,
   desired: object | undefined,
   resource: ManagedResource<Spec>,
 ): Pick<ComponentProgress, 'isQueued' | 'unorderedUpdate'> {
-  const [before, after] = [live['spec'], desired].map((spec) => kind.declaration.spec.safeParse(spec).data);
+  const [before, after] = [live.spec, desired].map((spec) => kind.declaration.spec.safeParse(spec).data);
   if (before === undefined || after === undefined) return { isQueued: true };
   const isScaledExternally = kind.plan.scaleTarget !== undefined && !('replicas' in (desired ?? {}));
   const changes = Object.entries(createMergePatch(before, after) as object).filter(
@@ -173,7 +173,7 @@ function splitUpdate<Spec>(
   const { applied } = scope.operator.annotations;
   const fields = unordered.map(([field]) => [field, Reflect.get(desired ?? {}, field) as unknown]);
   const spec = omitUndefined({
-    ...(live['spec'] as object),
+    ...live.spec,
     ...(isScaledExternally && { replicas: undefined }),
     ...Object.fromEntries(fields),
   });
