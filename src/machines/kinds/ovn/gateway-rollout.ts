@@ -70,10 +70,7 @@ export function defineGatewayRollout<Spec extends NodeNetworkSpec>(
         (gateways, scope) => mayUpdateOpenVSwitch(gateways, scope) && isUrgent(gateways, 'controller'),
       ),
       'Open vSwitch may restart': when(mayUpdateOpenVSwitch),
-      'ovn-controller may restart': when(
-        (gateways) =>
-          isUrgent(gateways, 'controller') || (gateways.controller.isOutdated && gateways.openVSwitch.isSettled),
-      ),
+      'ovn-controller may restart': when(mayUpdateControllers),
       'gateway Pods outdated': when((gateways) => gateways.openVSwitch.isOutdated || gateways.controller.isOutdated),
     },
     states: {
@@ -107,6 +104,13 @@ export function defineGatewayRollout<Spec extends NodeNetworkSpec>(
 function isUrgent<Spec>(gateways: Gateways<Spec>, name: 'openVSwitch' | 'controller'): boolean {
   const [own, other] = [gateways[name], gateways[name === 'controller' ? 'openVSwitch' : 'controller']];
   return own.isOutdated && (own.rollouts.some(hasStarted) || own.broken > 0 || other.broken >= gateways.count);
+}
+
+/** Kubernetes replaces all unready Pods at once, so the update also waits for Pods that are only briefly unready. */
+function mayUpdateControllers<Spec>(gateways: Gateways<Spec>): boolean {
+  const { openVSwitch, controller } = gateways;
+  if (isUrgent(gateways, 'controller')) return true;
+  return controller.isOutdated && controller.pods.every(isServing) && openVSwitch.isSettled;
 }
 
 function mayUpdateOpenVSwitch<Spec>(gateways: Gateways<Spec>, scope: RenderContext<Spec>): boolean {

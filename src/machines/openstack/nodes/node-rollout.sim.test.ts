@@ -369,6 +369,19 @@ describe('a rollout with maxUnavailable 100%', () => {
       expect(Math.floor((cloud.clock.now() - start + 1000) / 60_000)).toBe(2);
     });
 
+    it('does not update ovn-controller while its Pods are briefly unready, as during a restart of its database', async () => {
+      const recover = cloud.world.overridePodBehavior(({ metadata }) => metadata.name.startsWith('c-ovn-controller'), {
+        neverReady: true,
+      });
+      await cloud.waitFor(() => countWorkingGateways().join() === '0,0');
+      const before = generationOf(eastController);
+      await cloud.change({ ovnNetwork: { podLabels } });
+      await cloud.clock.advance(90_000);
+      expect(generationOf(eastController)).toBe(before);
+      recover();
+      await cloud.waitFor(() => generationOf(eastController) !== before);
+    });
+
     it('makes a new change of ovn-controller wait for Open vSwitch, unless a node joins the group', async () => {
       const before = generationOf(ovs);
       await cloud.change({ ovnNetwork: { podLabels } });
