@@ -226,6 +226,18 @@ describe('OpenStackBackupSchedule', () => {
     expect(names('OpenStackBackup')).toHaveLength(1);
   });
 
+  it('creates another backup if the first one expires before the services are upgraded', async () => {
+    const { apply, controlPlane, names, patch, until, world } = await startCloud();
+    await apply('OpenStackBackupSchedule', 's', { ...backupSpec, schedule: '0 0 1 7 *' });
+    world.overridePodBehavior(({ metadata }) => metadata.name.includes('ovn-image-check'), { runMs: 4 * minute });
+    const backupBeforeUpgrade = { scheduleRef: 's', maxAge: '2m' };
+    await patch('OpenStackControlPlane', 'c', {
+      spec: { release: '2026.1', ovnNetwork: { release: '2026.1' }, backupBeforeUpgrade },
+    });
+    await until(() => controlPlane()?.status?.['release'] === '2026.1' && isReady(controlPlane()));
+    expect(names('OpenStackBackup').length).toBeGreaterThan(1);
+  });
+
   it('reports a control plane that does not exist', async () => {
     const { apply, cr, until } = await startCloud();
     await apply('OpenStackBackupSchedule', 's', { ...backupSpec, schedule: '0 2 * * *', controlPlaneRef: 'typo' });

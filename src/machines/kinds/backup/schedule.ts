@@ -60,15 +60,17 @@ const hasFailed = ({ status }: StoredResource): boolean => ['Retry', 'UserAction
 const isFailing = (backup: StoredResource): boolean =>
   hasFailed(backup) || Object.keys(backup.status?.machine?.attempts ?? {}).length > 0;
 
+const isWaitingForBackup = (scope: Scope): boolean =>
+  getControlPlane(scope)?.status?.workflows?.some(({ state }) => state === waitingForBackupState) === true;
+
 /** Returns an ID of the upgrade that waits for a backup from this schedule, or undefined if there is none. */
 function findWaitingUpgrade(scope: Scope): string | undefined {
   const controlPlane: StoredResource<{ backupBeforeUpgrade?: { scheduleRef?: string } }> | undefined =
     getControlPlane(scope);
-  const { metadata, spec: { backupBeforeUpgrade } = {}, status } = controlPlane ?? {};
-  const isWaitingForBackup = status?.workflows?.some(({ state }) => state === waitingForBackupState) === true;
+  const { metadata, spec: { backupBeforeUpgrade } = {} } = controlPlane ?? {};
   const id = `${metadata?.uid}/${metadata?.generation}`;
   const isNew = upgradeEntry.read(scope.checkpoint) !== id;
-  return backupBeforeUpgrade?.scheduleRef === scope.name && isWaitingForBackup && isNew ? id : undefined;
+  return backupBeforeUpgrade?.scheduleRef === scope.name && isWaitingForBackup(scope) && isNew ? id : undefined;
 }
 
 /** Returns the name suffix of the backup that is due, or undefined. `newest` belongs to the last created backup. */
@@ -126,7 +128,8 @@ export function defineBackupSchedule({ type }: KindDefinition): KindDefinition {
     const entries = {
       ...newestEntry.write(newest),
       ...missedEntry.write(isMissed ? missed : undefined),
-      ...(upgrade && upgradeEntry.write(upgrade)),
+      // One edit can need a second backup, if the upgrade of a server outlasts the first one.
+      ...((upgrade !== undefined || !isWaitingForBackup(scope)) && upgradeEntry.write(upgrade)),
     };
     const common = {
       completed: true,
