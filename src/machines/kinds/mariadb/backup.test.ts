@@ -8,6 +8,9 @@ import {
 } from '../../../../test/support/test-cluster.ts';
 import { mariadb } from './index.ts';
 import { Annotation } from '../../openstack/operator.ts';
+import { createRenderContext } from '../../../../test/support/render-context.ts';
+import { lastBackupEntry, recordLatestBackup } from './backup.ts';
+import type { Observation } from '../../engine/managed-resource.ts';
 
 const hourMs = 3_600_000;
 
@@ -43,4 +46,13 @@ it('BackedUp expires without waiting for a resync, and does not affect Ready', a
   await cloud.clock.advance(20_000);
   expect(backedUpCondition(cloud)).toMatchObject({ status: 'False', reason: 'BackupExpired' });
   expect(conditionOf(cloud.cr('OpenStackControlPlane', 'cloud'), 'Ready')).toMatchObject({ status: 'True' });
+});
+
+it('forgets a recorded backup time that is in the future, because it would hide all later backups', () => {
+  const scope = createRenderContext({
+    kind: 'MariaDB',
+    checkpoint: { entries: lastBackupEntry.write('2099-01-01T00:00:00Z') as Record<string, string> },
+  });
+  const resource = recordLatestBackup({ ...mariadb.managedResources[0]!, observe: () => ({}) as Observation });
+  expect(resource.observe(scope).checkpointPatch?.entries).toStrictEqual(lastBackupEntry.write(undefined));
 });

@@ -5,7 +5,12 @@ import { getControllerRef } from '../../engine/ownership.ts';
 import type { StoredResource } from '../../engine/status/stored-status.ts';
 import type { ConditionInput } from '../../engine/kind.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
-import { declaredBackupTime, describeExternalBackup, lastBackupTime } from '../../openstack/database/backup-time.ts';
+import {
+  declaredBackupTime,
+  describeExternalBackup,
+  lastBackupTime,
+  isInFuture,
+} from '../../openstack/database/backup-time.ts';
 import { backupJob } from '../../openstack/database/database-lock.ts';
 import { durationField } from '../../resources/field-validation.ts';
 import { durationToSeconds } from '../../../kube/time.ts';
@@ -22,7 +27,7 @@ const hourMs = 3_600_000;
 export const lastBackupEntry = defineEntry('last-backup', 'resource', z.string());
 
 /** Returns the time of the latest verified backup since this MariaDB was created. An earlier one may hold other data. */
-function findLatestBackup({ cr, name, lookup, checkpoint }: RenderContext<unknown>): string | undefined {
+function findLatestBackup({ cr, name, lookup, checkpoint, now }: RenderContext<unknown>): string | undefined {
   const resources: readonly StoredResource<{ controlPlaneRef: string }, { backupTime: string }>[] =
     lookup.namespaceResources();
   const times = resources
@@ -31,7 +36,12 @@ function findLatestBackup({ cr, name, lookup, checkpoint }: RenderContext<unknow
     .filter((backup) => getControllerRef(backup)?.kind !== 'OpenStackRestore')
     .flatMap(({ status }) => status?.backupTime ?? [])
     .filter((time) => time >= (cr.metadata.creationTimestamp ?? ''));
-  return [...times, lastBackupEntry.read(checkpoint) ?? []].flat().sort().at(-1);
+  // A time in the future would hide all later backups.
+  return [...times, lastBackupEntry.read(checkpoint) ?? []]
+    .flat()
+    .filter((time) => !isInFuture(Date.parse(time), now))
+    .sort()
+    .at(-1);
 }
 
 /** Makes a resource save the time of the latest backup. */

@@ -9,6 +9,9 @@ import { externalServerOf } from './external-server.ts';
  */
 const clockSkewMs = 10 * 60_000;
 
+/** Returns true if the time of a backup is too late to be correct. Both times are in milliseconds since the epoch. */
+export const isInFuture = (time: number, now: number): boolean => time > now + clockSkewMs;
+
 /** Returns the time that a user has declared for a backup of another tool, or NaN if there is none. */
 export function declaredBackupTime(mariadb: KubeObject): number {
   return Date.parse(mariadb.metadata.annotations?.[Annotation.backedUpAt] ?? '');
