@@ -171,7 +171,8 @@ function observeMove<Spec>(
   }
   const step = buildStep(scope, live, observation.action, kept);
   const newPods = otherPods.filter(({ nodeName = '' }) => batch.includes(nodeName));
-  const report = describeMove(scope, live, { batch, newPods, remaining: kept.length, awaited });
+  const unplaced = isBatchDone(move) && releasable.length === 0 ? working : [];
+  const report = describeMove(scope, live, { batch, newPods, remaining: kept.length, awaited, unplaced });
   const entries = moveEntry(id).write({ batch: [...batch], isCanary });
   // Watches report every other change, but not the end of a soak or the time from which an agent counts as broken.
   const deadlines = [...newPods.map(soakedAt), ...move.ownPods.map(brokenAt)].filter((time) => !hasPassed(scope, time));
@@ -222,6 +223,8 @@ interface MoveProgress {
   readonly batch: readonly string[];
   readonly newPods: readonly CachedPod[];
   readonly remaining: number;
+  /** The nodes that cannot move, because no other group has created a Pod for them. */
+  readonly unplaced: readonly string[];
   /** The move of another group that goes first. */
   readonly awaited: Move | undefined;
 }
@@ -229,7 +232,7 @@ interface MoveProgress {
 function describeMove<Spec>(
   scope: RenderContext<Spec>,
   { metadata: { name } }: DaemonSet,
-  { batch, newPods, remaining, awaited }: MoveProgress,
+  { batch, newPods, remaining, awaited, unplaced }: MoveProgress,
 ): HoldReport {
   const common = { health: 'progressing', isUnneeded: false } as const;
   const lost = nodeNamesOf(newPods.filter((pod) => isPodNodeDown(scope, pod)));
@@ -240,9 +243,11 @@ function describeMove<Spec>(
   const failure = findPodFailure(newPods);
   const cause = awaited
     ? `the nodes that leave DaemonSet/${awaited.live.metadata.name}`
-    : 'the Pods of another node group';
+    : `another node group to create a Pod for ${formatNodeList(unplaced)}. If that lasts, check the taints of the node`;
   const progress =
-    batch.length === 0 ? `is waiting for ${cause}` : `is moving ${formatNodeList(batch)} to another node group`;
+    batch.length === 0 || unplaced.length > 0
+      ? `is waiting for ${cause}`
+      : `is moving ${formatNodeList(batch)} to another node group`;
   const message = `DaemonSet/${name} ${progress} (nodes that have not moved: ${remaining})${failure ? `; ${failure.message}` : ''}`;
   return { ...common, reason: 'RollingOut', message, ...(failure && { isFault: true }) };
 }

@@ -211,6 +211,15 @@ it('renames one-node groups one at a time, and stops at the first disconnected n
   await cloud.waitFor(() => hasMovedTo('c'));
 });
 
+it('names a node that cannot move, because its new group does not tolerate its taint', async () => {
+  cloud = await startComputeCluster();
+  const taints = [{ key: 'gpu', effect: 'NoSchedule' }];
+  await cloud.admin.mergePatch(Builtin.Node, { name: 'n2' }, { spec: { taints } });
+  await cloud.change({ nodeGroups: [rack('a', 'n2')] });
+  await cloud.clock.advance(120_000);
+  expect(cloud.cr('OVNNetwork', 'c-ovn')?.status?.waitingFor).toMatch(/n2.*taints/);
+});
+
 it.each([
   { cloudSize: 'one node', nodes: ['n1'], before: [], after: [rack('a', 'n1')], seconds: 45 },
   { cloudSize: 'two nodes', nodes: ['n1', 'n2'], before: [rack('a', 'n2')], after: [rack('a', 'n1')], seconds: 180 },
