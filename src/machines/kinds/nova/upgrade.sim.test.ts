@@ -11,6 +11,7 @@ import { mentioning } from '../../../../test/support/messages.ts';
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import { recordAt } from '../../../sandbox/json.ts';
 import { Label } from '../../engine/annotations.ts';
+import { podTemplateImages } from '../../engine/images.ts';
 
 const controlServices = ['conductor', 'scheduler', 'api', 'metadata', 'novncproxy'];
 let cloud: TestCluster;
@@ -146,8 +147,11 @@ it.each([
   for (const id of controlServices) await cloud.admin.delete(Builtin.Deployment, { namespace, name: `c-nova-${id}` });
   operator = await cloud.start();
   const conductor = () => cloud.get(Builtin.Deployment, 'c-nova-conductor');
-  await waitFor(() => conductor() !== undefined || conditionOf(nova(), 'Stalled')?.reason === 'IncompatibleRelease');
-  expect(conductor()).toBeUndefined();
+  await waitFor(() => conditionOf(nova(), 'Stalled')?.reason === 'IncompatibleRelease');
+  // The operator can recreate the Deployment from the accepted revision, but never with the old release.
+  await cloud.clock.advance(60_000);
+  expect(podTemplateImages(conductor()).filter((image) => !image.includes(':2026.1'))).toEqual([]);
+  expect(conditionOf(nova(), 'Stalled')?.reason).toBe('IncompatibleRelease');
   await setRelease('2026.1');
   await waitFor(() => isUpgraded('2026.1'));
 });
