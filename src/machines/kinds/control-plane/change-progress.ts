@@ -15,6 +15,7 @@ import { isCheckSkipped } from '../../resources/workloads/change-checks.ts';
 import type { ComponentChange, ControlPlaneComponent } from './component-resource.ts';
 import { getStoredRevision } from '../../engine/revision.ts';
 import { buildManagedObject } from '../../engine/ownership.ts';
+import { haRolloutName } from './ha-rollout.ts';
 
 /**
  * A change of one of these fields never waits for its turn, even if other fields do. The upgrade, HA, TLS and CA
@@ -81,6 +82,12 @@ export function describeChange(
 const isUpdate = (action: Action | undefined): boolean =>
   action !== undefined && 'cause' in action && action.cause === 'desiredState';
 
+/** The HA conversion also changes ordered fields, but its own workflow follows their rollouts. */
+function markOrdered(scope: RenderContext<unknown>, change: UnfinishedChange, { isQueued }: ComponentProgress) {
+  const isEdit = isQueued === true && scope.workflowState<string>({ name: haRolloutName, states: {} }) === 'Idle';
+  return isEdit ? { ...change, isOrdered: true } : change;
+}
+
 /** Compares a deployed component with its recorded progress. `observation` includes its pending update. */
 export function observeProgress<Spec>(
   scope: RenderContext<Spec>,
@@ -112,7 +119,7 @@ export function observeProgress<Spec>(
   });
   if (!isPending || (change.mayRepair && change === previous)) return { readyDigest, change, isSkipped };
   const update = splitUpdate(scope, component, live, desired, resource);
-  const progress = { readyDigest, change: update.isQueued ? { ...change, isOrdered: true } : change, isSkipped };
+  const progress = { readyDigest, change: markOrdered(scope, change, update), isSkipped };
   return change.mayRepair || isCheckSkipped(scope, 'order') ? progress : { ...progress, ...update };
 }
 

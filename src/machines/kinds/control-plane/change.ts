@@ -39,7 +39,9 @@ function hasWork({ change, isQueued, isSkipped }: Member, edit: number): boolean
 /** Returns the generation of the oldest edit that the component still has to receive or to finish. */
 function getOpenEdit(member: Member): number | undefined {
   const { firstGeneration = 0, isOrdered = false } = member.change ?? {};
-  return isOrdered && firstGeneration > 0 && hasWork(member, firstGeneration) ? firstGeneration : undefined;
+  return (isOrdered || member.isQueued === true) && firstGeneration > 0 && hasWork(member, firstGeneration)
+    ? firstGeneration
+    : undefined;
 }
 
 /**

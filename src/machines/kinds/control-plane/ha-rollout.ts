@@ -167,6 +167,9 @@ export interface HaRollout {
   readonly specOverrides: (scope: Scope, kind: string, configured: object) => object;
 }
 
+/** The name of the workflow. */
+export const haRolloutName = 'HARollout';
+
 const switchingState = (kind: string): string => `Switching${kind}`;
 const switchedGuard = (kind: string): string => `${kind} is HA and Ready`;
 
@@ -218,7 +221,7 @@ export function defineHaRollout(
     return [switchingState(kind), { description, runs: [getComponentId(kind)], isSkipped, transitions }] as const;
   });
   const workflow = defineWorkflow<AvailabilitySpec, string, string>({
-    name: 'HARollout',
+    name: haRolloutName,
     description: 'Switches the components of a running control plane to high availability, one at a time.',
     activity: 'Progressing',
     guards: {
