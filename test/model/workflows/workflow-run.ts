@@ -27,6 +27,8 @@ import { createCephKeySecrets } from '../../support/ceph.ts';
 import { checkOutput, createBackupObjects } from '../../support/backup-cloud.ts';
 import { defaultOperatorConfig } from '../../../src/machines/openstack/operator.ts';
 import { compareWithUncached } from '../../support/cache-comparison.ts';
+import { nextWorkflowState } from '../../../src/machines/engine/machine/next-state.ts';
+import type { ObservedState } from '../../../src/machines/engine/observe.ts';
 
 /** The workflow that a run observes, and the cluster in which it runs. */
 export interface RunOptions
@@ -303,10 +305,19 @@ export class WorkflowRun implements ScenarioCluster {
   }
 
   #onEvaluation({ type, plan }: KindDefinition, scope: RenderContext<unknown>): void {
-    const { kind, workflow, stateOf } = this.#options;
-    const states = new Map((plan.workflows ?? []).map((each) => [each.name, scope.workflowState(each)]));
-    for (const [name, state] of states) this.states.add(`${type.kind} ${name}.${state}`);
-    const state = type.kind === kind ? (stateOf?.(scope) ?? states.get(workflow)) : undefined;
+    const { kind, stateOf } = this.#options;
+    for (const each of plan.workflows ?? []) this.states.add(`${type.kind} ${each.name}.${scope.workflowState(each)}`);
+    if (type.kind === kind) this.#enterState(stateOf?.(scope));
+  }
+
+  /** Reads the state from the result, because the engine evaluates two specs while the newest one is not accepted. */
+  #onObserved({ plan }: KindDefinition, { machineInput }: ObservedState): void {
+    const workflow = plan.workflows?.find(({ name }) => name === this.#options.workflow);
+    if (workflow === undefined || this.#options.stateOf !== undefined) return;
+    this.#enterState(nextWorkflowState(workflow, machineInput.workflows?.[workflow.name] ?? {}));
+  }
+
+  #enterState(state: string | undefined): void {
     if (state === undefined) return;
     if (state !== this.#state && this.#shouldStop(state)) this.#unfreeze ??= this.world.pause();
     this.#state = state;
@@ -340,8 +351,11 @@ export class WorkflowRun implements ScenarioCluster {
       log: silentLogger,
       hooks: { onTransition },
       observe: (kind, ...inputs) => {
-        if (kind.type.kind === observedKind && !process.isDead) this.#evaluations++;
-        return observe(kind, ...inputs);
+        const observed = observe(kind, ...inputs);
+        if (kind.type.kind !== observedKind || process.isDead) return observed;
+        this.#evaluations++;
+        this.#onObserved(kind, observed);
+        return observed;
       },
     })
       .then((operator) => {
@@ -354,8 +368,9 @@ export class WorkflowRun implements ScenarioCluster {
   }
 
   #rejectWritesWhileFrozen(client: KubeClient): KubeClient {
-    return wrapWrites(client, (type, subresource, write) => {
-      const isAllowed = type.kind === 'Event' || (type.kind === this.#options.kind && subresource === 'status');
+    return wrapWrites(client, (type, _subresource, write) => {
+      // An annotation of the custom resource holds the copy of a revision, which belongs to the status.
+      const isAllowed = type.kind === 'Event' || type.kind === this.#options.kind;
       if (this.#unfreeze === undefined || isAllowed) return write();
       return Promise.reject(apiErrorForFault('forbidden', 'the test has frozen the cluster'));
     });

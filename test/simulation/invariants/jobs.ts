@@ -155,7 +155,9 @@ export function createJobOrderChecker(ctx: InvariantContext): InvariantChecker {
         'I3',
         `${formatKindAndName(object)} runs again with ${JSON.stringify(runIdentityOf(object))}, which had succeeded`,
       );
-    if (!invalidatedJobs.has(job) && !isCleanUp && lastSuccessfulInputs.get(job) === key)
+    // An image check changes nothing, and its result is discarded if the change is withdrawn before it is recorded.
+    const mayRepeat = isCleanUp || componentOf(object) === 'image-check';
+    if (!invalidatedJobs.has(job) && !mayRepeat && lastSuccessfulInputs.get(job) === key)
       ctx.reportViolation('I3', `${formatKindAndName(object)} runs again for ${key}, which had succeeded`);
     const hasDifferentInputs =
       componentOf(object) in identityByJobId

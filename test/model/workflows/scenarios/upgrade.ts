@@ -3,6 +3,7 @@ import { testCeph } from '../../../support/ceph.ts';
 import { fakeReleaseName, registerFakeRelease } from '../../../support/fake-release.ts';
 import { namespace } from '../../../support/test-cluster.ts';
 import type { ScenarioAction, WorkflowScenario } from '../scenario.ts';
+import { Annotation } from '../../../../src/machines/openstack/operator.ts';
 
 const workflow = 'Upgrade';
 const [oldRelease, newRelease] = ['2025.2', '2026.1'];
@@ -70,8 +71,15 @@ function contractScenario(kind: string, repository: string): WorkflowScenario {
     (_: string, release: string): ScenarioAction =>
     (cluster) =>
       cluster.patch(kind, { spec: { image: imageOf(release) } });
+  const scenario = upgradeAndRollback(kind, setImage, ['2026.2', fakeReleaseName]);
+  // The old Pods terminate faster than the image of the rollback is checked.
+  const rollBackAtOnce: ScenarioAction = async (cluster) => {
+    await cluster.patch(kind, { metadata: { annotations: { [Annotation.skipChecks]: 'image' } } });
+    await scenario.actions['roll back'](cluster);
+  };
   return {
-    ...upgradeAndRollback(kind, setImage, ['2026.2', fakeReleaseName]),
+    ...scenario,
+    actions: { ...scenario.actions, 'roll back without the image check': rollBackAtOnce },
     title: 'upgrade with a contract migration',
     setUp: registerFakeRelease,
     specs: { [kind]: { image: imageOf('2026.2') } },
