@@ -1028,6 +1028,9 @@ spec:
                         - Retry
                         - UserAction
                       description: "What must happen before reconciliation can continue. Wait: an operation is still running, and you do not need to act. Dependency: another custom resource blocks this one, so check its status. Retry: an operation failed, and the operator retries it automatically. UserAction: you must fix the problem."
+                    isTolerated:
+                      type: boolean
+                      description: Whether the spec is applied, and the remaining faults block no other change or operation.
                   description: Machine-readable explanation of why this custom resource is not Ready. For a human-readable message, see status.waitingFor.
                 outages:
                   type: array

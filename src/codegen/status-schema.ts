@@ -58,6 +58,10 @@ const cause = object({
     description:
       'What must happen before reconciliation can continue. Wait: an operation is still running, and you do not need to act. Dependency: another custom resource blocks this one, so check its status. Retry: an operation failed, and the operator retries it automatically. UserAction: you must fix the problem.',
   },
+  isTolerated: {
+    type: 'boolean',
+    description: 'Whether the spec is applied, and the remaining faults block no other change or operation.',
+  },
 });
 
 const outage = object({

@@ -25,8 +25,7 @@ export interface Checkpoint {
   /**
    * Digests that detect changes. The key `<Secret ID>/<key>` holds the digest of a generated Secret value. The key
    * `rollout:<workload ID>` holds the digest of the last manifest that the workload rolled out completely. The key
-   * `nodes:<workload ID>` identifies the nodes on which a DaemonSet was last ready, and `settled:<workload ID>`
-   * describes its last complete rollout.
+   * `nodes:<workload ID>` identifies the nodes on which a DaemonSet was last ready.
    */
   readonly digests: Readonly<Record<string, string>>;
   /**

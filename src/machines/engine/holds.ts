@@ -7,8 +7,9 @@ import { isFault } from './status/faults.ts';
 import type { Workflow, WorkflowState } from './workflow.ts';
 
 /** Returns the observation without its action, and with the fields of `report`. */
-export function withoutAction({ action: _, ...observation }: Observation, report?: HoldReport): Observation {
-  return { ...observation, ...report };
+export function withoutAction({ action, ...observation }: Observation, report?: HoldReport): Observation {
+  const hasPendingWork = action !== undefined && observation.isTolerated === true;
+  return { ...observation, ...(hasPendingWork && { isTolerated: false }), ...report };
 }
 
 /** Reports `changeHold` and withholds the change. Replacing a Pod stays possible, because it uses the live template. */

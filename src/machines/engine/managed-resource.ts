@@ -197,6 +197,11 @@ export interface Observation {
    * `status/faults.ts`.
    */
   readonly isFault?: boolean;
+  /**
+   * True if the object has applied its desired state, and only a minority of its Pods has a fault that no change has
+   * caused. The custom resource is not Ready, but no other work waits for it.
+   */
+  readonly isTolerated?: boolean;
   /** True if Pods have disappeared unexpectedly. */
   readonly podsLost?: boolean;
   /**

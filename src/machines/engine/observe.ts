@@ -30,6 +30,7 @@ import { claimLock, type LockUse } from './lock.ts';
 import {
   deletionNotStarted,
   aggregateStep,
+  isStepSettled,
   lifecycleOf,
   type MachineInput,
   type StepStatus,
@@ -399,7 +400,7 @@ export function createRenderContext(
       const withoutRequest = { ...cr, metadata: { ...cr.metadata, annotations } };
       const nested = createRenderContext(kind, withoutRequest, snapshot, checkpoint, cache?.nested);
       const { steps } = observeSteps(kind, nested, snapshot);
-      return Object.values(steps).find((step) => step.progress !== 'done' || !step.healthy);
+      return Object.values(steps).find((step) => !isStepSettled(step));
     },
     workflowState: <State extends string>({ name }: { name: string; states: Record<State, unknown> }): State => {
       const workflow = kind.plan.workflows?.find((declared) => declared.name === name);

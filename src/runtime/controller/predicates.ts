@@ -153,6 +153,7 @@ function dependencyFingerprint(kind: KindDefinition, cr: StoredResource): string
     isObserved,
     status.machine?.revision?.isOutdated,
     status.machine?.revision?.isReady,
+    status.cause?.isTolerated,
     health,
     status.workflows?.map(({ name, state }) => [name, state]),
     specific.map(({ type, status: value, message }) => [type, value, message]),

@@ -81,7 +81,7 @@ function stripMessages(status: unknown, aggregatedFields: readonly string[], pre
   const completed = completedResources(stripped);
   for (const resourceId of Object.keys(completed))
     if (!(resourceId in previouslyCompleted)) delete completed[resourceId];
-  return stripped;
+  return { ...stripped, isTolerated: (status as Partial<CustomResourceStatus>).cause?.isTolerated };
 }
 
 function completedResources(status: unknown): Record<string, string> {

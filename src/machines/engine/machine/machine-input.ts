@@ -38,6 +38,8 @@ export interface StepStatus {
    * flag counts as a fault.
    */
   readonly isPlanned?: boolean;
+  /** True if the step is done, and unhealthy only because of tolerated faults. See `Observation.isTolerated`. */
+  readonly isTolerated?: boolean;
   readonly podsLost?: boolean;
   readonly isBeingAdded?: boolean;
   /**
@@ -108,12 +110,16 @@ export type NamedStatus = readonly [name: string, status: StepStatus];
  * Returns the fault to report, or undefined if there is none. The order of priority is:
  *
  * 1. A failed action of the current reconcile, under the name `failure`.
- * 2. A step with a fault. Faults of objects that are still being added come last.
+ * 2. A step with a fault. Tolerated faults, and then faults of objects that are still being added, come last.
  * 3. A workflow in a state with the category `fault`.
  */
 export function findFault({ steps, failure, activeWorkflows = [] }: MachineInput): NamedStatus | undefined {
   if (failure !== undefined) return ['failure', failure];
   const step =
+    findUnhealthyStep(
+      steps,
+      ({ isPlanned, isBeingAdded, isTolerated }) => !(isPlanned || isBeingAdded || isTolerated),
+    ) ??
     findUnhealthyStep(steps, ({ isPlanned, isBeingAdded }) => isPlanned !== true && isBeingAdded !== true) ??
     findUnhealthyStep(steps, ({ isPlanned }) => isPlanned !== true);
   const workflow = activeWorkflows.find(({ category }) => category === 'fault');
@@ -169,6 +175,9 @@ export function aggregateStep(
     const message = messages.join('; ') || 'This step has nothing to create for the current spec';
     return { progress: 'done', healthy: true, reason: 'Done', message };
   }
+  const awaited = blocking.filter((each) => each.isTolerated !== true || !each.completed || each.action !== undefined);
+  if (awaited.length < blocking.length && combineObservations(awaited, dependencyStatus) === undefined)
+    return { ...status, isTolerated: true };
   if (status.isPlanned !== true && status.isBeingAdded !== true) return status;
   const faults = blocking.filter(isFault);
   const fault = mostSevere(faults.filter(({ isBeingAdded }) => isBeingAdded !== true)) ?? mostSevere(faults);
@@ -244,6 +253,11 @@ function statusDetails(observation: Observation): Omit<StepStatus, 'progress' | 
     ...(observation.isBeingAdded === true ? { isBeingAdded: true } : {}),
     ...(observation.podsLost === true ? { podsLost: true } : {}),
   };
+}
+
+/** Returns true if a step has no work left, and no fault that other work must wait for. */
+export function isStepSettled({ progress, healthy, isTolerated }: StepStatus): boolean {
+  return progress === 'done' && (healthy || isTolerated === true);
 }
 
 /** Creates a minimal step status, for tests and for steps that need no work. */

@@ -105,7 +105,7 @@ export function findUnreadyDependency(
 ): StepStatus | undefined {
   const unready = names
     .filter(scope.hasDependency)
-    .filter((name) => !isServingWithHeldChange(scope.dependency(name)))
+    .filter((name) => !isServingWithHeldChange(scope.dependency(name)) && !isSettled(scope.dependency(name).object))
     .flatMap(
       (name) => dependencyNotReady(scope.operator, scope.dependency(name), declared?.[name]?.critical !== true) ?? [],
     );
@@ -128,6 +128,16 @@ export function dependencyUnavailable(
   const since = Date.parse(condition?.lastTransitionTime ?? '');
   const message = dependency.object === undefined ? `${objectName} does not exist` : `${objectName} is not Available`;
   return { reason: 'DependencyNotAvailable', message, involvedObject, ...(Number.isNaN(since) ? {} : { since }) };
+}
+
+/** Returns true if a custom resource has applied its spec, and is Ready or has only tolerated faults. */
+export function isSettled(resource: StoredResource | undefined): boolean {
+  const { observedGeneration, conditions = [], cause } = resource?.status ?? {};
+  return (
+    resource?.metadata.deletionTimestamp === undefined &&
+    observedGeneration === resource?.metadata.generation &&
+    (cause?.isTolerated === true || conditions.some(({ type, status }) => type === 'Ready' && status === 'True'))
+  );
 }
 
 /** Returns true unless the custom resource is Ready at its current generation. */

@@ -3,7 +3,13 @@ import { omitUndefined, type KubeObject } from '../../../kube/object.ts';
 import { goalState, type KindDefinition, type ConditionInput } from '../kind.ts';
 import { type Checkpoint } from '../checkpoint.ts';
 import { evaluateGuard, type MachineDecision } from '../machine/next-state.ts';
-import { findFault, findUnhealthyStep, type MachineInput, type StepStatus } from '../machine/machine-input.ts';
+import {
+  findFault,
+  findUnhealthyStep,
+  isStepSettled,
+  type MachineInput,
+  type StepStatus,
+} from '../machine/machine-input.ts';
 import { findLeadingWorkflow } from '../workflow.ts';
 import { diagnoseOwnFault } from './diagnosis.ts';
 import { assessHealth, type HealthAssessment } from './health.ts';
@@ -63,7 +69,7 @@ export function buildStatus(
   const hasMoved =
     previous?.state !== decision.state || takenTransitions.some(({ workflow }) => workflow === undefined);
   const since = hasMoved ? at : (previous?.machine.since ?? at);
-  const cause = blocker === undefined ? undefined : buildCause(kind, cr, blocker, previous?.cause, now);
+  const cause = blocker && buildCause(kind, cr, blocker, observed.machineInput, now);
   const outageInput = buildOutageInput(cr, observed, decision, now, since, blocker);
   const { activeWorkflows: workflows = [], lifecycle } = observed.machineInput;
   const waitingFor = blocker && truncateMessage(blocker.message);
@@ -273,14 +279,26 @@ function buildCause(
   { operator }: KindDefinition,
   cr: KubeObject,
   blocker: Blocker,
-  previous: NotReadyCause | undefined,
+  { steps, activeWorkflows = [] }: MachineInput,
   now: number,
 ): NotReadyCause {
+  const previous = readStoredStatus(cr)?.cause;
   const { kind, name } = blocker.involvedObject ?? { kind: cr.kind, name: cr.metadata.name };
   const { reason } = blocker;
   const isSame = previous?.kind === kind && previous.name === name && (kind === 'Pod' || previous.reason === reason);
   const since = isSame ? previous.since : toKubernetesTime(blocker.since ?? now);
-  return { kind, name, reason, since, needs: classifyBlocker(operator.runbook, blocker) };
+  const isTolerated =
+    blocker.isTolerated === true &&
+    Object.values(steps).every(isStepSettled) &&
+    activeWorkflows.every(({ category }) => category !== 'fault');
+  return {
+    kind,
+    name,
+    reason,
+    since,
+    needs: classifyBlocker(operator.runbook, blocker),
+    ...(isTolerated && { isTolerated }),
+  };
 }
 
 /** The step status or action failure that prevents a resource from being Ready. */

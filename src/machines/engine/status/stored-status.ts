@@ -141,6 +141,8 @@ export interface NotReadyCause {
   /** The time at which the problem started (RFC 3339). */
   readonly since: string;
   readonly needs: BlockerCategory;
+  /** Set if the resource has applied its spec, and has only faults that block no other work. */
+  readonly isTolerated?: true;
 }
 
 /**

@@ -13,9 +13,9 @@ import {
 import { conditionOf, isReady, namespace } from '../../../../test/support/test-cluster.ts';
 import { isGate } from '../../../../test/support/tier.ts';
 import { Builtin } from '../../../kube/object.ts';
+import { isResourceNotReady } from '../../engine/status/dependencies.ts';
 import { listRuns } from '../../engine/status/run.ts';
 import { Annotation } from '../../openstack/operator.ts';
-import { isReadyAtCurrentGeneration } from '../control-plane/service-tls.ts';
 
 const [kind, minute] = ['OpenStackRestore', 60_000];
 
@@ -297,7 +297,7 @@ describe('the Jobs after a restore', () => {
     const cloud = await startCloud({ tls: { enabled: false } });
     await backUp(cloud);
     await cloud.patch('OpenStackControlPlane', 'c', { spec: { tls: { enabled: true } } });
-    await cloud.until(() => isReadyAtCurrentGeneration(cloud.controlPlane()!));
+    await cloud.until(() => !isResourceNotReady(cloud.controlPlane()!));
     const novaJobs = ['endpoint-create', 'app-credential-grant', 'node-user-grant', 'node-user-revoke'];
     expect(await restore(cloud, 'r', { backupRef: 'b' })).toEqual(
       expect.arrayContaining(['c-keystone-bootstrap', ...novaJobs.map((id) => `c-nova-${id}`)]),

@@ -1,4 +1,5 @@
 import { BackendTLSPolicy, Builtin, HTTPRoute, ofType, type Condition, type KubeObject } from '../../../kube/object.ts';
+import { isSettled } from '../../engine/status/dependencies.ts';
 import { tlsPort } from '../../engine/ingress-rules.ts';
 import { type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
 import { buildManagedObject, ownedObjectExists } from '../../engine/ownership.ts';
@@ -12,13 +13,7 @@ import { mergePemBundles } from '../../tls/ca-bundle.ts';
 import { listAllExposureSlots, type ExposureSlot } from './exposure-slots.ts';
 import { gatewayExposureMethod } from './exposure.ts';
 import { filterExposedApis, type PublicApi } from './public-endpoints-spec.ts';
-import {
-  isTlsEnabled,
-  getCertificateStatus,
-  getTlsSpec,
-  isReadyAtCurrentGeneration,
-  type ControlPlaneTlsSpec,
-} from './service-tls.ts';
+import { isTlsEnabled, getCertificateStatus, getTlsSpec, type ControlPlaneTlsSpec } from './service-tls.ts';
 import { ingressCASecretId, isIngressBackendTlsEnabled, isIngressOnTlsPort } from './ingress-backend-tls.ts';
 import { configSecret } from '../../openstack/config/config-secret.ts';
 
@@ -45,7 +40,7 @@ export function routeBackendWeights(
     getTlsSpec(live).tls?.mode === 'Required' ||
     // A route stays on the TLS port once it has switched. If backend TLS is disabled, the route switches back after the
     // API is Ready and has reopened its HTTP port.
-    (findTlsRoute(scope, api) !== undefined && (isBackendTlsEnabled(scope) || !isReadyAtCurrentGeneration(live))) ||
+    (findTlsRoute(scope, api) !== undefined && (isBackendTlsEnabled(scope) || !isSettled(live))) ||
     (isBackendTlsEnabled(scope) && isPolicyAccepted(scope, api));
   if (shouldUseTlsPort) return [[tlsPort(port), 1]];
   return [[port, 1], ...(isBackendTlsEnabled(scope) ? [[tlsPort(port), 0] as const] : [])];

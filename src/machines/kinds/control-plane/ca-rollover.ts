@@ -1,4 +1,5 @@
 import type { KubeObject } from '../../../kube/object.ts';
+import { isSettled } from '../../engine/status/dependencies.ts';
 import { KubernetesLabel, Label } from '../../engine/annotations.ts';
 import { cachedPerContext, hasPassed, type RenderContext } from '../../engine/render-context.ts';
 import { defineWorkflow, type Workflow } from '../../engine/workflow.ts';
@@ -7,7 +8,6 @@ import type { ComponentHold } from './component-resource.ts';
 import {
   getCertificateStatus,
   getTlsSpec,
-  isReadyAtCurrentGeneration,
   isRollingOut,
   type ControlPlaneTlsSpec,
   type LiveApis,
@@ -115,7 +115,7 @@ function observeCAs(scope: Scope, apis: readonly KubeObject[]) {
   const contains = (bundle: string | undefined, cas: string | undefined): boolean =>
     cas === undefined || cas === bundle || subtractPemBundle(cas, bundle) === '';
   const isOldCAListed = activeCAs !== '' && bundles.some(({ caBundle }) => !contains(activeCAs, caBundle));
-  const areReady = apis.every(isReadyAtCurrentGeneration);
+  const areReady = apis.every(isSettled);
   return {
     activeCAs,
     newCAs,

@@ -9,7 +9,7 @@ import { unkeyedHash } from '../../engine/digest.ts';
 import { lifecycleOf } from '../../engine/machine/machine-input.ts';
 import type { Action, ManagedResource, Observation } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
-import { isResourceNotReady } from '../../engine/status/dependencies.ts';
+import { isSettled } from '../../engine/status/dependencies.ts';
 import { readStoredStatus, type StoredResource } from '../../engine/status/stored-status.ts';
 import { isCheckSkipped } from '../../resources/workloads/change-checks.ts';
 import type { ComponentChange, ControlPlaneComponent } from './component-resource.ts';
@@ -98,7 +98,7 @@ export function observeProgress<Spec>(
 ): ComponentProgress {
   const { action, available } = observation;
   const applied = live.metadata.annotations?.[scope.operator.annotations.applied];
-  const isReady = !isResourceNotReady(live);
+  const isReady = isSettled(live);
   const readyDigest =
     isReady || isWaitingAfterStatusLoss(scope, live) ? applied : scope.checkpoint.digests[readyKey(component.id)];
   const wasReady = isSameInputValue(readyDigest, applied);
@@ -114,7 +114,7 @@ export function observeProgress<Spec>(
     isPending,
     generation: scope.cr.metadata.generation ?? 1,
     specHash: unkeyedHash(JSON.stringify(desired)),
-    isFailing: isComponentFailing(live, observation),
+    isFailing: !isReady && isComponentFailing(live, observation),
     isUpdating: !wasReady && (readyDigest !== undefined || !isPending),
   });
   if (!isPending || (change.mayRepair && change === previous)) return { readyDigest, change, isSkipped };

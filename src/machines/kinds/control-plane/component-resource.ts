@@ -5,7 +5,7 @@ import { parseSpec, type KindDefinition } from '../../engine/kind.ts';
 import { type ManagedResource, type Observation, unneeded } from '../../engine/managed-resource.ts';
 import { buildManagedObject } from '../../engine/ownership.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
-import { dependencyNotReady, dependencyUnavailable } from '../../engine/status/dependencies.ts';
+import { dependencyNotReady, dependencyUnavailable, isSettled } from '../../engine/status/dependencies.ts';
 import { readStatusCheckpoint, readStoredStatus, type StoredResource } from '../../engine/status/stored-status.ts';
 import { specRelease } from '../../openstack/upgrade/releases.ts';
 import { isLastApplied, serverSideAppliedResource, type HealthResult } from '../../resources/applied-resource.ts';
@@ -100,11 +100,12 @@ export function componentResource<Spec>(component: ControlPlaneComponent<Spec>):
         ...entries,
         ...entry.write(currentComponentRelease(scope, component)),
       });
-      const hold = observation.health === 'ready' ? component.findHold?.(scope) : undefined;
+      const hold =
+        observation.health === 'ready' || observation.isTolerated === true ? component.findHold?.(scope) : undefined;
       if (hold === undefined) return observation;
       const { reason = 'Waiting', message, requeueAt, involvedObject = observation.involvedObject } = hold;
       const requeue = requeueAt === undefined ? {} : { requeueAt };
-      return { ...observation, ...requeue, health: 'progressing', reason, message, involvedObject };
+      return { ...observation, ...requeue, health: 'progressing', isTolerated: false, reason, message, involvedObject };
     },
   };
 }
@@ -189,6 +190,7 @@ function assessComponentHealth<Spec>(
     message: notReady.message,
     ...(wasReady || !isOptionalService ? { available } : { isBeingAdded: true }),
     since: notReady.since,
+    isTolerated: isSettled(live),
     ...(isStalled ? { stalled: true } : {}),
     ...(needsAttention ? { warning: true } : {}),
     ...(notReady.isPlanned === true ? {} : { isFault: true }),

@@ -3,7 +3,7 @@ import type { KubeObject } from '../../../kube/object.ts';
 import type { ManagedResource } from '../../engine/managed-resource.ts';
 import { cachedPerContext, type RenderContext } from '../../engine/render-context.ts';
 import type { StoredResource } from '../../engine/status/stored-status.ts';
-import { isResourceNotReady } from '../../engine/status/dependencies.ts';
+import { isSettled } from '../../engine/status/dependencies.ts';
 import { defineWorkflow, type Workflow } from '../../engine/workflow.ts';
 import { clusterEnabledFields, specFields } from '../../openstack/service/availability.ts';
 import type { ServerOptionsSpec } from '../../openstack/config/server-options.ts';
@@ -211,7 +211,7 @@ export function defineHaRollout(
   const hasSwitched = (kind: string) =>
     ifHa((scope) => {
       const live = getLiveComponent(scope, kind);
-      return live === undefined || !(isPending(scope, kind) || isResourceNotReady(live));
+      return live === undefined || (!isPending(scope, kind) && isSettled(live));
     });
   const switchingStates = kinds.map((kind, index) => {
     const next = kinds[index + 1];

@@ -1,12 +1,13 @@
 /** TLS between an ingress controller and the APIs. The Ingress API has no field for it, so it needs annotations. */
 
 import { Builtin, ofType, type KubeObject } from '../../../kube/object.ts';
+import { isSettled } from '../../engine/status/dependencies.ts';
 import { tlsPort } from '../../engine/ingress-rules.ts';
 import { ownedObjectExists } from '../../engine/ownership.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { shouldClientsUseTls } from '../../tls/api-tls.ts';
 import type { ExposureSlot } from './exposure-slots.ts';
-import { getTlsSpec, isReadyAtCurrentGeneration, isTlsEnabled, type ControlPlaneTlsSpec } from './service-tls.ts';
+import { getTlsSpec, isTlsEnabled, type ControlPlaneTlsSpec } from './service-tls.ts';
 
 type Scope = RenderContext<ControlPlaneTlsSpec>;
 
@@ -36,7 +37,7 @@ export function ingressBackendTlsAnnotations(
   if (slot.method.field !== 'ingress' || resource === undefined || !shouldClientsUseTls(getTlsSpec(resource)))
     return undefined;
   const name = managedResourceName(scope, ingressCASecretId);
-  const isHttpPortOpen = getTlsSpec(resource).tls?.mode !== 'Required' && isReadyAtCurrentGeneration(resource);
+  const isHttpPortOpen = getTlsSpec(resource).tls?.mode !== 'Required' && isSettled(resource);
   const shouldUseTls = isIngressOnTlsPort(slot)
     ? isIngressBackendTlsEnabled(scope) || !isHttpPortOpen
     : isIngressBackendTlsEnabled(scope) &&

@@ -1,4 +1,5 @@
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
+import { isSettled } from '../../engine/status/dependencies.ts';
 import { isJobRunInvalidated } from '../../engine/checkpoint.ts';
 import { type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
 import { buildManagedObject, selectorLabels } from '../../engine/ownership.ts';
@@ -27,7 +28,7 @@ import {
 } from './exposure.ts';
 import { withCloudPodSettings } from './pod-settings.ts';
 import { filterExposedApis, type PublicApi, type PublicEndpointsSpec } from './public-endpoints-spec.ts';
-import { getTlsSpec, isReadyAtCurrentGeneration, type ControlPlaneTlsSpec } from './service-tls.ts';
+import { getTlsSpec, type ControlPlaneTlsSpec } from './service-tls.ts';
 import { sectionOf, type ControlPlaneSpec } from './spec.ts';
 import { Annotation } from '../../openstack/operator.ts';
 import { ingressBackendTlsAnnotations, isIngressOnTlsPort } from './ingress-backend-tls.ts';
@@ -173,9 +174,8 @@ function isReplaced(scope: RenderContext<ControlPlaneTlsSpec>, api: PublicApi): 
   if (urlInSpec(resource, api) !== url) return false;
   // For the console proxy, check that Nova is Ready instead of checking the catalog. The console URL is stored in the
   // configuration of the compute Pods.
-  if (api.field === 'consoleEndpoint') return isReadyAtCurrentGeneration(resource);
-  if (isOpenStackService(api.kind) && api.kind.service.catalogType === undefined)
-    return isReadyAtCurrentGeneration(resource);
+  if (api.field === 'consoleEndpoint') return isSettled(resource);
+  if (isOpenStackService(api.kind) && api.kind.service.catalogType === undefined) return isSettled(resource);
   const checkpoint = readStatusCheckpoint(resource);
   const catalogInputs = lastCatalogJobInputs(resource);
   return (
@@ -225,9 +225,7 @@ function checkPlainPort(
   if (method === gatewayExposureMethod || isIngressOnTlsPort({ live, api }) || resource === undefined) return undefined;
   const mode = getTlsSpec(resource).tls?.mode;
   const isReopening =
-    mode === 'Preferred' &&
-    !isReadyAtCurrentGeneration(resource) &&
-    listExposureSlots(scope, gatewayExposureMethod, api).length > 0;
+    mode === 'Preferred' && !isSettled(resource) && listExposureSlots(scope, gatewayExposureMethod, api).length > 0;
   if (mode !== 'Required' && !isReopening) return undefined;
   const message = `waiting for ${resource.kind}/${resource.metadata.name} to accept connections without TLS. An Ingress or a Service can expose the API only after that`;
   return { reason: 'BackendUnavailable', message };

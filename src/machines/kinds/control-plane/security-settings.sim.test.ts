@@ -7,7 +7,8 @@ import {
 } from '../../../../test/support/test-cluster.ts';
 import { isGate } from '../../../../test/support/tier.ts';
 import { Builtin } from '../../../kube/object.ts';
-import { getCertificateStatus, isReadyAtCurrentGeneration } from './service-tls.ts';
+import { isResourceNotReady } from '../../engine/status/dependencies.ts';
+import { getCertificateStatus } from './service-tls.ts';
 
 const [kind, name, manifestSpec] = minimalControlPlane;
 const ref = { namespace, name };
@@ -30,7 +31,7 @@ async function startCloud(spec: object = {}) {
     waitUntilReady: (check?: () => void) =>
       waitFor(() => {
         check?.();
-        return isReadyAtCurrentGeneration(controlPlane()!);
+        return !isResourceNotReady(controlPlane()!);
       }),
   };
 }

@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import type { KubeObject } from '../../../kube/object.ts';
+import { isSettled } from '../../engine/status/dependencies.ts';
 import type { ManagedResource } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import type { StoredResource } from '../../engine/status/stored-status.ts';
@@ -99,7 +100,7 @@ function issuerSpecOf({ issuerRef: issuer, caSecretName: secret }: IssuerSpec): 
 
 /** Returns true if `change` has started, and at least one service is not Ready at its current generation. */
 export function isRollingOut(scope: RenderContext<unknown>, apis: readonly KubeObject[], change: TlsChange): boolean {
-  return tlsChangesEntry.read(scope.checkpoint)?.includes(change) === true && !apis.every(isReadyAtCurrentGeneration);
+  return tlsChangesEntry.read(scope.checkpoint)?.includes(change) === true && !apis.every(isSettled);
 }
 
 /** Returns the spec of a service's custom resource, typed for access to its `tls` field. */
@@ -112,10 +113,4 @@ export function getCertificateStatus(
   api: StoredResource<unknown, CertificateStatus> | undefined,
 ): CertificateStatus['certificate'] {
   return api?.status?.certificate;
-}
-
-export function isReadyAtCurrentGeneration(api: StoredResource): boolean {
-  const { observedGeneration, conditions = [] } = api.status ?? {};
-  const isReady = conditions.some((condition) => condition.type === 'Ready' && condition.status === 'True');
-  return isReady && observedGeneration === api.metadata.generation;
 }

@@ -1,4 +1,5 @@
 import type { KubeObject } from '../../../kube/object.ts';
+import { isSettled } from '../../engine/status/dependencies.ts';
 import { Label } from '../../engine/annotations.ts';
 import { cachedPerContext, type RenderContext } from '../../engine/render-context.ts';
 import { defineWorkflow, type Workflow } from '../../engine/workflow.ts';
@@ -9,7 +10,6 @@ import {
   isTlsEnabled,
   getCertificateStatus,
   getTlsSpec,
-  isReadyAtCurrentGeneration,
   isRollingOut,
   type ControlPlaneTlsSpec,
   type LiveApis,
@@ -169,7 +169,7 @@ export function defineTlsMigration(
       const stage = stages[scope.workflowState(workflow)];
       if (stage === undefined) return currentMode(live);
       const callers = stage.callersFirst ? Object.values(apis).slice(0, Object.keys(apis).indexOf(id)) : [];
-      const isNext = callers.every((api) => currentMode(api) === stage.mode && isReadyAtCurrentGeneration(api));
+      const isNext = callers.every((api) => currentMode(api) === stage.mode && isSettled(api));
       return isNext ? stage.mode : currentMode(live);
     },
   };
@@ -191,7 +191,7 @@ function findTerminatingPod({ lookup, now }: Scope, api: KubeObject): KubeObject
 function observeModes(scope: Scope, apis: readonly KubeObject[], target: TlsMode) {
   const ranks = apis.length === 0 ? [rankOf(target)] : apis.map((api) => rankOf(currentMode(api)));
   const [lowest, highest] = [Math.min(...ranks), Math.max(...ranks)];
-  const isSettled = lowest === highest && apis.every(isReadyAtCurrentGeneration);
+  const areSettled = lowest === highest && apis.every(isSettled);
   const findChange = (): TlsChange | undefined => {
     if (rankOf(target) > lowest) return 'enable';
     if (rankOf(target) === highest)
@@ -208,8 +208,8 @@ function observeModes(scope: Scope, apis: readonly KubeObject[], target: TlsMode
     isAnyHttpPortClosed: highest === rankOf('Required'),
     modeOfNewApi: modeSequence[rankOf(target) > lowest ? highest : lowest],
     /** Returns true if all APIs are Ready in `mode`, or if an API has already moved on to a stricter mode. */
-    hasReached: (mode: TlsMode): boolean => highest > rankOf(mode) || (isSettled && highest === rankOf(mode)),
+    hasReached: (mode: TlsMode): boolean => highest > rankOf(mode) || (areSettled && highest === rankOf(mode)),
     /** Returns true if all APIs are Ready in `mode`, or if an API has already moved on to a less strict mode. */
-    hasReturnedTo: (mode: TlsMode): boolean => lowest < rankOf(mode) || (isSettled && lowest === rankOf(mode)),
+    hasReturnedTo: (mode: TlsMode): boolean => lowest < rankOf(mode) || (areSettled && lowest === rankOf(mode)),
   };
 }

@@ -4,7 +4,7 @@ import * as z from 'zod';
 import { cachedPerContext, managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import type { ManagedResource } from '../../engine/managed-resource.ts';
 import { claimLock, checkLock } from '../../engine/lock.ts';
-import { dependencyNotReady } from '../../engine/status/dependencies.ts';
+import { dependencyNotReady, isSettled } from '../../engine/status/dependencies.ts';
 import { readStatusCheckpoint, type StoredResource } from '../../engine/status/stored-status.ts';
 import { defineWorkflow, type Workflow, type WorkflowGuard, type WorkflowState } from '../../engine/workflow.ts';
 import { describeExternalBackup, lastBackupTime } from '../../openstack/database/backup-time.ts';
@@ -298,9 +298,8 @@ function observeService(scope: Scope, kind: OpenStackServiceKind, inputs: Upgrad
   if (live === undefined || release === undefined) return undefined;
   const target = inputs.targetRelease(scope);
   const { name } = live.metadata;
-  const notReady = dependencyNotReady(scope.operator, { kind: live.kind, name, object: live });
-  const isReady = notReady === undefined;
-  const isFailing = !isReady && notReady.isPlanned !== true;
+  const isReady = isSettled(live);
+  const isFailing = !isReady && !isChangePlanned(scope, live);
   const { apiRelease = release, schema = release, state } = isReady ? {} : readUpgradeStatus(live, kind);
   const isAtTarget = release === target;
   const rejectsRollback = isAtTarget && state === releaseRejectedState && schema > target;
@@ -323,6 +322,10 @@ function observeService(scope: Scope, kind: OpenStackServiceKind, inputs: Upgrad
     rejectsRollback,
     pending,
   };
+}
+
+function isChangePlanned({ operator }: Scope, object: StoredResource): boolean {
+  return dependencyNotReady(operator, { kind: object.kind, name: object.metadata.name, object })?.isPlanned === true;
 }
 
 function hasRefusedImage({ status }: StoredResource, state: string | undefined): boolean {

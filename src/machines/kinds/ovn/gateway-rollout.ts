@@ -3,17 +3,26 @@
  * agents, so concurrent rollouts could stop one agent on each gateway (ADR 85).
  */
 import { isSameImage } from '../../../kube/difference.ts';
+import { Builtin } from '../../../kube/object.ts';
 import { KubernetesLabel } from '../../engine/annotations.ts';
 import { waitingFor } from '../../engine/holds.ts';
 import { expandInstances, type Hold, type ManagedResource } from '../../engine/managed-resource.ts';
-import { cachedPerContext, hasPassed, type CachedPod, type RenderContext } from '../../engine/render-context.ts';
+import {
+  cachedPerContext,
+  hasPassed,
+  managedResourceName,
+  type CachedPod,
+  type RenderContext,
+} from '../../engine/render-context.ts';
 import { defineWorkflow, type Workflow } from '../../engine/workflow.ts';
 import { isAffinityChanged, readGroupRollout, type GroupRollout } from '../../openstack/nodes/group-rollout.ts';
-import { nameForGroup } from '../../openstack/nodes/node-groups.ts';
-import { nodeNamesOf } from '../../resources/workloads/daemon-set.ts';
+import { nameForGroup, nodeGroupOf } from '../../openstack/nodes/node-groups.ts';
+import { listBrokenNodes } from '../../resources/workloads/broken-nodes.ts';
+import { nodeOfPod } from '../../resources/workloads/daemon-set-rollout.ts';
+import { getDaemonSetPods, isPodNodeDown, nodeNamesOf } from '../../resources/workloads/daemon-set.ts';
 import { isServing, readRolloutBudget, brokenAt, isRolloutPaused } from '../../resources/workloads/rollout-budget.ts';
 import { workloadImage } from '../../resources/workloads/rollout.ts';
-import { openVSwitchAgent, ovnControllerId, type NodeNetworkSpec } from './node-network.ts';
+import { listGatewayPods, openVSwitchAgent, ovnControllerId, type NodeNetworkSpec } from './node-network.ts';
 
 /** One agent on the reachable gateway nodes. */
 interface Agent<Spec> {
@@ -138,6 +147,41 @@ function canProgress<Spec>({ isRolling, live, pods }: GroupRollout<Spec>): boole
 
 const countReachable = ({ total, unreachableNodes }: GroupRollout<never>['pods']) => total - unreachableNodes.length;
 
+/**
+ * Returns the gateways that rollouts ignore: one of their agents is broken, and their group has two other working
+ * gateways.
+ */
+const listSkippedGateways = cachedPerContext((scope: RenderContext<NodeNetworkSpec>): readonly string[] => {
+  const listBroken = (id: string) => {
+    const live = scope.lookup.get(Builtin.DaemonSet, {
+      namespace: scope.namespace,
+      name: managedResourceName(scope, id),
+    });
+    return listBrokenNodes(scope, id, { live, pods: getDaemonSetPods(scope, id, live) });
+  };
+  return [...Map.groupBy(listGatewayPods(scope), nodeGroupOf)].flatMap(([group, pods]) => {
+    const broken = [openVSwitchAgent.id, nameForGroup(ovnControllerId, group)].flatMap(listBroken);
+    const { skipped = [], working = [] } = Object.groupBy(
+      pods.flatMap((pod) => (isPodNodeDown(scope, pod) ? [] : (nodeOfPod(pod) ?? []))),
+      (node) => (broken.includes(node) ? 'skipped' : 'working'),
+    );
+    return new Set(working).size < 2 ? [] : skipped;
+  });
+});
+
+const isSkipped = (scope: RenderContext<NodeNetworkSpec>, pod: CachedPod): boolean =>
+  listSkippedGateways(scope).includes(nodeOfPod(pod) ?? '');
+
+/** Returns the ovn-controller Pods of the gateways whose redundancy a rollout must keep. */
+export function listRequiredGatewayPods(scope: RenderContext<NodeNetworkSpec>): CachedPod[] {
+  return listGatewayPods(scope).filter((pod) => !isSkipped(scope, pod));
+}
+
+/** Returns true if a rollout can continue without this broken node. */
+export function canSkipNode(scope: RenderContext<NodeNetworkSpec>, node: string): boolean {
+  return listRequiredGatewayPods(scope).every((pod) => nodeOfPod(pod) !== node);
+}
+
 /** Returns undefined if fewer than two gateways are reachable, because there is then no redundancy to keep. */
 function readGateways<Spec extends NodeNetworkSpec>(
   scope: RenderContext<Spec>,
@@ -150,11 +194,13 @@ function readGateways<Spec extends NodeNetworkSpec>(
   const listRollouts = (groups: readonly ManagedResource<Spec>[]) =>
     groups.flatMap((group) => readGroupRollout(scope, group) ?? []);
   const groups = listRollouts(expandInstances([controllers], scope).filter(({ id }) => ids.includes(id)));
-  const count = groups.reduce((sum, { pods }) => sum + countReachable(pods), 0);
+  const count = groups.reduce((sum, { pods }) => sum + countReachable(pods), 0) - listSkippedGateways(scope).length;
   if (count < 2) return undefined;
   const nodes = new Set<string | undefined>(nodeNamesOf(groups.flatMap(({ pods }) => pods.reachable)));
   const readAgent = (rollouts: readonly GroupRollout<Spec>[], isOnGateway: (pod: CachedPod) => boolean) => {
-    const pods = rollouts.flatMap((rollout) => rollout.pods.reachable).filter(isOnGateway);
+    const pods = rollouts
+      .flatMap((rollout) => rollout.pods.reachable)
+      .filter((pod) => isOnGateway(pod) && !isSkipped(scope, pod));
     return {
       rollouts,
       pods,

@@ -18,13 +18,8 @@ import { chassisSecretName, ovnTlsArgs } from '../../openstack/nodes/ovn-client.
 import { asset, shellCommand } from '../../engine/asset.ts';
 import { getNodeGroup, nodeGroupDaemonSets, nodeGroupOf } from '../../openstack/nodes/node-groups.ts';
 import { withNodeNetworkDiagnosis } from '../../openstack/nodes/node-network-diagnosis.ts';
-import {
-  listGatewayPods,
-  nodeNetworkSidecar,
-  openVSwitchAgent,
-  ovnControllerId,
-  type NodeNetworkSpec,
-} from './node-network.ts';
+import { nodeNetworkSidecar, openVSwitchAgent, ovnControllerId, type NodeNetworkSpec } from './node-network.ts';
+import { canSkipNode, listRequiredGatewayPods } from './gateway-rollout.ts';
 import { inactivityProbeMs, type OvnTuningSpec } from './tuning.ts';
 
 const checkNoOtherOvsScript = asset(import.meta.url, 'scripts/check_no_other_ovs.sh');
@@ -84,9 +79,10 @@ export function ovnNodeAgentResources<Spec extends OvnNodeAgentSpec>(options: {
       isNodeLocal: true,
       // A gateway without a ready ovn-controller cannot take over.
       redundancyGroups: (scope) =>
-        Array.from(Map.groupBy(listGatewayPods(scope), nodeGroupOf).values(), (pods) =>
+        Array.from(Map.groupBy(listRequiredGatewayPods(scope), nodeGroupOf).values(), (pods) =>
           nodeNamesOf(pods.some(isPodReady) ? pods.filter(isPodReady) : pods),
         ),
+      canSkipNode,
       updateStrategy: (spec) => spec.openVSwitchUpdateStrategy,
       image: (scope) => image(scope, 'openvswitch-db-server'),
       config: configSourceFor(openVSwitchContainers),
@@ -129,7 +125,10 @@ export function ovnNodeAgentResources<Spec extends OvnNodeAgentSpec>(options: {
         image: (scope) => image(scope, 'ovn-controller'),
         config: configSourceFor(controllerContainers),
         blockedBy,
-        redundancyGroups: (scope) => [nodeNamesOf(listGatewayPods(scope).filter((pod) => nodeGroupOf(pod) === group))],
+        canSkipNode,
+        redundancyGroups: (scope) => [
+          nodeNamesOf(listRequiredGatewayPods(scope).filter((pod) => nodeGroupOf(pod) === group)),
+        ],
         pod: (scope) =>
           kollaPodSpec(scope, {
             configId,

@@ -9,7 +9,8 @@ import {
 } from '../../../../test/support/compute-cluster.ts';
 import { numbersIn } from '../../../../test/support/messages.ts';
 import { forbiddenError } from '../../../sandbox/status-errors.ts';
-import { Builtin, refOf, type KubeObject } from '../../../kube/object.ts';
+import { Builtin, type KubeObject } from '../../../kube/object.ts';
+import { isSettled } from '../../engine/status/dependencies.ts';
 import { recordAt } from '../../../sandbox/json.ts';
 
 let cloud: ComputeCluster;
@@ -266,20 +267,43 @@ describe('a rollout with maxUnavailable 100%', () => {
       });
     });
 
-    it('keeps both agents running on one gateway of each group if Open vSwitch is broken on another node', async () => {
-      cloud.breakAgent(ovs, 'n1');
-      await passSafely(660_000);
-      const before = generationOf(eastController);
-      await cloud.change({ ovnNetwork: { nodeRollout, podLabels } });
-      await passSafely(660_000);
-      expect(generationOf(eastController)).toBe(before);
-      // One broken node uses the whole limit of a group of two, so the user replaces the first Pod of each group.
-      for (const node of ['n2', 'n4'])
-        await cloud.admin.delete(Builtin.Pod, refOf(cloud.podsOf(ovs).find((pod) => nodeOf(pod) === node)!));
-      await waitSafely(
-        () => generationOf(eastController) !== before && cloud.updatedNodes(eastController).length === 2,
+    /** Waits until all nodes have the new Pod label, and the cloud has only tolerated faults. */
+    const waitForLabels = () =>
+      waitSafely(
+        () =>
+          daemonSets.flatMap(cloud.podsOf).every(({ metadata }) => metadata.labels?.['team'] === podLabels.team) &&
+          isSettled(cloud.controlPlane()),
       );
-    });
+
+    it.each([{ podLabels }, { nodeRollout, podLabels }])(
+      'updates all gateways safely if Open vSwitch is broken on another node (%j)',
+      async (ovnNetwork) => {
+        cloud.breakAgent(ovs, 'n1');
+        await passSafely(180_000);
+        await cloud.change({ ovnNetwork });
+        await waitForLabels();
+        expect(isReady(cloud.controlPlane())).toBe(false);
+      },
+    );
+
+    async function addThirdGateway() {
+      const selector = {
+        matchExpressions: [{ key: 'kubernetes.io/hostname', operator: 'In', values: ['n1', ...groups.east] }],
+      };
+      await cloud.change({ nodeGroups: [{ ...nodeGroups[0], selector }, nodeGroups[1]] });
+      await cloud.waitFor(() => cloud.updatedNodes(eastController).length === 3 && isReady(cloud.controlPlane()));
+    }
+
+    it.each([[[ovs]], [[eastController]], [[ovs, eastController]]])(
+      'updates two gateways safely while a third has the broken agents %j',
+      async (broken) => {
+        await addThirdGateway();
+        for (const daemonSet of broken) cloud.breakAgent(daemonSet, 'n3');
+        await passSafely(180_000);
+        await cloud.change({ ovnNetwork: { nodeRollout, podLabels } });
+        await waitForLabels();
+      },
+    );
 
     it.each([
       { broken: ovs, other: eastController },

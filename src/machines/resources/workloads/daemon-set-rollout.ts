@@ -16,6 +16,14 @@ export interface DaemonSetPods {
   readonly total: number;
 }
 
+/** Returns the node that a Pod of a DaemonSet runs on, or was created for. */
+export const nodeOfPod = (pod: CachedPod): string | undefined => pod.nodeName ?? pod.targetNodeName;
+
+/** Returns true if a node of the DaemonSet has no Pod. */
+export function isPodMissing({ reachable, unreachable, total }: DaemonSetPods): boolean {
+  return reachable.length + unreachable.length < total;
+}
+
 /** Returns the progress of a DaemonSet's rollout on its reachable nodes. */
 export function rollingDaemonSetStatus(live: DaemonSet, pods: DaemonSetPods): RolloutStatus {
   const { reachable, unreachable, unreachableNodes, total } = pods;

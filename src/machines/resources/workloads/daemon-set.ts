@@ -1,4 +1,3 @@
-import * as z from 'zod';
 import type { V1PodSpec, V1Toleration } from '@kubernetes/client-node';
 import { memoizeByIdentity } from '../../../kube/memoize.ts';
 import { Builtin, type DaemonSet } from '../../../kube/object.ts';
@@ -20,12 +19,14 @@ import {
   getSoakEnd,
   isRolloutPaused,
   isServing,
-  listPodsToReplace,
+  countSkippedNodes,
+  findPodToReplace,
   type RolloutBudgetInput,
 } from './rollout-budget.ts';
-import { describeSettledRollout, findPodsLostInRollout } from './rollout-losses.ts';
+import { brokenNodesEntry, hasOnlyBrokenNodes, listBrokenNodes } from './broken-nodes.ts';
+import { recordSettledRollout, findPodsLostInRollout } from './rollout-losses.ts';
 import { workloadResource, type WorkloadOptions } from './workload.ts';
-import { defineEntryPerResource, withEntries } from '../../engine/checkpoint-entry.ts';
+import { withEntries } from '../../engine/checkpoint-entry.ts';
 import { buildDeleteAction } from '../delete-action.ts';
 import { isCheckSkipped } from './change-checks.ts';
 
@@ -42,6 +43,8 @@ export interface DaemonSetOptions<Spec> extends WorkloadOptions<Spec> {
   readonly updateStrategy?: (spec: Spec) => 'RollingUpdate' | 'OnDelete';
   /** Returns groups of nodes that take over from each other, such as gateways. A rollout stops no whole group. */
   readonly redundancyGroups?: (scope: RenderContext<Spec>) => readonly (readonly string[])[];
+  /** Returns false if a rollout must wait for this broken node, because its redundancy group needs it. */
+  readonly canSkipNode?: (scope: RenderContext<Spec>, node: string) => boolean;
 }
 
 export const nodeRolloutName = 'NodeRollout';
@@ -56,11 +59,6 @@ const pausingStates = {
   Stopped: true,
 };
 export type NodeRolloutState = keyof typeof pausingStates;
-
-/** The nodes whose Pod was broken when the current rollout started. */
-const brokenNodesEntry = defineEntryPerResource('broken-nodes', 'resource', z.array(z.string()));
-/** Limits the size of that entry. */
-const maxSkippedNodes = 3;
 
 /**
  * Declares a DaemonSet that counts as ready once it is rolled out on all reachable nodes (ADR 32). Its kind must declare
@@ -84,8 +82,9 @@ export function daemonSetResource<Spec>(options: DaemonSetOptions<Spec>): Manage
         const pods = getDaemonSetPods(scope, options.id, live);
         const status = (isOnDelete(scope) ? onDeleteDaemonSetStatus : rollingDaemonSetStatus)(live, pods);
         const nodeSet = compareNodeSet(scope.checkpoint, options.id, live, pods);
-        const settled = status.complete && describeSettledRollout(scope, options.id, live, pods);
-        return { ...status, ...nodeSet, digests: { ...nodeSet.digests, ...settled } };
+        const isTolerated = !status.complete && !status.rolling && hasOnlyBrokenNodes(scope, options.id, live, pods);
+        const entries = status.complete || isTolerated ? recordSettledRollout(scope, options.id, live, pods) : {};
+        return { ...status, ...nodeSet, isTolerated, entries };
       },
       (scope) => ({
         updateStrategy: isOnDelete(scope)
@@ -107,18 +106,13 @@ export function daemonSetResource<Spec>(options: DaemonSetOptions<Spec>): Manage
     const live = getLive(scope);
     const pods = getDaemonSetPods(scope, options.id, live);
     const hasPendingChange = () => needsUpdate(scope);
-    const listBrokenBefore = (): readonly string[] => {
-      if (live !== undefined && rollingDaemonSetStatus(live, pods).rolling)
-        return brokenEntry.read(scope.checkpoint) ?? [];
-      const broken = pods.reachable.filter((pod) => !isPodReady(pod) && hasPassed(scope, brokenAt(pod)));
-      return broken.length > 0 && hasPendingChange() ? nodeNamesOf(broken).slice(0, maxSkippedNodes) : [];
-    };
+    const brokenNodes = listBrokenNodes(scope, options.id, { live, pods }, hasPendingChange);
     const input: RolloutBudgetInput = {
       live,
       pods,
       maxUnavailable: (scope.cr.spec as DaemonSpec).nodeRollout?.maxUnavailable ?? 1,
       listRedundancyGroups: () => options.redundancyGroups?.(scope) ?? [],
-      brokenBefore: listBrokenBefore(),
+      brokenBefore: brokenNodes.filter((node) => options.canSkipNode?.(scope, node) !== false),
       hasPendingChange,
     };
     const soakEnd = getSoakEnd(input);
@@ -127,11 +121,13 @@ export function daemonSetResource<Spec>(options: DaemonSetOptions<Spec>): Manage
     const isPaused =
       awaitsCanary && pausingStates[scope.workflowState({ name: nodeRolloutName, states: pausingStates })];
     const budget = computeRolloutBudget(input);
-    const [next] = isPaused || isOnDelete(scope) ? [] : listPodsToReplace(input);
+    const skipsNodes = !isOnDelete(scope) && countSkippedNodes(input) > 0;
+    const next = skipsNodes && !isPaused ? findPodToReplace(input) : undefined;
     return {
       budget,
-      brokenBefore: input.brokenBefore,
-      isPaused: isPaused || next !== undefined,
+      brokenNodes,
+      nextBrokenAt: Math.min(...pods.reachable.map(brokenAt).filter((time) => !hasPassed(scope, time))),
+      isPaused: isPaused || skipsNodes,
       pausedUntil: isPaused ? soakEnd : undefined,
       replacement: next && replaceWithinBudget(next, pods, budget),
     };
@@ -143,19 +139,20 @@ export function daemonSetResource<Spec>(options: DaemonSetOptions<Spec>): Manage
   return {
     ...resource,
     observe: (scope) => {
-      const { brokenBefore, replacement, pausedUntil = Infinity } = readRollout(scope);
+      const { brokenNodes, nextBrokenAt, replacement, pausedUntil = Infinity } = readRollout(scope);
       const observation = withNodeDiagnosis(scope, options, resource.observe(scope));
       const soak = pausedUntil !== Infinity && {
         message: `${observation.message}; the other nodes follow if the first one stays ready`,
-        requeueAt: Math.min(observation.requeueAt ?? Infinity, pausedUntil),
       };
+      const requeueAt = Math.min(observation.requeueAt ?? Infinity, pausedUntil, nextBrokenAt || Infinity);
       return withEntries(
         {
           ...(observation.health === 'progressing' && replacement && { action: replacement }),
           ...observation,
           ...soak,
+          ...(requeueAt !== Infinity && { requeueAt }),
         },
-        brokenEntry.write(brokenBefore.length === 0 ? undefined : brokenBefore),
+        brokenEntry.write(brokenNodes.length === 0 ? undefined : brokenNodes),
       );
     },
     hasPendingChange: needsUpdate,

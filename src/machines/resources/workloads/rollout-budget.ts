@@ -3,7 +3,13 @@ import type { DaemonSet } from '../../../kube/object.ts';
 import { KubernetesLabel, templateGenerationAnnotation } from '../../engine/annotations.ts';
 import type { CachedPod } from '../../engine/render-context.ts';
 import { isPodReady, isPodTerminating, podReadinessTimes } from '../pods/pods.ts';
-import { hasTooManyUnreachableNodes, type DaemonSetPods, rollingDaemonSetStatus } from './daemon-set-rollout.ts';
+import {
+  hasTooManyUnreachableNodes,
+  isPodMissing,
+  nodeOfPod,
+  type DaemonSetPods,
+  rollingDaemonSetStatus,
+} from './daemon-set-rollout.ts';
 
 export interface RolloutBudgetInput {
   readonly live: DaemonSet | undefined;
@@ -12,7 +18,7 @@ export interface RolloutBudgetInput {
   readonly maxUnavailable: number | string;
   /** Returns groups of nodes. One node of each group must keep its Pod running. */
   readonly listRedundancyGroups: () => readonly (readonly string[])[];
-  /** The reachable nodes whose Pod was already broken when the rollout started. */
+  /** The reachable nodes that were broken before the rollout, and that it may skip. */
   readonly brokenBefore: readonly string[];
   /** Returns true if the operator is about to change another field of the DaemonSet. */
   readonly hasPendingChange: () => boolean;
@@ -51,16 +57,13 @@ export function brokenAt(pod: CachedPod): number {
 export function getSoakEnd({ live, pods, brokenBefore }: RolloutBudgetInput): number | undefined {
   if (live === undefined || !rollingDaemonSetStatus(live, pods).rolling) return undefined;
   // Let Kubernetes stop the canary before the rollout is paused.
-  if (live.status?.observedGeneration !== live.metadata.generation && !isRolloutPaused(live)) return undefined;
+  if (!isObserved(live) && !isRolloutPaused(live)) return undefined;
   const [first] = listUpdatedPods(live, pods);
   const { updated = [], outdated = [] } = Object.groupBy(pods.reachable, (pod) =>
     first !== undefined && revisionOf(pod) === revisionOf(first) ? 'updated' : 'outdated',
   );
-  const isCanary = (pod: CachedPod) => pod.nodeName !== undefined && !brokenBefore.includes(pod.nodeName);
-  const isBeingReplaced =
-    [...updated, ...outdated.filter(isPodTerminating)].some(isCanary) ||
-    updated.some((pod) => pod.nodeName === undefined) ||
-    pods.reachable.length + pods.unreachable.length < pods.total;
+  const isCanary = (pod: CachedPod) => !brokenBefore.includes(nodeOfPod(pod) ?? '');
+  const isBeingReplaced = [...updated, ...outdated.filter(isPodTerminating)].some(isCanary) || isPodMissing(pods);
   if (!isBeingReplaced || !outdated.some(isServing)) return undefined;
   return Math.min(...updated.map(soakedAt));
 }
@@ -72,14 +75,14 @@ const revisionOf = (pod: CachedPod) => pod.metadata.labels?.[KubernetesLabel.rev
 /**
  * Returns the `maxUnavailable` of a DaemonSet. A rollout stops one working Pod (the canary), and widens to the user's
  * limit when an updated Pod is ready. Kubernetes counts the Pods of unreachable nodes as unavailable, so they are added,
- * unless the rollout may have disconnected a node. So are the Pods that were already broken, unless there are redundancy groups.
+ * unless the rollout may have disconnected a node. So are the nodes that the rollout skips.
  */
 export function computeRolloutBudget(input: RolloutBudgetInput): number {
   const { live, pods } = input;
   // Kubernetes rejects a budget of 0. The lost node uses up a budget of 1.
   if (pods.lostInRollout.length > 0) return 1;
   const unreachable = pods.unreachableNodes.length;
-  const broken = countSkippedPods(input);
+  const broken = countSkippedNodes(input);
   const limit =
     toNodeCount(input.maxUnavailable, pods.total) + broken + (hasTooManyUnreachableNodes(pods) ? 0 : unreachable);
   const canary = 1 + unreachable + broken;
@@ -90,7 +93,7 @@ export function computeRolloutBudget(input: RolloutBudgetInput): number {
     .map((nodes) => nodes.filter((node) => !pods.unreachableNodes.includes(node)))
     .filter((nodes) => nodes.length > 0);
   const limitFor = (atRisk: typeof groups) =>
-    Math.min(limit, ...atRisk.map((nodes) => Math.max(1, nodes.length - 1) + unreachable));
+    Math.min(limit, ...atRisk.map((nodes) => Math.max(1, nodes.length - 1) + unreachable + broken));
   const limitForRedundancy = limitFor(groups);
   // A node that was broken before the change must not take the place of the canary.
   if (input.hasPendingChange())
@@ -104,24 +107,36 @@ export function computeRolloutBudget(input: RolloutBudgetInput): number {
   return limitFor(groups.filter((nodes) => !updated.some(({ nodeName = '' }) => nodes.includes(nodeName))));
 }
 
-/** Counts the Pods that were broken before the rollout and still are. The agents of redundancy groups skip no node. */
-function countSkippedPods({ pods, brokenBefore, listRedundancyGroups }: RolloutBudgetInput): number {
-  const { length } = pods.reachable.filter((pod) => !isServing(pod) && brokenBefore.includes(pod.nodeName ?? ''));
-  return length > 0 && listRedundancyGroups().flat().length === 0 ? length : 0;
+/**
+ * Counts the broken nodes that a pending or unfinished rollout skips. The operator then replaces the Pods itself: if such
+ * a node recovered, Kubernetes would use its share of the budget for a working Pod.
+ */
+export function countSkippedNodes({ live, pods, brokenBefore, hasPendingChange }: RolloutBudgetInput): number {
+  const isWorking = (node: string) => pods.reachable.some((pod) => nodeOfPod(pod) === node && isServing(pod));
+  const { length } = brokenBefore.filter((node) => !isWorking(node) && !pods.unreachableNodes.includes(node));
+  if (live === undefined || length === 0 || pods.lostInRollout.length > 0) return 0;
+  const isUnfinished = isObserved(live) ? listOutdatedPods(live, pods).length > 0 : isRolloutPaused(live);
+  return isUnfinished || hasPendingChange() ? length : 0;
 }
 
-/**
- * Returns the outdated Pods that the operator must replace itself, with the unready ones first. That is necessary while
- * a widened rollout skips a Pod: if that Pod recovered, Kubernetes would use its share of the budget for a working Pod.
- */
-export function listPodsToReplace(input: RolloutBudgetInput): CachedPod[] {
-  const { live, pods } = input;
-  if (live === undefined || pods.lostInRollout.length > 0 || countSkippedPods(input) === 0) return [];
-  const updated = listUpdatedPods(live, pods).find(isServing);
-  if (updated === undefined || input.hasPendingChange()) return [];
-  return pods.reachable
-    .filter((pod) => revisionOf(pod) !== revisionOf(updated) && !isPodTerminating(pod))
-    .sort((a, b) => Number(isServing(a)) - Number(isServing(b)) || (a.metadata.name < b.metadata.name ? -1 : 1));
+const isObserved = ({ status, metadata }: DaemonSet): boolean => status?.observedGeneration === metadata.generation;
+
+/** Returns the outdated Pod that the operator replaces next while it skips a node. Unready Pods come first. */
+export function findPodToReplace({ live, pods, hasPendingChange }: RolloutBudgetInput): CachedPod | undefined {
+  if (live === undefined || !isObserved(live) || hasPendingChange()) return undefined;
+  return listOutdatedPods(live, pods)
+    .filter((pod) => !isPodTerminating(pod))
+    .sort((a, b) => Number(isServing(a)) - Number(isServing(b)) || (a.metadata.name < b.metadata.name ? -1 : 1))[0];
+}
+
+/** Returns the reachable Pods that may have another revision than the DaemonSet. */
+function listOutdatedPods(live: DaemonSet, pods: DaemonSetPods): readonly CachedPod[] {
+  const [updated] = listUpdatedPods(live, pods);
+  if (updated !== undefined) return pods.reachable.filter((pod) => revisionOf(pod) !== revisionOf(updated));
+  if (!rollingDaemonSetStatus(live, pods).rolling) return [];
+  // After a revert, older Pods can have the current revision. Only the first new Pod shows which revision that is.
+  const { updatedNumberScheduled = 0 } = live.status ?? {};
+  return updatedNumberScheduled === 0 ? pods.reachable : pods.reachable.filter((pod) => !isServing(pod));
 }
 
 /** Returns the reachable Pods that were created from the current template. */

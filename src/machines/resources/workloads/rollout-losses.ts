@@ -1,7 +1,9 @@
 /** Finds the unreachable nodes that the rollout of a DaemonSet may have disconnected (ADR 32). */
+import * as z from 'zod';
 import { Builtin, type DaemonSet } from '../../../kube/object.ts';
 import { KubernetesLabel, templateGenerationAnnotation } from '../../engine/annotations.ts';
 import { sortKeysDeep } from '../../engine/checkpoint.ts';
+import { defineEntryPerResource, type EntryUpdates } from '../../engine/checkpoint-entry.ts';
 import { unkeyedHash } from '../../engine/digest.ts';
 import type { CachedPod, RenderContext } from '../../engine/render-context.ts';
 import { isNodeUnreachable, podReadinessTimes } from '../pods/pods.ts';
@@ -16,7 +18,16 @@ type Pods = Pick<DaemonSetPods, 'reachable' | 'unreachable'>;
  */
 const clockSkewMs = 5000;
 
-const settledKey = (id: string): string => `settled:${id}`;
+/**
+ * The last complete rollout: the hash and the generation of its Pod template, and the time of the last Pod change on the
+ * nodes that were already lost. Later rollouts skip these nodes.
+ */
+const settledEntry = defineEntryPerResource(
+  'settled',
+  'resource',
+  z.object({ hash: z.string(), generation: z.number(), time: z.number().optional() }),
+);
+
 const generationOf = ({ metadata }: CachedPod) => Number(metadata.labels?.[KubernetesLabel.templateGeneration]);
 const templateGenerationOf = ({ metadata }: DaemonSet) => Number(metadata.annotations?.[templateGenerationAnnotation]);
 const revisionOf = ({ metadata }: CachedPod) => metadata.labels?.[KubernetesLabel.revision];
@@ -29,33 +40,36 @@ const hashTemplate = ({ spec }: DaemonSet): string =>
  */
 export function findPodsLostInRollout(scope: Scope, id: string, live: DaemonSet, pods: Pods): CachedPod[] {
   if (pods.unreachable.length === 0) return [];
-  const [template, settledAt = 0, settledGeneration = Infinity] =
-    scope.checkpoint.digests[settledKey(id)]?.split('/') ?? [];
-  const isReverted = template === hashTemplate(live);
+  const { time: settledAt = 0, generation: settledGeneration = Infinity } =
+    settledEntry(id).read(scope.checkpoint) ?? {};
+  const isReverted = hasSettledTemplate(scope, id, live);
   const generation = templateGenerationOf(live);
   // The last or only node of a rollout leaves no outdated Pod to compare with.
-  const isUnsettled = (other: number): boolean => !isReverted && other > Number(settledGeneration);
+  const isUnsettled = (other: number): boolean => !isReverted && other > settledGeneration;
   return pods.unreachable.filter((pod) => {
     if (isReverted && generationOf(pod) !== generation) return false;
     const { createdAt, deletedAt } = readChangesBeforeLoss(scope, pod);
     const isBehind = (other: CachedPod) =>
       generationOf(other) < generationOf(pod) && revisionOf(other) !== revisionOf(pod);
-    if (createdAt > Number(settledAt) && (isUnsettled(generationOf(pod)) || pods.reachable.some(isBehind))) return true;
+    if (createdAt > settledAt && (isUnsettled(generationOf(pod)) || pods.reachable.some(isBehind))) return true;
     return (
-      deletedAt > Number(settledAt) &&
+      deletedAt > settledAt &&
       generationOf(pod) < generation &&
       (isUnsettled(generation) || pods.reachable.some((other) => generationOf(other) < generation))
     );
   });
 }
 
-/**
- * Returns the entry of `checkpoint.digests` for a complete rollout. It has the hash and the generation of the Pod
- * template, and the time of the last Pod change on the nodes that are already lost. Later rollouts skip these nodes.
- */
-export function describeSettledRollout(scope: Scope, id: string, live: DaemonSet, pods: Pods): Record<string, string> {
+/** Returns true if the DaemonSet has the Pod template of its last complete rollout. */
+export function hasSettledTemplate(scope: Scope, id: string, live: DaemonSet): boolean {
+  return settledEntry(id).read(scope.checkpoint)?.hash === hashTemplate(live);
+}
+
+/** Returns the checkpoint entry for a complete rollout. */
+export function recordSettledRollout(scope: Scope, id: string, live: DaemonSet, pods: Pods): EntryUpdates {
   const times = pods.unreachable.flatMap((pod) => Object.values(readChangesBeforeLoss(scope, pod)));
-  return { [settledKey(id)]: `${hashTemplate(live)}/${Math.max(0, ...times)}/${templateGenerationOf(live)}` };
+  const time = times.length === 0 ? undefined : Math.max(...times);
+  return settledEntry(id).write({ hash: hashTemplate(live), generation: templateGenerationOf(live), time });
 }
 
 /** Returns when a Pod was created and deleted, in milliseconds since the epoch. A time after the loss of its node is 0. */

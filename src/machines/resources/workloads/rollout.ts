@@ -1,5 +1,6 @@
 import { isSameImage } from '../../../kube/difference.ts';
 import type { V1DeploymentCondition, V1DeploymentStatus } from '@kubernetes/client-node';
+import type { EntryUpdates } from '../../engine/checkpoint-entry.ts';
 import type { CachedPod } from '../../engine/render-context.ts';
 import type { WithPodTemplate, Deployment, DaemonSet, StatefulSet, Wire } from '../../../kube/object.ts';
 
@@ -23,6 +24,10 @@ export interface RolloutStatus {
       };
   /** True if Pods are unready because members are leaving a cluster, or nodes are joining or leaving a DaemonSet. */
   readonly isMembershipChanging?: true;
+  /** True if all Pods are updated, and the only unready ones were not broken by a change. See `Observation.isTolerated`. */
+  readonly isTolerated?: boolean;
+  /** Checkpoint entries that are recorded when the rollout is complete. */
+  readonly entries?: EntryUpdates;
   /** Additional entries for `checkpoint.digests`, which are recorded when the rollout is complete. */
   readonly digests?: Readonly<Record<string, string | undefined>>;
 }

@@ -277,6 +277,7 @@ function assessWorkloadHealth<Spec, T extends Workload>(
   const rollout = getRolloutStatus(live, allPods, scope);
   const pods = rollout.pods ?? allPods;
   const wasReady = completedImage === image && hasDesiredImage && !rollout.rolling;
+  const completion = hasDesiredImage && recordCompletion(scope, options, live, rollout);
   const recentCrash = wasReady ? findRecentlyCrashedPod(scope, pods) : undefined;
   if (recentCrash !== undefined) {
     const { reason, message, involvedObject, until } = recentCrash;
@@ -288,6 +289,7 @@ function assessWorkloadHealth<Spec, T extends Workload>(
       involvedObject,
       ...escalatePodFailure(recentCrash, scope.now),
       ...omitUndefined({ requeueAt: until }),
+      ...(rollout.isTolerated && completion),
     };
   }
   if (rollout.complete && hasDesiredImage) {
@@ -296,19 +298,15 @@ function assessWorkloadHealth<Spec, T extends Workload>(
       completed: true,
       reason: 'Available',
       message: `${workloadRef}: ${rollout.message}`,
-      checkpointPatch: {
-        completed: { [options.id]: image },
-        digests: { ...rollout.digests, [rolloutKey(options.id)]: appliedDigest(scope, live) },
-      },
+      ...completion,
     };
   }
   // Forget a completed rollout once the workload gets another image. If the image change is reverted, the rollout must
   // complete again.
-  const isCompletionStale =
-    completedImage !== undefined && !isSameImage(completedImage, workloadImage(live)) && !isDesiredUnchanged;
+  const isCompletionStale = !isDesiredUnchanged && hasOtherImage(live, completedImage);
   const isCompleted = completedImage === image && !isCompletionStale;
   const isChanging = !isCompleted || isRolloutRequested(scope, options.id, live, rollout, pods);
-  const isLost = !isChanging && !rollout.rolling && isDegradedByPodDeletion(pods, specReplicas(live));
+  const isLost = !rollout.rolling && isDegradedByPodDeletion(pods, specReplicas(live));
   const { detail, ...problem } = diagnoseRollout(scope, type, live, { ...rollout, pods }, isCompleted);
   return {
     health: 'progressing',
@@ -317,11 +315,31 @@ function assessWorkloadHealth<Spec, T extends Workload>(
     message: `${workloadRef}: ${rollout.message}${detail === undefined ? '' : `; ${detail}`}`,
     ...problem,
     ...(isCompletionStale ? { checkpointPatch: { completed: { [options.id]: undefined } } } : {}),
-    ...(isChanging ? checkRolloutDeadline(scope, { ...rollout, pods }, problem) : { isFault: true }),
-    ...(isLost ? { podsLost: true } : {}),
+    ...(isChanging
+      ? checkRolloutDeadline(scope, { ...rollout, pods }, problem)
+      : { isFault: true, ...(isLost && { podsLost: true }) }),
+    ...completion,
   };
 }
 
+/** Returns the fields that mark a rollout as completed, or undefined if it is unfinished. */
+function recordCompletion<Spec>(
+  scope: RenderContext<Spec>,
+  { id, image }: WorkloadOptions<Spec>,
+  live: KubeObject,
+  { complete, isTolerated, digests, entries }: RolloutStatus,
+): Partial<HealthResult> | undefined {
+  if (!complete && isTolerated !== true) return undefined;
+  const checkpointPatch = {
+    completed: { [id]: image(scope) },
+    digests: { ...digests, [rolloutKey(id)]: appliedDigest(scope, live) },
+    ...omitUndefined({ entries }),
+  };
+  return { completed: true, checkpointPatch, ...(isTolerated && { isTolerated }) };
+}
+
+const hasOtherImage = (live: WithPodTemplate, image: string | undefined): boolean =>
+  image !== undefined && !isSameImage(image, workloadImage(live));
 const rolloutKey = (id: string): string => `rollout:${id}`;
 const appliedDigest = <Spec>(scope: RenderContext<Spec>, { metadata }: KubeObject): string | undefined =>
   metadata.annotations?.[scope.operator.annotations.applied];

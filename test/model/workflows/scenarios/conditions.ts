@@ -124,6 +124,13 @@ export const conditions = {
       world.overridePodBehavior((pod) => isComputeAgent(pod) && nodeOf(pod) === 'n3', { neverReady: true }),
     blocker: /Nova\/c-nova|Node\/n3/,
   },
+  'a broken network agent': {
+    start: ({ world }) =>
+      world.overridePodBehavior((pod) => pod.metadata.name.startsWith('c-ovn-controller') && nodeOf(pod) === 'n3', {
+        crash: true,
+      }),
+    blocker: /OVNNetwork\/c-ovn|Node\/n3/,
+  },
   'a crashing Barbican': {
     start: ({ world }) =>
       world.overridePodBehavior(({ metadata }) => metadata.name.startsWith('c-barbican-api'), { crash: true }),
@@ -304,9 +311,10 @@ const stalls: Readonly<Record<ConditionName, readonly OperationName[]>> = {
   ),
   'a lost compute node': [],
   'a lost control node': [...serviceChanges, 'key rotation', 'restore', 'infrastructure upgrade'],
-  'a broken node agent': [...serviceChanges, 'credential rotation', 'restore'],
+  'a broken node agent': ['credential rotation', 'restore'],
   'a crashing Barbican': [...serviceChanges, 'key rotation', 'restore', 'database CA rollover'],
   'a rolled-back migration': [],
+  'a broken network agent': [],
 };
 
 /**

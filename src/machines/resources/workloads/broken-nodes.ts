@@ -1,0 +1,53 @@
+/** Finds the nodes whose agent is broken although no rollout has broken it. They block no change (ADR 98). */
+import * as z from 'zod';
+import type { DaemonSet } from '../../../kube/object.ts';
+import { Label } from '../../engine/annotations.ts';
+import { defineEntryPerResource } from '../../engine/checkpoint-entry.ts';
+import { hasPassed, type RenderContext } from '../../engine/render-context.ts';
+import { isPodReady, isPodTerminating, listComponentPods } from '../pods/pods.ts';
+import { isPodMissing, nodeOfPod, rollingDaemonSetStatus, type DaemonSetPods } from './daemon-set-rollout.ts';
+import { brokenAt, isServing } from './rollout-budget.ts';
+import { hasSettledTemplate } from './rollout-losses.ts';
+
+type Scope = RenderContext<unknown>;
+
+/** The last result of `listBrokenNodes`. A replaced Pod no longer shows since when its node is broken. */
+export const brokenNodesEntry = defineEntryPerResource('broken-nodes', 'resource', z.array(z.string()));
+/** Limits the size of that entry. */
+const maxBrokenNodes = 3;
+
+/**
+ * Returns the broken nodes of the DaemonSet with this resource ID. A node is added if its Pod fails after a complete
+ * rollout, or before a pending change. It is removed if it leaves, or if it works after a complete rollout.
+ */
+export function listBrokenNodes(
+  scope: Scope,
+  id: string,
+  { live, pods }: { readonly live: DaemonSet | undefined; readonly pods: DaemonSetPods },
+  hasPendingChange: () => boolean = () => false,
+): string[] {
+  const recorded = brokenNodesEntry(id).read(scope.checkpoint) ?? [];
+  const failing = pods.reachable.filter((pod) => !isPodReady(pod) && hasPassed(scope, brokenAt(pod)));
+  if (live === undefined || recorded.length + failing.length === 0) return [];
+  const isUnchanged = hasSettledTemplate(scope, id, live);
+  const kept = recorded.filter((node) => {
+    const pod = pods.reachable.find((each) => nodeOfPod(each) === node);
+    return pod === undefined ? isPodMissing(pods) : !(isUnchanged && isServing(pod));
+  });
+  const isOlderFault = !rollingDaemonSetStatus(live, pods).rolling && (isUnchanged || hasPendingChange());
+  const added = isOlderFault ? failing.flatMap((pod) => nodeOfPod(pod) ?? []).sort() : [];
+  return [...new Set([...kept, ...added])].slice(0, maxBrokenNodes);
+}
+
+/** Returns true if only broken nodes lack a ready Pod, and the agent works on at least half of the nodes of all groups. */
+export function hasOnlyBrokenNodes(scope: Scope, id: string, live: DaemonSet, pods: DaemonSetPods): boolean {
+  const broken = listBrokenNodes(scope, id, { live, pods });
+  if (broken.length === 0 || isPodMissing(pods) || pods.reachable.some(isPodTerminating)) return false;
+  const unready = pods.reachable.filter((pod) => !isPodReady(pod));
+  const ofAllGroups = listComponentPods(scope, live.spec?.selector.matchLabels?.[Label.component] ?? id);
+  return (
+    unready.length > 0 &&
+    unready.every((pod) => broken.includes(nodeOfPod(pod) ?? '')) &&
+    ofAllGroups.filter(isServing).length * 2 >= ofAllGroups.length
+  );
+}
