@@ -100,6 +100,7 @@ const integration: ProjectOptions[] = [
     // These files need a Python environment with all OpenStack services for each release, or take minutes.
     ...testFiles('config-escaping', {
       nightlyOnly: [
+        'certificate-reload',
         'clouds-yaml',
         'compute-host-jobs',
         'config-check',

@@ -47,6 +47,7 @@ export interface SimulatedCluster {
   readonly client: (options?: SandboxClientOptions) => KubeClient;
   /** Overrides the behavior of matching Pods, including running ones, until the returned function is called. */
   readonly overridePodBehavior: (match: (pod: KubeObject) => boolean, behavior: PodBehavior) => () => void;
+  readonly kubelet: Pick<Kubelet, 'loadedCertificates'>;
   /** Starts and stops injected faults. */
   readonly faults: SandboxFaultInjector;
   readonly snapshot: () => SimulatedClusterSnapshot;
@@ -94,6 +95,7 @@ export function startSimulatedCluster(options: SimulatedClusterOptions): Simulat
     api,
     client: (clientOptions) => createSandboxClient(api, clientOptions),
     overridePodBehavior: (match, behavior) => kubelet.overridePodBehavior(match, behavior),
+    kubelet,
     faults,
     snapshot: () => ({ api: api.snapshot(), kubelet: kubelet.snapshot() }),
     restore: (snapshot) => {

@@ -13,6 +13,8 @@ export function startContainerProcess(command: readonly string[], cwd?: string) 
   const waitFor = (condition: () => boolean) => vi.waitFor(() => expect(condition(), log).toBe(true), waitOptions);
   return {
     waitFor,
+    readLog: () => log,
+    countInLog: (text: string) => log.split(text).length - 1,
     waitForLog: (text: string) => waitFor(() => log.includes(text)),
     waitForExit: async (): Promise<number | null> => {
       await waitFor(() => child.exitCode !== null);

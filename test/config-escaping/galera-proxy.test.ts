@@ -17,7 +17,7 @@ const waitOptions = { timeout: 60_000 };
 /** Serves the state of a writer, which resigns on SIGUSR1. Prints a dot when it listens, and for each request. */
 const agentProgram = `import os, signal, sys
 import galera_agent as agent
-agent.StateServer.tls.load_cert_chain("tls.crt", "tls.key")
+agent.StateServer.tls_directory = "."
 agent.state["writer"] = True
 server = agent.StateServer(("127.0.0.1", int(sys.argv[1])), agent.StateHandler)
 agent.StateHandler.log_message = lambda *_: os.write(1, b".")

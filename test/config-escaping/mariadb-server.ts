@@ -28,6 +28,7 @@ export class MariaDBTestServer {
     server.#port = await reservePort();
     for (const folder of ['etc', 'lib', 'run', 'tmp']) mkdirSync(join(server.folder, folder));
     server.writeConfigFile('database.crt', serverCertificate['ca.crt']);
+    for (const [file, text] of Object.entries(serverCertificate)) server.writeConfigFile(file, text);
     await server.restart(password, extraStatements);
     return server;
   }
@@ -38,7 +39,7 @@ export class MariaDBTestServer {
       // Disable the host name check, because test clients connect to 127.0.0.1 and the server certificate does not
       // include that address.
       .replaceAll('?ssl_ca=', '?ssl_check_hostname=false&ssl_ca=')
-      .replaceAll(/\/etc\/(mariadb|database|openstack)/g, join(this.folder, 'etc'))
+      .replaceAll(/\/etc\/(mariadb-tls|mariadb|database|openstack)/g, join(this.folder, 'etc'))
       .replaceAll('/var/lib/mysql', join(this.folder, 'lib'))
       .replaceAll('/run/mysqld', join(this.folder, 'run'))
       .replaceAll("'mysql'@", `'${userInfo().username}'@`)

@@ -57,6 +57,7 @@ export const parts = {
       ['ha/server-upgrades'],
     ],
     sampled: [
+      ['ha/certificate-expiry'],
       ['ha/certificates'],
       ['ha/cluster-certificates'],
       ['ha/credentials'],

@@ -190,10 +190,7 @@ def run_agent(world, pod):
             gethostbyname=lambda _: pod.address,
             getaddrinfo=lambda *_, **__: [(0, 0, 0, "", (address, 0)) for address in pod.resolve_members()],
         ),
-        "ssl": Namespace(
-            Purpose=Namespace(CLIENT_AUTH=1),
-            create_default_context=lambda *_, **__: Namespace(load_cert_chain=lambda *_: None),
-        ),
+        "ssl": Namespace(create_default_context=lambda **_: Namespace()),
         "subprocess": Namespace(PIPE=1, DEVNULL=2, run=run, Popen=popen),
         "threading": Namespace(Thread=lambda target, daemon: Namespace(start=lambda: clock.start(process, target))),
         "time": Namespace(sleep=clock.sleep, monotonic=lambda: clock.now),

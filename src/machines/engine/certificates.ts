@@ -72,6 +72,15 @@ export function certificateID({ isCA, subjectKeyID, authorityKeyID, notAfter }: 
   return `leaf:${shortKeyID(subjectKeyID)}:${shortKeyID(authorityKeyID)}:${(notAfter ?? Infinity) / 1000}`;
 }
 
+/**
+ * Converts the ID of a leaf certificate to `reload:<Secret name>:<issuer's key ID>`, which a renewal does not change.
+ * Returns the ID of a CA unchanged.
+ */
+export function toReloadedCertificateID(id: string, secret: string): string {
+  const [type, , issuerID] = id.split(':');
+  return type === 'leaf' ? `reload:${secret}:${issuerID}` : id;
+}
+
 /** Truncates a hex key identifier to 12 characters. */
 export function shortKeyID(keyID = ''): string {
   return keyID.slice(0, 12);
@@ -83,9 +92,9 @@ export interface CertificateIDs {
   readonly caKeyIDs: readonly string[];
   /**
    * The issuer's short key ID and the expiry time of each leaf certificate. `notAfter` is in milliseconds since the
-   * epoch.
+   * epoch. If the Pod reloads the certificate, `reloadedFrom` names its Secret, and `notAfter` is Infinity.
    */
-  readonly leaves: readonly { readonly issuerID: string; readonly notAfter: number }[];
+  readonly leaves: readonly { readonly issuerID: string; readonly notAfter: number; readonly reloadedFrom?: string }[];
 }
 
 /** Parses a space-separated list of `certificateID` values. */
@@ -93,8 +102,9 @@ export function parseCertificateIDs(text: string): CertificateIDs {
   const ids = text.split(' ').map((id) => id.split(':'));
   return {
     caKeyIDs: ids.flatMap(([type, keyID = '']) => (type === 'ca' ? [keyID] : [])),
-    leaves: ids.flatMap(([type, , issuerID = '', seconds]) =>
-      type === 'leaf' ? [{ issuerID, notAfter: Number(seconds) * 1000 }] : [],
-    ),
+    leaves: ids.flatMap(([type, name = '', issuerID = '', seconds]): CertificateIDs['leaves'] => {
+      if (type === 'reload') return [{ issuerID, notAfter: Infinity, reloadedFrom: name }];
+      return type === 'leaf' ? [{ issuerID, notAfter: Number(seconds) * 1000 }] : [];
+    }),
   };
 }

@@ -64,9 +64,10 @@ it('admits only Keystone to its server, even without spec.networkPolicy', async 
   ]);
 });
 
-it('renews the certificates in the servers and in their clients', async () => {
+it('replaces only the clients when the certificates are renewed', async () => {
   const cloud = await start(stack, 61 * dayMs);
-  await cloud.waitFor(() => ['memcached', 'keystone-api', 'placement-api'].every(cloud.isReplaced) && cloud.areReady());
+  await cloud.waitFor(() => ['keystone-api', 'placement-api'].every(cloud.isReplaced) && cloud.areReady());
+  expect(cloud.isReplaced('memcached')).toBe(false);
   expect(cloud.read('keystone-config', 'memcached-tls.key')).not.toBe(cloud.initialKey);
   expect(cloud.ports()).toBe('11212 11213');
 });

@@ -24,6 +24,7 @@ import {
 import { imageFor } from '../openstack/pods/images.ts';
 import { openStackOperator } from '../openstack/operator.ts';
 import { cacheServers, memcachedHosts, memcachedSuffix } from '../openstack/service/cache.ts';
+import { withCertificateReload } from '../tls/certificate-reload.ts';
 import { certificateWithDedicatedCA } from '../tls/internal-certificate.ts';
 import { optionalResource, optionalWorkload } from '../resources/optional-resource.ts';
 import { type ManagedResource, unneeded } from '../engine/managed-resource.ts';
@@ -185,12 +186,13 @@ function serverContainer(scope: Scope, server: keyof typeof cacheServers): Conta
   const options = `ssl_chain_cert=${path}/tls.crt,ssl_key=${path}/tls.key,ssl_ca_cert=${path}/ca.crt,ssl_verify_mode=2`;
   // With `-v`, Memcached would log each probe as a failed handshake.
   const command = ['memcached', '-l', '0.0.0.0', '-p', String(port), '-c', '5000', '-U', '0', '-m', '256'];
-  return {
+  return withCertificateReload({
     name: server === 'services' ? 'memcached' : `memcached-${server}`,
     image: imageFor(scope, 'memcached'),
     user: 42457,
     command: [...command, '--enable-ssl', '-o', options],
     ports: { [server]: port },
+    tlsListeners: [{ port, directory: path, protocol: 'memcached' }],
     mounts: [
       { path: '/tmp', empty: true },
       { path, secret: managedResourceName(scope, certificate) },
@@ -199,5 +201,5 @@ function serverContainer(scope: Scope, server: keyof typeof cacheServers): Conta
     liveness: { tcpSocket: { port }, periodSeconds: 10, failureThreshold: 3, timeoutSeconds: 5 },
     requests: minimalResourceRequests,
     scheduling: scope.cr.spec,
-  };
+  });
 }

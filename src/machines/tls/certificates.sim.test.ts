@@ -2,7 +2,7 @@
 // node:tls incomplete for the whole process.
 import 'node:tls';
 import { createPrivateKey, X509Certificate } from 'node:crypto';
-import type { V1PodSpec } from '@kubernetes/client-node';
+import type { V1PodSpec, V1PodStatus } from '@kubernetes/client-node';
 import { afterEach, describe, expect, it } from 'vitest';
 import { createCephKeySecrets, testCeph } from '../../../test/support/ceph.ts';
 import { createTestCa } from '../../../test/support/certificates.ts';
@@ -97,7 +97,7 @@ function mountedFiles(pod: KubeObject): string[] {
 }
 
 /**
- * Tracks the certificates that each Pod mounted at startup. This models servers that never reload certificates. The
+ * Tracks the certificates that each Pod mounted at startup. A CA change must not rely on a reload. The
  * data comes from the Secrets, not from the operator's annotation. `failures` lists the client and server pairs that
  * use different generations of a CA.
  */
@@ -141,13 +141,16 @@ function trackPods() {
   /** Returns the Pods that still use a replaced certificate. */
   const outdated = (): string[] => {
     const current = new Set(secretsWithCertificates().map((name) => certificateIn(name).fingerprint));
-    return (
-      running
-        // Skip the console proxy. It reloads the API certificate for each connection, so it needs no restart.
-        .filter(({ pod }) => !pod.includes('novncproxy'))
-        .filter(({ certificates }) => certificates.some(({ fingerprint }) => !current.has(fingerprint)))
-        .map(({ pod }) => pod)
+    const isReplaced = ({ fingerprint }: X509Certificate) => !current.has(fingerprint);
+    const withOldLeaf = serverPods().filter((pod) =>
+      cloud.world.kubelet.loadedCertificates(pod).some(({ pem }) => certificatesIn(pem).some(isReplaced)),
     );
+    // Skip the CAs of the console proxy, which reloads the Secret of the API certificate for each connection.
+    const withOldCA = running.filter(
+      ({ pod, certificates }) =>
+        !pod.includes('novncproxy') && certificates.some((each) => each.ca && isReplaced(each)),
+    );
+    return [...withOldLeaf.map(({ metadata }) => metadata.name), ...withOldCA.map(({ pod }) => pod)];
   };
   return { check, failures, outdated };
 }
@@ -178,6 +181,12 @@ const isPodReady = ({ metadata, status }: KubeObject) =>
   metadata.deletionTimestamp === undefined && isReady({ status } as unknown as KubeObject);
 const readyMembers = (set: string) =>
   list().filter((pod) => pod.metadata.ownerReferences?.[0]?.name === set && isPodReady(pod)).length;
+
+/** Returns the container IDs of the servers that reload their certificates. */
+const infrastructureContainers = () =>
+  serverPods()
+    .filter(({ metadata }) => /^c-(mariadb|rabbitmq|memcached|ovn)-/.test(metadata.name))
+    .flatMap(({ status }) => (status as V1PodStatus).containerStatuses?.map(({ containerID }) => containerID));
 
 describe('the certificates of a control plane', () => {
   const manifests: ResourceManifest[] = [['OpenStackControlPlane', 'c', haSpec]];
@@ -255,10 +264,11 @@ describe('the certificates of a control plane', () => {
       );
   });
 
-  it('renews every leaf certificate after 60 days and replaces one member of a cluster at a time', async () => {
+  it('renews every leaf certificate after 60 days without restarting a database, a broker, a cache or OVN', async () => {
     await start(manifests);
     const [leaves, cas] = [secretsByRole(false), secretsByRole(true)];
     const [before, casBefore, tracker] = [serials(leaves), serials(cas), trackPods()];
+    const containers = infrastructureContainers();
     await advanceWithOperatorStopped(60 * dayMs - 1_200_000);
     await cloud.clock.advance(60_000);
     expect(serials(leaves)).toEqual(before);
@@ -266,7 +276,19 @@ describe('the certificates of a control plane', () => {
     await converge(tracker, () => (minReadyMembers = Math.min(minReadyMembers, ...sets.map(readyMembers))));
     expect(serials(leaves).filter((serial) => before.includes(serial))).toEqual([]);
     expect(serials(cas)).toEqual(casBefore);
-    expect(minReadyMembers).toBe(2);
+    expect(minReadyMembers).toBe(3);
+    expect(infrastructureContainers()).toEqual(containers);
+  });
+
+  it('recovers from the restarts of cluster members that cannot reload a certificate', async () => {
+    await start([['MariaDB', 'c-mariadb', galera]]);
+    cloud.world.overridePodBehavior(() => true, { reloadFails: true });
+    const [containers, tracker] = [infrastructureContainers(), trackPods()];
+    await annotate('MariaDB', 'c-mariadb', 'rotate', 'tls=1');
+    await cloud.clock.advance(60_000);
+    expect(tracker.outdated()).toHaveLength(3);
+    await converge(tracker);
+    expect(infrastructureContainers().filter((id) => !containers.includes(id))).toHaveLength(3);
   });
 
   it('rolls over every CA before it expires, and no Pod rejects another at any time', async () => {

@@ -5,6 +5,7 @@ import type { SecretValueRef, SecretTemplate } from '../engine/secret-template.t
 import { certificateWithDedicatedCA, type InternalCertificate } from './internal-certificate.ts';
 import { apiTrustBundleTemplate } from './served-certificate.ts';
 import { secretDigest } from '../resources/data/secret.ts';
+import type { ContainerMount } from '../resources/pods/pod-spec.ts';
 import type { TlsSpec } from './tls-spec.ts';
 import { CertificateSecretID } from './certificate-secrets.ts';
 
@@ -27,10 +28,14 @@ export function defineServerCertificate<Spec>(
   });
 }
 
-/** Returns the server's certificate, key and CA bundle as files for its configuration Secret. */
-export function serverCertificateFiles<Spec>(scope: RenderContext<Spec>): FileTemplates {
-  const secret = managedResourceName(scope, id);
-  return Object.fromEntries(['tls.crt', 'tls.key', 'ca.crt'].map((key) => [key, [{ secret, key, encoding: 'pem' }]]));
+/** Mounts the server's certificate, key and CA bundle as a directory, in which a renewal appears without a restart. */
+export function serverCertificateMount<Spec>(scope: RenderContext<Spec>, path: string): ContainerMount {
+  return { path, secret: managedResourceName(scope, id) };
+}
+
+/** Returns the server's CA bundle as a file for its configuration Secret. */
+export function serverCAFile<Spec>(scope: RenderContext<Spec>): FileTemplates {
+  return { 'ca.crt': [{ secret: managedResourceName(scope, id), key: 'ca.crt', encoding: 'pem' }] };
 }
 
 /** A dependency that clients connect to over TLS. */

@@ -26,6 +26,8 @@ export interface PodBehavior {
   /** The node evicts the Pod shortly after it starts. */
   evicted?: boolean;
   neverReady?: boolean;
+  /** The program does not load a renewed certificate, so its container restarts. */
+  reloadFails?: boolean;
   /** The container never exits. */
   hang?: boolean;
   /** Image pulls fail because the image does not exist. */

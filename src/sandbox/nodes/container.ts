@@ -2,6 +2,7 @@ import type { KubeObject } from '../../kube/object.ts';
 import { formatTimestamp } from '../api/deletion.ts';
 import type { JsonObject } from '../json.ts';
 import type { PodBehavior } from './behavior.ts';
+import type { LoadedCertificate } from './certificates.ts';
 
 /** The result of a container that has exited. */
 interface ContainerExit {
@@ -26,6 +27,7 @@ export interface SimulatedContainer {
   readyAt: number | undefined;
   ready: boolean;
   restarts: number;
+  certificates: readonly LoadedCertificate[];
   exit: ContainerExit | undefined;
 }
 
@@ -43,6 +45,7 @@ export function newSimulatedContainer(spec: JsonObject): SimulatedContainer {
     readyAt: undefined,
     ready: false,
     restarts: 0,
+    certificates: [],
     exit: undefined,
   };
 }

@@ -16,6 +16,7 @@ import {
   stopContainer,
 } from './container.ts';
 import { BackupStorageSimulator, type StoredBackups } from './backup-behavior.ts';
+import { readMountedCertificates, reloadTimeoutMs, type LoadedCertificate } from './certificates.ts';
 import type { DelaySampler } from './delays.ts';
 import { NODE_HOST_IP, buildPodStatus } from './pod-status.ts';
 import { isMemberCountSecret, emulateComponentBehavior } from './component-behavior.ts';
@@ -71,6 +72,7 @@ export class Kubelet {
       .on(Builtin.Pod, (event) => (isBindingOrDeletion(event) ? enqueueObject(event) : []))
       .on(Builtin.Secret, (event) => {
         if (isMemberCountSecret(event.object)) this.#refreshBehaviors();
+        if ('tls.crt' in recordAt(event.object, 'data')) this.#reloadCertificates(event.object.metadata.name);
         return blockedPodsInNamespace(event);
       })
       .on(Builtin.ConfigMap, blockedPodsInNamespace)
@@ -100,6 +102,7 @@ export class Kubelet {
     this.#unreachableNodes.add(node);
     return () => {
       this.#unreachableNodes.delete(node);
+      this.#reloadCertificates();
       for (const key of this.#pods.keys()) this.#controller.add(key);
       for (const pod of this.#api.store.list(Builtin.Pod)) this.#controller.add(objectStoreKey(pod));
     };
@@ -120,6 +123,13 @@ export class Kubelet {
     const startedAt = Date.parse(pod.metadata.creationTimestamp ?? '');
     for (const container of simulated.init) exitContainer(container, startedAt, 0);
     for (const container of simulated.main) Object.assign(container, { state: 'running', ready: true, startedAt });
+  }
+
+  /** Returns the certificates that the running containers of a Pod use. */
+  loadedCertificates(pod: KubeObject): LoadedCertificate[] {
+    const simulated = this.#pods.get(objectStoreKey(pod));
+    if (simulated === undefined || simulated.uid !== pod.metadata.uid) return [];
+    return simulated.main.flatMap(({ state, certificates }) => (state === 'running' ? certificates : []));
   }
 
   snapshot(): KubeletSnapshot {
@@ -144,6 +154,32 @@ export class Kubelet {
 
   stop(): void {
     this.#controller.stop();
+  }
+
+  #readCertificates(pod: KubeObject, { spec }: SimulatedContainer): LoadedCertificate[] {
+    const { namespace = '' } = pod.metadata;
+    return readMountedCertificates(pod, spec, (name) => this.#api.find(Builtin.Secret, { namespace, name }));
+  }
+
+  /** Updates the containers that reload a certificate from a Secret with this name, or by default from any Secret. */
+  #reloadCertificates(name?: string): void {
+    const isAffected = ({ isReloaded, secret }: LoadedCertificate) => isReloaded && secret === (name ?? secret);
+    for (const [key, { main }] of this.#pods) {
+      for (const container of main.filter(({ certificates }) => certificates.some(isAffected))) {
+        const pod = this.#api.find(Builtin.Pod, objectRefFromKey(key));
+        if (pod === undefined || this.#unreachableNodes.has(String(recordAt(pod, 'spec')['nodeName']))) continue;
+        const mounted = this.#readCertificates(pod, container).filter(isAffected);
+        const reloaded = container.certificates.map(
+          (old) => mounted.find((each) => old.isReloaded && each.secret === old.secret && each.key === old.key) ?? old,
+        );
+        if (container.behavior.reloadFails !== true) container.certificates = reloaded;
+        else if (!isJsonEqual(reloaded, container.certificates)) {
+          const ordinal = Number(/-(\d)$/.exec(key)?.[1] ?? 0);
+          container.exitsAt ??= this.#api.clock.now() + reloadTimeoutMs * (ordinal + 1);
+          this.#controller.add(key);
+        }
+      }
+    }
   }
 
   #resolveBehavior(pod: KubeObject): PodBehavior {
@@ -273,6 +309,7 @@ export class Kubelet {
     container.state = 'running';
     container.nextTransitionAt = undefined;
     container.startedAt = now;
+    container.certificates = this.#readCertificates(pod, container);
     container.ready = false;
     container.behavior = this.#resolveBehavior(pod);
     this.#scheduleTransitions(pod, container, isInit, now);

@@ -38,7 +38,7 @@ type RotationTarget = readonly [type: string, service: string, target: string];
 
 const apis = ['keystone', 'glance', 'placement', 'neutron', 'nova'];
 
-it('fails no request outside the failover window while all leaf certificates are renewed together', () =>
+it('stops no database member and fails no request while all leaf certificates are renewed together', () =>
   expectRenewalWithoutOutage('all leaf certificates renewed', [
     ['mariadb', 'mariadb', 'tls'],
     ['mariadb', 'mariadb', 'transport'],
@@ -70,7 +70,8 @@ async function expectRenewalWithoutOutage(description: string, targets: readonly
     `${description}: Ready after ${formatElapsedSeconds(start, readyAt)} s; ${formatOutages(findApiOutages(results), start) || 'no request failed'}`,
   );
   const [failovers, glance] = [await memberTerminations(start), findApiOutages(results).get('glance')];
-  expect(failovers.length).toBeGreaterThanOrEqual(3);
+  if (targets.some(([, , target]) => target.endsWith('-ca'))) expect(failovers.length).toBeGreaterThanOrEqual(3);
+  else expect(failovers).toEqual([]);
   const unexpectedFailures = results.filter(({ ok, at, durationMs, service }) => {
     const overlaps = (from: number, to: number): boolean => at + durationMs >= from && at <= to;
     // The `server` check may fail while Glance's only Pod is down. The check creates an instance, and Nova needs the

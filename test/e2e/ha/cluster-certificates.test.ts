@@ -1,12 +1,12 @@
-import { X509Certificate } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { clusteredSpecByKind } from '../../support/clustered-specs.ts';
 import { installOperator, createRestrictedNamespace, runSqlAsRoot } from '../support/cluster.ts';
 import { applyObject, getObject, kubectl, listObjects, waitFor, kubectlTimeoutFlag } from '../support/kubectl.ts';
+import { certificateIDsByKey } from '../../../src/runtime/cache/certificates.ts';
 import { Annotation } from '../../../src/machines/openstack/operator.ts';
 
 /**
- * Tests certificate renewal for Galera, RabbitMQ and OVN clusters on one node. The cluster members use these
+ * Tests CA changes of Galera, RabbitMQ and OVN clusters on one node. The cluster members use these
  * certificates to authenticate each other.
  */
 
@@ -83,12 +83,12 @@ describe.concurrent.each(clusters)('$kind', ({ kind, name, set, connected }) => 
         string,
         number
       >;
-      const expiry = `:${new X509Certificate(leaf).validToDate.getTime() / 1000}`;
+      const caID = String(certificateIDsByKey({ ca: btoa(ca) }, ['ca'])?.['ca']);
       const lists = (await memberPods()).map(({ metadata }) => metadata.annotations?.[Annotation.certificates] ?? '');
       // The number of CAs that each Pod must list. Every cluster has a CA for traffic between members. MariaDB and
       // RabbitMQ have a second CA for their server certificate.
       const caCount = kind === 'OVNNetwork' ? 1 : 2;
-      const isCurrent = lists.every((ids) => ids.includes(expiry) && ids.split('ca:').length - 1 === caCount);
+      const isCurrent = lists.every((ids) => ids.includes(caID) && ids.split('ca:').length - 1 === caCount);
       return (
         isCurrent &&
         observedGeneration === workload?.metadata.generation &&
@@ -114,14 +114,12 @@ describe.concurrent.each(clusters)('$kind', ({ kind, name, set, connected }) => 
   const rotate = (target: string) =>
     kubectl(['annotate', '-n', namespace, kind, name, '--overwrite', `${Annotation.rotate}=${target}=${Date.now()}`]);
 
-  it('starts, renews its certificate, rolls over its CA and recovers from the loss of both', async () => {
+  it('starts, rolls over its CA and recovers from the loss of both', async () => {
     const spec = { ...clusteredSpecByKind[kind]?.(3), spread: 'Preferred' };
     await applyObject({ apiVersion: 'openstack.k8s.io/v1alpha1', kind, metadata: { name, namespace }, spec });
     await waitForConvergence('started', '');
-    await expectMembersReplaced('renewed the certificate', () => rotate('transport'));
     await expectMembersReplaced('rolled over the CA', () => rotate('transport-ca'));
-    // Delete both the certificate and its CA. Restarted members then cannot connect to the remaining ones, just as when
-    // a certificate expires.
+    // Delete both the certificate and its CA. Restarted members then cannot connect to the remaining ones.
     await expectMembersReplaced('recovered from the loss of both Secrets', () =>
       kubectl(['delete', '-n', namespace, 'secret', `${secret}-ca`, secret]),
     );

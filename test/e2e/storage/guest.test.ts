@@ -141,7 +141,11 @@ describe('A compute node', () => {
   });
 
   it("has a certificate that only OVN's southbound database accepts", async () => {
-    const archive = await runIn('controller', 'ovn-controller', 'tar -cC /etc/ovn tls.key tls.crt ca.crt | base64');
+    const archive = await runIn(
+      'controller',
+      'ovn-controller',
+      'tar -chC /etc/ovn-chassis tls.key tls.crt -C /etc/ovn ca.crt | base64',
+    );
     // Connect from the database's own Pod, so that no NetworkPolicy can cause the rejection.
     const connect = (id: string, port: number) => {
       const script = `cd $(mktemp -d); base64 -d | tar -x; ovsdb-client -p tls.key -c tls.crt -C ca.crt list-dbs ssl:127.0.0.1:${port}`;

@@ -16,7 +16,8 @@ import time
 import requests
 
 IDENTITY = os.environ.get("PUBLIC_AUTH_URL", os.environ["OS_AUTH_URL"])
-INTERFACE, ROLE = ("public", "member") if "PUBLIC_AUTH_URL" in os.environ else ("internal", "admin")
+INTERFACE = "public" if "PUBLIC_AUTH_URL" in os.environ else "internal"
+ROLE = "member" if INTERFACE == "public" or "member" in sys.argv else "admin"
 # The timeout also applies to connecting, because a busy worker can delay the TLS handshake.
 TIMEOUT = int(sys.argv[1])
 NAME = "requests"
@@ -221,7 +222,8 @@ if "dns" in session["urls"]:
     probes.append(("designate", 0.5, create_list_probe("dns", "/v2/zones", "zones")))
 if "writes" in sys.argv:
     flavor = {"id": NAME, "name": NAME, "vcpus": 1, "ram": 64, "disk": 0}
-    call("POST", session["urls"]["compute"] + "/flavors", [200, 409], session["token"], json={"flavor": flavor})
+    admin_token, _ = authenticate(os.environ["OS_USERNAME"], os.environ["OS_PASSWORD"])
+    call("POST", session["urls"]["compute"] + "/flavors", [200, 409], admin_token, json={"flavor": flavor})
     # Probe less often, because writes are expensive and this script shares its CPUs with the control plane.
     probes = [(service, interval * 4, probe) for service, interval, probe in probes] + [
         ("network", 6, create_network),

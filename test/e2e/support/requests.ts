@@ -77,12 +77,14 @@ export async function startTrafficGenerator(
   {
     nodeName,
     writes = false,
+    role = 'admin',
     timeoutSeconds = 60,
     caBundle,
     publicDomain,
   }: {
     readonly nodeName?: string;
     readonly writes?: boolean;
+    readonly role?: 'admin' | 'member';
     readonly timeoutSeconds?: number;
     readonly caBundle?: string;
     /** If set, the requests go through the Gateway, as a user with the role `member`. */
@@ -97,7 +99,7 @@ export async function startTrafficGenerator(
     const manifest = openStackClientPod(
       namespace,
       pod,
-      ['/var/lib/kolla/venv/bin/python3', '-c', program, String(timeoutSeconds), ...(writes ? ['writes'] : [])],
+      ['/var/lib/kolla/venv/bin/python3', '-c', program, String(timeoutSeconds), role, ...(writes ? ['writes'] : [])],
       { keystone, ...detected },
     );
     const spec = manifest['spec'] as V1PodSpec;

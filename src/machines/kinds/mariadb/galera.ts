@@ -224,6 +224,10 @@ export function galeraMemberContainer(standalone: ServerContainer, scope: Galera
     command: ['bash', '/etc/mariadb/start_galera.sh'],
     env: { MEMBERS: managedResourceName(scope, 'members') },
     ports: { mysql: 3306, galera: 4567, state: agentPort },
+    tlsListeners: [
+      ...standalone.tlsListeners,
+      ...[4567, agentPort].map((port) => ({ port, directory: certificateDirectory })),
+    ],
     mounts: [...standalone.mounts, ...clusterMemberMounts(scope, '/etc/mariadb')],
     // Allow up to a day for startup, because a Galera member may have to wait for the other members or for a full state
     // transfer (SST).

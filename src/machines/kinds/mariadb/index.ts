@@ -23,7 +23,7 @@ import {
   selectMariadbServiceTarget,
   mariadbStatefulSetOptions,
 } from './galera.ts';
-import { serverCertificateFiles, defineServerCertificate } from '../../tls/server-tls.ts';
+import { serverCAFile, serverCertificateMount, defineServerCertificate } from '../../tls/server-tls.ts';
 import { findMissingClaim, singleReplicaVolume } from '../../resources/data/volume.ts';
 import { ingressNetworkPolicy, networkPolicyField } from '../../resources/network/network-policy.ts';
 import { lockRestart } from '../../openstack/database/database-lock.ts';
@@ -76,6 +76,8 @@ const spec = z.strictObject({
 type Spec = z.output<typeof spec>;
 
 const image = (scope: RenderContext<Spec>): string => imageFor(scope, 'mariadb-server');
+
+const tlsDirectory = '/etc/mariadb-tls';
 
 const server = clusterableServer<Spec, 'galeraEnabled'>({
   statefulSet: mariadbStatefulSetOptions,
@@ -240,8 +242,9 @@ function dataIDStatus(scope: RenderContext<Spec>): { dataID?: string } {
 }
 
 function serverContainer(scope: RenderContext<Spec>): ServerContainer {
+  const execute = ['mariadb', '--defaults-file=/etc/mariadb/local.cnf', '--batch', '--execute'];
   // A query is needed to test the server, because `ping` also succeeds when access is denied.
-  const query = ['mariadb', '--defaults-file=/etc/mariadb/local.cnf', '--batch', '--execute', 'SELECT 1'];
+  const query = [...execute, 'SELECT 1'];
   // Check the free disk space as well, because a server with a full volume still responds to queries.
   const checkDiskAndQuery = shellCommand(diskSpaceProbeScript, '/var/lib/mysql', ...query);
   // Use `mariadb-admin ping` instead of a TCP probe, because MariaDB would log each TCP probe as an aborted connection.
@@ -251,8 +254,12 @@ function serverContainer(scope: RenderContext<Spec>): ServerContainer {
     user: 42434,
     command: ['bash', '-c', 'bash /etc/mariadb/check_version.sh && exec bash /etc/mariadb/start.sh'],
     ports: { mysql: 3306 },
+    tlsListeners: [{ port: 3306, directory: tlsDirectory, protocol: 'mysql' }],
+    // The statement also reloads the certificate of Galera. It is not replicated.
+    reloadCommand: [...execute, 'FLUSH SSL'],
     mounts: [
       { path: '/etc/mariadb', secret: managedResourceName(scope, 'config') },
+      serverCertificateMount(scope, tlsDirectory),
       { path: '/var/lib/mysql', volume: 'data' },
       { path: '/run/mysqld', empty: true },
       { path: '/tmp', empty: true },
@@ -290,14 +297,14 @@ function renderConfigFiles(scope: RenderContext<Spec>): FileTemplates {
         // Disable snapshot isolation, which is on by default since MariaDB 11.6. It makes concurrent updates fail with
         // an error that OpenStack does not retry.
         'loose-innodb_snapshot_isolation': 'OFF',
-        ssl_cert: '/etc/mariadb/tls.crt',
-        ssl_key: '/etc/mariadb/tls.key',
+        ssl_cert: `${tlsDirectory}/tls.crt`,
+        ssl_key: `${tlsDirectory}/tls.key`,
         require_secure_transport: 'ON',
         ...galera?.['mariadbd'],
       },
     }),
     ...mariadbAccountFiles(scope),
-    ...serverCertificateFiles(scope),
+    ...serverCAFile(scope),
     'check_version.sh': [checkVersionScript],
     'upgrade.sh': [upgradeScript],
     ...(galera === undefined ? { 'start.sh': [startScript] } : galeraAgentFiles),

@@ -23,6 +23,7 @@ import { addUpgradePathCheck } from './upgrade-path.ts';
 import { inactivityProbeMs } from './tuning.ts';
 import { ingressNetworkPolicy } from '../../resources/network/network-policy.ts';
 import { podDisruptionBudget } from '../../resources/workloads/pdb.ts';
+import { reloadsCertificatesEnv } from '../../resources/pods/pod-certificates.ts';
 import { infrequentReadiness, restrictedPodSpec, minimalResourceRequests } from '../../resources/pods/pod-spec.ts';
 import { serviceResource } from '../../resources/network/service.ts';
 import {
@@ -169,7 +170,7 @@ const uncheckedSteps: ReconcilePlan<Spec, never>['steps'] = {
               `--ovnsb-db=${databaseAddresses(scope, southboundDb) ?? ''}`,
               ...ovnTlsArgs(),
             ],
-            env: { OVS_RUNDIR: '/run/ovn' },
+            env: { OVS_RUNDIR: '/run/ovn', ...reloadsCertificatesEnv },
             mounts: [{ path: '/run/ovn', empty: true }, { path: '/tmp', empty: true }, ovnCertificateMount(scope)],
             startup: { ...northdReadinessProbe, periodSeconds: 1, failureThreshold: 600 },
             readiness: { ...northdReadinessProbe, ...infrequentReadiness },
@@ -348,6 +349,8 @@ function databaseContainer(scope: RenderContext<Spec>, database: OvnDatabaseServ
       PROBE_INTERVAL_MS: inactivityProbeMs(scope.cr.spec),
     },
     ports: { ovsdb: port },
+    // All OVN programs detect a changed certificate, and use it for their next connection.
+    tlsListeners: [{ port, directory: ovnCertificateMount(scope).path }],
     mounts: [
       { path: '/var/lib/openvswitch', volume: 'data' },
       { path: '/run/ovn', empty: true },

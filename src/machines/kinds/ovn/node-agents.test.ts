@@ -185,8 +185,10 @@ describe('ovn-controller on a node', () => {
   });
 
   it('presents a client certificate to the southbound database', () => {
-    expect(kollaCommand('ovn-controller')).toContain('--private-key=/etc/ovn/tls.key --certificate=/etc/ovn/tls.crt');
+    expect(kollaCommand('ovn-controller')).toContain(
+      '--private-key=/etc/ovn-chassis/tls.key --certificate=/etc/ovn-chassis/tls.crt',
+    );
     const mountedFiles = renderPodSpec('controller').volumes?.flatMap(({ secret }) => secret?.items ?? []);
-    expect(mountedFiles?.map(({ key }) => key)).toEqual(['ovn-controller.json', 'tls.key', 'tls.crt', 'ca.crt']);
+    expect(mountedFiles?.map(({ key }) => key)).toEqual(['tls.key', 'tls.crt', 'ovn-controller.json', 'ca.crt']);
   });
 });

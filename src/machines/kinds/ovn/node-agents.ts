@@ -10,6 +10,7 @@ import {
   type HostMount,
 } from '../../openstack/pods/kolla-pod.ts';
 import type { ImageSpec } from '../../openstack/upgrade/releases.ts';
+import { reloadsCertificatesEnv } from '../../resources/pods/pod-certificates.ts';
 import { isPodReady } from '../../resources/pods/pods.ts';
 import { daemonSetResource, nodeNamesOf } from '../../resources/workloads/daemon-set.ts';
 import { nodeRoleLabel, privilegedNodeAgent } from '../../openstack/nodes/node-agent.ts';
@@ -64,11 +65,11 @@ export function ovnNodeAgentResources<Spec extends OvnNodeAgentSpec>(options: {
     vswitchdContainer(image(scope, 'openvswitch-vswitchd')),
   ];
   const controllerContainers = (scope: RenderContext<Spec>): KollaContainer[] => [
-    ovnControllerContainer(image(scope, 'ovn-controller')),
+    ovnControllerContainer(image(scope, 'ovn-controller'), chassisSecretName(scope, 'tls.crt')),
   ];
   const files = (scope: RenderContext<Spec>): FileTemplates => ({
     ...renderKollaConfigJsonFiles([...openVSwitchContainers(scope), ...controllerContainers(scope)]),
-    ...clientCertificateFiles(scope),
+    'ca.crt': [{ secret: chassisSecretName(scope, 'ca.crt'), key: 'ca.crt', encoding: 'pem' }],
   });
   const configSourceFor =
     (programs: (scope: RenderContext<Spec>) => KollaContainer[]) => (scope: RenderContext<Spec>) =>
@@ -216,16 +217,11 @@ function vswitchdContainer(image: string): KollaContainer {
   };
 }
 
-const tlsFileNames = ['tls.key', 'tls.crt', 'ca.crt'];
-
-function clientCertificateFiles<Spec>(scope: RenderContext<Spec>): FileTemplates {
-  return Object.fromEntries(
-    tlsFileNames.map((key) => [key, [{ secret: chassisSecretName(scope, key), key, encoding: 'pem' }]]),
-  );
-}
-
-function ovnControllerContainer(image: string): KollaContainer {
-  const tlsDirectory = '/etc/ovn';
+function ovnControllerContainer(image: string, secret: string): KollaContainer {
+  // Kolla copies its files only at startup, so the certificate has its own mount.
+  const certificate = { path: '/etc/ovn-chassis', secret, keys: ['tls.key', 'tls.crt'] };
+  const ca = { key: 'ca.crt', dest: '/etc/ovn/ca.crt', owner: 'root' };
+  const tlsArgs = ovnTlsArgs(certificate.path, ca.dest);
   return {
     name: 'ovn-controller',
     image,
@@ -233,15 +229,15 @@ function ovnControllerContainer(image: string): KollaContainer {
       'ovn-controller',
       '-vconsole:info',
       '--pidfile=/run/ovn/ovn-controller.pid',
-      ...ovnTlsArgs(tlsDirectory),
+      ...tlsArgs,
       openVSwitchDbAddresses.socket,
     ],
-    files: tlsFileNames.map((key) => ({ key, dest: `${tlsDirectory}/${key}`, owner: 'root' })),
-    env: { OVN_RUNDIR: '/run/ovn' },
-    mounts: [openVSwitchRunMount, { path: '/run/ovn', empty: true }],
+    files: [ca],
+    env: { OVN_RUNDIR: '/run/ovn', ...reloadsCertificatesEnv },
+    mounts: [openVSwitchRunMount, { path: '/run/ovn', empty: true }, certificate],
     readiness: execProbe(['sh', '-c', 'ovn-appctl -t ovn-controller connection-status | grep -qx connected'], 5),
     liveness: {
-      ...livenessProbe(ovnControllerLivenessCommand(openVSwitchDbAddresses.socket, ovnTlsArgs(tlsDirectory))),
+      ...livenessProbe(ovnControllerLivenessCommand(openVSwitchDbAddresses.socket, tlsArgs)),
       timeoutSeconds: 10,
     },
   };

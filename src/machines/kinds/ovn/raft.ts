@@ -11,6 +11,8 @@ import { electionTimerMs, type OvnTuningSpec } from './tuning.ts';
 const startMemberScript = asset(import.meta.url, 'scripts/start_raft_member.sh');
 const membershipProbeScript = asset(import.meta.url, 'scripts/raft_probe.sh');
 
+const raftPort = 6643;
+
 /** Declares the member count Secret and the PodDisruptionBudget of a Raft cluster. */
 export function raftClusterResources<Spec>(statefulSet: QuorumCluster<Spec>): readonly ManagedResource<Spec>[] {
   const { id, replicas } = statefulSet;
@@ -33,6 +35,7 @@ export function raftMemberContainer<Spec extends OvnTuningSpec>(
     ...standalone,
     command: ['bash', '-ec', startMemberScript],
     env: { ...standalone.env, ELECTION_TIMER_MS: electionTimerMs(scope.cr.spec) },
+    tlsListeners: standalone.tlsListeners.flatMap((listener) => [listener, { ...listener, port: raftPort }]),
     mounts: [...standalone.mounts, memberCountMount],
     // Allow a long startup, because a member may have to wait for the other members.
     startup: { ...probe, periodSeconds: 3, failureThreshold: 86_400 },

@@ -32,6 +32,7 @@ export const rabbitmqStatefulSetOptions = defineQuorumCluster<RabbitmqClusterSpe
 });
 
 const distributionPort = 25672;
+const tlsDirectory = '/etc/rabbitmq-transport';
 
 /** The certificate with which the members authenticate each other. */
 export const interNodeCertificate = clusterCertificate<RabbitmqClusterSpec>(isRabbitmqClustered);
@@ -82,6 +83,7 @@ export function rabbitmqMemberContainer(
   return {
     ...standalone,
     command: ['bash', '/etc/rabbitmq/start_member.sh'],
+    tlsListeners: [...standalone.tlsListeners, { port: distributionPort, directory: tlsDirectory }],
     mounts: [...standalone.mounts, ...clusterMemberMounts(scope, '/etc/rabbitmq')],
     // Drain the broker before it stops, which moves its clients and queue leaders to the other cluster members, if any
     // exist.
@@ -106,8 +108,7 @@ quorum_queue.continuous_membership_reconciliation.target_group_size = 3
 
 /** Returns the configuration files that a cluster member needs in addition to those of a standalone server. */
 export function rabbitmqClusterFiles(): FileTemplates {
-  const directory = '/etc/rabbitmq-transport';
-  const certificateOptions = `{certfile, "${directory}/tls.crt"}, {keyfile, "${directory}/tls.key"}, {cacertfile, "${directory}/ca.crt"}`;
+  const certificateOptions = `{certfile, "${tlsDirectory}/tls.crt"}, {keyfile, "${tlsDirectory}/tls.key"}, {cacertfile, "${tlsDirectory}/ca.crt"}`;
   // Require TLS 1.3, the only version with which Erlang supports Ed25519 certificates. All members share one
   // certificate, so the connecting side does not check the server name.
   const commonOptions = `${certificateOptions}, {versions, ['tlsv1.3']}, {verify, verify_peer}`;

@@ -19,7 +19,7 @@ import { defineBrokerUpgrade, featureFlagsJob, memberImage, withUpgradePath } fr
 import { diskSpaceProbeScript } from '../../resources/pods/disk-space-probe.ts';
 import { generatedSecret, passwordGenerator } from '../../resources/data/secret.ts';
 import { configSecret, configSourceDigest } from '../../openstack/config/config-secret.ts';
-import { serverCertificateFiles, defineServerCertificate } from '../../tls/server-tls.ts';
+import { serverCAFile, serverCertificateMount, defineServerCertificate } from '../../tls/server-tls.ts';
 import { singleReplicaVolume } from '../../resources/data/volume.ts';
 import {
   rabbitmqCredentialsSecretName,
@@ -61,6 +61,8 @@ const spec = z.strictObject({
 type Spec = z.output<typeof spec>;
 
 const ports = { amqps: amqpsPort, management: rabbitmqManagementTlsPort, prometheus: 15692 };
+
+const tlsDirectory = '/etc/rabbitmq-tls';
 
 const server = clusterableServer<Spec, 'clusterEnabled'>({
   statefulSet: rabbitmqStatefulSetOptions,
@@ -182,8 +184,11 @@ function brokerContainer(scope: RenderContext<Spec>): ServerContainer {
       RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS: '+sbwt none +sbwtdcpu none +sbwtdio none',
     },
     ports,
+    // Erlang detects a changed certificate within two minutes.
+    tlsListeners: [ports.amqps, ports.management].map((port) => ({ port, directory: tlsDirectory })),
     mounts: [
       { path: '/etc/rabbitmq', secret: managedResourceName(scope, 'config') },
+      serverCertificateMount(scope, tlsDirectory),
       { path: '/var/lib/rabbitmq', volume: 'data' },
       { path: '/var/log/rabbitmq', empty: true },
       { path: '/tmp', empty: true },
@@ -201,8 +206,8 @@ function brokerContainer(scope: RenderContext<Spec>): ServerContainer {
 /** Only TLS 1.3 is enabled, because Erlang cannot use the operator's type of certificate with older TLS versions. */
 const amqpTlsOptions = [
   `listeners.ssl.default = ${amqpsPort}`,
-  'ssl_options.certfile = /etc/rabbitmq/tls.crt',
-  'ssl_options.keyfile = /etc/rabbitmq/tls.key',
+  `ssl_options.certfile = ${tlsDirectory}/tls.crt`,
+  `ssl_options.keyfile = ${tlsDirectory}/tls.key`,
   'ssl_options.cacertfile = /etc/rabbitmq/ca.crt',
   'ssl_options.versions.1 = tlsv1.3',
 ];
@@ -246,7 +251,7 @@ function renderConfigFiles(scope: RenderContext<Spec>): FileTemplates {
       { secret, key: 'username', encoding: 'json' },
       '", "vhost": "/", "configure": ".*", "write": ".*", "read": ".*"}]}\n',
     ],
-    ...serverCertificateFiles(scope),
+    ...serverCAFile(scope),
     enabled_plugins: ['[rabbitmq_management,rabbitmq_prometheus].\n'],
     ...(isRabbitmqClustered(scope.cr.spec) ? rabbitmqClusterFiles() : {}),
   };

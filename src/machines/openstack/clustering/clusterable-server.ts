@@ -9,6 +9,7 @@ import { rejectStandaloneOnClusterData } from '../../resources/clustering/replic
 import type { QuorumCluster } from '../../resources/clustering/membership.ts';
 import { statefulSetResource } from '../../resources/workloads/stateful-set.ts';
 import type { StorageSpec } from '../../resources/data/volume.ts';
+import { withCertificateReload, type CertificateReload } from '../../tls/certificate-reload.ts';
 import { transportSecretName } from '../../tls/transport-certificate.ts';
 import { imageField, releaseField, releaseMatchesImageRules, replicasField } from '../config/spec-fields.ts';
 import { schedulingFields, serviceMetadataFields, storageField, storageRules } from '../config/spec-fields.ts';
@@ -55,7 +56,7 @@ export function clusterableServerRules(flagField: string, cluster: string): read
 }
 
 /** The container options of a server, except the image and the scheduling options, which `clusterableServer` adds. */
-export type ServerContainer = Omit<ContainerOptions, 'image' | 'scheduling'>;
+export type ServerContainer = Omit<ContainerOptions, 'image' | 'scheduling'> & CertificateReload;
 
 interface ClusterableServerOptions<Spec, Flag> {
   readonly statefulSet: QuorumCluster<Spec>;
@@ -100,7 +101,10 @@ export function clusterableServer<
     pod: (scope) => {
       const { spec } = scope.cr;
       const server = spec[flagField] ? asMember(container(scope), scope) : container(scope);
-      const pod = restrictedPodSpec(scope, { ...server, image: options.image(scope), scheduling: spec });
+      const pod = restrictedPodSpec(
+        scope,
+        withCertificateReload({ ...server, image: options.image(scope), scheduling: spec }),
+      );
       return spec[flagField] ? withAffinity(pod, podAntiAffinityFor(scope, id, spec.spread)) : pod;
     },
   });

@@ -134,6 +134,9 @@ export function ovnCertificateMount<Spec>(scope: RenderContext<Spec>): Container
  * Returns the TLS command-line options that all OVN and OVSDB commands accept, for the certificate files in
  * `directory`.
  */
-export function ovnTlsArgs(directory = transportCertificateDirectory): readonly string[] {
-  return [`--private-key=${directory}/tls.key`, `--certificate=${directory}/tls.crt`, `--ca-cert=${directory}/ca.crt`];
+export function ovnTlsArgs(
+  directory = transportCertificateDirectory,
+  caFile = `${directory}/ca.crt`,
+): readonly string[] {
+  return [`--private-key=${directory}/tls.key`, `--certificate=${directory}/tls.crt`, `--ca-cert=${caFile}`];
 }

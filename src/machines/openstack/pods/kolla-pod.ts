@@ -70,8 +70,8 @@ export type HostMount =
   | { readonly path: string; readonly empty: true }
   /** One key of a Secret as a file that every user of the container can read. */
   | { readonly path: string; readonly secret: string; readonly file: string }
-  /** A whole Secret as a directory that only root can read. Its files are updated without a Pod restart. */
-  | { readonly path: string; readonly secret: string; readonly isOptional?: true };
+  /** A Secret, or only its `keys`, as a directory that only root can read. The files are updated without a restart. */
+  | { readonly path: string; readonly secret: string; readonly keys?: readonly string[]; readonly isOptional?: true };
 
 /** An init container that runs a shell script as root. */
 export interface KollaInitContainer {
@@ -280,7 +280,12 @@ function volumeFor(mount: HostMount): V1Volume {
   if ('secret' in mount)
     return {
       name,
-      secret: { secretName: mount.secret, defaultMode: 0o400, ...(mount.isOptional && { optional: true }) },
+      secret: {
+        secretName: mount.secret,
+        defaultMode: 0o400,
+        ...(mount.keys && { items: mount.keys.map((key) => ({ key, path: key })) }),
+        ...(mount.isOptional && { optional: true }),
+      },
     };
   // Create a missing host directory even for a read-only mount. For example, a host whose kernel has no modules lacks
   // /lib/modules.

@@ -20,24 +20,31 @@ const serverWaitSeconds = 30;
 /** The port on which a container serves its readiness probe. */
 export const readinessPort = 18_080;
 
-const readinessScript = asset(import.meta.url, 'scripts/serve_readiness.py').replaceAll("'", String.raw`'\''`);
-const startReadinessServer = `python3 -ISc '${readinessScript}' ${readinessPort} &\n`;
+/** Quotes a string as one word of a shell script. */
+export function quoteShellWord(word: string): string {
+  return `'${word.replaceAll("'", String.raw`'\''`)}'`;
+}
+
+const readinessScript = asset(import.meta.url, 'scripts/serve_readiness.py');
+const startReadinessServer = `python3 -ISc ${quoteShellWord(readinessScript)} ${readinessPort} &\n`;
 
 /**
  * Wraps the command of a container (ADR 55). The wrapper waits for `servers`, which are `host:port` addresses. It also
  * sets the open-file limit, for which a Pod spec has no field.
  *
  * @param servesReadiness Whether the wrapper also starts `serve_readiness.py`.
+ * @param prelude Shell source that runs before the command.
  */
 export function launchCommand(
   mode: LaunchMode,
   command: readonly string[],
   servers: readonly string[] = [],
   servesReadiness = false,
+  prelude = '',
 ): string[] {
   const wait = `${waitForServersScript}wait_for_servers ${serverWaitSeconds} ${servers.join(' ')}\n`;
-  const prelude = (servers.length === 0 ? '' : wait) + (servesReadiness ? startReadinessServer : '');
-  return shellCommand(prelude + launchScript, mode, ...command);
+  const setup = (servers.length === 0 ? '' : wait) + (servesReadiness ? startReadinessServer : '');
+  return shellCommand(setup + prelude + launchScript, mode, ...command);
 }
 
 /**

@@ -1,16 +1,19 @@
 import type { V1PodSpec, V1PodTemplateSpec } from '@kubernetes/client-node';
 import { Builtin, type KubeObject, type WithPodTemplate, type StatefulSet, type Wire } from '../../../kube/object.ts';
 import { KubernetesLabel } from '../../engine/annotations.ts';
-import { parseCertificateIDs, type CertificateIDs } from '../../engine/certificates.ts';
-import type { RenderContext, CachedPod } from '../../engine/render-context.ts';
+import { parseCertificateIDs, toReloadedCertificateID, type CertificateIDs } from '../../engine/certificates.ts';
+import type { RenderContext, CachedPod, CachedSecret } from '../../engine/render-context.ts';
 import { listSecretMounts } from './pod-spec.ts';
 import type { OperatorDefinition } from '../../engine/operator-definition.ts';
 
 /**
  * An annotation in every Pod template lists the certificates that the Pods mount. A renewal changes the annotation and
- * so replaces the Pods, because most servers read certificates only at startup. During a CA rollover, the annotation
+ * so replaces the Pods, unless they reload their certificates (ADR 101). During a CA rollover, the annotation
  * also shows which CAs each running Pod trusts.
  */
+
+/** The environment that marks a Pod that loads each renewed certificate while it runs. A CA change still replaces it. */
+export const reloadsCertificatesEnv = { RELOADS_CERTIFICATES: 'true' };
 
 function templateOf(workload: WithPodTemplate | undefined): Pick<Wire<V1PodTemplateSpec>, 'metadata'> {
   return workload?.spec?.template ?? {};
@@ -25,20 +28,26 @@ export function mountedCertificatesAnnotation<Spec>(
   pod: V1PodSpec,
   live: KubeObject | undefined,
 ): Readonly<Record<string, string>> {
+  const isReloaded = pod.containers.some(({ env }) => env?.some(({ name }) => name in reloadsCertificatesEnv));
   const ids = listSecretMounts(pod).flatMap(({ secret: name, keys: mounted }) => {
     const secret = lookup.get(Builtin.Secret, { namespace, name });
-    if (secret === undefined) return [undefined];
+    if (secret === undefined || (isReloaded && isDamaged(secret))) return [undefined];
     return Object.entries(secret.certificateIDs ?? {}).flatMap(([key, keyIDs]) =>
-      mounted?.includes(key) === false ? [] : keyIDs,
+      mounted?.includes(key) === false ? [] : keyIDs.map((id) => (isReloaded ? toReloadedCertificateID(id, name) : id)),
     );
   });
-  // Keep the existing annotation while a certificate Secret is missing. Changing it would roll out new Pods that cannot
-  // start.
+  // Keep the existing annotation while a certificate Secret is missing or damaged. Changing it would roll out new Pods
+  // that cannot start.
   const value =
     live !== undefined && ids.includes(undefined)
       ? (templateOf(live).metadata?.annotations?.[operator.annotations.certificates] ?? '')
       : [...new Set(ids.filter((id) => id !== undefined))].sort().join(' ');
   return value === '' ? {} : { [operator.annotations.certificates]: value };
+}
+
+function isDamaged({ certificates, invalidKeys }: CachedSecret): boolean {
+  if (certificates === undefined) return false;
+  return !certificates.hasMatchingKey || certificates.caCertificates.length === 0 || invalidKeys !== undefined;
 }
 
 /** The certificates with which a Pod was started. */

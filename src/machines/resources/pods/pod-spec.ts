@@ -64,6 +64,8 @@ export interface ContainerOptions {
   /** The UID that Kolla assigns to the service. It is also used as the GID. */
   readonly user: number;
   readonly command: readonly string[];
+  /** Shell source that runs before the command, in the process that the command replaces. */
+  readonly prelude?: string;
   /**
    * The `host:port` addresses for which the container waits, for a bounded time, before it runs the command. Defaults
    * to the servers in the `podDefaults` of the kind.
@@ -158,7 +160,7 @@ export function restrictedPodSpec(
       {
         ...each,
         ...(env && { env: { ...env, ...each.env } }),
-        command: launchCommand(mode, each.command, each.servers ?? servers, servesReadiness),
+        command: launchCommand(mode, each.command, each.servers ?? servers, servesReadiness, each.prelude),
       },
       declareVolumes(each.mounts, volumes, volumeNames, scratchVolumeSource(scope.cr?.spec)),
     );

@@ -144,12 +144,13 @@ it.each([hugeDatabase, missingImage])('recovers from deletions while %j is held'
 
 it.each([hugeDatabase, missingImage])('renews the certificate of the database while %j is held', async (change) => {
   const { hold, get, clock, until, cloud, message, restartOperator } = await startCloud();
-  const read = () => get(Builtin.Secret, 'cloud-mariadb-config')?.data?.['tls.crt'];
+  const read = () => get(Builtin.Secret, 'cloud-mariadb-tls')?.data?.['tls.crt'];
   const before = read();
   await hold(change);
   await restartOperator(() => clock.advance(70 * 24 * 3_600_000));
-  await until(() => read() !== before && get(Builtin.StatefulSet, 'cloud-mariadb')?.metadata.generation === 2);
+  await until(() => read() !== before);
   await clock.advance(600_000);
+  expect(get(Builtin.StatefulSet, 'cloud-mariadb')?.metadata.generation).toBe(1);
   expect(conditionOf(cloud(), 'Available')?.status, message()).toBe('True');
   expect(conditionOf(cloud(), 'Stalled')?.message).toContain(Annotation.skipChecks);
 });

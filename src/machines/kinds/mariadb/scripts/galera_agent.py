@@ -122,9 +122,23 @@ class StateHandler(http.server.BaseHTTPRequestHandler):
 class StateServer(http.server.ThreadingHTTPServer):
     """Performs the TLS handshake in the connection's thread, so a stalled client does not block other clients."""
 
-    tls = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)
+    tls_directory = f"{CONFIG_DIR}-transport"
+    tls: ssl.SSLContext
+    certificate = ""
     # The kernel drops connections while this queue is full, which would prolong a short delay of the agent.
     request_queue_size = 256
+
+    def verify_request(self, *_: Any) -> bool:
+        """Loads a renewed certificate before the connection's thread starts. Keeps the old one if that fails."""
+        certificate = read_optional(f"{self.tls_directory}/tls.crt")
+        if certificate != self.certificate:
+            tls = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)
+            try:
+                tls.load_cert_chain(f"{self.tls_directory}/tls.crt", f"{self.tls_directory}/tls.key")
+            except OSError:
+                return self.certificate != ""
+            self.tls, self.certificate = tls, certificate
+        return True
 
     def finish_request(self, request: Any, address: Any) -> None:
         request.settimeout(5)
@@ -495,7 +509,6 @@ if __name__ == "__main__":
     # All members share one certificate, which does not contain their addresses.
     client_tls = ssl.create_default_context(cafile=f"{CONFIG_DIR}-transport/ca.crt")
     client_tls.check_hostname = False
-    StateServer.tls.load_cert_chain(f"{CONFIG_DIR}-transport/tls.crt", f"{CONFIG_DIR}-transport/tls.key")
     signal.signal(signal.SIGTERM, handle_sigterm)
     threading.Thread(target=StateServer(("", AGENT_PORT), StateHandler).serve_forever, daemon=True).start()
     threading.Thread(target=poll_peers_forever, daemon=True).start()
