@@ -88,6 +88,7 @@ function normalizeObject(api: SandboxApi, object: KubeObject, secrets: ReadonlyM
   for (const [value, name] of secrets) text = text.replaceAll(JSON.stringify(value).slice(1, -1), `<${name}>`);
   return (
     text
+      .replaceAll(/\b(reload:[-\w]+):[0-9a-f]{12}/g, '$1:<ca ID>')
       .replaceAll(/[0-9a-f]{8}:[0-9a-f]{32}/g, '<digest>')
       .replaceAll(/\b(ca|leaf):[0-9a-f]{12}(:[0-9a-f]{12}:\d+)?/g, '<$1 ID>')
       .replaceAll(/\d{4}-\d\d-\d\dT[0-9:.]+Z/g, '<time>')
