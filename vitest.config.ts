@@ -117,6 +117,7 @@ const integration: ProjectOptions[] = [
         'options',
         'patched-services',
         'policy',
+        'rabbitmq',
         'releases',
         's3-check',
         'service-clients',

@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
-# Usage: tool.sh helm|registry|kube-score|kstatus|kube-router|cert-manager|traefik|weed|mysqld
+# Usage: tool.sh helm|registry|kube-score|kstatus|kube-router|cert-manager|traefik|weed|mysqld|rabbitmq-server
 # Prints the path of a cached tool. Installs a missing tool from conda-forge, or builds it from its pinned module in go/.
 . "$(dirname "$0")/env.sh"
 name=${1:?usage: tool.sh NAME}
 
-declare -A conda_packages=([helm]=kubernetes-helm=4.2.0 [traefik]=traefik=3.7.1 [weed]=seaweedfs=4.18 [mysqld]=mysql-server=8.4.2)
+declare -A conda_packages=([helm]=kubernetes-helm=4.2.0 [traefik]=traefik=3.7.1 [weed]=seaweedfs=4.18 [mysqld]=mysql-server=8.4.2
+  [rabbitmq-server]=rabbitmq-server=4.2.5)
 if [ -v "conda_packages[$name]" ]; then
   prefix=$oso_home/${conda_packages[$name]/=//}
   if [ ! -x "$prefix/bin/$name" ]; then

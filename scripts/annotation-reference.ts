@@ -60,6 +60,12 @@ const annotations: Readonly<Record<keyof typeof Annotation, Entry>> = {
     description:
       'Confirms that the service may [stop using a storage location](../operate/change-storage.md). Images, volumes or instance disks that remain there become unusable. The operator does not delete them. The value applies to one version of the spec, so it cannot confirm a later change.',
   },
+  takeOverFrom: {
+    on: 'A control plane or a service that reports `StoreInUse`',
+    value: 'The installation ID from the condition message, or a comma-separated list',
+    description:
+      'Confirms the [takeover of the external stores](../operate/take-over-stores.md) of that installation. On a control plane, it covers all components.',
+  },
   discardClusterData: {
     on: 'MariaDB',
     value: 'UUID of a previous Galera cluster',

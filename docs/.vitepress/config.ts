@@ -138,6 +138,7 @@ export default defineConfig({
           page('Restore and disaster recovery', '/operate/restore'),
           page('After a restore', '/operate/after-restore'),
           page('Run a recovery drill', '/operate/recovery-drill'),
+          page('Take over external stores', '/operate/take-over-stores'),
           page('Manual dumps and lost volumes', '/operate/manual-backup'),
           page('Purge deleted database rows', '/operate/housekeeping'),
           page('Change a storage location', '/operate/change-storage'),

@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { cephCheckScript as script } from '../../src/machines/openstack/ceph/check.ts';
+import { storeInUseExitCode } from '../../src/machines/openstack/service/store-owner.ts';
 import { cephExitCodes } from '../../src/sandbox/faults/fault-spec.ts';
 import { RealCeph } from '../support/real-ceph.ts';
 
@@ -26,14 +27,21 @@ interface CheckInput {
 }
 
 /** Prepares the files of a check Pod. Each call of `start` is one run of its container. */
-function createPod({ key, targets = [volumes], ...cluster }: CheckInput) {
+function createPod({ key, targets = [volumes], ...cluster }: CheckInput, overrides: object = {}) {
   const directory = mkdtempSync(join(tmpdir(), 'ceph-check-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const keyring = targets.map(({ user }) => `[client.${user}]\nkey = ${key ?? ceph.keyOf(user)}\n`).join('');
   writeFileSync(join(directory, 'keyring'), keyring);
   writeFileSync(join(directory, 'ceph.conf'), `[global]\nkeyring = ${directory}/keyring\n`);
   const settings = JSON.stringify({ ...ceph.spec, ...cluster, targets });
-  const env = { CEPH_CHECK: settings, CEPH_CONF: join(directory, 'ceph.conf'), TMPDIR: directory };
+  const env = {
+    CEPH_CHECK: settings,
+    CEPH_CONF: join(directory, 'ceph.conf'),
+    TMPDIR: directory,
+    INSTALLATION: 'original',
+    OWNER_MARKER: 'owner',
+    ...overrides,
+  };
   const isReady = (): boolean => existsSync(join(directory, 'passed'));
   const start = () => {
     const child = spawn('/usr/bin/python3', ['-c', script], { env, stdio: ['ignore', 'inherit', 'inherit'] });
@@ -85,6 +93,22 @@ it.each([
   { subject: 'monitor', input: { monitors: [address, 'mon.invalid'] }, code: 21 },
 ])('identifies the second $subject in the exit code', async ({ input, code }) => {
   expect(await createPod(input).start().exitCode).toBe(code);
+});
+
+it('uses the pool of another installation only after a takeover', async () => {
+  const marker = { OWNER_MARKER: 'contested' };
+  const readOwner = () => ceph.run('rados', '-p', 'volumes', 'get', 'contested', '-');
+  const original = createPod({}, marker);
+  const { exitCode } = original.start();
+  await original.waitUntilReady();
+  const targets = [{ user: 'glance', pool: 'images' }, volumes];
+  const createCopy = (TAKE_OVER_FROM: string) =>
+    createPod({ targets }, { ...marker, INSTALLATION: 'copy', TAKE_OVER_FROM });
+  expect([await createCopy('third').start().exitCode, readOwner()]).toEqual([storeInUseExitCode, 'original']);
+  const successor = createCopy('third,original');
+  successor.start();
+  await successor.waitUntilReady();
+  expect([await exitCode, readOwner()]).toEqual([storeInUseExitCode, 'copy']);
 });
 
 it('detects a key that is revoked after the check has passed', async () => {

@@ -1,4 +1,5 @@
 /** Runs `external_server.sh` against real servers, with the files that the operator renders. */
+import { randomUUID } from 'node:crypto';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -6,6 +7,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import { checkCommand, checkFailures, externalServerFiles } from '../../src/machines/kinds/mariadb/external.ts';
 import { databaseSqlFiles } from '../../src/machines/openstack/database/database.ts';
 import { externalServerCommand } from '../../src/machines/openstack/database/external-server.ts';
+import { storeInUseExitCode } from '../../src/machines/openstack/service/store-owner.ts';
 import { createTestCa } from '../support/certificates.ts';
 import { startMySQL, type MySQLServer } from '../support/mysql-server.ts';
 import { renderTemplate } from '../support/secret-template.ts';
@@ -166,6 +168,24 @@ describe.each(byTier({ gate: [mariadb], nightly: [mariadb, mysql] }))('$product'
     expect((await runJob('create', 'b', 'cloud_c', 'second')).stderr).toContain('cloud_c_1 already exists');
     expect(await runJob('drop', 'b', 'cloud_c')).toMatchObject(succeeded);
     expect(await logIn('cloud_c', 'first')).toEqual(['cloud_c_1', 'cloud_c_2']);
+  });
+
+  it('gives the databases to a copy only after a takeover, and then lets neither cloud drop them', async () => {
+    const [original, copy] = [randomUUID(), randomUUID()];
+    const command = externalServerCommand('create', copy, 'cloud_copy', 'cloud_copy_1', 'cloud_copy_2');
+    const takeOver = (from: string) => run(['env', `TAKE_OVER_FROM=${from}`, ...command], {}, ['cloud_copy', 'second']);
+    const ownedBy = (id: string) => ({
+      code: storeInUseExitCode,
+      stderr: expect.stringContaining(`installation ${id}`),
+    });
+    await runJob('create', original, 'cloud_copy');
+    expect(await takeOver(randomUUID())).toMatchObject(ownedBy(original));
+    expect(await runJob('drop', copy, 'cloud_copy')).toMatchObject(succeeded);
+    expect(await logIn('cloud_copy', 'first')).toHaveLength(2);
+    expect(await takeOver(original)).toMatchObject(succeeded);
+    expect(await runJob('update', original, 'cloud_copy')).toMatchObject(ownedBy(copy));
+    for (const owner of [original, copy]) expect(await runJob('drop', owner, 'cloud_copy')).toMatchObject(succeeded);
+    expect(await logIn('cloud_copy', 'second')).toHaveLength(2);
   });
 
   it('neither changes nor drops a foreign user', async () => {

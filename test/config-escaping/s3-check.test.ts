@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { s3CheckScript } from '../../src/machines/kinds/glance/s3.ts';
+import { storeInUseExitCode } from '../../src/machines/openstack/service/store-owner.ts';
 import { defaultRelease } from '../../src/machines/openstack/upgrade/releases.ts';
 import { pythonPathForRelease } from './package-options.ts';
 
@@ -25,6 +26,8 @@ function startCheck(overrides: Readonly<Record<string, string>>) {
     AWS_ACCESS_KEY_ID: 'test-access-key',
     AWS_SECRET_ACCESS_KEY: 'test-secret-key',
     AWS_REQUEST_CHECKSUM_CALCULATION: 'when_required',
+    INSTALLATION: 'original',
+    OWNER_MARKER: 'owner',
     ...overrides,
   };
   const child = spawn(pythonPathForRelease(defaultRelease), ['-c', s3CheckScript], { env, stdio: 'inherit' });
@@ -41,6 +44,17 @@ it('passes with the right settings, and exits on SIGTERM', async () => {
   await vi.waitUntil(() => isReady() || child.exitCode !== null, { timeout: 600_000, interval: 200 });
   child.kill('SIGTERM');
   expect(await exitCode).toBe(0);
+});
+
+it('uses the bucket of another installation only after a takeover', async () => {
+  const check = async (INSTALLATION: string, TAKE_OVER_FROM = '') => {
+    const { child, exitCode, isReady } = startCheck({ OWNER_MARKER: 'contested', INSTALLATION, TAKE_OVER_FROM });
+    await vi.waitUntil(() => isReady() || child.exitCode !== null, { timeout: 600_000, interval: 200 });
+    child.kill('SIGTERM');
+    return exitCode;
+  };
+  expect([await check('original'), await check('copy'), await check('original')]).toEqual([0, storeInUseExitCode, 0]);
+  expect([await check('copy', 'original'), await check('original')]).toEqual([0, storeInUseExitCode]);
 });
 
 it.each([

@@ -184,8 +184,7 @@ export function isDatabaseJob({ plan, managedResources }: KindDefinition, id: st
 }
 
 /** These Jobs call at most Keystone, RabbitMQ or the Nova API. They do not open the database of the service. */
-const apiOnlyJobId =
-  /^(app-credential-|broker-user-|node-user-|node-maintenance|policy-check|config-check|image-check)/;
+const apiOnlyJobId = /^(app-credential-|broker-|node-user-|node-maintenance|policy-check|config-check|image-check)/;
 
 const catalogJobIds: readonly string[] = ['endpoint-create', 'endpoint-remove'];
 

@@ -17,6 +17,9 @@ export const ENABLED_LABEL = `${API_GROUP}/enabled`;
 /** The name of the admission policy that protects clouds from deletion, and of its binding. */
 export const deletionPolicyName = `deletion-protection.${API_GROUP}`;
 
+/** Matches the value of the annotation `take-over-from`. */
+export const installationIDsPattern = /^[0-9a-f-]{36}(,[0-9a-f-]{36}){0,15}$/;
+
 const annotations = {
   /**
    * On a Glance, Cinder or Nova: confirms a spec change that stops using a storage location, such as a Ceph pool. The
@@ -39,6 +42,8 @@ const annotations = {
    * object's `metadata.uid`.
    */
   allowDeletion: `${API_GROUP}/allow-deletion`,
+  /** On a control plane or a service: the IDs of the installations whose external stores it may take over. */
+  takeOverFrom: `${API_GROUP}/take-over-from`,
   /** On a Glance, Cinder or Nova: a new value requests an audit of its data. */
   audit: `${API_GROUP}/audit`,
   /**
@@ -59,6 +64,11 @@ export const openStackOperator = defineOperator({
   settings: { imagePrefix: 'quay.io/openstack.kolla', distro: 'ubuntu' },
   annotations,
   annotationFormats: [
+    [
+      annotations.takeOverFrom,
+      installationIDsPattern,
+      `Set ${annotations.takeOverFrom} to the installation ID in the status condition whose reason is StoreInUse`,
+    ],
     [
       annotations.acceptStorageChange,
       /^[1-9][0-9]*$/,

@@ -127,6 +127,7 @@ describe('Backup and restore', () => {
   it('recovers the cloud from the bucket after the loss of etcd and all volumes', async () => {
     const uids = async () => (await listObjects(namespace, 'pvc')).map(({ metadata }) => metadata.uid);
     const [lostVolumes, backupID] = [await uids(), await waitForBackup('series')];
+    const lostCloud = (await getObject(namespace, 'openstackcontrolplane', cloudName))?.metadata.uid;
     // The new cluster erases every PersistentVolume. Ceph, the bucket and the disk of the compute node remain.
     runClusterScript('node-stop.sh');
     runClusterScript('stop.sh', '--name', 'node', '--wipe');
@@ -135,6 +136,7 @@ describe('Backup and restore', () => {
 
     const start = Date.now();
     await applyServicesCloud(cloudSpec);
+    await kubectl(['annotate', '-n', namespace, `oscp/${cloudName}`, `openstack.k8s.io/take-over-from=${lostCloud}`]);
     const computeLabel = 'openstack.k8s.io/compute';
     await kubectl(['label', 'node', '--all', `${computeLabel}-`]);
     await runSection('backup', 'Create the keys and credentials', /kubectl create/);

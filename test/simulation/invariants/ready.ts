@@ -222,6 +222,10 @@ export function createReadinessVerifier(ctx: InvariantContext): ReadinessVerifie
 
   function isJobRequired(id: string, cr: KubeObject): boolean {
     if (id.startsWith('broker-user-')) return getPath(cr, 'spec', 'messageQueue', 'secretName') === undefined;
+    if (id === 'broker-claim')
+      return Boolean(
+        getPath(cr, 'spec', 'messageQueue', 'secretName') ?? getPath(cr, 'spec', 'notifications', 'external'),
+      );
     if (id === 'notifications-setup') return getPath(cr, 'spec', 'notifications') !== undefined;
     // The object store has its own condition, which does not affect Ready (ADR 81).
     if (id === 'object-store') return false;

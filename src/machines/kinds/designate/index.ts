@@ -101,7 +101,7 @@ export const designate = defineOpenStackService({
   catalog: { type: 'dns' },
   fields: designateFields,
   crd: { status: designateStatusFields, rules: imageTagRequiredRules('designate-api') },
-  messaging: {},
+  messaging: { perProcessTopics: ['central', 'producer', 'worker'] },
   allowFrom: { publicPorts: [designateApiPort, tlsPort(designateApiPort), dnsPort], publicUdpPorts: [dnsPort] },
   api: {
     port: designateApiPort,

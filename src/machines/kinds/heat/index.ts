@@ -93,7 +93,7 @@ export const heat = defineOpenStackService({
     domain: stackDomain,
   },
   crd: { rules: imageTagRequiredRules('heat-api') },
-  messaging: {},
+  messaging: { perProcessTopics: ['engine', 'engine_worker', 'heat-engine-listener'] },
   api: {
     port: 8004,
     wsgi: 'heat.wsgi.api:application',

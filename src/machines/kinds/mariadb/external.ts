@@ -142,7 +142,7 @@ export function checkFailures({ host, port, user, secretName, caSecretName }: Ex
   return failures;
 }
 
-/** Returns the ID that marks the databases of this resource. It is retained with the checkpoint. */
+/** Returns the part of the data ID that identifies this resource. It is retained with the checkpoint. */
 function getOwner({ checkpoint, cr }: Scope): string {
   return parseExternalDataID(checkpoint.dataID)?.owner ?? (cr.metadata.uid ?? '').replaceAll('-', '').slice(-12);
 }

@@ -69,7 +69,7 @@ export function rabbitmqUserRemovalJob(access: BrokerAccess): ManagedResource<Me
  */
 function userJobContainer(
   scope: RenderContext<MessagingSpec>,
-  { vhost = scope.name }: BrokerAccess,
+  { vhost = scope.name, perProcessTopics }: BrokerAccess,
   verb: string,
   roles: Readonly<Record<string, object>>,
 ): Omit<ContainerOptions, 'name'> {
@@ -82,7 +82,13 @@ function userJobContainer(
   return {
     ...admin,
     image: dependencyImage(scope, 'messaging', 'rabbitmq'),
-    env: { ...admin.env, VHOST: vhost, PREFIX: brokerUserNamePrefix(scope), USERS: JSON.stringify(logins) },
+    env: {
+      ...admin.env,
+      VHOST: vhost,
+      PREFIX: brokerUserNamePrefix(scope),
+      USERS: JSON.stringify(logins),
+      ...(perProcessTopics && { EXPIRING_QUEUES: `^(${perProcessTopics.join('|')})[.]` }),
+    },
     mounts: [...admin.mounts, ...logins.map(({ key }) => mountBrokerSecretKey(managedResourceName(scope, id), key))],
   };
 }

@@ -15,6 +15,7 @@ import { jobResource, getLiveJob, type BlockedResult } from '../../resources/job
 import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
 import { databaseClientTimeouts } from '../config/timeouts.ts';
 import { observeSkippedCleanup } from '../service/cleanup.ts';
+import { getInstallationID, storeOwnerEnv, withStoreOwner } from '../service/store-owner.ts';
 import { caFileName, caFilePath, caFilesByMountPath } from '../../tls/server-tls.ts';
 import {
   externalServerCommand,
@@ -346,7 +347,7 @@ export const databaseJobMutex = 'database';
 export function databaseCreateJob<Spec extends DatabaseSpec>(
   options: { readonly baseNames?: readonly string[] } = {},
 ): ManagedResource<Spec> {
-  return jobResource<Spec>({
+  const job = jobResource<Spec>({
     id: 'db-create',
     mutex: databaseJobMutex,
     inputs: (scope) => {
@@ -354,7 +355,7 @@ export function databaseCreateJob<Spec extends DatabaseSpec>(
       if (typeof dataID !== 'string') return dataID;
       const database = getServiceDatabase(scope, options.baseNames);
       const password = secretDigest(scope, database.password('sql')) ?? '';
-      return { database: dataID, user: database.user, password };
+      return { database: dataID, user: database.user, password, ...(database.isExternal && storeOwnerEnv(scope)) };
     },
     container: (scope) =>
       externalJobContainer(scope, 'db-create', isNewDatabase(scope) ? 'create' : 'update', options.baseNames) ??
@@ -368,6 +369,9 @@ export function databaseCreateJob<Spec extends DatabaseSpec>(
       },
     }),
   });
+  const observe = (scope: RenderContext<Spec>) =>
+    getExternalServer(scope) === undefined ? job.observe(scope) : withStoreOwner(scope, job.id, job.observe(scope));
+  return { ...job, observe };
 }
 
 const databaseInstanceEntry = defineEntry('database-instance', 'data', z.string());
@@ -438,12 +442,11 @@ function externalJobContainer<Spec extends DatabaseSpec>(
 ): ContainerOptions | undefined {
   const database = getServiceDatabase(scope, baseNames);
   if (!database.isExternal) return undefined;
-  // No database has the placeholder as its owner.
-  const { owner = 'unknown' } = parseExternalDataID(getDatabaseDataID(scope)) ?? {};
   const files = Object.keys(databaseSqlFiles(database)).map((file) => [`/etc/database/${file}`, file]);
   return {
     ...adminContainer(scope, name, { ...Object.fromEntries(files), '/etc/database/ca.crt': caFileName('database') }),
-    command: externalServerCommand(action, owner, database.user, ...database.names),
+    env: { TAKE_OVER_FROM: storeOwnerEnv(scope).TAKE_OVER_FROM },
+    command: externalServerCommand(action, getInstallationID(scope), database.user, ...database.names),
   };
 }
 

@@ -1,10 +1,22 @@
-import { editSpecCommand, previousLogsCommand, type RunbookEntry } from '../../engine/status/runbook-entry.ts';
+import {
+  editSpecCommand,
+  logsCommand,
+  previousLogsCommand,
+  type RunbookEntry,
+} from '../../engine/status/runbook-entry.ts';
 
 const docsPage = 'configure/ceph.md';
 const s3 = { commands: [previousLogsCommand, editSpecCommand], docsPage: 'configure/s3-images.md' };
 
 /** Runbook entries for the Ceph and S3 checks and for changes of a storage location, by condition reason. */
 export const storageRunbook: Readonly<Record<string, RunbookEntry>> = {
+  StoreInUse: {
+    requiresUserAction: true,
+    description:
+      'An external database, RabbitMQ virtual host, Ceph pool or S3 bucket is marked as used by another installation. If this cloud is a copy or a drill, give it its own store. If it replaces the other installation, stop that installation and confirm the takeover with the command in the condition message.',
+    commands: [logsCommand, previousLogsCommand, editSpecCommand],
+    docsPage: 'operate/take-over-stores.md',
+  },
   CephUnreachable: {
     description:
       'The Pods cannot connect to a Ceph monitor. Check that the monitors have a quorum, that every name in `spec.ceph.monitors` resolves, and that no firewall blocks the ports 3300 and 6789. The operator repeats the check every few seconds.',

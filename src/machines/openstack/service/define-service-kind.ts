@@ -28,6 +28,7 @@ import { auditJob, type AuditOptions } from './audit.ts';
 import { cacheClientEnv } from './cache.ts';
 import type { StorageClient } from './storage-check.ts';
 import { addImageCheck } from '../../resources/workloads/image-check.ts';
+import { brokerClaimJob } from './broker-claim.ts';
 import { checkedConfigResources } from './config-check.ts';
 import { configSecret, nodeConfigSecretId } from '../config/config-secret.ts';
 import { applicationCredential } from '../credentials/application-credential.ts';
@@ -418,6 +419,8 @@ function buildStandardSteps(
     catalogRegistrationJob(entry),
     waitingFor(({ scope }) => findUnsettled(scope, [config]) && `Secret/${config.name(scope)} to be updated`),
   );
+  const usesBroker = 'messaging' in standardDependencies || 'notifications' in standardDependencies;
+  const [configFile] = options.configFileNames;
   const checkOptions = { service: entry.name, image: migration.image, uid: options.uid };
   return {
     SecretsReady: {
@@ -446,7 +449,7 @@ function buildStandardSteps(
       description: `The ${migration.baseNames === undefined ? 'database' : 'databases'} and the database user exist in MariaDB, and the user's password matches the password in the Secret.`,
       completeWhen: 'db-create Job succeeded',
       dependsOn: ['database'],
-      resources: [createJob],
+      resources: [createJob, ...(usesBroker ? [brokerClaimJob({ ...checkOptions, configFile })] : [])],
     },
     DBSynced: {
       description: 'The database schema is migrated to the version that the image requires.',

@@ -59,6 +59,11 @@ export interface BrokerAccess {
   /** The virtual host. Defaults to the name of the custom resource. */
   readonly vhost?: string;
   /**
+   * The RPC topics whose servers are named after a Pod or a random ID. oslo.messaging never deletes the queue
+   * `<topic>.<server>`, so a policy expires it. Do not list a topic whose messages must wait for a server to return.
+   */
+  readonly perProcessTopics?: readonly string[];
+  /**
    * Additional RabbitMQ users with limited permissions, besides the service's main user. Maps each user's role name to
    * its `permissions` and `topic-permissions`, in the format of the RabbitMQ management API.
    */

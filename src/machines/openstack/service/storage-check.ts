@@ -18,6 +18,7 @@ import {
 import { diagnoseExitCode, type CheckFailure } from '../../resources/workloads/check-failure.ts';
 import { deploymentResource } from '../../resources/workloads/workload.ts';
 import { kollaVenvBinary } from './service-container.ts';
+import { getInstallationID, storeOwnerEnv, storeOwnerModule, withStoreOwner } from './store-owner.ts';
 
 interface StorageCheckOptions<Spec> {
   /** The name suffix of the Deployment. */
@@ -27,7 +28,7 @@ interface StorageCheckOptions<Spec> {
   readonly isEnabled: (spec: Spec) => boolean;
   readonly image: (scope: RenderContext<Spec>) => string;
   readonly uid: number;
-  /** A Python program from `withCheckLoop`. */
+  /** A Python program from `withCheckLoop`. Before it writes, it must claim the object that `$OWNER_MARKER` names. */
   readonly script: string;
   readonly env: (scope: RenderContext<Spec>) => NonNullable<ContainerOptions['env']>;
   /** Maps each mount path to a key of the `-config` Secret. */
@@ -63,15 +64,21 @@ interface StorageCheck<Spec> extends Pick<StorageClient<Spec>, 'check' | 'holdUn
 
 const checkLoopModule = asset(import.meta.url, 'scripts/check_loop.py');
 
-/** Makes the module `check_loop` available to a Python script. */
-export const withCheckLoop = (script: string): string => withPythonModules({ check_loop: checkLoopModule }, script);
+/** Makes the modules `check_loop` and `store_owner` available to a Python script. */
+export const withCheckLoop = (script: string): string =>
+  withPythonModules({ check_loop: checkLoopModule, ...storeOwnerModule }, script);
 
 export function defineStorageCheck<Spec extends PodScheduling>(options: StorageCheckOptions<Spec>): StorageCheck<Spec> {
   const { id, isEnabled, digest } = options;
   const deployment = optionalWorkload(checkDeployment(options), isEnabled);
   const observeDeployment = cachedPerContext(deployment.observe);
+  // This is not part of the digest, because digests count as equal in a copy that has another digest key.
+  const ownerKey = `${id}/@installation`;
+  const isRecorded = (scope: RenderContext<Spec>): boolean =>
+    scope.checkpoint.digests[ownerKey] === getInstallationID(scope) &&
+    isSameInputValue(scope.checkpoint.digests[id], digest(scope));
   const hasPassed = (scope: RenderContext<Spec>): boolean => {
-    if (!isEnabled(scope.cr.spec) || isSameInputValue(scope.checkpoint.digests[id], digest(scope))) return true;
+    if (!isEnabled(scope.cr.spec) || isRecorded(scope)) return true;
     const { health, action } = observeDeployment(scope);
     return health === 'ready' && action === undefined;
   };
@@ -79,7 +86,8 @@ export function defineStorageCheck<Spec extends PodScheduling>(options: StorageC
     const observation = observeDeployment(scope);
     if (!hasPassed(scope)) return observation;
     const { checkpointPatch: patch } = observation;
-    const digests = { ...patch?.digests, [id]: isEnabled(scope.cr.spec) ? digest(scope) : undefined };
+    const [passed, owner] = isEnabled(scope.cr.spec) ? [digest(scope), getInstallationID(scope)] : [];
+    const digests = { ...patch?.digests, [id]: passed, [ownerKey]: owner };
     return { ...observation, checkpointPatch: { ...patch, digests } };
   };
   return {
@@ -115,7 +123,7 @@ function checkDeployment<Spec extends PodScheduling>(options: StorageCheckOption
         user: options.uid,
         command: [kollaVenvBinary('python3'), '-c', options.script],
         servers: [],
-        env: options.env(scope),
+        env: { ...options.env(scope), ...storeOwnerEnv(scope), OWNER_MARKER: `openstack-operator-owner-${scope.name}` },
         mounts: [...files, { path: '/tmp', empty: true }],
         ...passedCheckReadiness,
         requests: minimalResourceRequests,
@@ -128,9 +136,9 @@ function checkDeployment<Spec extends PodScheduling>(options: StorageCheckOption
     ...deployment,
     observe: (scope) => {
       const observation = deployment.observe(scope);
-      if (observation.health !== 'progressing') return observation;
       const describe = (exitCode: number) => options.describeExitCode(scope.cr.spec, exitCode);
-      return { ...observation, ...diagnoseExitCode(scope, options.id, describe) };
+      const failure = observation.health === 'progressing' ? diagnoseExitCode(scope, options.id, describe) : undefined;
+      return withStoreOwner(scope, options.id, { ...observation, ...failure });
     },
   };
 }

@@ -4,11 +4,13 @@ import os
 import re
 import socket
 import sys
+from contextlib import suppress
 from typing import Optional
 
 from botocore import exceptions, parsers
 from check_loop import CheckError, run_checks
 from s3_client import connect_to_s3
+from store_owner import STORE_IN_USE, claim_store
 
 # These numbers must match `causes` in s3.ts.
 UNREACHABLE, UNTRUSTED, KEY_REJECTED, KEY_UNUSABLE, NO_BUCKET, WRONG_REGION, NO_PERMISSION, FAILING = range(1, 9)
@@ -28,6 +30,14 @@ bucket = os.environ["S3_BUCKET"]
 target = {"Bucket": bucket, "Key": f"openstack-operator-check-{socket.gethostname()}"}
 
 
+def claim_bucket() -> None:
+    marker, owner = {"Bucket": bucket, "Key": os.environ["OWNER_MARKER"]}, None
+    with suppress(client.exceptions.NoSuchKey):
+        owner = client.get_object(**marker)["Body"].read().decode()
+    if conflict := claim_store(f"S3 bucket {bucket}", owner, lambda own: client.put_object(**marker, Body=own)):
+        raise CheckError(STORE_IN_USE, conflict)
+
+
 def check_bucket() -> None:
     # Up to 2026.1, Glance writes the key into the URL of each image without escaping it. An upload then succeeds, but
     # the image cannot be read.
@@ -36,6 +46,7 @@ def check_bucket() -> None:
     # Glance's HEAD request for the bucket needs the same permission, but its response has no error code.
     if "Name" not in client.list_objects(Bucket=bucket, MaxKeys=1):
         raise CheckError(UNREACHABLE, "The server does not implement the S3 API")
+    claim_bucket()
     content = os.urandom(64)
     client.put_object(**target, Body=content)
     try:

@@ -3,7 +3,7 @@
 $CEPH_CHECK is a JSON object: {fsid, monitors: [address], targets: [{user, pool}]}. The configuration and the keyrings
 are in Ceph's default paths.
 
-The index in the exit code identifies the target, or the monitor for UNRESOLVABLE.
+The index in the exit code identifies the target, or the monitor for UNRESOLVABLE. STORE_IN_USE has no index.
 """
 
 import errno
@@ -18,6 +18,7 @@ from typing import Optional
 import rados
 import rbd
 from check_loop import CheckError, run_checks
+from store_owner import STORE_IN_USE, claim_store
 
 # These numbers must match `causes` in check.ts.
 UNREACHABLE, UNRESOLVABLE, KEY_REJECTED, WRONG_CLUSTER, NO_POOL, NO_PERMISSION, POOL_FULL, POOL_FAILING = range(1, 9)
@@ -66,6 +67,14 @@ def is_full(cluster: rados.Rados, pool: str) -> bool:
     return any(each["pool_name"] == pool and "full" in each["flags_names"].split(",") for each in pools)
 
 
+def claim_pool(ioctx: rados.Ioctx, pool: str) -> None:
+    marker, owner = os.environ["OWNER_MARKER"], None
+    with suppress(rados.ObjectNotFound):
+        owner = ioctx.read(marker).decode()
+    if conflict := claim_store(f"Ceph pool {pool}", owner, lambda own: ioctx.write_full(marker, own.encode())):
+        raise CheckError(STORE_IN_USE, conflict)
+
+
 def check_pool(cluster: rados.Rados, pool: str) -> None:
     if (fsid := cluster.get_fsid()) != settings["fsid"]:
         raise CheckError(WRONG_CLUSTER, f"The monitors report the FSID {fsid}")
@@ -73,6 +82,7 @@ def check_pool(cluster: rados.Rados, pool: str) -> None:
         raise CheckError(POOL_FULL, f"The pool {pool} has the flag 'full'")
     try:
         with cluster.open_ioctx(pool) as ioctx:
+            claim_pool(ioctx, pool)
             with suppress(rbd.ImageExists):  # An interrupted check left the image behind.
                 rbd.RBD().create(ioctx, image_name, 4096, old_format=False)
             rbd.RBD().remove(ioctx, image_name)
@@ -92,7 +102,7 @@ def check_target(index: int, user: str, pool: str) -> None:
         finally:
             cluster.shutdown()
     except CheckError as error:
-        error.index = index
+        error.index = 0 if error.cause == STORE_IN_USE else index
         raise
 
 

@@ -5,6 +5,7 @@ Usage: rabbitmq_admin.py grant|revoke|remove|configure|enable-feature-flags
 $USERS is a JSON list of {name, key, permissions}, where `key` is the name of the password file. `grant` creates these
 users and the virtual host $VHOST. `revoke` deletes all other users whose name starts with $PREFIX. `remove` also
 deletes the virtual host. `configure` combines `grant` and `revoke`, and limits each queue to $MAX_QUEUE_BYTES.
+Queues that match the pattern $EXPIRING_QUEUES are deleted when they have no consumer for 30 minutes.
 
 `enable-feature-flags` enables all stable feature flags. RabbitMQ rejects this while a member is down.
 """
@@ -19,6 +20,9 @@ import urllib.parse
 import urllib.request
 from pathlib import Path
 from typing import Any
+
+# oslo.messaging uses the same time for its reply and fanout queues.
+QUEUE_EXPIRY_MS = 1_800_000
 
 
 def read_secret(key: str) -> str:
@@ -71,6 +75,9 @@ if verb in ("grant", "configure"):
         # A full queue drops its oldest messages. Unlike a policy, an operator policy cannot be overridden by another.
         policy = {"apply-to": "queues", "definition": {"max-length-bytes": int(os.environ["MAX_QUEUE_BYTES"])}}
         call_api("PUT", "operator-policies", vhost, "size-limit", pattern=".*", **policy)
+    if pattern := os.getenv("EXPIRING_QUEUES"):
+        policy = {"apply-to": "queues", "definition": {"expires": QUEUE_EXPIRY_MS}}
+        call_api("PUT", "operator-policies", vhost, "expire-unused", pattern=pattern, **policy)
     for user in users:
         call_api("PUT", "users", user["name"], password=read_secret(user["key"]), tags="")
         for endpoint, permissions in user["permissions"].items():

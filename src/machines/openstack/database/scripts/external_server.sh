@@ -10,7 +10,8 @@
 #          Drops the databases that `create` has created, and their user.
 #
 # The comment of the empty table `openstack_operator` in a database is `created by OWNER`, or `adopted by OWNER` if an
-# administrator has handed over the database. Any other database belongs to another application or cloud.
+# administrator has handed over the database. Any other database belongs to another application or cloud. `create` and
+# `update` adopt the databases of the comma-separated owners in $TAKE_OVER_FROM (ADR 105).
 set -euo pipefail
 
 action=$1 owner=$2 account="'$3'@'%'"
@@ -94,17 +95,22 @@ check() {
 }
 
 create() {
-  local database marker missing=() identified_by
+  local database marker missing=() taken=() identified_by
   for database; do
     marker=$(read_marker "$database")
     case $marker in
       "created by $owner" | "adopted by $owner") ;;
       missing) missing+=("$database") ;;
+      *ed\ by\ ????????-????-????-????-????????????)
+        [[ ,${TAKE_OVER_FROM:-}, == *",${marker##* },"* ]] ||
+          fail 90 "The database $database belongs to the installation ${marker##* }"
+        taken+=("$database") ;;
       *) fail 1 "The database $database already exists on the server of spec.external and was not created for this cloud, so it is left unchanged. Use another server, or another name for the control plane. If operator version 0.2.0 used it, follow docs/installation/upgrade-operator.md first. If the database holds the data of this cloud, run: DROP TABLE IF EXISTS \`$database\`.openstack_operator; $(mark "$database" adopted);" ;;
     esac
   done
   [[ $action == create || ${#missing[@]} == 0 ]] ||
     fail 1 "The database ${missing[0]} no longer exists on the server of spec.external. Restore it. To start with an empty database instead, set the annotation openstack.k8s.io/accept-data on the MariaDB to its status.dataID, followed by =empty"
+  for database in "${taken[@]}"; do query "ALTER TABLE \`$database\`.openstack_operator COMMENT 'adopted by $owner'"; done
 
   # An existing user belongs to this service if it has the service's password, or if a database does.
   cat "$directory/admin.cnf" "$directory/account.cnf" >/tmp/login.cnf

@@ -1,0 +1,83 @@
+/** An external store records the installation that uses it. Another installation must confirm a takeover (ADR 105). */
+
+import * as z from 'zod';
+import { Builtin } from '../../../kube/object.ts';
+import { asset } from '../../engine/asset.ts';
+import { defineEntry, withEntries } from '../../engine/checkpoint-entry.ts';
+import type { Observation } from '../../engine/managed-resource.ts';
+import { getControllerRef } from '../../engine/ownership.ts';
+import { cachedPerContext, managedResourceName, type RenderContext } from '../../engine/render-context.ts';
+import { listComponentPods } from '../../resources/pods/pods.ts';
+import { pollForOverride } from '../../resources/workloads/change-checks.ts';
+import { Annotation, installationIDsPattern } from '../operator.ts';
+
+type Scope = RenderContext<unknown>;
+
+/** The Python module `store_owner`, for `withPythonModules`. It needs `storeOwnerEnv`. */
+export const storeOwnerModule = { store_owner: asset(import.meta.url, 'scripts/store_owner.py') };
+
+/** The exit code of a program that has found the marker of another installation. */
+export const storeInUseExitCode = 90;
+
+/** The installation ID, and the UIDs of the custom resource and of its checkpoint Secret. */
+const installationEntry = defineEntry('installation', 'data', z.object({ id: z.string(), uids: z.array(z.string()) }));
+
+function getControlPlane(scope: Scope) {
+  const parent = getControllerRef(scope.cr);
+  return parent && scope.getCustomResource(parent.kind, parent.name);
+}
+
+function listUIDs(scope: Scope): string[] {
+  const ref = { namespace: scope.namespace, name: managedResourceName(scope, 'db-password') };
+  return [scope.cr, scope.lookup.get(Builtin.Secret, ref)].flatMap((object) => object?.metadata.uid ?? []);
+}
+
+/**
+ * Returns the ID with which a service marks its stores: the first UID of its control plane, or its own. The ID survives
+ * the recreation of either the custom resource or its Secret. In a copy, both have a new UID.
+ */
+export const getInstallationID = cachedPerContext((scope: Scope): string => {
+  const recorded = installationEntry.read(scope.checkpoint);
+  if (recorded !== undefined && listUIDs(scope).some((uid) => recorded.uids.includes(uid))) return recorded.id;
+  return (getControlPlane(scope) ?? scope.cr).metadata.uid ?? '';
+});
+
+/** Returns the installation ID, and the comma-separated IDs whose stores a user has allowed the service to take over. */
+export const storeOwnerEnv = cachedPerContext((scope: Scope) => ({
+  INSTALLATION: getInstallationID(scope),
+  TAKE_OVER_FROM: [scope.cr, getControlPlane(scope)]
+    .map((cr) => cr?.metadata.annotations?.[Annotation.takeOverFrom] ?? '')
+    .filter((value) => installationIDsPattern.test(value))
+    .join(','),
+}));
+
+/**
+ * Completes the observation of the Job or check `id` that marks a store. It saves the installation ID, and reports a
+ * store of another installation.
+ */
+export function withStoreOwner(scope: Scope, id: string, observation: Observation): Observation {
+  const entry = installationEntry.write({ id: getInstallationID(scope), uids: listUIDs(scope) });
+  const recorded = withEntries(observation, entry);
+  const conflict = ['failed', 'progressing'].includes(observation.health) ? describeConflict(scope, id) : undefined;
+  if (conflict === undefined) return recorded;
+  return { ...recorded, ...conflict, reason: 'StoreInUse', stalled: true, warning: true, ...pollForOverride(scope) };
+}
+
+function describeConflict(scope: Scope, id: string): Pick<Observation, 'message' | 'involvedObject'> | undefined {
+  for (const { metadata, status } of listComponentPods(scope, id)) {
+    const { ready, state, lastState } = status?.containerStatuses?.find(({ name }) => name === id) ?? {};
+    const exit = state?.terminated ?? lastState?.terminated;
+    if (ready === true || exit?.exitCode !== storeInUseExitCode) continue;
+    // The operator hides the message of a Pod that started before a Secret changed (ADR 33).
+    const fallback = `A store belongs to another installation, whose ID is in the log of Pod/${metadata.name}`;
+    const [cause = fallback, owner = 'ID'] = conflictPattern.exec(exit.message ?? '') ?? [];
+    const { kind, name } = getControllerRef(scope.cr) ?? scope;
+    const message =
+      `${cause}. If this cloud is a copy, give it its own store. If it replaces that installation, stop that installation, and then run: ` +
+      `kubectl annotate --overwrite -n ${scope.namespace} ${kind.toLowerCase()}/${name} ${Annotation.takeOverFrom}=${owner}`;
+    return { message, involvedObject: { kind: 'Pod', name: metadata.name } };
+  }
+  return undefined;
+}
+
+const conflictPattern = /The [\w .-]+ belongs to the installation ([0-9a-f-]{36})/;
