@@ -6,6 +6,7 @@ kind: OpenStackControlPlane
 metadata:
   name: cloud
 spec:
+  release: '2026.1'
   ceph:
     fsid: 11111111-2222-4333-8444-555555555555
     monitors: [192.0.2.1, 192.0.2.2, 192.0.2.3]

@@ -5,6 +5,7 @@ kind: OpenStackControlPlane
 metadata:
   name: cloud
 spec:
+  release: '2026.1'
   ovnNetwork: {}
   nova:
     virtType: fake

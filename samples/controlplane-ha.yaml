@@ -8,6 +8,7 @@ kind: OpenStackControlPlane
 metadata:
   name: ha
 spec:
+  release: '2026.1'
   availability: HA
   ovnNetwork: {}
   nova:

@@ -6,6 +6,7 @@ kind: OpenStackControlPlane
 metadata:
   name: larger
 spec:
+  release: '2026.1'
   region: Frankfurt
   mariadb:
     storage:

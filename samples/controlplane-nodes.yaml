@@ -5,6 +5,7 @@ kind: OpenStackControlPlane
 metadata:
   name: cloud
 spec:
+  release: '2026.1'
   ovnNetwork: {}
   neutron:
     dnsServers: [192.0.2.53]
