@@ -11,6 +11,7 @@ import { conditionOf, isReady } from '../../../../test/support/test-cluster.ts';
 import { byTier } from '../../../../test/support/tier.ts';
 import { Builtin, refOf, type KubeObject } from '../../../kube/object.ts';
 import { recordAt } from '../../../sandbox/json.ts';
+import { isSettled } from '../../engine/status/dependencies.ts';
 
 let cloud: ComputeCluster;
 afterEach(() => cloud.stop());
@@ -280,6 +281,26 @@ it.each(['stays broken', 'recovers'])('passes an already broken node that %s, on
   await waitForUpdates(2, isBound);
   if (outcome === 'recovers') repair();
   await waitForUpdates(3, isReady);
+});
+
+it('tolerates an older fault of a node, but not a Pod that the rollout has broken on the last node', async () => {
+  cloud = await startComputeCluster();
+  const nova = () => cloud.cr('Nova', 'c-nova');
+  cloud.breakCompute('n4');
+  await cloud.waitFor(() => !isReady(nova()) && isSettled(nova()));
+  await cloud.change({ nova: { podLabels } });
+  const listOutdated = () => cloud.podsOf('c-nova-compute').filter((pod) => !isFaulty(pod));
+  await cloud.waitFor(() => listOutdated().length === 1);
+  const last = nodeOf(listOutdated()[0]!);
+  const repair = cloud.world.overridePodBehavior(
+    (pod) => pod.metadata.name.startsWith('c-nova-compute') && isFaulty(pod) && nodeOf(pod) === last,
+    { neverReady: true },
+  );
+  expect(await cloud.clock.advanceUntil(() => isSettled(nova()), 900_000)).toBe(false);
+  expect(listOutdated()).toEqual([]);
+  repair();
+  await cloud.waitFor(() => isSettled(nova()));
+  expect(nova().status?.state).toBe('Degraded');
 });
 
 const controller = 'c-ovn-controller-east';
