@@ -4,6 +4,7 @@ import { asset } from '../../engine/asset.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { domainPasswordSecretId } from '../../openstack/service/catalog.ts';
 import { describeExistingDatabase } from '../../openstack/database/database.ts';
+import { databaseScriptCommand } from '../../openstack/database/database-script.ts';
 import type { BaseServiceSpec } from '../../openstack/service/define-service-kind.ts';
 import { defineOpenStackService } from '../../openstack/service/define-service.ts';
 import { middlewareSections } from '../../openstack/config/component-config.ts';
@@ -11,13 +12,15 @@ import { getKeystoneRegion, keystoneAuthOptions, keystoneDependencyUrl } from '.
 import { imageTagRequiredRules } from '../../openstack/pods/images.ts';
 import { messagingProbePorts, type MessagingSpec } from '../../openstack/service/messaging.ts';
 import { externalBrokerSecrets } from '../../openstack/service/notifications.ts';
-import { tcpConnectedProbes } from '../../openstack/service/service-container.ts';
+import { tcpConnectedProbes, withRelaxedPythonGc } from '../../openstack/service/service-container.ts';
 import { generatedSecret, passwordGenerator } from '../../resources/data/secret.ts';
 import { apiCAFileOption } from '../../tls/api-tls.ts';
 import { iniTemplate, type IniSections } from '../../openstack/config/secret-encodings.ts';
 import { egressNetworkPolicy } from '../../resources/network/egress-policy.ts';
 
 const loadPolicyScript = asset(import.meta.url, 'scripts/load_policy.py');
+const purgeEngineRecords = databaseScriptCommand(asset(import.meta.url, 'scripts/purge_engine_records.py'));
+const configPath = '/etc/heat/heat.conf';
 
 /** Heat creates a project in this domain for each stack, and a user for each resource that receives signals. */
 const stackDomain = { name: 'heat', admin: 'heat_admin', roles: ['heat_stack_user'] };
@@ -109,7 +112,8 @@ export const heat = defineOpenStackService({
       image: 'heat-engine',
       scaling: 'replicated',
       isEssential: true,
-      container: (scope) => ({
+      container: (scope, { command }) => ({
+        command: [...purgeEngineRecords, configPath, ...withRelaxedPythonGc(command)],
         ...tcpConnectedProbes(...messagingProbePorts(scope as typeof scope & RenderContext<MessagingSpec>)),
         gracePeriodSeconds: engineShutdownSeconds,
       }),
@@ -133,7 +137,7 @@ export const heat = defineOpenStackService({
       rotate: { target: domainPasswordSecretId, restarts: 'self' },
     }),
   ],
-  config: { '/etc/heat/heat.conf': heatSections },
+  config: { [configPath]: heatSections },
   optionReaders: { [middlewareSections]: ['api'] },
   files: () => ({ [pasteFile]: pasteConfig }),
   restrictedOptions: [

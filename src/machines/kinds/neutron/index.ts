@@ -4,6 +4,8 @@ import * as z from 'zod';
 import { asset } from '../../engine/asset.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { middlewareSections } from '../../openstack/config/component-config.ts';
+import { databaseScriptCommand } from '../../openstack/database/database-script.ts';
+import { withRelaxedPythonGc } from '../../openstack/service/service-container.ts';
 import type { ServiceSpec } from '../../openstack/service/define-service-kind.ts';
 import { defineOpenStackService } from '../../openstack/service/define-service.ts';
 import { keystoneAuthOptions } from '../../openstack/service/identity.ts';
@@ -38,6 +40,8 @@ import { nodesStatusField } from '../../openstack/nodes/nodes-status-field.ts';
 import { patchScript } from '../../openstack/patches/load.ts';
 
 const loadPolicyScript = asset(import.meta.url, 'scripts/load_policy.py');
+const fillGeneveTable = databaseScriptCommand(asset(import.meta.url, 'scripts/fill_geneve_table.py'));
+const config = { '/etc/neutron/neutron.conf': neutronSections, '/etc/neutron/plugins/ml2/ml2_conf.ini': ml2Sections };
 
 /** The requests that nova-compute sends without the token of a user. Source: `nova/network/neutron.py`. */
 const nodeRequestsScript = allowNodeRequests(
@@ -155,9 +159,11 @@ export const neutron = defineOpenStackService({
       expand: ['neutron-db-manage', 'upgrade', '--expand'],
       contract: ['neutron-db-manage', 'upgrade', '--contract'],
     },
-    // Without `--subproject`, the command also migrates every plugin that is installed in the image.
-    container: ({ cr }, { command }) =>
-      hasExternalPlugin(cr.spec) ? {} : { command: command.toSpliced(1, 0, '--subproject', 'neutron') },
+    container: ({ cr }, { command }) => {
+      // Without `--subproject`, the command also migrates every plugin that is installed in the image.
+      const migrate = hasExternalPlugin(cr.spec) ? command : command.toSpliced(1, 0, '--subproject', 'neutron');
+      return { command: [...fillGeneveTable, ...Object.keys(config), ...withRelaxedPythonGc(migrate)] };
+    },
     otherInputs: (spec) => (hasExternalPlugin(spec) ? { subprojects: 'all' } : {}),
     rollback: 'supported',
   },
@@ -168,7 +174,7 @@ export const neutron = defineOpenStackService({
       rotate: { target: 'metadata-secret', restarts: 'dependents' },
     }),
   ],
-  config: { '/etc/neutron/neutron.conf': neutronSections, '/etc/neutron/plugins/ml2/ml2_conf.ini': ml2Sections },
+  config,
   optionReaders: { [middlewareSections]: ['server'] },
   configBlocker: checkOvnAddresses,
   files: (scope) => ovnClientCertificateFiles(getOvnConnectionInfo(scope)),
