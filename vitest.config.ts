@@ -121,6 +121,7 @@ const integration: ProjectOptions[] = [
         'releases',
         's3-check',
         'service-clients',
+        'service-records',
         'upgrade-programs',
         'uwsgi-shutdown',
       ],

@@ -1160,6 +1160,7 @@ spec:
                       - nova-heartbeat
                       - nova-long-tasks
                       - nova-queued-builds
+                      - nova-node-identity
                       - nova-restored-instances
                       - nova-scp-protocol
                 housekeeping:

@@ -805,7 +805,7 @@ spec:
                       - rule: self.matches(r'^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$')
                         message: a label value must contain only letters, digits, hyphens, underscores and dots, and must start and end with a letter or digit
                 tolerations:
-                  description: Tolerations of all Pods, including the node agents. A change restarts the Pods, which interrupts each component that has only one replica. A component that sets the same field uses its own value instead.
+                  description: Tolerations of all Pods. Node agents tolerate all taints. A change restarts the Pods, which interrupts each component that has only one replica. A component that sets the same field uses its own value instead.
                   maxItems: 16
                   type: array
                   items:
@@ -5748,6 +5748,7 @@ spec:
                           - nova-heartbeat
                           - nova-long-tasks
                           - nova-queued-builds
+                          - nova-node-identity
                           - nova-restored-instances
                           - nova-scp-protocol
                     housekeeping:

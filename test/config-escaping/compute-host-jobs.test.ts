@@ -24,19 +24,24 @@ interface Service {
 let services: Service[];
 let hypervisors: { id: string; service: { host: string } }[];
 let aggregates: { id: number; uuid: string; name: string; hosts: string[] }[];
+let agents: { id: string; host: string; agent_type: string }[];
 let placement: Awaited<ReturnType<typeof startPlacement>>;
 let nova: Server;
 let keystone: FakeKeystoneServer;
 let folder: string;
 
 beforeEach(async () => {
-  [services, hypervisors, aggregates] = [[], [], []];
+  [services, hypervisors, aggregates, agents] = [[], [], [], []];
   nova = createServer((request, response) => {
     const respond = (code: number, body?: object): void => {
       response.writeHead(code, { 'Content-Type': 'application/json', Connection: 'close' });
       response.end(body === undefined ? undefined : JSON.stringify(body));
     };
     if (request.headers['x-auth-token'] !== 'nova') return respond(401);
+    if (request.url?.startsWith('/v2.0/agents')) {
+      agents = agents.filter(({ id }) => `${request.method} ${request.url}` !== `DELETE /v2.0/agents/${id}`);
+      return respond(200, { agents });
+    }
     if (request.headers['openstack-api-version'] !== 'compute 2.69') return respond(406);
     const { pathname, searchParams } = new URL(request.url ?? '', 'http://nova');
     if (pathname === '/v2.1/os-aggregates') return respond(200, { aggregates });
@@ -83,6 +88,8 @@ async function runJob(source: string, env: Record<string, string>) {
   const result = await runSubprocess([process.env['TEST_PYTHON'] ?? '', '-c', virtualTime + script], '', {
     AUTH_URL: `http://${keystone.address}/v3`,
     NOVA_URL: `http://127.0.0.1:${port}/v2.1`,
+    NEUTRON_URL: `http://127.0.0.1:${port}`,
+    WITHOUT_NETWORK: '',
     PLACEMENT_URL: placement.url,
     ...env,
   });
@@ -132,6 +139,24 @@ describe('the Job that deregisters Nova compute services', () => {
       terminationMessage: 'one=servers,two.example=up',
     });
     expect(remainingHosts()).toEqual(['one', 'two.example']);
+  });
+
+  it('does not drop the aggregates of a node that an installer has deleted, except for its zone', async () => {
+    services = ['one', 'two'].map((host) => ({ id: host, host, states: ['down'] }));
+    aggregates = [
+      { id: 1, uuid: randomUUID(), name: 'node-groups-a', hosts: ['one', 'two'] },
+      { id: 2, uuid: randomUUID(), name: 'reserved', hosts: ['one'] },
+    ];
+    expect(await runDeregisterJob('one', 'two')).toMatchObject({ code: 0, terminationMessage: 'one=aggregates' });
+    expect(remainingHosts()).toEqual(['one']);
+  });
+
+  it('deletes the Neutron agents of a deregistered host that is no longer a network node', async () => {
+    services = [{ id: '1', host: 'busy', states: ['down'], hasServers: true }];
+    agents = ['gone', 'gateway', 'busy'].map((host) => ({ id: host, host, agent_type: 'OVN Controller agent' }));
+    const env = { HOSTS: 'gone gateway busy', WITHOUT_NETWORK: 'gone busy' };
+    expect(await runJob(deregisterComputeHostsScript, env)).toMatchObject({ code: 0 });
+    expect(agents.map(({ host }) => host)).toEqual(['gateway', 'busy']);
   });
 
   it('fails instead of omitting hosts with instances from a report that is too long', async () => {

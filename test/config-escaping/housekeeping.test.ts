@@ -91,9 +91,10 @@ describe.each(Object.keys(supportedReleases))('OpenStack %s', (release) => {
 
   it('purges deleted instances in all cells and stale service records, and reports a database error', async () => {
     const { name, database, query, run, runSuccessfully } = await prepare(nova, { virtType: 'qemu' });
+    const template = `REPLACE(database_connection, '${database}_cell0', '{path}')`;
     const instances = `(id, uuid, deleted, deleted_at) VALUES (1, 'old', 1, ${old}), (2, 'recent', 2, ${recent}), (3, 'live', 0, NULL)`;
     await query(`INSERT INTO ${database}_api.cell_mappings (uuid, name, transport_url, database_connection)
-      SELECT UUID(), 'cell1', transport_url, REPLACE(database_connection, '_cell0', '') FROM ${database}_api.cell_mappings;
+      SELECT UUID(), 'cell1', ${template}, ${template} FROM ${database}_api.cell_mappings;
       INSERT INTO instances ${instances}; INSERT INTO ${database}_cell0.instances ${instances};
       INSERT INTO services (uuid, host, \`binary\`, created_at, deleted, disabled, forced_down, version) VALUES
       (UUID(), '${name}-conductor', 'nova-conductor', ${old}, 0, 0, 0, 1), (UUID(), 'renamed', 'nova-scheduler', ${old}, 0, 0, 0, 1),

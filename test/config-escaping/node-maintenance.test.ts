@@ -133,7 +133,7 @@ afterEach(async () => {
 });
 
 /** Runs the Job's program, asserts that it succeeds, and returns its report. */
-async function runJob(cordoned: string, draining = '', previous = 'none'): Promise<string> {
+async function runJob(cordoned: string, draining = '', previous = 'none', recount = ''): Promise<string> {
   const script = nodeMaintenanceScript
     .replaceAll('/etc/nova/service-password', join(folder, 'password'))
     .replaceAll('/dev/termination-log', join(folder, 'report'));
@@ -143,6 +143,7 @@ async function runJob(cordoned: string, draining = '', previous = 'none'): Promi
     NOVA_URL: `http://127.0.0.1:${(nova.address() as AddressInfo).port}`,
     CORDONED: cordoned,
     DRAINING: draining,
+    RECOUNT: recount,
     PREVIOUS_REPORT: previous,
     WAIT_SECONDS: '20',
   });
@@ -241,4 +242,12 @@ describe('the node maintenance Job', () => {
     migrations = instances.map(({ id }) => ({ instance_uuid: id, status: 'running', user_id: 'a', updated_at: '' }));
     expect(await runJob('node1', 'node1')).toBe('node1=1/1');
   });
+});
+
+it('disables and empties a drained host again after a user has enabled it', async () => {
+  expect(await runJob('node1', '', 'none', 'node1')).toBe('none');
+  services = [service('node1')];
+  instances = [{ id: crypto.randomUUID(), host: 'node1', status: 'ACTIVE' }];
+  expect(await runJob('node1', '', 'none', 'node1')).toMatch(/^node1=0\//);
+  expect([services[0]?.status, instances[0]?.host]).toEqual(['disabled', 'node2']);
 });

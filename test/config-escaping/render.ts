@@ -163,7 +163,16 @@ function buildRenderContext(
     spec: fixture.kind.declaration.spec.parse(fixture.spec ?? {}),
     objects: secretObjects(fixture),
     workflows: fixture.kind.plan.workflows ?? [],
-    dependencies: { database: readyMariaDbWithStatus({ dataID: 'd1' }), identity: readyMariaDbWithStatus({}) },
+    dependencies: {
+      database: readyMariaDbWithStatus({ dataID: 'd1' }),
+      identity: readyMariaDbWithStatus({}),
+      ...(fixture.kind.type.kind === 'Neutron' && {
+        network: readyMariaDbWithStatus({
+          northboundDBAddresses: 'ssl:127.0.0.1:9',
+          southboundDBAddresses: 'ssl:127.0.0.1:9',
+        }),
+      }),
+    },
     ...overrides,
   });
 }

@@ -58,16 +58,19 @@ export async function prepareServiceJobs(
     secretOwners: overrides.secretOwners,
   };
   const rewriteForHost: HostPathRewriter = (text) =>
-    server.rewriteForHost(text).replaceAll(`${kollaVenvPath}/bin`, bin);
+    server
+      .rewriteForHost(text)
+      .replaceAll(`${kollaVenvPath}/bin`, bin)
+      .replaceAll('/dev/termination-log', join(server.folder, 'termination-log'));
 
   server.writeConfigFile('database.sql', (await renderConfigFiles(fixture, rewriteForHost))['database.sql'] ?? '');
   expect(await runSubprocess((await renderJobContainer(fixture, 'db-create', rewriteForHost)).command)).toMatchObject({
     code: 0,
   });
 
-  const runJob = async (id: string, checkpoint: Partial<Checkpoint> = {}) => {
+  const runJob = async (id: string, checkpoint: Partial<Checkpoint> = {}, edit = (command: string[]) => command) => {
     const job = await renderJobContainer(fixture, id, rewriteForHost, checkpoint);
-    return runSubprocess(withMountedFiles(server, job), '', job.env);
+    return runSubprocess(withMountedFiles(server, { ...job, command: edit(job.command) }), '', job.env);
   };
   return { fixture, runJob };
 }

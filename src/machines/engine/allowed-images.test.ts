@@ -190,7 +190,7 @@ describe('a running image that is no longer allowed', () => {
     expect(await cloud.clock.advanceUntil(() => conditionOf(ovn(), 'ImagesAllowed') !== undefined)).toBe(true);
     expect(isReady(ovn())).toBe(true);
 
-    await cloud.apply('OVNNetwork', 'ovn', { ...spec, tolerations: [{ operator: 'Exists' }] });
+    await cloud.apply('OVNNetwork', 'ovn', { ...spec, nodePriorityClassName: 'system-cluster-critical' });
     expect(await cloud.clock.advanceUntil(() => stalledCause(ovn())?.reason === 'ImageNotAllowed')).toBe(true);
     expect(stalledCause(ovn())?.message).toEqual(mentioning('DaemonSet/ovn-ovs', 'registry.example/'));
     expect(ovsDaemonSet()?.['spec']).toEqual(originalDaemonSet?.['spec']);

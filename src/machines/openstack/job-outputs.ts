@@ -5,8 +5,8 @@ export const jobOutputPatterns = {
   /** A grant Job has found no credential to revoke. */
   onlyCredential: /^only-credential$/,
   uuid: /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/,
-  /** A comma-separated list of `<host>=servers` and `<host>=up` entries, or `none`. */
-  hosts: /^(none|[-a-z0-9.]+=(servers|up)(,[-a-z0-9.]+=(servers|up))*)$/,
+  /** A comma-separated list of `<host>=<why it was not changed>` entries, or `none`. */
+  hosts: /^(none|[-a-z0-9.]+=(servers|up|aggregates)(,[-a-z0-9.]+=(servers|up|aggregates))*)$/,
   /**
    * The progress of node drains: `none`, or a comma-separated list of `<host>=<remaining instances>/<total instances>`.
    * Each instance that cannot move adds `:<UUID>=<cause>` to its host's entry.

@@ -8,10 +8,10 @@ const maxReportedHosts = 10;
 
 /**
  * Simulates the Job that migrates Nova instances off draining nodes. The first run reports the number of instances, and
- * each later run migrates one instance per node. Two Node annotations configure the simulation:
+ * each later run migrates one instance per node. These Node annotations configure the simulation:
  *
  * - `sim/instances`: the number of instances at the start of the drain.
- * - `sim/stuck-instances`: how many of those instances cannot be migrated.
+ * - `sim/stuck-instances`: how many of those instances cannot be migrated. A recount finds only these.
  */
 export function emulateNodeMaintenance(
   pod: KubeObject,
@@ -20,10 +20,12 @@ export function emulateNodeMaintenance(
   const env = recordsAt(recordsAt(pod, 'spec', 'containers')[0], 'env');
   const variable = (name: string): string => String(env.find((entry) => entry['name'] === name)?.['value'] ?? '');
   const previous = variable('PREVIOUS_REPORT');
-  const entries = (variable('DRAINING').match(/[^,]+/g) ?? []).map((host) => {
-    const count = (name: string): number => Number(getNode(host)?.metadata.annotations?.[`sim/${name}`]) || 0;
-    const stuck = count('stuck-instances');
-    const total = Math.max(stuck, count('instances'));
+  const hostsIn = (name: string): string[] => variable(name).match(/[^,]+/g) ?? [];
+  const count = (host: string, name: string) => Number(getNode(host)?.metadata.annotations?.[`sim/${name}`]) || 0;
+  const refilled = hostsIn('RECOUNT').filter((host) => count(host, 'stuck-instances') > 0);
+  const entries = [...hostsIn('DRAINING'), ...refilled].map((host) => {
+    const stuck = count(host, 'stuck-instances');
+    const total = Math.max(stuck, count(host, 'instances'));
     const before = previous.split(',').find((entry) => entry.startsWith(`${host}=`));
     const remaining =
       before === undefined ? total : Math.max(stuck, Number.parseInt(before.slice(host.length + 1)) - 1);

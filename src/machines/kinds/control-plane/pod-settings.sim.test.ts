@@ -43,7 +43,11 @@ it('applies the settings of the whole cloud to every Pod and Service, and remove
     });
     expect(annotations, name).toMatchObject({ note: 'pod' });
     expect('kubernetes.io/hostname' in (specOf(pod).nodeSelector ?? {}), name).toBe(!isGlance && !isOnComputeNode);
-    expect(specOf(pod).tolerations?.some(({ key }) => key === 'compute') === true, name).toBe(!isGlance);
+    expect(
+      specOf(pod).tolerations?.some(({ key }) => key === (ownerKind(pod) === 'DaemonSet' ? undefined : 'compute')) ===
+        true,
+      name,
+    ).toBe(!isGlance);
   }
   expect(services().map(({ metadata }) => metadata.name)).toContain('c-glance-public');
   for (const service of services()) {

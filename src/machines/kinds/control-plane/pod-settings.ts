@@ -14,7 +14,7 @@ export const cloudPodSettingsFields = {
     `Labels that a node must have to run the Pods of the control plane. Does not apply to node agents, such as nova-compute and ovn-controller. ${restarts} ${replaced}`,
   ),
   tolerations: schedulingFields.tolerations.describe(
-    `Tolerations of all Pods, including the node agents. ${restarts} ${replaced}`,
+    `Tolerations of all Pods. Node agents tolerate all taints. ${restarts} ${replaced}`,
   ),
   podLabels: labels.describe(`Additional labels of all Pods. ${restarts} ${merged}`),
   podAnnotations: annotations.describe(`Additional annotations of all Pods. ${restarts} ${merged}`),

@@ -25,7 +25,6 @@ import { iniTemplate } from '../../openstack/config/secret-encodings.ts';
 
 /** The fields of the Neutron spec that the metadata agent depends on. */
 export interface MetadataAgentSpec extends ImageSpec, TlsSpec {
-  readonly tolerations?: readonly object[] | undefined;
   readonly novaMetadataHost: string;
   readonly novaMetadataProtocol?: 'http' | 'https' | undefined;
 }
@@ -87,7 +86,6 @@ export function metadataAgentDaemonSet<Spec extends MetadataAgentSpec>(options: 
       pod: (scope) =>
         kollaPodSpec(scope, {
           nodeSelector: networkNodeSelector(scope),
-          tolerations: scope.cr.spec.tolerations,
           containers: [agentContainer(scope)],
         }),
     }),

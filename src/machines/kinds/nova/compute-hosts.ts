@@ -1,4 +1,5 @@
 import { cachedPerContext, type RenderContext } from '../../engine/render-context.ts';
+import { listLabeledNodes } from '../../openstack/nodes/node-agent.ts';
 import { listComponentPods, nodesWithReadyPods } from '../../resources/pods/pods.ts';
 import { isPodNodeDown, nodeNamesOf } from '../../resources/workloads/daemon-set.ts';
 
@@ -13,4 +14,12 @@ export const listReadyComputeHosts = cachedPerContext((scope: RenderContext<unkn
 /** Returns the nodes that have a compute Pod in any state. */
 export function listNodesWithComputePod<Spec>(scope: RenderContext<Spec>): string[] {
   return nodeNamesOf(listComponentPods(scope, computeNodeId));
+}
+
+/** Returns the nodes that belong to the cloud: those with its compute label, and those that still have a compute Pod. */
+export function listMemberHosts<Spec>(scope: RenderContext<Spec>): string[] {
+  return [
+    ...listLabeledNodes(scope, 'compute').map(({ metadata }) => metadata.name),
+    ...listNodesWithComputePod(scope),
+  ];
 }

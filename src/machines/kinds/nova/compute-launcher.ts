@@ -16,6 +16,7 @@ const heartbeatFile = '/tmp/heartbeat';
 const patches = patchScript([
   'nova-scp-protocol',
   'nova-queued-builds',
+  'nova-node-identity',
   'nova-restored-instances',
   'nova-long-tasks',
   'nova-heartbeat',

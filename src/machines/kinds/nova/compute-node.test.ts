@@ -1,6 +1,7 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname } from 'node:path';
 import type { V1PodSpec } from '@kubernetes/client-node';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import {
   buildLiveObject,
   readyMariaDbWithStatus,
@@ -117,7 +118,7 @@ describe('libvirt compute node', () => {
       '\ninstall -d -o nova -g nova /var/lib/nova /var/lib/nova/instances\n',
     );
     // The init container does not need mount propagation, which only privileged containers may use.
-    expect(instances?.volumeMounts).toEqual([{ name: 'var-lib-nova', mountPath: '/var/lib/nova' }]);
+    expect(instances?.volumeMounts).toContainEqual({ name: 'var-lib-nova', mountPath: '/var/lib/nova' });
   });
 
   it('mounts no file that contains a database password', () => {
@@ -231,38 +232,53 @@ describe('host state', () => {
   });
 });
 
-describe('node that is relabeled for another cloud', () => {
-  const pathMappings = { '/var/lib/nova': 'nova' };
-  const run = (shell: ShellScriptRunner, cloud: string) => shell.run(prepareNodeScript, pathMappings, { CLOUD: cloud });
-  const computeIdPath = (shell: ShellScriptRunner): string => shell.path('nova/compute_id');
+describe('a node that gets the compute label', () => {
+  const markerPath = 'nova/.openstack-cloud';
+  // Version 0.2.0 wrote the same marker.
+  const [own, other] = [{ [markerPath]: 'a/nova\n' }, { [markerPath]: 'b/nova\n' }];
+  const disk = { 'nova/instances/7d2c4a0e-5a3b-4f7e-9a51-0d0f3c1b2a44/disk': '' };
+  const socket = (name: string) => ({
+    'proc/net/unix': `0: 00000002 00000000 00010000 0001 01 1 /run/libvirt/${name}`,
+  });
+  const ownDaemon = { ...socket('libvirt-sock'), 'run/libvirtd.pid': '5', 'proc/5/comm': 'libvirtd' };
+  const guestState = (directory: string) => ({
+    'run/qemu/vm.xml': `  <monitor path='${directory}/monitor.sock' type='unix'/>`,
+    'run/qemu/vm.pid': '7',
+  });
+  const guest = (directory = '/tmp') => ({ ...guestState(directory), 'proc/7/comm': 'qemu-kvm' });
 
-  /**
-   * Creates a simulated node with a compute ID and the given instances. The node has no marker file yet to identify its
-   * cloud.
-   */
-  function createNode(...instanceIds: readonly string[]): ShellScriptRunner {
+  function prepare(files: Record<string, string>) {
     const shell = new ShellScriptRunner({ install: '' });
-    for (const instanceId of ['', ...instanceIds])
-      mkdirSync(shell.path(`nova/instances/${instanceId}`), { recursive: true });
-    writeFileSync(computeIdPath(shell), 'id');
-    return shell;
+    onTestFinished(() => shell.dispose());
+    for (const [path, text] of Object.entries({ 'nova/compute_id': 'id', 'proc/net/unix': '', ...files })) {
+      mkdirSync(dirname(shell.path(path)), { recursive: true });
+      writeFileSync(shell.path(path), text);
+    }
+    const paths = { '/var/lib/nova': 'nova', '/run/libvirt': 'run', '/proc': 'proc' };
+    const result = shell.run(prepareNodeScript, paths, { CLOUD: 'a/nova' });
+    return { ...result, hasId: existsSync(shell.path('nova/compute_id')), marker: shell.read(markerPath) };
   }
 
-  it('refuses to start while it has instance disks of the previous cloud, and names that cloud', () => {
-    const shell = createNode('7d2c4a0e-5a3b-4f7e-9a51-0d0f3c1b2a44');
-    expect([run(shell, 'a/nova').status, run(shell, 'a/nova').status]).toEqual([0, 0]);
-    const rejected = run(shell, 'b/nova');
-    expect(rejected).toMatchObject({
-      status: 1,
-      stdout: expect.stringContaining('a/nova') as string,
-    });
-    expect(run(shell, 'a/nova').status).toBe(0);
-    expect(existsSync(computeIdPath(shell))).toBe(true);
+  it.each<[string, Record<string, string>, string]>([
+    ['the disks of another cloud', { ...other, ...disk }, 'b/nova'],
+    ['disks and no marker', disk, 'unknown'],
+    ['a guest and no marker', guest(), 'unknown'],
+    ['a guest whose state is in a container volume', { ...own, ...guest('/missing') }, 'vm'],
+    ['another libvirtd', { ...own, ...socket('libvirt-sock') }, 'daemon'],
+    ['virtqemud', socket('virtqemud-sock'), 'daemon'],
+  ])('is refused and left unchanged if it has %s', (_, files, cause) => {
+    const stdout = expect.stringContaining(cause) as string;
+    expect(prepare(files)).toEqual({ status: 1, stdout, hasId: true, marker: files[markerPath] ?? '' });
   });
 
-  it('joins the new cloud with a new compute ID if it has no instances', () => {
-    const shell = createNode();
-    run(shell, 'a/nova');
-    expect([run(shell, 'b/nova').status, existsSync(computeIdPath(shell))]).toEqual([0, false]);
+  it('keeps its guests and its ID in a recreated or restored cloud', () => {
+    expect(prepare({ ...own, ...disk, ...ownDaemon, ...guest() })).toMatchObject({ status: 0, hasId: true });
   });
+
+  it.each([other, guestState('/missing')])(
+    'joins without the ID of its previous cloud if it has no instances',
+    (files) => {
+      expect(prepare(files)).toMatchObject({ status: 0, hasId: false, marker: 'a/nova\n' });
+    },
+  );
 });

@@ -69,7 +69,6 @@ export function computeNodeDaemonSet<Spec extends ComputeNodeSpec>(options: {
       pod: (scope) =>
         kollaPodSpec(scope, {
           nodeSelector: computeNodeSelector(scope),
-          tolerations: scope.cr.spec.tolerations,
           hostNamespaces: 'all',
           gracePeriodSeconds: computeGracePeriodSeconds,
           initContainers: hypervisorInitContainers(scope, getNodeGroup(scope.cr.spec, group).migrationCIDR),

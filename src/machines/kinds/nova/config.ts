@@ -48,8 +48,9 @@ import type { IniSections } from '../../openstack/config/secret-encodings.ts';
 import { notificationsSection } from '../../openstack/service/notifications.ts';
 
 /** The fields of the Nova spec that the configuration files depend on. */
-interface NovaConfigSpec extends MessagingSpec, ComputeNodeSpec, ApiEndpointSpec {
+export interface NovaConfigSpec extends MessagingSpec, ComputeNodeSpec, ApiEndpointSpec {
   readonly extraConfig: readonly ExtraConfigEntry[];
+  readonly cellName: string;
   readonly virtType: 'kvm' | 'qemu' | 'fake';
   readonly database: { readonly secretName?: string | undefined };
 }

@@ -23,13 +23,14 @@ import {
   type RenderContext,
 } from '../../engine/render-context.ts';
 import { relatedServiceImage } from '../../openstack/pods/images.ts';
+import { listLabeledNodes } from '../../openstack/nodes/node-agent.ts';
 import { defaultNodePriorityClass } from '../../openstack/nodes/node-rollout.ts';
 import { serverSideAppliedResource } from '../../resources/applied-resource.ts';
 import { isPodNodeDown } from '../../resources/workloads/daemon-set.ts';
 import { wrapWithInstances, resourcePerName } from '../../resources/for-each.ts';
 import { podMetadata, restrictedPodSpec } from '../../resources/pods/pod-spec.ts';
 import { hasPodFinished, isPodReady, isPodTerminating, listComponentPods } from '../../resources/pods/pods.ts';
-import { isWildcardToleration, listCustomTaints, withoutDrainOptOuts, withoutDrainTolerations } from './drain-tools.ts';
+import { listCustomTaints, withoutDrainOptOuts, withoutDrainTolerations } from './drain-tools.ts';
 import type { LibvirtSpec } from './libvirt.ts';
 import { MANAGED_BY } from '../../openstack/operator.ts';
 
@@ -203,23 +204,29 @@ function keepActionOnly({ checkpointPatch: _, action, ...observation }: Observat
  * Returns the tolerations of a host's guard Pods. They must not match the taint of a drain, because the replacement of
  * an evicted Pod would allow the next eviction.
  *
- * A wildcard is therefore expanded into the taints of the node. A taint that appears while a guard Pod runs is not
- * added, because it may belong to an unknown drain tool.
+ * They therefore list the `NoSchedule` taints of the node. A taint that appears while a guard Pod runs is not added,
+ * because it may belong to an unknown drain tool. Nor is one of an unlabeled node, so that a taint can isolate it.
  */
 const guardTolerations = cachedPerContext((scope: RenderContext<LibvirtSpec>, host: string): V1Toleration[] => {
-  const configured: readonly V1Toleration[] = scope.cr.spec.tolerations ?? [];
   const live = getGuardDeployment(scope, host)?.spec?.template.spec?.tolerations;
-  const isExpanded = live !== undefined && !live.some(isWildcardToleration) && hasRunningGuard(scope, host);
-  const added = isExpanded ? [] : listCustomTaints(scope, host);
-  if (added === undefined && live !== undefined) return live;
-  const keys = [...configured, ...(live ?? [])].flatMap(({ key }) => (key ? [key] : []));
+  const taints = listCustomTaints(scope, host);
+  if (taints === undefined && live !== undefined) return live;
+  const addsTaints =
+    !hasRunningGuard(scope, host) && listLabeledNodes(scope, 'compute').some(({ metadata }) => metadata.name === host);
+  const keys = (taints ?? []).filter((key) => addsTaints || live?.some((each) => each.key === key));
   // Tolerate the taints of a failed node. If Kubernetes evicted the guard Pods from a cordoned node, the operator would
   // mistake that for the start of a drain.
   const lostNode = ['unreachable', 'not-ready'].map((taint) => ({
     key: `node.kubernetes.io/${taint}`,
     operator: 'Exists',
   }));
-  return [...withoutDrainTolerations(configured, [...keys, ...(added ?? [])]), ...lostNode];
+  return [
+    // Kubernetes uses the first match, so no `tolerationSeconds` of the spec applies.
+    { operator: 'Exists', effect: 'NoExecute' },
+    ...withoutDrainTolerations(scope.cr.spec.tolerations ?? []),
+    ...keys.toSorted().map((key) => ({ key, operator: 'Exists', effect: 'NoSchedule' })),
+    ...lostNode,
+  ];
 });
 
 function guardPodSpec(scope: RenderContext<LibvirtSpec>, host: string, user: number): V1PodSpec {

@@ -46,20 +46,9 @@ export function listCustomTaints(scope: RenderContext<unknown>, name: string): s
   return specs && taints.flatMap(({ key, effect }) => (effect === 'NoSchedule' && isCustomTaint(key) ? [key] : []));
 }
 
-/** Returns true if a toleration matches every `NoSchedule` taint, which includes the taints of all drain tools. */
-export function isWildcardToleration({ key, effect }: V1Toleration): boolean {
-  return !key && (!effect || effect === 'NoSchedule');
-}
-
-/** Returns tolerations that match no taint of a drain. A wildcard keeps matching `NoExecute` taints and `keys`. */
-export function withoutDrainTolerations(tolerations: readonly V1Toleration[], keys: readonly string[]): V1Toleration[] {
-  const kept = tolerations.flatMap((toleration) => {
-    if (isWildcardToleration(toleration)) return toleration.effect ? [] : [{ ...toleration, effect: 'NoExecute' }];
-    return drainTaints.includes(toleration.key ?? '') ? [] : [toleration];
-  });
-  if (!tolerations.some(isWildcardToleration)) return kept;
-  const expanded = [...new Set(keys)].filter(isCustomTaint).sort();
-  return [...kept, ...expanded.map((key) => ({ key, operator: 'Exists', effect: 'NoSchedule' }))];
+/** Returns the tolerations that match no taint of a drain. One without a key would match all of them. */
+export function withoutDrainTolerations(tolerations: readonly V1Toleration[]): V1Toleration[] {
+  return tolerations.filter(({ key }) => key && !drainTaints.includes(key));
 }
 
 /** Returns the user's Pod labels and annotations, except those that exempt a Pod from drains. */

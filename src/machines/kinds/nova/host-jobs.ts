@@ -15,17 +15,19 @@ import { jobResource, getLiveJob } from '../../resources/jobs/job.ts';
 import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
 import { formatNodeList } from '../../resources/workloads/daemon-set-rollout.ts';
 import { kollaVenvBinary, configFileMounts } from '../../openstack/service/service-container.ts';
+import { neutronApiUrl } from '../neutron/client.ts';
+import { hasLeftNetwork } from './network-label.ts';
 import { placementApiPort } from '../placement.ts';
 import { listHostsWithGuard } from './drain-guard.ts';
 import { Annotation } from '../../openstack/operator.ts';
-import { listNodesWithComputePod, listReadyComputeHosts } from './compute-hosts.ts';
+import { listMemberHosts, listNodesWithComputePod, listReadyComputeHosts } from './compute-hosts.ts';
 import { isHashOfHosts, isHostListHash, joinHostList, splitHostList, toHostListInput } from './host-list.ts';
 
 /** Options for the Jobs that map and deregister compute hosts. Hosts are identified by their Nova host names. */
 interface ComputeHostJobOptions<Spec> {
   /** Returns the hosts that must be mapped to the cell. */
   readonly desiredHosts: (scope: RenderContext<Spec>) => readonly string[];
-  /** Returns the hosts that have a Pod in any state, or are expected to get one. */
+  /** Returns the hosts that belong to the cloud, whether or not they have a Pod. */
   readonly presentHosts: (scope: RenderContext<Spec>) => readonly string[];
   /**
    * Returns true if every expected compute Pod is ready. Only then does a host without a Pod count as permanently
@@ -87,8 +89,8 @@ interface HostMappingState {
   /** The hosts in `deregistrationRequested` that Nova has definitely deleted. */
   readonly deregistered: readonly string[];
   /**
-   * The hosts that could not be deregistered, each with the reason: it still has instances (`servers`), or its compute
-   * service is still running (`up`).
+   * The hosts that could not be deregistered, each with the reason: it still has instances (`servers`), its compute
+   * service is still running (`up`), or an administrator has added it to `aggregates`.
    */
   readonly retained: ReadonlyMap<string, string>;
   /**
@@ -133,11 +135,11 @@ const maxMappedListLength = 2048;
 
 /**
  * Returns the hosts that the input `recorded` of the last deregistration stands for. A hash stands for the hosts that
- * have a drain guard but no compute Pod. Returns undefined once these have changed, for example after a successful run.
+ * have a drain guard but have left. Returns undefined once these have changed, for example after a successful run.
  */
 function listRequestedHosts(scope: RenderContext<unknown>, recorded = ''): string[] | undefined {
   if (!isHostListHash(recorded)) return splitHostList(recorded);
-  const present = new Set(listNodesWithComputePod(scope));
+  const present = new Set(listMemberHosts(scope));
   const removed = listHostsWithGuard(scope).filter((host) => !present.has(host));
   return isHashOfHosts(recorded, removed) ? removed : undefined;
 }
@@ -228,6 +230,10 @@ function deregistrationJob<Spec>(
     container: (scope) =>
       novaApiClientContainer(scope, options, 'deregister-hosts', {
         HOSTS: removedHosts(scope).join(' '),
+        WITHOUT_NETWORK: removedHosts(scope)
+          .filter((host) => hasLeftNetwork(scope, host))
+          .join(' '),
+        NEUTRON_URL: neutronApiUrl(dependencyApiRef(scope, 'network')),
         PLACEMENT_URL: placementApiUrl(scope),
       }),
   });
@@ -286,6 +292,14 @@ function deregistrationJob<Spec>(
   return { ...baseJob, observe: (scope) => ({ ...observeJob(scope), nonBlocking: true }) };
 }
 
+const retentionMessages: Readonly<Record<string, (hosts: string) => string>> = {
+  servers: (hosts) => `still have instances: ${hosts}. Evacuate or delete the instances`,
+  up: (hosts) =>
+    `are still up in Nova: ${hosts}. Their nova-compute Pods are gone. Stop the nova-compute process that is still running on these hosts`,
+  aggregates: (hosts) =>
+    `belong to host aggregates: ${hosts}. If these hosts will not return, run 'openstack aggregate remove host'`,
+};
+
 /**
  * Returns the message and the Warning Event for the hosts that could not be deregistered, or undefined if there are
  * none.
@@ -295,23 +309,13 @@ function describeRetainedHosts<Spec>(
   retained: ReadonlyMap<string, string>,
 ): Pick<Observation, 'message' | 'events'> | undefined {
   if (retained.size === 0) return undefined;
-  const hostsWithReason = (reason: string): string =>
-    formatNodeList(
-      [...retained].flatMap(([host, hostReason]) => (hostReason === reason ? [host] : [])),
-      '',
-    );
-  const [withInstances, stillUp] = [hostsWithReason('servers'), hostsWithReason('up')];
   const message = [
-    ...(withInstances === ''
-      ? []
-      : [
-          `Cannot deregister removed compute hosts that still have instances: ${withInstances}. Evacuate or delete the instances`,
-        ]),
-    ...(stillUp === ''
-      ? []
-      : [
-          `Cannot deregister removed compute hosts that are still up in Nova: ${stillUp}. Their nova-compute Pods are gone. Stop the nova-compute process that is still running on these hosts`,
-        ]),
+    ...Object.entries(retentionMessages).flatMap(([reason, describe]) => {
+      const hosts = [...retained.keys()].filter((host) => retained.get(host) === reason);
+      return hosts.length === 0
+        ? []
+        : `Cannot deregister removed compute hosts that ${describe(formatNodeList(hosts, ''))}`;
+    }),
     `After you fix the cause, retry the deregistration of the compute hosts with 'kubectl openstack retry nova/${scope.name}'`,
   ].join('. ');
   return { message, events: [{ type: 'Warning', reason: 'ComputeRemovalBlocked', message }] };

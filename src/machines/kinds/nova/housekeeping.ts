@@ -2,22 +2,24 @@ import { asset } from '../../engine/asset.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import type { HousekeepingTask, Retention } from '../../openstack/service/housekeeping.ts';
 import { kollaVenvBinary } from '../../openstack/service/service-container.ts';
-import { listComponentPods } from '../../resources/pods/pods.ts';
-import { novaConfigPath } from './config.ts';
+import { withCellCheck } from './cell-check.ts';
+import { novaConfigPath, type NovaConfigSpec } from './config.ts';
 
 const deleteStaleServicesScript = asset(import.meta.url, 'scripts/delete_stale_services.py');
 
 /** Returns the tasks that delete old service records, move deleted rows to the shadow tables and purge those tables. */
-export function novaHousekeepingTasks<Spec>(scope: RenderContext<Spec>, { before }: Retention): HousekeepingTask[] {
-  // List the host names whose service records must be kept. The conductor and the scheduler have fixed host names, and
-  // each API Pod registers under its Pod name.
-  const currentHosts = [
-    ...['conductor', 'scheduler'].map((id) => managedResourceName(scope, id)),
-    ...['api', 'metadata'].flatMap((id) => listComponentPods(scope, id)).map(({ metadata }) => metadata.name),
-  ];
+export function novaHousekeepingTasks(scope: RenderContext<NovaConfigSpec>, { before }: Retention): HousekeepingTask[] {
+  const currentHosts = ['conductor', 'scheduler', 'api', 'metadata'].map((id) => managedResourceName(scope, id));
   const manage = (verb: string, ...flags: string[]) => ({
     name: `nova-manage db ${verb}`,
-    command: [kollaVenvBinary('nova-manage'), '--config-file', novaConfigPath, 'db', verb, ...flags],
+    command: withCellCheck(scope, [
+      kollaVenvBinary('nova-manage'),
+      '--config-file',
+      novaConfigPath,
+      'db',
+      verb,
+      ...flags,
+    ]),
   });
   const selection = ['--all-cells', '--verbose', '--before', before];
   return [

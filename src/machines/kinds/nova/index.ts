@@ -15,9 +15,12 @@ import { messagingProbePorts } from '../../openstack/service/messaging.ts';
 import {
   countReadyNodes,
   findNodesWithoutAgent,
+  findNodesWithoutPod,
   nodeAvailabilityCondition,
   toNodesStatus,
 } from '../../openstack/nodes/node-availability.ts';
+import { listLabeledNodes } from '../../openstack/nodes/node-agent.ts';
+import { getNodeGroup, listGroupsOfNode } from '../../openstack/nodes/node-groups.ts';
 import { findMisconfiguredNodes } from '../../openstack/nodes/node-network-diagnosis.ts';
 import { policyMounts, withPolicyDigest } from '../../openstack/service/policy.ts';
 import { desiredRelease } from '../../openstack/upgrade/releases.ts';
@@ -42,6 +45,8 @@ import { statefulSetResource } from '../../resources/workloads/stateful-set.ts';
 import { perReplicaVolumes } from '../../resources/data/volume.ts';
 import { deploymentResource } from '../../resources/workloads/workload.ts';
 import { novaAudit } from './audit.ts';
+import { withCellCheck } from './cell-check.ts';
+import { allNodes } from './drain-tools.ts';
 import { novaBrokerAccess } from './broker-access.ts';
 import { computeNodeDaemonSet, computePolicyMounts, withComputePolicyDigest } from './compute-node.ts';
 import {
@@ -63,7 +68,7 @@ import {
 } from './consoles.ts';
 import { southboundAddressBlocker, withFakeChassisSidecar } from './fake-chassis.ts';
 import { computeLauncher } from './compute-launcher.ts';
-import { computeHostJobs, novaApiClientContainer } from './host-jobs.ts';
+import { computeHostJobs, listRegisteredHosts, novaApiClientContainer } from './host-jobs.ts';
 import { novaHousekeepingTasks } from './housekeeping.ts';
 import { defineNodeRollout } from '../../openstack/nodes/rollout-workflow.ts';
 import { libvirtDaemonSet } from './libvirt.ts';
@@ -90,7 +95,7 @@ import {
 import { vendorDataConfig } from './vendor-data.ts';
 import { dependencyServers } from '../../openstack/pods/server-addresses.ts';
 import { replicasOfComponent } from '../../openstack/service/component-replicas.ts';
-import { computeNodeId, listNodesWithComputePod, listReadyComputeHosts } from './compute-hosts.ts';
+import { computeNodeId, listMemberHosts, listReadyComputeHosts } from './compute-hosts.ts';
 
 type Spec = ServiceSpec<typeof novaFields>;
 
@@ -122,7 +127,12 @@ const cellSetupJob: ManagedResource<Spec> = jobResource<Spec>({
   },
   container: (scope) => ({
     ...novaManageContainer(scope, 'cell-setup', 'create_cell.py', { CELL: scope.cr.spec.cellName }),
-    command: [kollaVenvBinary('python3'), '/etc/nova/create_cell.py', '--config-file', novaConfigPath],
+    command: withCellCheck(scope, [
+      kollaVenvBinary('python3'),
+      '/etc/nova/create_cell.py',
+      '--config-file',
+      novaConfigPath,
+    ]),
   }),
 });
 
@@ -243,14 +253,15 @@ export const nova = defineServiceKind({
     rollback: 'until-first-pod',
     image,
     baseNames: novaDatabaseNames,
-    statusCommand: () => [
-      kollaVenvBinary('python3'),
-      '-c',
-      novaUpgradeCheckScript,
-      kollaVenvBinary('nova-status'),
-      '--config-file',
-      novaConfigPath,
-    ],
+    statusCommand: (scope) =>
+      withCellCheck(scope, [
+        kollaVenvBinary('python3'),
+        '-c',
+        novaUpgradeCheckScript,
+        kollaVenvBinary('nova-status'),
+        '--config-file',
+        novaConfigPath,
+      ]),
     upgradeBlocker: checkPreviousUpgradeFinished,
     hasRunLaterRelease,
     container: (scope) =>
@@ -365,7 +376,20 @@ function listUnusableComputes(scope: RenderContext<Spec>) {
     findComputesWithoutNetwork(scope),
     findMisconfiguredNodes(scope, computeNodeId),
     findNodesWithoutAgent(scope, listComponentPods(scope, computeNodeId), { id: libvirtId, displayName: 'libvirt' }),
+    findNodesWithoutPod(scope, listNodesNeedingCompute(scope), { id: computeNodeId, displayName: 'nova-compute' }),
   ].filter((problem) => problem !== undefined);
+}
+
+/** Returns the labeled Nodes, except those that are in a group without nova-compute and that Nova does not list. */
+function listNodesNeedingCompute(scope: RenderContext<Spec>) {
+  if (usesFakeDriver(scope)) return [];
+  const { spec } = scope.cr;
+  const registered = new Set(listRegisteredHosts(scope));
+  return listLabeledNodes(scope, 'compute').filter(
+    ({ metadata: { name, labels } }) =>
+      registered.has(name) ||
+      listGroupsOfNode(spec, labels).some((group) => getNodeGroup(spec, group).enabled !== false),
+  );
 }
 
 /** Returns the Jobs that map hosts to the cell, deregister them, and put them into availability zones. */
@@ -426,9 +450,8 @@ function desiredComputeHosts(scope: RenderContext<Spec>): readonly string[] {
   );
 }
 
-/** Returns the compute hosts that have a Pod or are expected to get one. */
 function presentComputeHosts(scope: RenderContext<Spec>): string[] {
-  if (!usesFakeDriver(scope)) return listNodesWithComputePod(scope);
+  if (!usesFakeDriver(scope)) return listMemberHosts(scope);
   return [...desiredComputeHosts(scope), ...listComponentPods(scope, 'compute').map(({ metadata }) => metadata.name)];
 }
 
@@ -436,6 +459,7 @@ function areAllComputesReady(scope: RenderContext<Spec>): boolean {
   const { health, reason, action } = activeComputes.observe(scope);
   if (health !== 'ready' || reason !== 'Available') return false;
   if (usesFakeDriver(scope)) return true;
+  if (scope.lookup.isLoading?.(allNodes) === true) return false;
   // Count the Pods too, because the Pod cache can lag behind the status of the DaemonSets.
   const { ready, total, unreachable = [] } = countReadyNodes(scope, libvirtComputes);
   return action === undefined && ready + unreachable.length === total;
@@ -474,7 +498,7 @@ function novaManageContainer(
     name,
     image: image(scope),
     user: novaUid,
-    command: ['sh', `/etc/nova/${script}`],
+    command: withCellCheck(scope, ['sh', `/etc/nova/${script}`]),
     env,
     // Raise the CPU request, which determines the Job's CPU share on a busy node. These Jobs are the longest wait when
     // a new cloud is deployed.
@@ -506,7 +530,8 @@ function controlServiceDeployment(
         scheduling: scope.cr.spec,
         ...container,
         command: withRelaxedPythonGc(container.command),
-        env: { ...container.env, ...rpcPinEnv(scope) },
+        // Use a fixed host name. With the name of the Pod, each replaced Pod would leave a service record.
+        env: { OS_DEFAULT__HOST: managedResourceName(scope, id), ...container.env, ...rpcPinEnv(scope) },
       });
     },
   });
@@ -533,9 +558,7 @@ function rpcServerContainer(
 
 function rpcServerDeployment(id: 'conductor' | 'scheduler'): ManagedResource<Spec> {
   return controlServiceDeployment(id, (scope) => {
-    // Use a fixed host name instead of the Pod name. Pod names change, so each rollout would leave a dead entry in
-    // Nova's service list.
-    const env = { OS_DEFAULT__HOST: managedResourceName(scope, id), ...shutdownEnv(scope, 0) };
+    const env = shutdownEnv(scope, 0);
     return { ...rpcServerContainer(scope, id, serviceMounts(scope, id), env), requests: { memory: '256Mi' } };
   });
 }

@@ -71,7 +71,6 @@ export function libvirtDaemonSet<Spec extends LibvirtSpec>(): ManagedResource<Sp
       pod: (scope) =>
         kollaPodSpec(scope, {
           nodeSelector: computeNodeSelector(scope),
-          tolerations: scope.cr.spec.tolerations,
           hostNamespaces: 'all',
           initContainers: [prepareNodeContainer(scope)],
           containers: [libvirtContainer(scope), migrationServerContainer(scope)],
@@ -132,8 +131,8 @@ ServerAliveInterval 30
 };
 
 /**
- * The init script that marks a compute node as belonging to this Nova deployment. It fails if the node has instances of
- * another deployment.
+ * The init script that marks a compute node as belonging to this Nova deployment. It fails if the node has the guests or
+ * the libvirt daemon of another deployment.
  */
 export const prepareNodeScript = asset(import.meta.url, 'scripts/prepare_node.sh');
 const waitForHypervisorScript = asset(import.meta.url, 'scripts/wait_for_hypervisor.sh');
@@ -155,7 +154,7 @@ export function hypervisorInitContainers(
   migrationCIDR: string | undefined,
 ): KollaInitContainer[] {
   const prepare = prepareNodeContainer(scope);
-  const mounts = [...prepare.mounts, { path: '/run/libvirt' }, openVSwitchRunMount];
+  const mounts = [...prepare.mounts, openVSwitchRunMount];
   return [
     prepare,
     { name: 'wait-for-hypervisor', image: prepare.image, script: waitForHypervisorScript, mounts },
@@ -169,7 +168,7 @@ function prepareNodeContainer(scope: RenderContext<LibvirtSpec>): KollaInitConta
     image: novaImage(scope, 'nova-compute'),
     script: prepareNodeScript,
     env: { CLOUD: `${scope.namespace}/${scope.name}` },
-    mounts: [{ path: novaStatePath }],
+    mounts: [{ path: novaStatePath }, { path: '/run/libvirt' }, { path: '/var/lib/libvirt', readOnly: true }],
   };
 }
 

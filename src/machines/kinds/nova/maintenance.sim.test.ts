@@ -75,11 +75,23 @@ describe('node maintenance', () => {
     expect(messages).toContain('Draining Node/n1: 2 of 3 instances migrated');
     await cloud.waitFor(() => state() === 'Drained');
     const runCount = runs.size;
-    await cloud.clock.advance(3_600_000);
-    expect([state(), runs.size]).toEqual(['Drained', runCount]);
+    await cloud.clock.advance(3_000_000);
+    expect([state(), runs.size]).toEqual(['Drained', runCount + 3]);
+    expect(lastRun()).toMatchObject({ DRAINING: '', RECOUNT: 'n1' });
 
     await setCordon('n1', false);
     await cloud.waitFor(() => state() === 'Idle' && guardPods('n1').filter(isReady).length === 2);
+  });
+
+  it('does not stay Drained after a user has enabled the host and started an instance', async () => {
+    await cloud.waitFor(cloud.drain('n1'));
+    await setInstances('n1', 1, 1);
+    await cloud.waitFor(() => state() === 'Blocked');
+    await cloud.withOperatorStopped(() => cloud.clock.advance(10_000));
+    await cloud.clock.advance(60_000);
+    expect([state(), lastRun()?.['DRAINING']]).toEqual(['Blocked', 'n1']);
+    await setInstances('n1', 0);
+    await cloud.waitFor(() => state() === 'Drained' && conditionOf(nova(), 'NodesDrainable') === undefined);
   });
 
   it('finishes a drain while the database is not Ready', async () => {

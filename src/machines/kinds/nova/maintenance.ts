@@ -1,10 +1,11 @@
 /** The NodeMaintenance workflow, which reacts to `kubectl cordon`, `drain` and `uncordon` of compute nodes (ADR 43). */
 
+import * as z from 'zod';
 import { asset, withPythonModules } from '../../engine/asset.ts';
 import { invalidateJobRun, isJobRunInvalidated, parseJobInputs } from '../../engine/checkpoint.ts';
 import { jobOutputPatterns } from '../../openstack/job-outputs.ts';
 import { type ManagedResource, type Observation, unneeded } from '../../engine/managed-resource.ts';
-import { cachedPerContext, type RenderContext } from '../../engine/render-context.ts';
+import { cachedPerContext, hasPassed, type RenderContext } from '../../engine/render-context.ts';
 import type { WorkflowProgress } from '../../engine/status/workflow-status.ts';
 import { defineWorkflow } from '../../engine/workflow.ts';
 import { withKeystoneClient } from '../../openstack/service/keystone-client-script.ts';
@@ -32,7 +33,7 @@ import {
 import { allNodes, isNodeCordoned } from './drain-tools.ts';
 import { listRegisteredHosts } from './host-jobs.ts';
 import { isHashOfHosts, isHostListHash, splitHostList, toHostListInput } from './host-list.ts';
-import { withEntries } from '../../engine/checkpoint-entry.ts';
+import { defineEntry, withEntries } from '../../engine/checkpoint-entry.ts';
 import type { LibvirtSpec } from './libvirt.ts';
 import { Annotation } from '../../openstack/operator.ts';
 import { listReadyComputeHosts } from './compute-hosts.ts';
@@ -40,6 +41,10 @@ import { listReadyComputeHosts } from './compute-hosts.ts';
 type Scope = RenderContext<LibvirtSpec>;
 
 const jobId = 'node-maintenance';
+
+/** When the instances of the drained hosts are counted again. Kubernetes does not show that a user has enabled one. */
+const recountTimeEntry = defineEntry('recount-time', 'resource', z.number());
+const recountIntervalMs = 900_000;
 
 /** The Python program of the maintenance Job. */
 export const nodeMaintenanceScript = withKeystoneClient(
@@ -64,7 +69,10 @@ const readMaintenance = cachedPerContext((scope: Scope) => {
   const cordoned = hosts.filter((host) => isNodeCordoned(scope, host) ?? wasCordoned(host));
   const isIncomplete = isHashed && hosts.some((host) => isNodeCordoned(scope, host) === undefined);
   const draining = cordoned.filter((host) => hasDrainStarted(scope, host));
-  const released = hasUnrecordedGuests(scope) ? [] : draining.filter((host) => isGuardReleased(scope, host));
+  const hasInstances = (host: string) => stored.some((each) => each.host === host && each.remaining > 0);
+  const released = hasUnrecordedGuests(scope)
+    ? []
+    : draining.filter((host) => isGuardReleased(scope, host) && !hasInstances(host));
   const reports = stored.filter(({ host }) => draining.includes(host) && !released.includes(host));
   const drained = hasUnrecordedGuests(scope)
     ? []
@@ -195,11 +203,12 @@ export function nodeMaintenanceResources<Spec extends LibvirtSpec>(options: {
       pattern: jobOutputPatterns.drains,
     },
     container: (scope) => {
-      const { cordoned, draining, drained, reports } = readMaintenance(scope);
+      const { lastRun, cordoned, draining, drained, reports } = readMaintenance(scope);
       const unfinished = jobInputs(scope).draining === '' ? [] : draining.filter((host) => !drained.includes(host));
       return options.container(scope, jobId, {
         CORDONED: cordoned.join(','),
         DRAINING: unfinished.join(','),
+        RECOUNT: jobInputs(scope).recount === lastRun?.['recount'] ? '' : drained.join(','),
         PREVIOUS_REPORT: formatDrainReport(reports.filter(({ host }) => unfinished.includes(host))),
         WAIT_SECONDS: String(Math.min(600, Math.floor(scope.settings.jobDeadlineSeconds / 2))),
       });
@@ -211,7 +220,7 @@ export function nodeMaintenanceResources<Spec extends LibvirtSpec>(options: {
       ...job,
       watches: (scope) => (listComputeHosts(scope).length === 0 ? [] : [allNodes]),
       observe: (scope) => ({
-        ...withGuardWarning(scope, withDrainReport(scope, observeJob(scope, job))),
+        ...withGuardWarning(scope, withRecountTime(scope, withDrainReport(scope, observeJob(scope, job)))),
         nonBlocking: true,
         isUnneeded: true,
       }),
@@ -228,11 +237,25 @@ function jobInputs(scope: Scope) {
   const { lastRun, cordoned, draining } = readMaintenance(scope);
   const state = scope.workflowState(nodeMaintenance);
   const needsAnotherRound = state === 'Migrating' || state === 'Blocked';
+  const time = recountTimeEntry.read(scope.checkpoint);
+  const recount = time !== undefined && hasPassed(scope, time) ? String(time) : lastRun?.['recount'];
   return {
+    ...(recount !== undefined && { recount }),
     cordoned: toHostListInput(cordoned),
     draining: needsAnotherRound || state === 'Drained' ? toHostListInput(draining) : '',
     round: String(Number(lastRun?.['round'] ?? 0) + Number(needsAnotherRound)),
   };
+}
+
+/** Schedules the next recount while a host is drained. */
+function withRecountTime(scope: Scope, observation: Observation): Observation {
+  const { lastRun, drained } = readMaintenance(scope);
+  if (drained.length === 0) return withEntries(observation, recountTimeEntry.write(undefined));
+  const stored = recountTimeEntry.read(scope.checkpoint);
+  const time = stored === undefined || String(stored) === lastRun?.['recount'] ? scope.now + recountIntervalMs : stored;
+  if (hasPassed(scope, time)) return observation;
+  const requeueAt = Math.min(time, observation.requeueAt ?? Infinity);
+  return withEntries({ ...observation, requeueAt }, recountTimeEntry.write(time));
 }
 
 function observeJob<Spec extends LibvirtSpec>(scope: RenderContext<Spec>, job: ManagedResource<Spec>): Observation {

@@ -5,7 +5,17 @@ import { formatNodeList } from '../../resources/workloads/daemon-set-rollout.ts'
 import type { UnusableNodes } from '../../openstack/nodes/node-availability.ts';
 import { metadataAgentId } from '../neutron/metadata-agent.ts';
 import { API_GROUP } from '../../openstack/operator.ts';
+import { allNodes } from './drain-tools.ts';
 import { listReadyComputeHosts } from './compute-hosts.ts';
+
+const networkLabel = `${API_GROUP}/network`;
+
+/** Returns true if a host has no Node with a network label. Returns false unless the Nodes are watched. */
+export function hasLeftNetwork<Spec>({ lookup }: RenderContext<Spec>, host: string): boolean {
+  return (
+    lookup.query(allNodes)?.some(({ metadata }) => metadata.name === host && metadata.labels?.[networkLabel]) === false
+  );
+}
 
 /**
  * Returns the ready compute hosts that are not also network nodes. Neutron cannot bind a port on such a host.
@@ -28,6 +38,6 @@ export function findComputesWithoutNetwork<Spec>(scope: RenderContext<Spec>): Un
   const { ovnRef = 'ovn' } = neutron.object?.spec ?? {};
   const message =
     `instances on ${formatNodeList(nodes)} cannot get a network port, because these nodes do not run the OVN and Neutron DaemonSets. ` +
-    `Add the label ${API_GROUP}/network=${namespace}.${ovnRef} to these nodes, and check that the Neutron and OVN Pods tolerate any taints on them`;
+    `Add the label ${networkLabel}=${namespace}.${ovnRef} to these nodes`;
   return { nodes, reason: 'NetworkLabelMissing', message };
 }

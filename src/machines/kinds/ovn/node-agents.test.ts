@@ -137,7 +137,7 @@ describe('Open vSwitch on a node', () => {
 
   it('runs on the nodes labeled for this OVNNetwork, and ignores the node selector and resources of the databases', () => {
     const tolerations = [{ operator: 'Exists' }];
-    const spec = { nodeSelector: { disk: 'ssd' }, resources: { limits: { memory: '1Gi' } }, tolerations };
+    const spec = { nodeSelector: { disk: 'ssd' }, resources: { limits: { memory: '1Gi' } } };
     for (const id of ['ovs', 'controller']) {
       expect(renderPodSpec(id, spec)).toMatchObject({
         nodeSelector: { 'openstack.k8s.io/network': 'ns.a' },

@@ -30,7 +30,6 @@ const setExternalIdsScript = asset(import.meta.url, 'scripts/set_external_ids.sh
 
 /** The fields of the OVNNetwork spec that the node agents depend on. */
 export interface OvnNodeAgentSpec extends ImageSpec, NodeNetworkSpec, OvnTuningSpec {
-  readonly tolerations?: readonly object[] | undefined;
   readonly openVSwitchUpdateStrategy: 'RollingUpdate' | 'OnDelete';
 }
 
@@ -91,7 +90,6 @@ export function ovnNodeAgentResources<Spec extends OvnNodeAgentSpec>(options: {
         kollaPodSpec(scope, {
           configId,
           nodeSelector: networkNodeSelector(scope),
-          tolerations: scope.cr.spec.tolerations,
           initContainers: [
             {
               name: 'check-no-other-ovs',
@@ -134,7 +132,6 @@ export function ovnNodeAgentResources<Spec extends OvnNodeAgentSpec>(options: {
           kollaPodSpec(scope, {
             configId,
             nodeSelector: networkNodeSelector(scope),
-            tolerations: scope.cr.spec.tolerations,
             initContainers: [
               {
                 name: 'external-ids',

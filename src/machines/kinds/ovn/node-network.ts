@@ -5,7 +5,12 @@ import { asset } from '../../engine/asset.ts';
 import type { ConditionInput } from '../../engine/kind.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import type { KollaSidecar } from '../../openstack/pods/kolla-pod.ts';
-import { findNodesWithoutAgent, type UnusableNodes } from '../../openstack/nodes/node-availability.ts';
+import { listLabeledNodes } from '../../openstack/nodes/node-agent.ts';
+import {
+  findNodesWithoutAgent,
+  findNodesWithoutPod,
+  type UnusableNodes,
+} from '../../openstack/nodes/node-availability.ts';
 import { findMisconfiguredNodes, nodeNetworkContainerName } from '../../openstack/nodes/node-network-diagnosis.ts';
 import {
   availabilityZoneField,
@@ -174,6 +179,10 @@ export function listUnusableChassis<Spec>(scope: RenderContext<Spec>): UnusableN
   return [
     findMisconfiguredNodes(scope, ovnControllerId),
     findNodesWithoutAgent(scope, listComponentPods(scope, ovnControllerId), openVSwitchAgent),
+    findNodesWithoutPod(scope, listLabeledNodes(scope, 'network'), {
+      id: ovnControllerId,
+      displayName: 'ovn-controller',
+    }),
   ].filter((problem) => problem !== undefined);
 }
 

@@ -243,7 +243,7 @@ function describeMove<Spec>(
   const failure = findPodFailure(newPods);
   const cause = awaited
     ? `the nodes that leave DaemonSet/${awaited.live.metadata.name}`
-    : `another node group to create a Pod for ${formatNodeList(unplaced)}. If that lasts, check the taints of the node`;
+    : `another node group to create a Pod for ${formatNodeList(unplaced)}. If that lasts, check the Events of its DaemonSet`;
   const progress =
     batch.length === 0 || unplaced.length > 0
       ? `is waiting for ${cause}`

@@ -2,8 +2,9 @@ import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import { KubernetesLabel } from '../../engine/annotations.ts';
 import type { ManagedResource, Observation } from '../../engine/managed-resource.ts';
 import type { ReconcileStep } from '../../engine/kind.ts';
-import type { RenderContext } from '../../engine/render-context.ts';
+import { cachedPerContext, type RenderContext } from '../../engine/render-context.ts';
 import { optionalResource, type DisabledReason } from '../../resources/optional-resource.ts';
+import { allNodes } from '../../resources/workloads/change-checks.ts';
 import { API_GROUP } from '../operator.ts';
 
 /**
@@ -16,6 +17,13 @@ export type NodeRole = 'network' | 'compute';
 export function nodeRoleLabel(role: NodeRole, namespace: string, name: string): Record<string, string> {
   return { [`${API_GROUP}/${role}`]: `${namespace}.${name}` };
 }
+
+/** Returns the Nodes whose label for `role` names this custom resource. It is empty unless the Nodes are watched. */
+export const listLabeledNodes = cachedPerContext((scope: RenderContext<unknown>, role: NodeRole) => {
+  const label = Object.entries(nodeRoleLabel(role, scope.namespace, scope.name));
+  const nodes = scope.lookup.query(allNodes) ?? [];
+  return nodes.filter(({ metadata }) => label.every(([key, value]) => metadata.labels?.[key] === value));
+});
 
 interface NodeAgentOptions<Spec> {
   /** The agent's name as it appears at the start of a condition message. */

@@ -1,4 +1,4 @@
-import { asWorkload } from '../../../kube/object.ts';
+import { asWorkload, type KubeObject } from '../../../kube/object.ts';
 import { expandInstances, type ManagedResource } from '../../engine/managed-resource.ts';
 import type { ConditionInput } from '../../engine/kind.ts';
 import type { CachedPod, RenderContext } from '../../engine/render-context.ts';
@@ -47,6 +47,19 @@ export function findNodesWithoutAgent<Spec>(
   );
   if (nodes.length === 0) return undefined;
   const message = `${agent.displayName} is not ready on ${formatNodeList(nodes)}`;
+  return { nodes, reason: 'NodeAgentNotReady', message };
+}
+
+/** Returns those of the `labeled` Nodes for which an agent has no Pod, or undefined if there are none. */
+export function findNodesWithoutPod<Spec>(
+  scope: RenderContext<Spec>,
+  labeled: readonly KubeObject[],
+  agent: { readonly id: string; readonly displayName: string },
+): UnusableNodes | undefined {
+  const withPod = new Set(listComponentPods(scope, agent.id).map((pod) => pod.nodeName ?? pod.targetNodeName));
+  const nodes = labeled.flatMap(({ metadata: { name } }) => (withPod.has(name) ? [] : name)).sort();
+  if (nodes.length === 0) return undefined;
+  const message = `${agent.displayName} has no Pod on the labeled ${formatNodeList(nodes)}`;
   return { nodes, reason: 'NodeAgentNotReady', message };
 }
 
@@ -107,7 +120,7 @@ export function nodeAvailabilityCondition<Spec>(
     const summary = [`${ready} of ${total} ${pluralNoun} ready`, ...problems.map(({ message }) => message)].join('; ');
     const [problem] = problems;
     if (ready > 0) return { type, status: 'True', reason: problem?.reason ?? 'Available', message: summary };
-    if (problem !== undefined)
+    if (problem !== undefined && total > 0)
       return { type, status: 'False', reason: problem.reason, message: `${impact}: ${summary}` };
     const { reason, message } = workload.observe(scope);
     const isDisabled = total === 0 && reason !== 'Available';

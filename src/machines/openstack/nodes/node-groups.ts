@@ -2,12 +2,14 @@
 
 import type { V1Affinity } from '@kubernetes/client-node';
 import * as z from 'zod';
+import { Builtin } from '../../../kube/object.ts';
 import { Label } from '../../engine/annotations.ts';
 import type { CelValidationRule } from '../../engine/kind.ts';
 import { type ManagedResource, type Observation, unneeded } from '../../engine/managed-resource.ts';
 import { selectorLabels } from '../../engine/ownership.ts';
 import { cachedPerContext, type CachedPod, type RenderContext } from '../../engine/render-context.ts';
 import { daemonSetResource, type DaemonSetOptions, type DaemonSpec } from '../../resources/workloads/daemon-set.ts';
+import { allNodes } from '../../resources/workloads/change-checks.ts';
 import { resourcePerName } from '../../resources/for-each.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
 import { isPodTerminating, listComponentPods } from '../../resources/pods/pods.ts';
@@ -75,7 +77,10 @@ export function getNodeGroup<Group>({ nodeGroups = [] }: NodeGroupsSpec<Group>, 
 }
 
 /** Returns the names of the groups that select a node. There is more than one if selectors overlap. */
-function listGroupsOfNode({ nodeGroups = [] }: NodeGroupsSpec<unknown>, labels: Record<string, string> | undefined) {
+export function listGroupsOfNode(
+  { nodeGroups = [] }: NodeGroupsSpec<unknown>,
+  labels: Record<string, string> | undefined,
+) {
   const names = nodeGroups.flatMap(({ name, selector }) =>
     selector && matchesTerm(toTerm(selector), labels) ? name : [],
   );
@@ -116,7 +121,12 @@ export function nodeGroupDaemonSets<Spec extends NodeGroupsSpec<unknown> & Daemo
       pod: (scope) => ({ ...daemonSet.pod(scope), affinity: groupAffinity(scope, id, group) }),
     });
     const observe = (scope: RenderContext<Spec>) => explainWaitingPod(scope, id, group, resource.observe(scope));
-    return optionalResource(options.wrap({ ...resource, observe }, group), (scope) =>
+    // Only the Nodes show which labeled node lacks a Pod.
+    const watches = (scope: RenderContext<Spec>) => {
+      const live = scope.lookup.get(Builtin.DaemonSet, { namespace: scope.namespace, name: resource.name(scope) });
+      return [...(resource.watches?.(scope) ?? []), ...(live?.status?.desiredNumberScheduled ? [allNodes] : [])];
+    };
+    return optionalResource(options.wrap({ ...resource, observe, watches }, group), (scope) =>
       options.isEnabled?.(scope.cr.spec, group) === false
         ? { ...unneeded, message: `The node group '${group}' does not need DaemonSet/${resource.name(scope)}` }
         : undefined,

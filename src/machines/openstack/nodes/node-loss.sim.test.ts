@@ -212,13 +212,13 @@ it('renames one-node groups one at a time, and stops at the first disconnected n
   await cloud.waitFor(() => hasMovedTo('c'));
 });
 
-it('names a node that cannot move, because its new group does not tolerate its taint', async () => {
+it('moves a node with an unknown taint to its new group', async () => {
   cloud = await startComputeCluster();
   const taints = [{ key: 'gpu', effect: 'NoSchedule' }];
   await cloud.admin.mergePatch(Builtin.Node, { name: 'n2' }, { spec: { taints } });
   await cloud.change({ nodeGroups: [rack('a', 'n2')] });
   await cloud.clock.advance(120_000);
-  expect(cloud.cr('OVNNetwork', 'c-ovn')?.status?.waitingFor).toMatch(/n2.*taints/);
+  expect(cloud.updatedNodes('c-ovn-controller-a')).toEqual(['n2']);
 });
 
 it.each([

@@ -275,6 +275,20 @@ const patches = {
     onImport: compute,
     source: asset(import.meta.url, 'scripts/keep_queued_builds.py'),
   },
+  'nova-node-identity': {
+    kinds: ['Nova'],
+    releases: ['2025.1', reviewed],
+    reason:
+      'nova-compute does not start on a [reinstalled node](../operate/node-maintenance.md#reinstall-a-compute-node).',
+    targets: [
+      `${compute}:ComputeManager._ensure_existing_node_identity(self, service_ref)`,
+      'nova.virt.node:read_local_node_uuid',
+      'nova.virt.node:write_local_node_uuid(node_uuid)',
+    ],
+    onFailure: 'skip',
+    onImport: compute,
+    source: asset(import.meta.url, 'scripts/restore_node_identity.py'),
+  },
   'nova-restored-instances': {
     kinds: ['Nova'],
     releases: ['2025.1', reviewed],

@@ -173,7 +173,12 @@ describe('every Pod of every kind', () => {
         const usage = used.get(imageName) ?? { programs: new Set(), ports: new Set() };
         // Also collect programs that appear as arguments, because a command can be a wrapper that starts another
         // program.
-        const wrappedPrograms = command.slice(1).filter((word) => word.startsWith(`${kollaVenvPath}/bin/`));
+        const wrappedPrograms = command
+          .slice(1)
+          .filter(
+            (word, index, words) =>
+              word.startsWith(`${kollaVenvPath}/bin/`) || (word === 'sh' && words[index + 1]?.endsWith('.sh')),
+          );
         for (const program of [command[0] ?? '', ...wrappedPrograms]) usage.programs.add(program);
         for (const { containerPort } of ports) usage.ports.add(containerPort);
         if (requirements.has(imageName)) used.set(imageName, usage);

@@ -1,4 +1,4 @@
-import type { V1Container, V1EnvVar, V1PodSpec, V1Probe, V1Toleration, V1Volume } from '@kubernetes/client-node';
+import type { V1Container, V1EnvVar, V1PodSpec, V1Probe, V1Volume } from '@kubernetes/client-node';
 import type { FileTemplates } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { launchCommand, withProcessTimeout, type LaunchMode } from '../../resources/pods/launch.ts';
@@ -99,7 +99,6 @@ export interface KollaPodOptions {
   readonly sidecars?: readonly KollaSidecar[];
   readonly initContainers?: readonly KollaInitContainer[];
   readonly nodeSelector: Readonly<Record<string, string>>;
-  readonly tolerations?: readonly object[] | undefined;
   /** `all` shares the PID and IPC namespaces of the host in addition to its network. Defaults to `network`. */
   readonly hostNamespaces?: 'network' | 'all';
   /** The termination grace period of the Pod. Defaults to 30. */
@@ -137,7 +136,6 @@ export function kollaPodSpec<Spec>(scope: RenderContext<Spec>, pod: KollaPodOpti
     ...(scope.settings.pullSecret === undefined ? {} : { imagePullSecrets: [{ name: scope.settings.pullSecret }] }),
     nodeSelector: pod.nodeSelector,
     priorityClassName: nodePriorityClassName,
-    ...(pod.tolerations === undefined ? {} : { tolerations: pod.tolerations as V1Toleration[] }),
     ...(initContainers.length === 0
       ? {}
       : {

@@ -115,7 +115,7 @@ export const runbook: Runbook = {
   },
   NodeAgentNotReady: {
     description:
-      'A node does not count as ready, because its Open vSwitch or libvirt Pod is not ready. This is expected while that Pod starts or is updated. If it persists, check the Events and the logs of that Pod.',
+      'A node does not count as ready, because its Open vSwitch or libvirt Pod is not ready, or because a labeled node has no ovn-controller or nova-compute Pod. This is expected while that Pod starts or is updated. If it persists, check the logs of the Pod, the Events of its DaemonSet and the roles of the node group.',
     commands: ['kubectl -n $NS get pods --field-selector spec.nodeName=NODE'],
     docsPage: 'configure/nodes.md',
   },
@@ -167,7 +167,7 @@ export const runbook: Runbook = {
   ComputeRemovalBlocked: {
     requiresUserAction: true,
     description:
-      'A compute node was removed, but Nova cannot deregister it. If the host still has instances, evacuate or delete them. If nova-compute is still running on the host, stop it.',
+      'A compute node was removed, but Nova cannot deregister it. If the host still has instances, evacuate or delete them. If nova-compute is still running on the host, stop it. A host in your own aggregates stays registered, so that it can return after a reinstallation. If it will not return, remove it from these aggregates.',
     commands: ['openstack server list --all-projects --host NODE', retryJobCommand],
   },
   SecretUnreadable: {

@@ -403,6 +403,10 @@ it('holds a node agent that fits no node, but lets a change remove it from its n
   await clock.advance(120_000);
   expect(message()).toMatch(/spec\.nodeGroups.*DaemonSet\/c-nova-compute/);
   expect([generation(), updatedNodes('c-nova-compute')]).toEqual([before, computeNodeNames]);
-  await change({ nodeGroups: null, nova: { tolerations: null } });
+  await change({
+    nodeGroups: [
+      { name: 'all', selector: { matchExpressions: [{ key: 'kubernetes.io/hostname', operator: 'Exists' }] } },
+    ],
+  });
   await waitFor(() => generation() !== before);
 });

@@ -100,7 +100,7 @@ export function checkWorkloadChange(
   const scheduling = checkScheduling(scope, (misfitOf) => {
     // A change that lets some Pods run may repair an unhealthy workload. One that fits no node repairs nothing.
     const misfit = misfitOf(after?.spec ?? {}, isHealthy ? replicas : 1);
-    // Labels and taints are how users remove a DaemonSet from nodes.
+    // Labels are how users remove a DaemonSet from nodes.
     if (misfit === undefined || (live.kind === 'DaemonSet' && misfit.field !== 'resources')) return undefined;
     const isCausedByChange = misfitOf(before?.spec ?? {}, isHealthy ? current : 1) === undefined;
     if (!isCausedByChange && !(isHealthy && isRestarted)) return undefined;

@@ -1,4 +1,3 @@
-import type { V1PodSpec, V1Toleration } from '@kubernetes/client-node';
 import { memoizeByIdentity } from '../../../kube/memoize.ts';
 import { Builtin, type DaemonSet } from '../../../kube/object.ts';
 import type { Action, ExternalWatch, ManagedResource, Observation } from '../../engine/managed-resource.ts';
@@ -47,6 +46,9 @@ export interface DaemonSetOptions<Spec> extends WorkloadOptions<Spec> {
   readonly canSkipNode?: (scope: RenderContext<Spec>, node: string) => boolean;
 }
 
+/** Node agents are infrastructure, like a CNI agent, so no taint may stop them (ADR 103). */
+const tolerations = [{ operator: 'Exists' }];
+
 export const nodeRolloutName = 'NodeRollout';
 
 /** The states of the `NodeRollout` workflow, and whether they pause a DaemonSet whose canary has not passed. */
@@ -76,7 +78,7 @@ export function daemonSetResource<Spec>(options: DaemonSetOptions<Spec>): Manage
     isPaused: (scope: RenderContext<Spec>) => boolean,
   ) =>
     workloadResource(
-      { ...options, pod: (scope) => withLostNodeTolerations(options.pod(scope)), extraAnnotations: describeLimit },
+      { ...options, pod: (scope) => ({ ...options.pod(scope), tolerations }), extraAnnotations: describeLimit },
       Builtin.DaemonSet,
       (live, _, scope) => {
         const pods = getDaemonSetPods(scope, options.id, live);
@@ -187,8 +189,7 @@ export function getDaemonSetPods<Spec>(
   const unreachable = pods.filter((pod) => isPodNodeDown(scope, pod));
   const reachable = unreachable.length === 0 ? pods : pods.filter((pod) => !isPodNodeDown(scope, pod));
   const { desiredNumberScheduled = 0 } = live?.status ?? {};
-  // Also count the nodes that have a Pod. `desiredNumberScheduled` omits a node with an untolerated NoSchedule taint,
-  // although the Pod remains there.
+  // Also count the nodes that have a Pod. `desiredNumberScheduled` omits a node as soon as it loses its label.
   const occupied = new Set(pods.map(({ nodeName }) => nodeName).filter((name) => name !== undefined)).size;
   return {
     reachable,
@@ -230,19 +231,6 @@ function listNodeWatches(pods: readonly CachedPod[]): ExternalWatch[] {
   if (pods.length > maxPodsForSingleWatches) return [{ type: Builtin.Node }];
   const suspects = nodeNamesOf(pods.filter((pod) => !isPodReady(pod) && !isNodeUnreachable(pod)));
   return suspects.map((name) => ({ type: Builtin.Node, ref: { name } }));
-}
-
-/**
- * Adds tolerations for unreachable and not-ready nodes. Without them, the DaemonSet stops counting a lost node in
- * `desiredNumberScheduled` and does not recreate a deleted Pod there.
- */
-function withLostNodeTolerations(pod: V1PodSpec): V1PodSpec {
-  const tolerations = ['unreachable', 'not-ready'].map((taint): V1Toleration => ({
-    key: `node.kubernetes.io/${taint}`,
-    operator: 'Exists',
-    effect: 'NoSchedule',
-  }));
-  return { ...pod, tolerations: [...(pod.tolerations ?? []), ...tolerations] };
 }
 
 /**

@@ -1,9 +1,9 @@
-"""Soft-deletes the service records that replaced Pods of Nova's control services have left behind.
+"""Soft-deletes the service records of Nova's control services under other host names, such as in a restored database.
 
 Usage: delete_stale_services.py CONFIG_FILE HOST...
 
 Each HOST belongs to a current service, and keeps its records. So does a record that changed in the last hour, because
-its Pod can be newer than this Job. The records of compute services are never deleted.
+its process may still be running. The records of compute services are never deleted.
 """
 
 import datetime

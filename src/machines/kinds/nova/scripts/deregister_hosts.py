@@ -2,14 +2,19 @@
 
 Nova deletes a service together with its cell mapping, aggregate memberships and Placement resource provider. It rejects
 the request while the host has instances. A service that is still up is skipped, because its process would keep running
-without a service record until it restarts.
+without a service record until it restarts. So is a host in an aggregate that the operator does not manage: after a
+reinstallation, it would return without the restrictions of that aggregate.
 
 Nova only logs a failure to delete the resource provider, so this script checks Placement, at $PLACEMENT_URL. A remaining
 provider would prevent a new node with the same name from registering.
 
-The termination message lists the retained hosts as HOST=up or HOST=servers, separated by commas, or is "none".
+OVN keeps the chassis of a removed node, so the Neutron agents of the deregistered hosts in $WITHOUT_NETWORK are deleted
+as well, at $NEUTRON_URL.
+
+The termination message lists the retained hosts as HOST=up|servers|aggregates, separated by commas, or is "none".
 """
 
+import contextlib
 import os
 import signal
 import sys
@@ -57,6 +62,17 @@ def is_orphaned(provider: Any, host: str) -> bool:
     return is_named_after_host and provider["parent_provider_uuid"] is None and not is_compute_node(provider["uuid"])
 
 
+def delete_network_agents(host: str) -> None:
+    url = os.environ["NEUTRON_URL"] + "/v2.0/agents"
+    for agent in session.get(url, params={"host": host}, connect_retries=6, timeout=60).json()["agents"]:
+        if agent["host"] == host:
+            with contextlib.suppress(exceptions.NotFound):
+                session.delete(f"{url}/{agent['id']}", connect_retries=6, timeout=60)
+                print("Deleted the", agent["agent_type"], "of host", host)
+
+
+aggregates = call_api("GET", "/os-aggregates").json()["aggregates"]
+aggregated = {host for each in aggregates if not each["name"].startswith("node-groups-") for host in each["hosts"]}
 retained = {}
 # Nova reports a stopped service as up for another minute.
 deadline = time.monotonic() + 120
@@ -70,6 +86,8 @@ while hosts:
             if time.monotonic() < deadline:
                 continue
             retained[host] = "up"
+        elif service["state"] == "down" and host in aggregated:
+            retained[host] = "aggregates"
         elif service["state"] == "down":
             try:
                 call_api("DELETE", f"/os-services/{service['id']}")
@@ -95,6 +113,8 @@ for host in sorted(set(os.environ["HOSTS"].split()) - retained.keys()):
                 f"Cannot delete the resource provider of the removed host {host}, because it has allocations. Run "
                 f"'nova-manage placement audit --delete --resource_provider {orphan['uuid']}', and then retry this Job"
             )
+for host in sorted(set(os.environ["WITHOUT_NETWORK"].split()) - retained.keys()):
+    delete_network_agents(host)
 if errors:
     sys.exit("\n".join(errors))
 
@@ -102,8 +122,8 @@ message = ",".join(f"{host}={reason}" for host, reason in retained.items())
 # Kubernetes truncates a termination message to 4096 bytes. An omitted host would count as deregistered.
 if len(message) > 4000:
     sys.exit(
-        f"Cannot deregister {len(retained)} removed compute hosts, because they have instances or are still up. "
-        "Add them to the cloud again, or evacuate their instances, and then retry this Job"
+        f"Cannot deregister {len(retained)} removed compute hosts, which have instances or aggregates, or are up. "
+        "Add them to the cloud again, or remove the cause, and then retry this Job"
     )
 with open("/dev/termination-log", "w", encoding="utf-8") as file:
     file.write(message or "none")

@@ -2,6 +2,7 @@
 
 Environment:
   CORDONED, DRAINING  host names, separated by commas
+  RECOUNT             drained hosts, which count as draining if they have instances again
   PREVIOUS_REPORT     the termination message of the previous run
   WAIT_SECONDS        how long to wait for the report to change
 
@@ -193,12 +194,15 @@ def format_report(results: dict[str, tuple[int, dict[str, str]]], previous: str)
 def main() -> None:
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("Terminated. Migrations that have started continue in Nova"))
     cordoned, draining = (re.findall("[^,]+", os.environ[name]) for name in ("CORDONED", "DRAINING"))
+    recount = re.findall("[^,]+", os.environ.get("RECOUNT", ""))
     previous = os.environ["PREVIOUS_REPORT"]
     deadline = time.monotonic() + int(os.environ["WAIT_SECONDS"])
     last_report = None
     while True:
         services = update_services(cordoned)
         is_migrating, rejected = confirm_cold_migrations()
+        draining += [host for host in recount if host in services and drain(host, services[host], rejected)[0]]
+        recount = []
         results = {host: drain(host, services[host], rejected) if host in services else (0, {}) for host in draining}
         report = format_report(results, last_report or previous)
         # Report a result only after seeing it twice. An instance that was scheduled just before the service was
