@@ -98,7 +98,10 @@ const clusters: readonly Cluster[] = [
   },
 ];
 
-beforeAll(ensureOperator);
+beforeAll(async () => {
+  await kubectl(['apply', '-f', 'test/e2e/support/small-requests.yaml']);
+  await ensureOperator();
+});
 
 it.each(clusters)(
   'a cluster of $kind outlives its certificates without a restart or a failed request',

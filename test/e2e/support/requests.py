@@ -221,7 +221,7 @@ if "key-manager" in session["urls"]:
 if "dns" in session["urls"]:
     probes.append(("designate", 0.5, create_list_probe("dns", "/v2/zones", "zones")))
 if "writes" in sys.argv:
-    flavor = {"id": NAME, "name": NAME, "vcpus": 1, "ram": 64, "disk": 0}
+    flavor = {"id": NAME, "name": NAME, "vcpus": 1, "ram": 64, "disk": 1}
     admin_token, _ = authenticate(os.environ["OS_USERNAME"], os.environ["OS_PASSWORD"])
     call("POST", session["urls"]["compute"] + "/flavors", [200, 409], admin_token, json={"flavor": flavor})
     # Probe less often, because writes are expensive and this script shares its CPUs with the control plane.

@@ -6,6 +6,8 @@
 # The exit code 75 does not count as a failure. Call this function from the shell that the server replaces.
 read_certificates() { for listener in $TLS_LISTENERS; do cat "${listener##*:}/tls.crt" || true; done; }
 watch_certificates() {
+  # The kubelet replaces two consecutive dollar signs in a command with one.
+  server=${$}
   loaded=$(read_certificates) failures=0
   # Each member of a cluster waits ten minutes longer than the previous one, so that they do not restart together.
   case $(uname -n) in
@@ -13,13 +15,13 @@ watch_certificates() {
     *) max_failures=30 ;;
   esac
   # The loop must survive a killed child process.
-  while sleep 20 || true; kill -0 $$; do
+  while sleep 20 || true; kill -0 "$server"; do
     mounted=$(read_certificates) && [ "$mounted" != "$loaded" ] || continue
     if "$@"; then
       loaded=$mounted failures=0
     elif [ $? != 75 ] && [ $((failures += 1)) -ge "$max_failures" ]; then
       echo 'Restarting the container, because the server has not loaded its renewed certificate'
-      kill $$
+      kill "$server"
     fi
   done &
 }
