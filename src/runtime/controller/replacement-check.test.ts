@@ -66,10 +66,21 @@ it.each([
   await expectReplaced();
 });
 
-it('holds the restart for a renewed certificate while Pods are rejected', async () => {
-  const { world, passDays, expectRunning, expectReplaced, stalled } = await startDatabase();
+it('renews the certificate without a hold while Pods are rejected', async () => {
+  const { world, get, cr, passDays, expectRunning } = await startDatabase();
+  const read = () => world.kubelet.loadedCertificates(get(Builtin.Pod, 'db-0')!);
+  const before = read();
   world.faults.inject('webhook-dead');
   await passDays(70);
+  await expectRunning();
+  expect(read()).not.toEqual(before);
+  expect(isReady(cr('MariaDB', 'db'))).toBe(true);
+});
+
+it('holds the restart for a renewed CA while Pods are rejected', async () => {
+  const { world, passDays, expectRunning, expectReplaced, stalled } = await startDatabase();
+  world.faults.inject('webhook-dead');
+  await passDays(2500);
   await expectRunning();
   expect(stalled()?.reason).toBe('ChangeHeld');
   world.faults.clear('webhook-dead');
