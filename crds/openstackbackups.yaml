@@ -218,13 +218,13 @@ spec:
                   x-kubernetes-validations:
                     - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                       message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
-                  description: Name of a Secret whose key public.pem holds the RSA public key that encrypts the backup. Keep the private key outside the cluster.
+                  description: Name of a Secret whose key public.pem holds the RSA public key that encrypts the backup, and whose key authenticationKey authenticates it. Derive both from the private key. Keep the private key outside the cluster.
                 testRestore:
                   default: false
-                  description: Whether to load the dump into a scratch MariaDB server before it is uploaded. Requires ephemeral storage for the restored data. Defaults to false.
+                  description: Whether to load the dump into a scratch MariaDB server before it is uploaded. Requires ephemeral storage for the restored data. Not supported with an external database. Defaults to false.
                   type: boolean
                 keep:
-                  description: Number of backups to keep, including this one. After this backup is verified, the operator deletes older backups that this control plane wrote with the same schedule, or with the same name if there is no schedule. It keeps the newest backup of each public key. If omitted, nothing is deleted.
+                  description: Number of backups to keep, including this one. After this backup is verified, the operator deletes older backups that this control plane wrote with the same schedule, or with the same name if there is no schedule. It keeps the newest backup of each public key. If a volume is full, it deletes them before the upload, except for the newest one. If omitted, no verified backup is deleted.
                   type: integer
                   minimum: 1
                   maximum: 200
@@ -671,6 +671,9 @@ spec:
                   description: OpenStack release of the data in the backup. Lists several releases if the services differ.
                   type: string
                   maxLength: 64
+                keysOnly:
+                  description: Set if the backup contains only the encryption keys, because the database is external. Such a backup does not count for the BackedUp condition.
+                  type: boolean
                 partlyMigrated:
                   description: Services whose schema may be partly migrated in this backup, because a failed upgrade was rolled back.
                   maxItems: 64

@@ -96,7 +96,7 @@ spec:
                   type: boolean
                 keep:
                   default: 7
-                  description: Number of verified backups to keep. The operator deletes an older backup only after it has verified a new one. Defaults to 7.
+                  description: Number of verified backups to keep. The operator deletes an older backup only after it has verified a new one, or if a full volume has no room for the new one. Defaults to 7.
                   type: integer
                   minimum: 1
                   maximum: 200
@@ -240,10 +240,10 @@ spec:
                   x-kubernetes-validations:
                     - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                       message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
-                  description: Name of a Secret whose key public.pem holds the RSA public key that encrypts the backup. Keep the private key outside the cluster.
+                  description: Name of a Secret whose key public.pem holds the RSA public key that encrypts the backup, and whose key authenticationKey authenticates it. Derive both from the private key. Keep the private key outside the cluster.
                 testRestore:
                   default: false
-                  description: Whether to load the dump into a scratch MariaDB server before it is uploaded. Requires ephemeral storage for the restored data. Defaults to false.
+                  description: Whether to load the dump into a scratch MariaDB server before it is uploaded. Requires ephemeral storage for the restored data. Not supported with an external database. Defaults to false.
                   type: boolean
               required:
                 - schedule

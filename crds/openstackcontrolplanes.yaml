@@ -1311,7 +1311,7 @@ spec:
                       description: Whether to run MariaDB as a Galera cluster. A cluster of 3 replicas stays available if one replica fails. After you enable clustering, you cannot disable it. Defaults to false.
                       type: boolean
                     external:
-                      description: Existing server (MariaDB 10.11 or later, or MySQL 8.4 or later) that stores the databases. If set, the operator runs no database server and takes no backups. The image and the Pod settings then apply to the Pods that check and prepare the server. Cannot be added to or removed from an existing resource.
+                      description: Existing server (MariaDB 10.11 or later, or MySQL 8.4 or later) that stores the databases. If set, the operator runs no database server and backs up only keys. The image and the Pod settings then apply to the Pods that check and prepare the server. Cannot be added to or removed from an existing resource.
                       type: object
                       properties:
                         host:

@@ -231,6 +231,10 @@ spec:
                     - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                       message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                   description: Name of a Secret whose key private.pem holds the RSA private key that decrypts the backup. Delete the Secret after the restore.
+                allowUnauthenticated:
+                  default: false
+                  description: Whether to accept a backup without authentication, such as one of operator version 0.2.0. Any client with the public key and write access to the storage can forge such a backup. Defaults to false.
+                  type: boolean
                 backupCurrentState:
                   default: true
                   description: Whether to back up the current data first, so that you can undo the restore. That backup uses the same storage and key. Defaults to true.

@@ -97,7 +97,8 @@ const annotations: Readonly<Record<keyof typeof Annotation, Entry>> = {
   },
   restore: {
     on: 'MariaDB, its root password Secret and its first PVC',
-    description: 'Name of the OpenStackRestore whose import is incomplete. No service uses data with this mark.',
+    description:
+      'Request of the named OpenStackRestore that no service or backup uses the data. It stays if the restore is interrupted.',
   },
   stateVersion: {
     on: 'Generated Secrets and PVCs',

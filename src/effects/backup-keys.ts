@@ -4,6 +4,7 @@ import {
   createPublicKey,
   hkdfSync,
   privateDecrypt,
+  sign,
   type KeyObject,
 } from 'node:crypto';
 import * as z from 'zod';
@@ -67,8 +68,21 @@ function openAgeFile(file: Buffer, key: KeyObject, [header, wrappedKey = '']: Re
  * @throws TerminalError if the private key is invalid or has a passphrase.
  */
 export function derivePublicKey(privateKeyPem: string): string {
+  return createPublicKey(parsePrivateKey(privateKeyPem)).export({ type: 'spki', format: 'pem' }).toString();
+}
+
+/**
+ * Returns the key that authenticates backups, in base64. It is the signature of a fixed text (ADR 104).
+ * @throws TerminalError if the private key is invalid or has a passphrase.
+ */
+export function deriveAuthenticationKey(privateKeyPem: string): string {
+  const text = Buffer.from('openstack-operator backup authentication');
+  return sign('sha256', text, parsePrivateKey(privateKeyPem)).toString('base64');
+}
+
+function parsePrivateKey(pem: string): KeyObject {
   try {
-    return createPublicKey(createPrivateKey(privateKeyPem)).export({ type: 'spki', format: 'pem' }).toString();
+    return createPrivateKey(pem);
   } catch {
     throw new TerminalError('private.pem must be a private key without a passphrase');
   }

@@ -1,6 +1,6 @@
 import type { Random } from '../kube/clock.ts';
 import type { SecretGenerator, SecretGenerators, SecretVersionRef } from '../machines/engine/managed-resource.ts';
-import { decryptBackupKeys, derivePublicKey } from './backup-keys.ts';
+import { decryptBackupKeys, deriveAuthenticationKey, derivePublicKey } from './backup-keys.ts';
 import { issueCertificate, generatePrivateKeyPem } from './certificate.ts';
 
 const fernetKeyBytes = 32;
@@ -104,6 +104,8 @@ function generateValue(
       return decodeBase64(sourceData[generator.privateKey.name]?.[generator.key]);
     case 'publicKey':
       return derivePublicKey(decodeBase64(sourceData[generator.privateKey.name]?.['private.pem']));
+    case 'authenticationKey':
+      return deriveAuthenticationKey(decodeBase64(sourceData[generator.privateKey.name]?.['private.pem']));
     case 'certificate': {
       const { privateKey, request, issuer: by } = generator;
       const signer = by === undefined ? undefined : (sourceData[by.name] ?? {});

@@ -40,7 +40,11 @@ export async function startBackup(target: Target): Promise<KubeObject> {
       publicKeyEncoding: { type: 'spki', format: 'pem' },
       privateKeyEncoding: { type: 'pkcs8', format: 'pem' },
     });
-    const data = { 'public.pem': btoa(publicKey), 'private.pem': btoa(privateKey) };
+    const data = {
+      'public.pem': btoa(publicKey),
+      'private.pem': btoa(privateKey),
+      authenticationKey: btoa('simulated'),
+    };
     await client.create(Builtin.Secret, { apiVersion: 'v1', kind: 'Secret', metadata, data });
     const spec = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } };
     await client.create(Builtin.PersistentVolumeClaim, {

@@ -1,21 +1,34 @@
 /** Runs the backup and restore programs with a real MariaDB and a directory as the storage. */
 
+import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
-import { decryptBackupKeys } from '../../src/effects/backup-keys.ts';
+import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest';
+import { decryptBackupKeys, deriveAuthenticationKey } from '../../src/effects/backup-keys.ts';
 import { asset } from '../../src/machines/engine/asset.ts';
 import { jobOutputPatterns } from '../../src/machines/openstack/job-outputs.ts';
 import { commandsUnderHeadings } from '../e2e/support/docs-shell.ts';
 import { generateBackupKeyPair } from '../support/backup-keys.ts';
 import { MariaDBTestServer } from './mariadb-server.ts';
 import { runSubprocess } from './subprocess.ts';
+import { maxRetiredKeys } from '../../src/machines/openstack/credentials/data-key.ts';
 
 const scripts = new URL('../../src/machines/kinds/backup/scripts/', import.meta.url).href;
 const keyPair = generateBackupKeyPair();
 const succeeded = { code: 0, stderr: '' };
+const failedWith = (error: RegExp) => ({ code: 1, stderr: expect.stringMatching(error) });
 /** The rows exceed one chunk of the encryption even when they are compressed. */
 const schema = `CREATE DATABASE keystone; USE keystone;
   CREATE TABLE alembic_version (version_num VARCHAR(32)); INSERT INTO alembic_version VALUES ('r1');
@@ -58,6 +71,7 @@ function runArchive(command: string, backup: object = {}, work = mkdtempSync(pat
       }),
       STORAGE: JSON.stringify({ path: path('storage') }),
       SECRETS: path('secrets'),
+      KEYS: path('mounted'),
       WORK: work,
       OUTPUT: path('output'),
     },
@@ -66,7 +80,7 @@ function runArchive(command: string, backup: object = {}, work = mkdtempSync(pat
 
 async function upload(
   id: string,
-  { cloud = 'cloud-1', ...fields }: { cloud?: string; series?: string; writer?: string } = {},
+  { cloud = 'cloud-1', ...fields }: { cloud?: string; series?: string; writer?: string; keep?: number } = {},
 ) {
   const work = mkdtempSync(path('work-'));
   cpSync(dumped, work, { recursive: true });
@@ -89,7 +103,7 @@ function truncateDump(id: string): void {
   writeFileSync(path('storage', id, dumpFile), content.subarray(0, payload + 2 ** 16 + 16));
 }
 
-/** Changes fields of a manifest and corrects its checksums, as a client with write access to the storage can. */
+/** Changes fields of a manifest, corrects its checksums and removes its HMAC, as any writer of the storage can. */
 function editManifest(id: string, fields: object = {}): void {
   const file = path('storage', id, 'manifest.json');
   const stored = readdirSync(path('storage', id)).map((name) => [
@@ -97,16 +111,19 @@ function editManifest(id: string, fields: object = {}): void {
     sha256(readFileSync(path('storage', id, name))),
   ]);
   const manifest = JSON.parse(readFileSync(file, 'utf8')) as object;
-  writeFileSync(file, JSON.stringify({ ...manifest, sha256: Object.fromEntries(stored) as object, ...fields }));
+  writeFileSync(
+    file,
+    JSON.stringify({ ...manifest, hmacSHA256: undefined, sha256: Object.fromEntries(stored) as object, ...fields }),
+  );
 }
 
 /** Checks and downloads a backup, and imports it. Returns the fields of the result of the check. */
-async function restore(id: string): Promise<string[]> {
-  expect(await runArchive('check', { id })).toMatchObject(succeeded);
+async function restore(id: string, request: object = {}): Promise<string[]> {
+  expect(await runArchive('check', { id, ...request })).toMatchObject(succeeded);
   const output = readFileSync(path('output'), 'utf8');
   expect(output).toMatch(jobOutputPatterns.backup);
   const [fields, work] = [output.split(' ').slice(1), mkdtempSync(path('work-'))];
-  expect(await runArchive('download', { id, keys: fields[2] }, work)).toMatchObject(succeeded);
+  expect(await runArchive('download', { id, keys: fields[2], ...request }, work)).toMatchObject(succeeded);
   expect(await runShell('import.sh', work)).toMatchObject(succeeded);
   return fields;
 }
@@ -179,7 +196,10 @@ it('opens a backup with the documented commands', async () => {
     '-c',
     [`cd ${path('storage/b')}`, ...commands].join('\n'),
   ]);
-  expect(result).toMatchObject({ ...succeeded, stdout: 'databases.sql.gz: OK\nmanifest.canonical: OK\n' });
+  expect(result).toMatchObject({
+    ...succeeded,
+    stdout: 'manifest.json: OK\ndatabases.sql.gz: OK\nmanifest.canonical: OK\n',
+  });
   expect(readFileSync(path('storage/b/databases.sql'), 'utf8')).toContain('CREATE TABLE `role`');
   expect(JSON.parse(readFileSync(path('storage/b/keys.json'), 'utf8'))).toMatchObject({
     secrets: { 'barbican-kek': { kek: 'current' } },
@@ -192,7 +212,9 @@ it('restores a backup of version 0.2.0 with its keys, and locks its instances on
   const privateKey = readFileSync(join(fixture, 'private.pem'), 'utf8');
   cpSync(join(fixture, 'old'), path('storage/old'), { recursive: true });
   writeFiles('secrets/encryption', { 'private.pem': privateKey });
-  const [, releases, keys = ''] = await restore('old');
+  for (const command of ['check', 'download'])
+    expect(await runArchive(command, { id: 'old' })).toMatchObject(failedWith(/allowUnauthenticated/));
+  const [, releases, keys = ''] = await restore('old', { allowUnauthenticated: true });
   expect([releases, decryptBackupKeys(keys, privateKey, 'barbican-kek')]).toEqual([
     'keystone=2026.1,nova=2026.1',
     { kek: 'old' },
@@ -257,7 +279,98 @@ it.each<{ problem: string; damage: () => unknown; error: RegExp }>([
 ])('rejects a backup with $problem', async ({ damage, error }) => {
   await createBackup('b');
   await damage();
-  expect(await runArchive('check', { id: 'b' })).toMatchObject({ code: 1, stderr: expect.stringMatching(error) });
+  expect(await runArchive('check', { id: 'b', allowUnauthenticated: true })).toMatchObject(failedWith(error));
+});
+
+it('rejects a complete backup that lacks its own HMAC', async () => {
+  await createBackup('b');
+  const { hmacSHA256 } = JSON.parse(readFileSync(path('storage/b/manifest.json'), 'utf8'));
+  rmSync(path('storage/b'), { recursive: true });
+  // The public key is enough to create everything else.
+  await createBackup('b');
+  editManifest('b');
+  expect(await runArchive('check', { id: 'b' })).toMatchObject(failedWith(/not authenticated/));
+  editManifest('b', { hmacSHA256 });
+  expect(await runArchive('check', { id: 'b', allowUnauthenticated: true })).toMatchObject(failedWith(/HMAC/));
+});
+
+it('accepts only the authentication key that the documented command derives from the private key', async () => {
+  const commands = commandsUnderHeadings('docs/operate/backup.md', 'Create the keys and credentials');
+  writeFiles('secrets/encryption', { authenticationKey: generateBackupKeyPair().authenticationKey });
+  expect(await runArchive('upload', { id: 'b' })).toMatchObject(failedWith(/authenticationKey does not match/));
+  execFileSync('sh', ['-c', commands.find((each) => each.includes('-sign')) ?? ''], {
+    cwd: path('secrets/encryption'),
+  });
+  expect(readFileSync(path('secrets/encryption/authenticationKey'), 'utf8')).toBe(
+    deriveAuthenticationKey(keyPair['private.pem']),
+  );
+});
+
+it('backs up only the keys of a cloud with an external database, including all retired keys', async () => {
+  const largePair = generateBackupKeyPair(4096);
+  const fill = (names: string[]) => Object.fromEntries(names.map((name) => [name, name.padEnd(44, '=')]));
+  const numbers = Array.from({ length: maxRetiredKeys }, (_, index) => index + 10);
+  const secrets = {
+    'keystone-credential-keys': fill(['0', '1', ...numbers.map((number) => `-${number}`)]),
+    'barbican-kek': fill(['kek', ...numbers.map((number) => `retired-kek-${number}`)]),
+    'heat-encryption-key': fill(['auth_encryption_key']),
+  };
+  // The layout of a Secret volume.
+  for (const [name, entries] of Object.entries(secrets)) {
+    writeFiles(`mounted/${name}/..1`, entries);
+    symlinkSync('..1', path('mounted', name, '..data'));
+  }
+  writeFiles('secrets/encryption', largePair);
+  const services = 'keystone glance placement neutron nova cinder barbican heat octavia designate'.split(' ');
+  const releases = Object.fromEntries(services.map((name) => [name, '2026.1']));
+  const request = { id: 'b'.repeat(54), writer: 'w'.repeat(36), releases, keysOnly: true };
+  for (const command of ['upload', 'verify', 'check'])
+    expect(await runArchive(command, request)).toMatchObject(succeeded);
+  const output = readFileSync(path('output'), 'utf8');
+  expect(output).toMatch(jobOutputPatterns.backup);
+  // The digest of a dump adds 108 characters.
+  expect(output.length).toBeLessThanOrEqual(4096 - 108);
+  for (const [name, entries] of Object.entries(secrets))
+    expect(decryptBackupKeys(output.split(' ')[3] ?? '', largePair['private.pem'], name)).toEqual(entries);
+  expect(await runArchive('check', { id: request.id })).toMatchObject(failedWith(/only keys/));
+});
+
+it('keeps working on a full volume, and never deletes its last verified backup', async () => {
+  const size = (backups: number) => `size=${Math.round(backups * statSync(join(dumped, 'databases.sql.gz')).size)}`;
+  const list = () => readdirSync(path('storage')).toSorted();
+  execFileSync('mount', ['-t', 'tmpfs', '-o', size(2.5), 'none', path('storage')]);
+  onTestFinished(() => void execFileSync('umount', [path('storage')]));
+  await createBackup('a');
+  await upload('interrupted');
+  await createBackup('b');
+  for (const keep of [undefined, 3])
+    expect(await runArchive('upload', { id: 'c', keep }, dumped)).toMatchObject(failedWith(/volume is full/));
+  expect(list()).toEqual(['a', 'b']);
+  await createBackup('c', { keep: 2 });
+  expect(list()).toEqual(['b', 'c']);
+
+  expect(() => writeFileSync(path('storage/filler'), Buffer.alloc(2 ** 22))).toThrow('ENOSPC');
+  expect(await runArchive('delete', { id: 'b', controlPlane: 'other' })).toMatchObject(failedWith(/no verified/));
+  expect(await runArchive('delete', { id: 'b' })).toMatchObject(succeeded);
+  execFileSync('mount', ['-o', `remount,${size(1.8)}`, path('storage')]);
+  expect(await runArchive('upload', { id: 'd', keep: 1 }, dumped)).toMatchObject(failedWith(/volume is full/));
+  expect(list()).toEqual(['c', 'filler']);
+  expect(await runArchive('check', { id: 'c' })).toMatchObject(succeeded);
+});
+
+it.each([
+  { days: 29, kept: ['expired', 'foreign', 'manual', 'own', 'restored', 'second', 'third'] },
+  { days: 31, kept: ['foreign', 'manual', 'own', 'restored', 'second', 'third'] },
+])('bounds undo backups that are $days days old', async ({ days, kept }) => {
+  await createBackup('own', { series: 'OpenStackRestore/own' });
+  for (const [index, id] of ['foreign', 'manual', 'restored', 'expired', 'third', 'second'].entries()) {
+    cpSync(path('storage/own'), path('storage', id), { recursive: true });
+    const createdAt = new Date(Date.now() - days * 86_400_000 + index * 1000).toISOString();
+    const series = `${id === 'manual' ? 'OpenStackBackup' : 'OpenStackRestore'}/${id}`;
+    editManifest(id, { id, createdAt, series, ...(id === 'foreign' && { writer: 'uid-2' }) });
+  }
+  expect(await runArchive('prune', { id: 'own', restoredID: 'restored' })).toMatchObject(succeeded);
+  expect(readdirSync(path('storage')).toSorted()).toEqual(kept);
 });
 
 it('prunes only after a verified backup, and only the backups of the same series and cloud', async () => {

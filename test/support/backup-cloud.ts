@@ -99,3 +99,10 @@ export const readKeys = ({ get }: Cloud) =>
       return [name, Object.fromEntries(entries.map(([key, value]) => [key, atob(value)]))];
     }),
   );
+
+/** Returns the request that a Job passes to `archive.py`. */
+export function readRequest({ get }: Pick<Cloud, 'get'>, job: string): Record<string, unknown> {
+  const { containers = [], initContainers = [] } = get(Builtin.Job, job)?.spec?.template.spec ?? {};
+  const variables = [...containers, ...initContainers].flatMap(({ env }) => env ?? []);
+  return JSON.parse(variables.find(({ name }) => name === 'BACKUP')?.value ?? '');
+}

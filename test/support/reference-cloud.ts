@@ -20,7 +20,7 @@ export function readReferenceCloud(checkout = join(import.meta.dirname, '../..')
 export function buildBackupSecrets(namespace: string): KubeObject[] {
   const keys = generateBackupKeyPair();
   return Object.entries({
-    'backup-public-key': { 'public.pem': keys['public.pem'] },
+    'backup-public-key': { 'public.pem': keys['public.pem'], authenticationKey: keys.authenticationKey },
     'backup-private-key': { 'private.pem': keys['private.pem'] },
     'backup-s3': { accessKeyID: 'test-access-key', secretAccessKey: 'test-secret-key' },
   }).map(([name, stringData]) => ({ apiVersion: 'v1', kind: 'Secret', metadata: { name, namespace }, stringData }));

@@ -427,8 +427,8 @@ export type SecretGenerator =
    * refers to the Secret whose entry `private.pem` decrypts the file.
    */
   | { readonly generate: 'backup'; readonly encrypted: string; readonly privateKey: SecretVersionRef }
-  /** The public key of the entry `private.pem` in another Secret. */
-  | { readonly generate: 'publicKey'; readonly privateKey: SecretVersionRef }
+  /** The public key, or the authentication key for backups, of the entry `private.pem` in another Secret. */
+  | { readonly generate: 'publicKey' | 'authenticationKey'; readonly privateKey: SecretVersionRef }
   /** Generates no value. A rotation with this generator removes the entry from the Secret. */
   | { readonly generate: 'none' }
   /** A literal value that is not secret. */

@@ -87,6 +87,7 @@ export const userSecretKeys = [
   'ca.crt',
   'public.pem',
   'private.pem',
+  'authenticationKey',
   'accessKeyID',
   'secretAccessKey',
 ] as const;

@@ -33,7 +33,7 @@ const annotations = {
   discardClusterData: `${API_GROUP}/discard-cluster-data`,
   /** On a MariaDB: the time of the last backup that another tool has taken (RFC 3339). Only users set it. */
   backedUpAt: `${API_GROUP}/backed-up-at`,
-  /** On a MariaDB, its first PVC and its Secret: the name of the OpenStackRestore whose import is incomplete. */
+  /** On a MariaDB, its first PVC and its Secret: the request of the named OpenStackRestore not to use the data. */
   restore: `${API_GROUP}/restore`,
   /** On an OpenStackRestore: allows it to replace the data. The value must equal its `metadata.uid`. */
   confirmRestore: `${API_GROUP}/confirm-restore`,

@@ -17,7 +17,7 @@ interface BackupRequest {
 }
 
 interface StoredBackup {
-  readonly manifest: BackupRequest & { readonly format: 2; readonly dumpBytes: number };
+  readonly manifest: BackupRequest & { readonly format: 2; readonly dumpBytes: number; readonly hmacSHA256: string };
   readonly publicKey: string;
   /** The encrypted key file, in base64. */
   readonly keys: string;
@@ -49,7 +49,12 @@ const commands: Readonly<Record<string, (call: Call) => PodBehavior>> = {
     if (publicKey === undefined) return fail('public.pem must be an RSA public key with 2048 to 4096 bits.');
     if (backups.get(request.id)?.isVerified === true) return {};
     const keys = encryptKeyFile(readSecrets('/etc/keys/'), publicKey);
-    backups.set(request.id, { manifest: { ...request, format: 2, dumpBytes }, publicKey, keys, isVerified: false });
+    backups.set(request.id, {
+      manifest: { ...request, format: 2, dumpBytes, hmacSHA256: 'simulated' },
+      publicKey,
+      keys,
+      isVerified: false,
+    });
     return {};
   },
   verify: ({ request, backups }) => {
@@ -63,9 +68,13 @@ const commands: Readonly<Record<string, (call: Call) => PodBehavior>> = {
     const series = listVerified(call).filter(
       ({ manifest }) => manifest.writer === own?.writer && manifest.series === own.series,
     );
-    for (const backup of series.slice(0, -(call.request.keep ?? 1)))
+    for (const backup of series.slice(0, -(call.request.keep ?? Infinity)))
       if (backup !== series.findLast(({ publicKey }) => publicKey === backup.publicKey))
         call.backups.delete(backup.manifest.id);
+    return {};
+  },
+  delete: ({ request, backups }) => {
+    backups.delete(request.id);
     return {};
   },
   // The sandbox serves the termination message as the log.

@@ -126,6 +126,7 @@ export const backupValidationCases = {
         valid: [{ description: 'a backup that is named by its resource', spec: withBackupRef('b') }],
       },
       privateKeySecretName: secretNameCases('privateKeySecretName'),
+      allowUnauthenticated: booleanCases('allowUnauthenticated'),
       backupCurrentState: booleanCases('backupCurrentState'),
     },
   },

@@ -4,6 +4,7 @@ import { byTier, everyNth } from '../../support/tier.ts';
 import { operationPairs, replayOperation, replayOperationPair, type Sample } from './operations.ts';
 import {
   backup,
+  backupWithoutRetention,
   conversion,
   keyRotation,
   restore,
@@ -49,7 +50,7 @@ describe('the pairs detect a missing lock', () => {
     // A conversion starts with a restart.
     { modes: ['conversion', 'restart'], first: restore, state: 'ServicesStopped with a Pod', second: conversion },
     { modes: ['dump'], first: restore, state: 'ServicesStopped with a Pod', second: backup },
-    { modes: ['restore'], first: backup, state: 'SecretsReady with a Pod', second: restoreWithoutUndo },
+    { modes: ['restore'], first: backupWithoutRetention, state: 'SecretsReady with a Pod', second: restoreWithoutUndo },
     { modes: ['migration'], first: backup, state: 'SecretsReady with a Pod', second: upgrade },
     { modes: ['keyRotation'], first: backup, state: 'SecretsReady with a Pod', second: keyRotation },
   ] as const)('$modes', async ({ modes, state, ...pair }) => {

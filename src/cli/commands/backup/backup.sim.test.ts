@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { ApiError } from '../../../kube/errors.ts';
 import { fakeLogReader } from '../../../../test/support/pod-log.ts';
-import { backupSpec, startCloud, type Cloud } from '../../../../test/support/backup-cloud.ts';
+import { backupSpec, readRequest, restoreSpec, startCloud, type Cloud } from '../../../../test/support/backup-cloud.ts';
 import { createTestCli } from '../../../../test/support/cli.ts';
 import { isReady, namespace } from '../../../../test/support/test-cluster.ts';
 import { Builtin } from '../../../kube/object.ts';
@@ -22,6 +22,13 @@ async function run(args: string, overrides: Partial<CliEnvironment> = {}): Promi
   await cloud.until(() => code >= 0);
   return { code, output };
 }
+
+const readLog = fakeLogReader(() => {
+  const pod = cloud.world.api.store
+    .list(Builtin.Pod)
+    .find(({ metadata }) => metadata.name.startsWith('openstack-backup-') && !metadata.deletionTimestamp);
+  return simulatedContainerLog(pod!, new URLSearchParams());
+});
 
 const addSchedule = (name = 's', spec: object = {}) =>
   cloud.apply('OpenStackBackupSchedule', name, { ...backupSpec, schedule: '0 0 1 7 *', ...spec });
@@ -57,11 +64,31 @@ describe('kubectl openstack backup', () => {
 
   it('lists the backups of the sandbox', async () => {
     const id = await backUp();
-    const readLog = fakeLogReader(() => {
-      const pod = cloud.world.api.store.list(Builtin.Pod).find(({ metadata }) => metadata.name.includes('-list-'));
-      return simulatedContainerLog(pod!, new URLSearchParams());
-    });
     expect((await run('backup list', { readLog })).output).toContain(id);
+  });
+
+  it('deletes a confirmed backup, but not the newest one or one that a restore needs', async () => {
+    const [old, restored, newest] = [await backUp(), await backUp(), await backUp()];
+    await cloud.apply('OpenStackRestore', 'r', { ...restoreSpec, backupID: restored });
+    for (const [args, code, text] of [
+      [old, 1, '--yes'],
+      ['--yes', 3, 'backup ID'],
+      ['--yes typo', 3, 'no verified backup'],
+      [`--yes ${newest}`, 1, '--force'],
+      [`--yes --force ${restored}`, 1, 'OpenStackRestore/r'],
+      [`--yes ${old}`, 0, 'Deleted'],
+    ] as const)
+      expect(await run(`backup delete ${args}`, { readLog })).toEqual({ code, output: expect.stringContaining(text) });
+    expect((await run('backup list', { readLog })).output.match(/^manual-\S+/gm)).toEqual([restored, newest]);
+    expect(cloud.names('OpenStackBackup')).toHaveLength(2);
+  });
+
+  it('keeps ten of its resources, and all that it did not create', async () => {
+    await cloud.apply('OpenStackBackup', 'manual', backupSpec);
+    const names: string[] = [];
+    while (names.length < 11) names.push((await backUp()).slice(0, -9));
+    await cloud.until(() => cloud.job(`${names[0]}-upload`) === undefined);
+    expect(cloud.names('OpenStackBackup')).toEqual(['manual', ...names.slice(1)]);
   });
 
   it('lists the manifests in the log of its Job, and deletes that Job', async () => {
@@ -101,7 +128,9 @@ describe('kubectl openstack restore', () => {
     });
     expect([code, isReady(cloud.controlPlane())]).toEqual([0, true]);
     const undo = /run: kubectl openstack (restore .*)/.exec(output)?.[1];
-    expect(await run(`${undo} --yes`)).toMatchObject({ code: 0 });
+    expect(await run(`${undo} --yes --allow-unauthenticated`)).toMatchObject({ code: 0 });
+    const jobs = cloud.names('OpenStackRestore').flatMap((name) => [`${name}-check`, `${name}-import`]);
+    expect(jobs.map((job) => readRequest(cloud, job)['allowUnauthenticated'])).toEqual([false, false, true, true]);
   });
 
   it('does not restore later after it has reported a failed undo backup', async () => {

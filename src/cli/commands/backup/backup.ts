@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { Argument } from 'commander';
+import { Argument, Option } from 'commander';
 import { isApiError } from '../../../kube/errors.ts';
 import { formatBytes } from '../../../kube/quantity.ts';
 import { Builtin, refOf } from '../../../kube/object.ts';
@@ -7,7 +7,12 @@ import { Label } from '../../../machines/engine/annotations.ts';
 import type { StoredResource } from '../../../machines/engine/status/stored-status.ts';
 import type { BackupStorage } from '../../../machines/openstack/backup/spec.ts';
 import { openStackOperator } from '../../../machines/openstack/operator.ts';
-import { archiveCommand, baseContainer, listReleases } from '../../../machines/openstack/backup/archive.ts';
+import {
+  archiveCommand,
+  baseContainer,
+  isReadingBackup,
+  listReleases,
+} from '../../../machines/openstack/backup/archive.ts';
 import { jobPodMetadata, restrictedPodSpec } from '../../../machines/resources/pods/pod-spec.ts';
 import {
   CommandError,
@@ -15,14 +20,17 @@ import {
   outputOption,
   timeoutOption,
   toJson,
+  requireConfirmation,
+  yesOption,
   type CommandContext,
   type CommandDefinition,
 } from '../../command.ts';
 import { formatTable } from '../../format.ts';
-import type { ResourceEntry } from '../../resource-entries.ts';
+import { listCustomResources, resolveKindName, type ResourceEntry } from '../../resource-entries.ts';
 import { loadResources, requireCompatibleState } from '../../resources.ts';
 import {
   createOperation,
+  deleteOldOperations,
   followOperation,
   fromOption,
   operationError,
@@ -30,9 +38,12 @@ import {
   selectSettings,
 } from './operations.ts';
 import { httpProxyOf } from '../../../machines/resources/network/http-proxy.ts';
+import { UsageError } from '../../../usage-error.ts';
 
 interface Flags {
   readonly from?: string;
+  readonly force?: boolean;
+  readonly yes: boolean;
   readonly timeout: number;
   readonly output: 'text' | 'json';
 }
@@ -44,25 +55,42 @@ interface Manifest {
   readonly releases?: Readonly<Record<string, string>>;
   readonly dumpBytes?: number;
   readonly writer?: string;
+  readonly series?: string;
+  readonly keysOnly?: boolean;
+  readonly hmacSHA256?: string;
 }
 
 export const backupCommand: CommandDefinition<Flags> = {
   name: 'backup',
-  summary: 'Create a backup, or list the stored backups',
+  summary: 'Create, list or delete backups',
   description:
     'Create an OpenStackBackup and show its progress. The backup has the storage and the key of an existing schedule, and no retention deletes it. ' +
-    'With the argument list, read the storage and list its verified backups.\n\n' +
-    'Requires permission to list the custom resources and to create an OpenStackBackup. The argument list requires permission to get Deployments, to create, list and delete Jobs, and to read Pod logs.',
-  arguments: [new Argument('[action]', 'Action to perform').choices(['create', 'list']).default('create')],
-  options: [fromOption, timeoutOption, outputOption('text', 'json')],
+    'With the argument list, read the storage and list its verified backups. With the argument delete, permanently delete one stored backup and its OpenStackBackup.\n\n' +
+    'Requires permission to list the custom resources and to create and delete an OpenStackBackup. The arguments list and delete require permission to get Deployments, to create, list and delete Jobs, and to read Pod logs.',
+  arguments: [
+    new Argument('[action]', 'Action to perform').choices(['create', 'list', 'delete']).default('create'),
+    new Argument('[id]', 'ID of the backup to delete'),
+  ],
+  options: [
+    fromOption,
+    new Option('--force', 'Allow the deletion of the newest backup, or of a backup of another installation'),
+    yesOption,
+    timeoutOption,
+    outputOption('text', 'json'),
+  ],
   examples: {
     'Back up the cloud now': 'backup -n openstack',
     'List the backups in the storage of a schedule': 'backup list -n openstack --from osbackupschedule/nightly',
+    'Delete a stored backup': 'backup delete -n openstack nightly-202701150200-1a2b3c4d',
   },
   async run(context, flags) {
+    const [action, id] = context.args;
+    if ((action === 'delete') !== (id !== undefined))
+      throw new UsageError('Specify a backup ID with the action delete, and with no other action.');
     const { all } = await loadResources(context, flags.output);
-    if (context.args[0] !== 'list') all.forEach(requireCompatibleState);
-    await (context.args[0] === 'list' ? listBackups : createBackup)(context, all, flags);
+    if (action !== 'list') all.forEach(requireCompatibleState);
+    if (id !== undefined) await deleteBackup(context, all, flags, id);
+    else await (action === 'list' ? listBackups : createBackup)(context, all, flags);
     return ExitCode.success;
   },
 };
@@ -74,6 +102,7 @@ async function createBackup(context: CommandContext, all: readonly ResourceEntry
   cli.print(`Created OpenStackBackup/${created.metadata.name}.\n`);
   type Status = { backupID: string; release: string; sizeBytes: number };
   const backup = await followOperation<Status>({ ...context, cli }, created, timeout);
+  await deleteOldOperations(context, all, created);
   if (backup.status?.state !== 'Succeeded') throw operationError(backup);
   const { backupID, release, sizeBytes = 0 } = backup.status;
   context.cli.print(
@@ -83,36 +112,85 @@ async function createBackup(context: CommandContext, all: readonly ResourceEntry
   );
 }
 
-async function listBackups(context: CommandContext, all: readonly ResourceEntry[], { from, timeout, output }: Flags) {
+/** Returns the selected control plane, and a function that runs a command of `archive.py` on its storage. */
+function openStorage(context: CommandContext, all: readonly ResourceEntry[], { from, timeout }: Flags) {
   const { cli, client } = context;
   const { controlPlaneRef, storage } = selectSettings(context, all, from);
   const find = (kind: string, name: string) => all.find(({ cr }) => cr.kind === kind && cr.metadata.name === name)?.cr;
-  const job = await client.create(Builtin.Job, await buildListJob(context, controlPlaneRef, storage, find, timeout));
-  const results = readJobResults<Manifest>(context, job.metadata.name, cli.clock.monotonic() + timeout);
-  await Promise.allSettled([results]);
-  await client.delete(Builtin.Job, refOf(job), { propagationPolicy: 'Background' });
-  const items = await results;
+  const run = async (command: 'list' | 'delete', id?: string): Promise<Manifest[]> => {
+    const request = { command, controlPlane: controlPlaneRef, id };
+    const job = await client.create(Builtin.Job, await buildStorageJob(context, request, storage, find, timeout));
+    const results = readJobResults<Manifest>(context, job.metadata.name, cli.clock.monotonic() + timeout);
+    await Promise.allSettled([results]);
+    await client.delete(Builtin.Job, refOf(job), { propagationPolicy: 'Background' });
+    return results;
+  };
+  return { controlPlaneRef, own: find('OpenStackControlPlane', controlPlaneRef)?.metadata.uid, run };
+}
+
+/** Returns why the deletion of a backup needs `--force`. `own` is the UID of the control plane. */
+function findDeletionRisk(backup: Manifest, items: readonly Manifest[], own: string | undefined): string | undefined {
+  if (backup.writer !== own) return 'belongs to another installation';
+  const newest = items.findLast(({ writer, series }) => writer === own && !series?.startsWith('OpenStackRestore/'));
+  return backup === newest ? 'is the newest one, on which the BackedUp condition and upgrades rely' : undefined;
+}
+
+async function deleteBackup(context: CommandContext, all: readonly ResourceEntry[], flags: Flags, id: string) {
+  const { cli, client } = context;
+  const { own, run } = openStorage(context, all, flags);
+  const items = await run('list');
+  const backup = items.find((each) => each.id === id);
+  if (backup === undefined)
+    throw new UsageError(`The storage has no verified backup ${id}. Run: kubectl openstack backup list`);
+  const risk = findDeletionRisk(backup, items, own);
+  if (risk !== undefined && !flags.force)
+    throw new CommandError(`Backup ${id} ${risk}. To delete it anyway, add --force.`, ExitCode.incomplete);
+  await requireConfirmation(cli, flags.yes, `Permanently delete backup ${id}?`);
+  // A restore can have started during the prompt.
+  const resources = (await listCustomResources(client, cli.kinds, context.namespace)).map(({ cr }) => cr);
+  const restore = resources.find((each) => isUsedByRestore(id, each));
+  if (restore !== undefined) {
+    const message = `OpenStackRestore/${restore.metadata.name} may need backup ${id}. Wait until that restore has finished.`;
+    throw new CommandError(message, ExitCode.incomplete);
+  }
+  await run('delete', id);
+  const resource = resources.find(({ kind, status }) => kind === 'OpenStackBackup' && status?.['backupID'] === id);
+  if (resource !== undefined) await client.delete(resolveKindName(cli.kinds, resource.kind).type, refOf(resource));
+  cli.print(flags.output === 'json' ? toJson({ backupID: id }) : `Deleted backup ${id}.\n`);
+}
+
+/** Other backups can be deleted during a restore, whose undo backup may need the space. */
+function isUsedByRestore(id: string, resource: StoredResource): boolean {
+  if (resource.kind !== 'OpenStackRestore' || !isReadingBackup(resource)) return false;
+  return (resource.status?.['backupID'] ?? id) === id || id.startsWith(`${resource.metadata.name}-undo-`);
+}
+
+async function listBackups(context: CommandContext, all: readonly ResourceEntry[], flags: Flags) {
+  const [{ cli }, { output }] = [context, flags];
+  const { controlPlaneRef, own, run } = openStorage(context, all, flags);
+  const items = await run('list');
   if (output === 'json') return cli.print(toJson({ items }));
   if (items.length === 0) return cli.print(`The storage has no verified backup of ${controlPlaneRef}.\n`);
-  const own = find('OpenStackControlPlane', controlPlaneRef)?.metadata.uid;
-  const rows = items.map(({ id, createdAt, releases = {}, dumpBytes, writer }) => [
+  const rows = items.map(({ id, createdAt, releases = {}, dumpBytes, writer, keysOnly, hmacSHA256 }) => [
     id,
     `${createdAt.slice(0, 19)}Z`,
     listReleases(releases).join(', '),
     dumpBytes === undefined ? '-' : formatBytes(dumpBytes),
     writer === own ? 'this installation' : `another installation (${writer})`,
+    [keysOnly && 'keys only', !hmacSHA256 && 'not authenticated'].filter(Boolean).join(', '),
   ]);
-  cli.print(formatTable([['ID', 'CREATED', 'RELEASE', 'SIZE', 'WRITTEN BY'], ...rows]));
+  cli.print(formatTable([['ID', 'CREATED', 'RELEASE', 'SIZE', 'WRITTEN BY', 'NOTES'], ...rows]));
 }
 
 /** The Job runs in the image of the Glance API, which has the S3 client. It mounts no encryption key. */
-async function buildListJob(
+async function buildStorageJob(
   { client, namespace = '' }: CommandContext,
-  controlPlane: string,
+  { command, ...request }: { command: string; controlPlane: string; id: string | undefined },
   storage: BackupStorage,
   find: (kind: string, name: string) => StoredResource | undefined,
   timeoutMs: number,
 ) {
+  const { controlPlane } = request;
   const name = `${controlPlane}-glance-api`;
   const glance = await client.get(Builtin.Deployment, { namespace, name }).catch((error: unknown) => {
     if (!isApiError(error, 'NotFound')) throw error;
@@ -122,12 +200,12 @@ async function buildListJob(
   const { containers, imagePullSecrets } = glance.spec?.template.spec ?? {};
   const container = {
     ...baseContainer(find('MariaDB', `${controlPlane}-mariadb`), {}),
-    ...archiveCommand('list', { controlPlane }, storage, {
+    ...archiveCommand(command, request, storage, {
       proxy: httpProxyOf(find('OpenStackControlPlane', controlPlane)),
     }),
     image: containers?.[0]?.image ?? '',
   };
-  const labels = { [Label.name]: 'openstack-backup-list', [Label.component]: 'list' };
+  const labels = { [Label.name]: `openstack-backup-${command}`, [Label.component]: command };
   const scope = {
     operator: openStackOperator,
     podDefaults: () => ({}),
@@ -136,7 +214,7 @@ async function buildListJob(
   return {
     apiVersion: 'batch/v1',
     kind: 'Job',
-    metadata: { namespace, name: `openstack-backup-list-${randomBytes(3).toString('hex')}`, labels },
+    metadata: { namespace, name: `openstack-backup-${command}-${randomBytes(3).toString('hex')}`, labels },
     spec: {
       backoffLimit: 0,
       ttlSecondsAfterFinished: 600,

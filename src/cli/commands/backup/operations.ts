@@ -3,7 +3,7 @@
 import { Option } from 'commander';
 import type { CachedJob } from '../../../machines/engine/render-context.ts';
 import { sleep } from '../../../kube/clock.ts';
-import { apiVersionOf, Builtin, type KubeObject } from '../../../kube/object.ts';
+import { apiVersionOf, Builtin, refOf, type KubeObject } from '../../../kube/object.ts';
 import { sanitizeForTerminal } from '../../../kube/sanitize.ts';
 import type { StoredResource } from '../../../machines/engine/status/stored-status.ts';
 import { confirmationReason, type BackupStorage } from '../../../machines/openstack/backup/spec.ts';
@@ -11,6 +11,7 @@ import { UsageError } from '../../../usage-error.ts';
 import { CommandError, ExitCode, type CommandContext } from '../../command.ts';
 import { resolveKindName, selectResourceByArgs, type ResourceEntry } from '../../resource-entries.ts';
 import { findStartBlocker, isJobRunning, readJobLog } from '../verify/admin-job.ts';
+import { isApiError } from '../../../kube/errors.ts';
 
 export const fromOption = new Option(
   '--from <resource>',
@@ -69,6 +70,29 @@ export function createOperation(context: CommandContext, kind: string, prefix: s
   const { type } = resolveKindName(cli.kinds, kind);
   const name = `${prefix}-${new Date(cli.clock.now()).toISOString().replaceAll(/\D/g, '').slice(0, 14)}`;
   return client.create(type, { apiVersion: apiVersionOf(type), kind, metadata: { namespace, name }, spec });
+}
+
+const historyLimit = 10;
+
+/** Deletes the finished resources that `createOperation` created before `latest`, except for the newest ones. */
+export async function deleteOldOperations(
+  { cli, client }: CommandContext,
+  all: readonly ResourceEntry[],
+  latest: KubeObject,
+) {
+  const pattern = new RegExp(`^${latest.metadata.name.slice(0, -14)}\\d{14}$`);
+  const old = all
+    .map(({ cr }) => cr)
+    .filter(({ kind, metadata }) => kind === latest.kind && pattern.test(metadata.name))
+    .filter(({ status }) => status?.state === 'Succeeded' || status?.state === 'Failed')
+    .toSorted((a, b) => b.metadata.name.localeCompare(a.metadata.name, 'en'))
+    .slice(historyLimit - 1);
+  for (const each of old)
+    await client.delete(resolveKindName(cli.kinds, each.kind).type, refOf(each)).catch((error: unknown) => {
+      if (isApiError(error, 'Forbidden'))
+        cli.printError(`You lack permission to delete the old ${each.kind}/${each.metadata.name}.\n`);
+      else if (!isApiError(error, 'NotFound')) throw error;
+    });
 }
 
 /**

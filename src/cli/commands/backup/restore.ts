@@ -17,12 +17,21 @@ import {
 import { formatDuration } from '../../format.ts';
 import { listCustomResources, resolveKindName, type ResourceEntry } from '../../resource-entries.ts';
 import { loadResources, requireCompatibleState } from '../../resources.ts';
-import { createOperation, followOperation, fromOption, operationError, selectSettings } from './operations.ts';
+import {
+  createOperation,
+  deleteOldOperations,
+  followOperation,
+  fromOption,
+  operationError,
+  selectSettings,
+} from './operations.ts';
+import { externalServerOf } from '../../../machines/openstack/database/external-server.ts';
 
 interface Flags {
   readonly from?: string;
   readonly privateKeySecret: string;
   readonly backup: boolean;
+  readonly allowUnauthenticated?: boolean;
   readonly yes: boolean;
   readonly timeout: number;
 }
@@ -51,6 +60,7 @@ export const restoreCommand: CommandDefinition<Flags> = {
       defaultKeySecret,
     ),
     new Option('--no-backup', 'Do not back up the current data first. You then cannot undo the restore.'),
+    new Option('--allow-unauthenticated', 'Accept a backup that could be forged, such as one of version 0.2.0'),
     yesOption,
     timeoutOption,
   ],
@@ -66,6 +76,7 @@ export const restoreCommand: CommandDefinition<Flags> = {
       ...selectBackup(context, all, flags.from),
       privateKeySecretName: flags.privateKeySecret,
       backupCurrentState: flags.backup,
+      allowUnauthenticated: flags.allowUnauthenticated === true,
     };
     const created = await createOperation(context, kind, 'restore', spec);
     const [{ type }, ref] = [resolveKindName(cli.kinds, kind), refOf(created)];
@@ -99,9 +110,10 @@ export const restoreCommand: CommandDefinition<Flags> = {
         ? [`To undo the restore, run: kubectl openstack restore -n ${namespace}${keyFlag} ${undoBackupID}`]
         : []),
       ...listAuditProblems(await listCustomResources(client, cli.kinds, namespace)),
-      'Passwords, users and permissions are as they were at the backup. See docs/operate/after-restore.md.',
+      'Passwords, users and permissions are as they were at the backup of the databases. See docs/operate/after-restore.md.',
     ];
     cli.print(sanitizeForTerminal(`${lines.join('\n')}\n`));
+    await deleteOldOperations(context, all, created);
     return ExitCode.success;
   },
 };
@@ -142,6 +154,9 @@ function describeImpact(
   const services: StoredResource<{ mariadbRef?: string; virtType?: string }>[] = all.map(({ cr }) => cr);
   const restored = services.filter(({ spec }) => spec?.mariadbRef === `${controlPlaneRef}-mariadb`);
   const hasInstances = restored.some((each) => each.kind === 'Nova' && each.spec?.virtType !== 'fake');
+  const mariadb = services.find(
+    (each) => each.kind === 'MariaDB' && each.metadata.name === `${controlPlaneRef}-mariadb`,
+  );
   const facts = {
     Backup: `${backupID}, release ${release}${isFromOtherInstallation ? ', written by ANOTHER INSTALLATION' : ''}`,
     Lost: `Every change since ${backupTime} (${formatDuration(cli.clock.now() - Date.parse(backupTime))} ago), such as new instances, volumes and users`,
@@ -151,6 +166,10 @@ function describeImpact(
       : 'None, because Nova uses the fake driver',
     Traffic: hasInstances ? 'INTERRUPTED while the operator rebuilds OVN' : 'Not affected',
     Undo: backupCurrentState ? 'Possible. The current data is backed up first' : 'IMPOSSIBLE, because of --no-backup',
+    ...(externalServerOf(mariadb) && {
+      Lost: `The encryption keys that were created since ${backupTime}. The external database is NOT restored`,
+      Instances: 'Not locked',
+    }),
   };
   const lines = Object.entries(facts).map(([name, text]) => `  ${`${name}:`.padEnd(11)}${text}\n`);
   return sanitizeForTerminal(`\n${lines.join('')}\n`);

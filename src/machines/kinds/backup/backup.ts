@@ -9,7 +9,7 @@ import { type ManagedResource, unneeded } from '../../engine/managed-resource.ts
 import { getControllerRef } from '../../engine/ownership.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import type { StoredResource } from '../../engine/status/stored-status.ts';
-import { listReleases, parseReleases } from '../../openstack/backup/archive.ts';
+import { isReadingBackup, listReleases, parseReleases } from '../../openstack/backup/archive.ts';
 import { jobOutputPatterns } from '../../openstack/job-outputs.ts';
 import { qualifiedDatabaseName } from '../../openstack/database/database.ts';
 import { dbSyncJobId } from '../../openstack/database/db-sync.ts';
@@ -22,6 +22,8 @@ import {
   componentName,
   describeObject,
   getControlPlane,
+  checkTestRestore,
+  isKeysOnly,
   isWaiting,
   listKeySecretIds,
   listKeySecrets,
@@ -30,10 +32,11 @@ import {
   type CloudService,
   mariadbName,
   requireAvailableMariaDB,
+  requireMariaDB,
   waitFor,
   type DataKinds,
 } from './cloud.ts';
-import { archiveContainer, databaseContainer, jobWithTimeout, publicKeySecret, s3Credentials } from './containers.ts';
+import { archiveContainer, databaseContainer, backupKeys, jobWithTimeout, s3Credentials } from './containers.ts';
 import { backupFields, keepField, minimalCommonSpec, releaseStatusField } from '../../openstack/backup/spec.ts';
 import { defineOperation } from '../../resources/operation.ts';
 import { openStackOperator } from '../../openstack/operator.ts';
@@ -48,7 +51,7 @@ const spec = z.strictObject({
   keep: keepField
     .optional()
     .describe(
-      'Number of backups to keep, including this one. After this backup is verified, the operator deletes older backups that this control plane wrote with the same schedule, or with the same name if there is no schedule. It keeps the newest backup of each public key. If omitted, nothing is deleted.',
+      'Number of backups to keep, including this one. After this backup is verified, the operator deletes older backups that this control plane wrote with the same schedule, or with the same name if there is no schedule. It keeps the newest backup of each public key. If a volume is full, it deletes them before the upload, except for the newest one. If omitted, no verified backup is deleted.',
     ),
 });
 
@@ -60,6 +63,7 @@ const keysDirectory = '/etc/keys';
 const startTimeEntry = defineEntry('start-time', 'resource', z.string());
 /** The IDs of the services whose dump may have a partly migrated schema. */
 const partlyMigratedEntry = defineEntry('partly-migrated', 'resource', z.array(z.string()));
+const keysOnlyEntry = defineEntry('keys-only', 'resource', z.boolean());
 
 function backupID(scope: Scope): string {
   return `${scope.name}-${scope.cr.metadata.uid?.slice(-8)}`;
@@ -83,7 +87,7 @@ function isPartlyMigrated({ metadata, status }: StoredResource): boolean {
  * inconsistent during a migration, an upgrade or the first deployment.
  */
 function findDumpBlocker(scope: Scope, kinds: DataKinds): BlockedResult | undefined {
-  const mariadb = requireAvailableMariaDB(scope);
+  const mariadb = isKeysOnly(scope) ? requireMariaDB(scope) : requireAvailableMariaDB(scope);
   if (isWaiting(mariadb)) return mariadb;
   const withoutStatus = listServices(scope, kinds).find(({ checkpoint }) => checkpoint === undefined);
   if (withoutStatus !== undefined)
@@ -125,10 +129,15 @@ function mainDatabaseName({ kind: { service }, live: { metadata } }: CloudServic
 
 const inputs = (scope: Scope) => ({ backup: backupID(scope) });
 
+/** Returns the restore whose undo backup this is. */
+function getOwningRestore(scope: Scope): StoredResource | undefined {
+  const owner = getControllerRef(scope.cr);
+  return owner?.kind === 'OpenStackRestore' ? scope.getCustomResource(owner.kind, owner.name) : undefined;
+}
+
 /** Returns true for the undo backup of a restore that has locked the databases, but has not started to replace them. */
 function sharesLockOfRestore(scope: Scope): boolean {
-  const owner = getControllerRef(scope.cr);
-  const restore = owner && scope.getCustomResource(owner.kind, owner.name);
+  const restore = getOwningRestore(scope);
   const isHeld = restore?.status?.locks?.some(({ mode, phase }) => mode === 'restore' && phase === 'Held') === true;
   return isHeld && findRestoreOfData(scope, mariadbName(scope)) === undefined;
 }
@@ -148,6 +157,13 @@ function uploadJob(kinds: DataKinds): ManagedResource<Spec> {
       const createdAt = new Date(scope.now).toISOString();
       const partlyMigrated = listPartlyMigrated(scope, kinds);
       const backup = { id: backupID(scope), writer, series: `${kind}/${name}`, releases, createdAt, partlyMigrated };
+      const keep = findReasonNotToPrune(scope) === undefined ? cr.spec.keep : undefined;
+      const upload = archiveContainer(scope, 'upload', { ...backup, keep }, cr.spec.publicKeySecretName);
+      const mounts = services
+        .flatMap(listKeySecrets)
+        .map(({ entry, name: secret }) => ({ path: `${keysDirectory}/${entry}`, secret }));
+      if (isKeysOnly(scope))
+        return { ...upload, env: { ...upload.env, KEYS: keysDirectory }, mounts: [...upload.mounts, ...mounts] };
       const encrypting = kinds.services.filter((each) => listKeySecretIds(each).length > 0);
       const dump = databaseContainer(scope, 'dump', dumpScript, {
         env: {
@@ -157,15 +173,14 @@ function uploadJob(kinds: DataKinds): ManagedResource<Spec> {
           DATABASES_WITH_KEYS: services.map(mainDatabaseName).join(),
           ...(cr.spec.testRestore && { TEST_RESTORE: 'true' }),
         },
-        mounts: services
-          .flatMap(listKeySecrets)
-          .map(({ entry, name: secret }) => ({ path: `${keysDirectory}/${entry}`, secret })),
+        mounts,
       });
-      return { ...archiveContainer(scope, 'upload', backup, cr.spec.publicKeySecretName), initContainers: [dump] };
+      return { ...upload, initContainers: [dump] };
     },
     checkpointOnSuccess: (scope) => ({
       entries: {
         ...startTimeEntry.write(getLiveJob(scope, backupJob.id)?.metadata.creationTimestamp),
+        ...keysOnlyEntry.write(isKeysOnly(scope)),
         ...partlyMigratedEntry.write(listPartlyMigrated(scope, kinds)),
       },
     }),
@@ -176,7 +191,7 @@ function uploadJob(kinds: DataKinds): ManagedResource<Spec> {
     ({ scope, action }) => action.verb === 'create' && !sharesLockOfRestore(scope),
   );
   return withHold(withHold(job, holdForLock(lock)), ({ scope, action }) => {
-    const blocker = action.verb === 'create' ? findDumpBlocker(scope, kinds) : undefined;
+    const blocker = action.verb === 'create' ? (checkTestRestore(scope) ?? findDumpBlocker(scope, kinds)) : undefined;
     return blocker && { ...blocker.blocked, health: 'blocked' };
   });
 }
@@ -185,7 +200,12 @@ function archiveJob(id: 'verify' | 'prune'): ManagedResource<Spec> {
   return jobWithTimeout<Spec>({
     id,
     inputs,
-    container: (scope) => archiveContainer(scope, id, { id: backupID(scope), keep: scope.cr.spec.keep }),
+    container: (scope) =>
+      archiveContainer(scope, id, {
+        id: backupID(scope),
+        keep: scope.cr.spec.keep,
+        restoredID: getOwningRestore(scope)?.status?.['backupID'],
+      }),
     ...(id === 'verify' && {
       output: { pattern: jobOutputPatterns.verification, missingMessage: 'it does not describe the backup' },
     }),
@@ -194,11 +214,12 @@ function archiveJob(id: 'verify' | 'prune'): ManagedResource<Spec> {
 
 /** Skips retention while a restore has not read its backup, which it could delete. The next backup catches up. */
 function findReasonNotToPrune(scope: Scope): DisabledReason | undefined {
-  if (scope.cr.spec.keep === undefined) return { ...unneeded, message: 'spec.keep is not set' };
+  const { metadata, status } = getOwningRestore(scope) ?? {};
+  // The first undo backup deletes expired undo backups. The second one would prolong the downtime.
+  const isFirstUndo = scope.name === `${metadata?.name}-undo` && status?.['backupID'] !== undefined;
+  if (scope.cr.spec.keep === undefined && !isFirstUndo) return { ...unneeded, message: 'spec.keep is not set' };
   const restore = listSiblings(scope, 'OpenStackRestore').find(
-    ({ status }) =>
-      status?.state !== 'Failed' &&
-      !status?.conditions?.some((each) => each.type === 'Imported' && each.status === 'True'),
+    (each) => each.metadata.uid !== metadata?.uid && isReadingBackup(each),
   );
   return restore && { ...unneeded, message: `Old backups are kept, because ${describeObject(restore)} may need one` };
 }
@@ -212,6 +233,7 @@ function buildStatus(scope: Scope) {
   return {
     backupID: backupID(scope),
     ...(backupTime && { backupTime }),
+    ...(keysOnlyEntry.read(scope.checkpoint) && { keysOnly: true }),
     ...(size && { release, sizeBytes: Number(size) }),
     ...(partlyMigrated.length > 0 && { partlyMigrated }),
   };
@@ -241,6 +263,12 @@ export function defineBackup(kinds: DataKinds): KindDefinition {
           .optional()
           .describe('Time at which the dump started, in RFC 3339 format. Set when the backup is verified.'),
         release: releaseStatusField,
+        keysOnly: z
+          .boolean()
+          .optional()
+          .describe(
+            'Set if the backup contains only the encryption keys, because the database is external. Such a backup does not count for the BackedUp condition.',
+          ),
         partlyMigrated: z
           .array(z.string().max(64))
           .max(64)
@@ -263,7 +291,7 @@ export function defineBackup(kinds: DataKinds): KindDefinition {
         SecretsReady: {
           description: 'The Secrets with the public key and the storage credentials exist.',
           completeWhen: 'Secrets exist',
-          resources: [publicKeySecret<Spec>(), ...s3Credentials<Spec>()],
+          resources: [...backupKeys<Spec>(), ...s3Credentials<Spec>()],
         },
       },
       stages: [
@@ -279,7 +307,7 @@ export function defineBackup(kinds: DataKinds): KindDefinition {
             resources: [archiveJob('verify')],
           },
           Pruned: {
-            description: 'The backups beyond spec.keep are deleted from the storage.',
+            description: 'The backups beyond spec.keep and the expired undo backups are deleted from the storage.',
             completeWhen: 'old backups deleted',
             resources: [optionalResource(archiveJob('prune'), findReasonNotToPrune)],
           },

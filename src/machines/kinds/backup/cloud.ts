@@ -114,7 +114,7 @@ export function waitFor(scope: Scope, object: KubeObject, message: string, reaso
   return { blocked: { reason, message, involvedObject, requeueAt: scope.now + pollIntervalMs } };
 }
 
-/** Returns the MariaDB resource of the control plane, or a blocked result if it is missing or external. */
+/** Returns the MariaDB resource of the control plane, or a blocked result if it is missing. */
 export function requireMariaDB(scope: Scope): StoredResource | BlockedResult {
   const controlPlane = getControlPlane(scope);
   if (controlPlane === undefined) {
@@ -122,12 +122,21 @@ export function requireMariaDB(scope: Scope): StoredResource | BlockedResult {
     return waitFor(scope, scope.cr, message, 'ControlPlaneNotFound');
   }
   const mariadb = getMariaDB(scope);
-  if (mariadb === undefined)
-    return waitFor(scope, controlPlane, `Waiting for ${describeObject(controlPlane)} to create its MariaDB`);
-  if (externalServerOf(mariadb) === undefined) return mariadb;
-  const message = `${describeObject(controlPlane)} uses an external database (spec.mariadb.external), which the operator neither backs up nor restores. Use the tools of the database server, and back up the Secrets of the namespace`;
-  const { blocked } = waitFor(scope, controlPlane, message, 'BackupUnsupported');
-  return { blocked: { ...blocked, stalled: true, isFinal: true } };
+  return mariadb ?? waitFor(scope, controlPlane, `Waiting for ${describeObject(controlPlane)} to create its MariaDB`);
+}
+
+/** Returns true if the database is external. Backups and restores then cover only the keys, and never connect to it. */
+export const isKeysOnly = (scope: Scope): boolean => externalServerOf(getMariaDB(scope)) !== undefined;
+
+/** Refuses `spec.testRestore` for a backup that has no dump. */
+export function checkTestRestore(
+  scope: RenderContext<CommonSpec & { testRestore: boolean }>,
+): BlockedResult | undefined {
+  if (!scope.cr.spec.testRestore || !isKeysOnly(scope)) return undefined;
+  const message = `spec.testRestore must be false, because OpenStackControlPlane/${componentName(scope)} uses an external database (spec.mariadb.external). Its backups contain only the encryption keys`;
+  return {
+    blocked: { ...waitFor(scope, scope.cr, message, 'BackupUnsupported').blocked, stalled: true, isFinal: true },
+  };
 }
 
 /** Returns the MariaDB resource if the database accepts connections. Otherwise, returns a blocked result. */

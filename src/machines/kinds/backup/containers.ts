@@ -7,7 +7,7 @@ import { backupImages } from '../../openstack/backup/images.ts';
 import { jobResource } from '../../resources/jobs/job.ts';
 import type { ContainerMount, ContainerOptions } from '../../resources/pods/pod-spec.ts';
 import { userSecret } from '../../resources/data/secret.ts';
-import { componentName, getControlPlane, getMariaDB, getStorage } from './cloud.ts';
+import { componentName, getControlPlane, getMariaDB, getStorage, isKeysOnly } from './cloud.ts';
 import type { CommonSpec } from '../../openstack/backup/spec.ts';
 import { serviceAddress } from '../../openstack/pods/server-addresses.ts';
 import { httpProxyCredentials, httpProxyOf } from '../../resources/network/http-proxy.ts';
@@ -31,20 +31,22 @@ export function s3Credentials<Spec extends CommonSpec>(): ManagedResource<Spec>[
   return [...keys, ...httpProxyCredentials<Spec>((scope) => getStorage(scope).s3 && getHttpProxy(scope))];
 }
 
-/** Declares the user-provided Secret with the RSA public key that encrypts the backups. */
-export function publicKeySecret<Spec extends { readonly publicKeySecretName: string }>(): ManagedResource<Spec> {
+/** Declares the user-provided Secret with the keys that encrypt and authenticate the backups. */
+export function backupKeys<Spec extends { readonly publicKeySecretName: string }>(): ManagedResource<Spec>[] {
   const field = 'publicKeySecretName';
-  return userSecret<Spec>({ id: 'public-key', name: (spec) => spec[field], key: 'public.pem', field });
+  return Object.entries({ 'public-key': 'public.pem', 'authentication-key': 'authenticationKey' } as const).map(
+    ([id, key]) => userSecret<Spec>({ id, name: (spec) => spec[field], key, field }),
+  );
 }
 
 /**
  * Declares a Job whose deadline is `spec.timeout` instead of the operator's default. Its ten attempts take at
- * least 40 minutes.
+ * least 40 minutes. Kubernetes deletes the finished Job after a week, and the checkpoint keeps its result.
  */
 export function jobWithTimeout<Spec extends CommonSpec>(
   options: Parameters<typeof jobResource<Spec>>[0],
 ): ManagedResource<Spec> {
-  const job = jobResource({ ...options, maxAttempts: 10 });
+  const job = jobResource({ ...options, maxAttempts: 10, ttlSecondsAfterFinished: 7 * 24 * 3600 });
   const observe = (scope: RenderContext<Spec>) =>
     job.observe({
       ...scope,
@@ -65,7 +67,11 @@ export function archiveContainer(
   backup: object,
   keySecretName?: string,
 ): ContainerOptions {
-  const request = { controlPlane: scope.cr.spec.controlPlaneRef, ...backup };
+  const request = {
+    controlPlane: scope.cr.spec.controlPlaneRef,
+    ...(isKeysOnly(scope) && { keysOnly: true }),
+    ...backup,
+  };
   return {
     ...baseContainer(getMariaDB(scope), scope.cr.spec),
     ...archiveCommand(command, request, getStorage(scope), { keySecretName, proxy: getHttpProxy(scope) }),

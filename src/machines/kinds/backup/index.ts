@@ -8,5 +8,5 @@ import { defineBackupSchedule } from './schedule.ts';
 export function defineBackupKinds({ mariadb, services }: DataKinds): KindDefinition[] {
   const kinds = { mariadb, services: services.filter(({ plan }) => 'database' in (plan.dependencies ?? {})) };
   const backup = defineBackup(kinds);
-  return [backup, defineBackupSchedule(backup), defineRestore(kinds, backup)];
+  return [backup, defineBackupSchedule(kinds, backup), defineRestore(kinds, backup)];
 }

@@ -20,14 +20,17 @@ import { generatedSecret, secretDigest, userSecret } from '../../resources/data/
 import type { BlockedResult } from '../../resources/jobs/job.ts';
 import { task, type TaskProgress } from '../../resources/operation.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
-import { hasPodFinished } from '../../resources/pods/pods.ts';
+import { findPodFailure, hasPodFinished, isNodeUnreachable } from '../../resources/pods/pods.ts';
 import {
   componentName,
   controlPlaneType,
   describeObject,
   getControlPlane,
   getStorage,
+  isKeysOnly,
   isWaiting,
+  listPodsOf,
+  listSiblings,
   listServices,
   mariadbName,
   requireMariaDB,
@@ -36,11 +39,12 @@ import {
   type DataKinds,
 } from './cloud.ts';
 import { archiveContainer, jobWithTimeout, s3Credentials } from './containers.ts';
-import { checkServicesCanStop } from './service-pause.ts';
+import { checkServicesCanStop, dataPhaseEntry, isLockedByOtherRestore } from './service-pause.ts';
 import { getCheckedBackup, type RestoreScope as Scope, type RestoreSpec as Spec } from './restore-spec.ts';
 import { confirmationReason, undoUnavailableReason, type CommonSpec } from '../../openstack/backup/spec.ts';
 import { defineEntry, withEntries, type EntryUpdates } from '../../engine/checkpoint-entry.ts';
 import { allNodes } from '../../resources/workloads/change-checks.ts';
+import { checkKeySecrets } from './restore-keys.ts';
 
 /** The UID of the matching control plane, and the IDs of the restored backup and of the two undo backups. */
 export const RestoreEntry = {
@@ -60,7 +64,7 @@ export function controlPlaneTask(id: string, done: string, next: (scope: Scope) 
 }
 
 /** Saves checkpoint entries once the resource has completed. */
-function recordOnCompletion(resource: ManagedResource<Spec>, entries: (scope: Scope) => EntryUpdates) {
+export function recordOnCompletion(resource: ManagedResource<Spec>, entries: (scope: Scope) => EntryUpdates) {
   const observe = (scope: Scope): Observation => {
     const observation = resource.observe(scope);
     return observation.completed ? withEntries(observation, entries(scope)) : observation;
@@ -90,23 +94,35 @@ function resolveSource({ type }: KindDefinition): ManagedResource<Spec> {
   });
 }
 
+/** Retention is skipped during a restore, but a Pod that already exists could still delete the backup. */
+function findPruningPod(scope: Scope) {
+  const backups: readonly StoredResource<CommonSpec & { keep: number }>[] = listSiblings(scope, 'OpenStackBackup');
+  return backups
+    .flatMap(({ kind, metadata: { name }, spec }) => {
+      // An upload deletes backups if the volume is full.
+      const jobs = spec?.keep && spec.storage?.claimName ? ['prune', 'upload'] : ['prune'];
+      return listPodsOf(scope, kind, name).filter(({ metadata }) =>
+        jobs.includes(metadata.labels?.[Label.component] ?? ''),
+      );
+    })
+    .find((pod) => !hasPodFinished(pod) && !isNodeUnreachable(pod) && findPodFailure([pod]) === undefined);
+}
+
 const checkJob = jobWithTimeout<Spec>({
   id: 'check',
   inputs: (scope) => {
     const mariadb = requireMariaDB(scope);
     if (isWaiting(mariadb)) return mariadb;
-    // Retention is skipped during a restore, but a Pod that has already started could still delete the backup.
-    const pruning = scope.lookup
-      .pods(scope.namespace, { [Label.name]: 'openstackbackup', [Label.component]: 'prune' })
-      .find((pod) => !hasPodFinished(pod));
+    const pruning = findPruningPod(scope);
     if (pruning !== undefined && scope.checkpoint.jobs['check'] === undefined)
-      return waitFor(scope, pruning, `Waiting for ${describeObject(pruning)} to delete the old backups`);
+      return waitFor(scope, pruning, `Waiting for ${describeObject(pruning)}, which can delete old backups`);
     const secret = scope.cr.spec.privateKeySecretName;
     return { privateKey: secretDigest(scope, { secret, key: 'private.pem', providedBy: 'user' }) ?? '' };
   },
   container: (scope) => {
     const id = scope.cr.spec.backupID ?? RestoreEntry.source.read(scope.checkpoint);
-    return archiveContainer(scope, 'check', { id }, scope.cr.spec.privateKeySecretName);
+    const { allowUnauthenticated, privateKeySecretName } = scope.cr.spec;
+    return archiveContainer(scope, 'check', { id, allowUnauthenticated }, privateKeySecretName);
   },
   output: { pattern: jobOutputPatterns.backup, missingMessage: 'it does not describe a backup' },
 });
@@ -139,7 +155,7 @@ function checkCompatibility(scope: Scope, kinds: DataKinds): TaskProgress {
         `contains ${kind.type.kind}. Add spec.${name} to ${describeObject(controlPlane)}, and create a new restore`,
       );
     const actual = specRelease(live) ?? release;
-    if (actual !== release)
+    if (actual !== release && !isKeysOnly(scope))
       return incompatible(
         `contains ${kind.type.kind} ${release}, but ${describeObject(controlPlane)} is set to ${actual}. Restore the backup into a control plane with ${releaseField(name)} "${release}"`,
       );
@@ -184,9 +200,11 @@ function checkConfirmation(scope: Scope): TaskProgress {
   if (cr.metadata.annotations?.[Annotation.confirmRestore] === cr.metadata.uid) return undefined;
   const { id, time } = getCheckedBackup(scope);
   const message = [
-    `Backup ${id} will replace the data of OpenStackControlPlane/${componentName(scope)}`,
+    `Backup ${id} will replace the ${isKeysOnly(scope) ? 'encryption keys' : 'data'} of OpenStackControlPlane/${componentName(scope)}`,
     ...(isFromOtherInstallation(scope) ? ['Another installation wrote this backup'] : []),
-    `All changes after ${Number.isNaN(time) ? 'the backup' : toKubernetesTime(time)} will be lost`,
+    isKeysOnly(scope)
+      ? 'Data in the external database that a later key has encrypted will be unreadable'
+      : `All changes after ${Number.isNaN(time) ? 'the backup' : toKubernetesTime(time)} will be lost`,
     `To confirm, run: kubectl annotate -n ${namespace} --overwrite osrestore/${name} ${Annotation.confirmRestore}=${cr.metadata.uid}`,
   ].join('. ');
   return { blocked: { ...waitFor(scope, cr, message, confirmationReason).blocked, stalled: true } };
@@ -199,7 +217,11 @@ const publicKeySecret = generatedSecret<Spec>({
   isUnused: ({ backupCurrentState }) => !backupCurrentState,
   keys: ({ privateKeySecretName: name }, { lookup, namespace }) => {
     const { resourceVersion = '' } = lookup.get(Builtin.Secret, { namespace, name })?.metadata ?? {};
-    return { 'public.pem': { generate: 'publicKey', privateKey: { namespace, name, resourceVersion } } };
+    const privateKey = { namespace, name, resourceVersion };
+    return {
+      'public.pem': { generate: 'publicKey', privateKey },
+      authenticationKey: { generate: 'authenticationKey', privateKey },
+    };
   },
 });
 
@@ -250,10 +272,11 @@ const finalUndoSuffix = 'undo-final';
 
 /**
  * Repeats the undo backup after the services have stopped, so that it contains their last writes. The first backup has
- * shown that this is possible. Once the data is marked, the import may have started, and a backup would be worthless.
+ * shown that this is possible. A backup would be worthless after this or another restore may have started to import.
  */
 export function runFinalUndoBackup(scope: Scope, kind: KindDefinition): TaskProgress {
-  if (!scope.cr.spec.backupCurrentState || findRestoreOfData(scope, mariadbName(scope)) !== undefined) return undefined;
+  const hasStarted = dataPhaseEntry.read(scope.checkpoint) !== undefined;
+  if (!scope.cr.spec.backupCurrentState || hasStarted || isLockedByOtherRestore(scope)) return undefined;
   return runBackup(scope, kind, finalUndoSuffix, (_, backup) => {
     const { cause, waitingFor } = backup.status ?? {};
     if (cause?.needs !== 'UserAction')
@@ -297,7 +320,10 @@ export function defineRestoreChecks(kinds: DataKinds, backup: KindDefinition) {
     'preconditions',
     'The services can be stopped and restored safely',
     (scope) =>
-      checkInstanceProtection(scope, kinds) ?? checkServicesCanStop(scope, kinds) ?? waitForServerUpgrades(scope),
+      checkInstanceProtection(scope, kinds) ??
+      checkKeySecrets(scope, kinds) ??
+      checkServicesCanStop(scope, kinds) ??
+      waitForServerUpgrades(scope),
   );
   return {
     SecretsReady: {

@@ -10,6 +10,7 @@ import type { BlockedResult } from '../../resources/jobs/job.ts';
 import { task, type TaskProgress } from '../../resources/operation.ts';
 import { describeObject, listKeySecrets, listServices, waitFor, type CloudService, type DataKinds } from './cloud.ts';
 import { getCheckedBackup, type RestoreScope as Scope, type RestoreSpec as Spec } from './restore-spec.ts';
+import { dbSyncJobId } from '../../openstack/database/db-sync.ts';
 
 /** Returns the name of the Secret that retains the replaced keys. It is unique, so no later restore overwrites it. */
 function replacedKeysSecretName(scope: Pick<Scope, 'name' | 'cr'>): string {
@@ -33,6 +34,15 @@ function requireSecret(scope: Scope, { live }: CloudService, name: string): Cach
   if (secret !== undefined && isTrustedSecret(scope, secret, describeObject(live))) return secret;
   const message = `Secret/${name} is missing or does not belong to ${describeObject(live)}. Recreate or adopt it`;
   return waitFor(scope, scope.cr, message, 'SecretLost');
+}
+
+/** Reports a key Secret that the restore could not write. It would otherwise stall while all services are stopped. */
+export function checkKeySecrets(scope: Scope, kinds: DataKinds): BlockedResult | undefined {
+  const lost = listRestoredServices(scope, kinds)
+    .filter(({ checkpoint }) => checkpoint?.jobs[dbSyncJobId] !== undefined)
+    .flatMap((service) => listKeySecrets(service).map(({ name }) => requireSecret(scope, service, name)))
+    .find((result): result is BlockedResult => !('metadata' in result));
+  return lost && { blocked: { ...lost.blocked, stalled: true } };
 }
 
 /** Returns the action that writes `keys` to a service's Secret, unless this restore has already written them. */

@@ -20,6 +20,12 @@ export const restoreSpec = z.strictObject({
   privateKeySecretName: secretNameField().describe(
     'Name of a Secret whose key private.pem holds the RSA private key that decrypts the backup. Delete the Secret after the restore.',
   ),
+  allowUnauthenticated: z
+    .boolean()
+    .default(false)
+    .describe(
+      'Whether to accept a backup without authentication, such as one of operator version 0.2.0. Any client with the public key and write access to the storage can forge such a backup. Defaults to false.',
+    ),
   backupCurrentState: z
     .boolean()
     .default(true)

@@ -5,6 +5,7 @@ import {
   backupSpec,
   checkOutput,
   readKeys,
+  readRequest,
   restoreSpec,
   services,
   startCloud,
@@ -70,11 +71,11 @@ describe('the confirmation of a restore', () => {
     await backUp(cloud);
     await apply(kind, 'r', { ...restoreSpec, backupID: cr('OpenStackBackup', 'b')?.status?.['backupID'] });
     await backUp(cloud, 'later', { keep: 1 });
-    expect(job('later-prune')).toBeUndefined();
+    expect([job('later-prune'), readRequest(cloud, 'later-upload')['keep']]).toEqual([undefined, undefined]);
     await clock.advance(60 * minute);
     await until(() => cr(kind, 'r')?.status?.state === 'Failed');
     await backUp(cloud, 'last', { keep: 1 });
-    expect(job('last-prune')).toBeDefined();
+    expect(['last-upload', 'last-prune'].map((name) => readRequest(cloud, name)['keep'])).toEqual([1, 1]);
   });
 });
 
@@ -218,6 +219,61 @@ it('a restore stops no service while the patch that protects the instances is di
   await until(() => job('r-import') !== undefined);
 });
 
+it('a restore stops no service while a key Secret is missing', async () => {
+  const cloud = await startCloud();
+  await backUp(cloud);
+  await cloud.admin.delete(Builtin.Secret, { namespace, name: 'c-barbican-kek' });
+  await cloud.restore('r', { backupRef: 'b', backupCurrentState: false });
+  await cloud.until(() => cloud.cr(kind, 'r')?.status?.cause?.reason === 'SecretLost');
+  expect([cloud.job('r-import'), isReady(cloud.cr('Keystone', 'c-keystone'))]).toEqual([undefined, true]);
+});
+
+it.each(['upload', 'prune'])('a restore does not check a backup that a running %s Pod can delete', async (id) => {
+  const { apply, clock, job, override, until } = await startCloud();
+  override(id, { runMs: 2 * minute });
+  await apply('OpenStackBackup', 'b', { ...backupSpec, keep: 1 });
+  await until(() => job(`b-${id}`)?.status?.ready === 1);
+  await apply(kind, 'r', restoreSpec);
+  await clock.advance(10_000);
+  expect(job('r-check') !== undefined && job(`b-${id}`)?.status?.ready === 1).toBe(false);
+  await until(() => job('r-check') !== undefined);
+});
+
+it('a restore resumes the services although its status and its annotations are lost', async () => {
+  const cloud = await startCloud();
+  const { admin, cr, typeOf, until } = cloud;
+  await backUp(cloud);
+  await cloud.restore('r', { backupRef: 'b', backupCurrentState: false });
+  const isResumed = () => cr('Keystone', 'c-keystone')?.metadata.annotations?.[Annotation.paused] === undefined;
+  await until(() => !isResumed());
+  const loseState = async () => {
+    expect(cr('Barbican', 'c-barbican')?.metadata.annotations).toHaveProperty([Annotation.paused]);
+    const patch = { metadata: { annotations: { [Annotation.restore]: null } } };
+    await admin.mergePatch(Builtin.Secret, { namespace, name: 'c-mariadb-root-password' }, patch);
+    await admin.mergePatch(Builtin.PersistentVolumeClaim, { namespace, name: 'data-c-mariadb-0' }, patch);
+    await cloud.patch('MariaDB', 'c-mariadb', patch);
+    await admin.mergePatch(typeOf(kind), { namespace, name: 'r' }, { status: null }, { subresource: 'status' });
+  };
+  let restart: Promise<void> | undefined;
+  cloud.world.api.store.subscribe(typeOf('Keystone'), () => {
+    if (isResumed()) restart ??= cloud.restartOperator(loseState);
+  });
+  await until(isResumed);
+  await restart;
+  await until(() => isReady(cr(kind, 'r')) && isReady(cloud.controlPlane()));
+});
+
+it.skipIf(isGate)('the Jobs of a finished restore and of its backups expire, and do not run again', async () => {
+  const cloud = await startCloud();
+  const listJobs = () => cloud.world.api.store.list(Builtin.Job).filter(({ metadata }) => /^[br]-/.test(metadata.name));
+  await backUp(cloud);
+  await restore(cloud, 'r', { backupRef: 'b' });
+  expect(listJobs()).toHaveLength(9);
+  await cloud.restartOperator(() => cloud.clock.advance(8 * 24 * 60 * minute));
+  await cloud.clock.advance(minute);
+  expect([listJobs(), isReady(cloud.cr(kind, 'r'))]).toEqual([[], true]);
+});
+
 it('an interrupted restore that a GitOps tool recreates does not block the next restore', async () => {
   const cloud = await startCloud();
   const { admin, apply, cr, job, typeOf, until } = cloud;
@@ -256,6 +312,10 @@ describe('the keys of a restored cloud', () => {
 
     await restore(cloud, 'undo', { backupID: status?.['undoBackupID'] });
     expect(readKeys(cloud)).toEqual(rotated);
+    expect(readRequest(cloud, 'undo-undo-prune')['restoredID']).toBe(status?.['undoBackupID']);
+    expect(readSecret(cloud, 'undo-public-key')['authenticationKey']).toBe(
+      readSecret(cloud, 'keys')['authenticationKey'],
+    );
   });
 
   it('include those of a standalone service, which is stopped for the import', async () => {
@@ -275,7 +335,7 @@ describe('the keys of a restored cloud', () => {
 
 describe('the Jobs after a restore', () => {
   const own = (name: string) =>
-    ['check', 'import', 'undo-final-upload', 'undo-final-verify', 'undo-upload', 'undo-verify'].map(
+    ['check', 'import', 'undo-final-upload', 'undo-final-verify', 'undo-prune', 'undo-upload', 'undo-verify'].map(
       (id) => `${name}-${id}`,
     );
   const always = ['c-glance-audit', 'c-neutron-ovn-sync'];

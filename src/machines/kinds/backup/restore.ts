@@ -5,7 +5,7 @@ import { toKubernetesTime } from '../../../kube/time.ts';
 import { asset } from '../../engine/asset.ts';
 import type { KindDefinition } from '../../engine/kind.ts';
 import { getControllerRef } from '../../engine/ownership.ts';
-import { isResourceNotReady, isServingWithHeldChange } from '../../engine/status/dependencies.ts';
+import { isResourceNotReady, isServingWithHeldChange, isSettled } from '../../engine/status/dependencies.ts';
 import type { StoredResource } from '../../engine/status/stored-status.ts';
 import { listReleases } from '../../openstack/backup/archive.ts';
 import { useDatabaseLock } from '../../openstack/database/database-lock.ts';
@@ -18,6 +18,7 @@ import {
   describeObject,
   getControlPlane,
   getMariaDB,
+  isKeysOnly,
   isWaiting,
   listServices,
   mariadbName,
@@ -33,6 +34,7 @@ import {
   isFromOtherInstallation,
   RestoreEntry,
   recordFinalUndoBackup,
+  recordOnCompletion,
   runFinalUndoBackup,
 } from './restore-checks.ts';
 import { replaceKeys } from './restore-keys.ts';
@@ -43,9 +45,17 @@ import {
   type RestoreScope as Scope,
   type RestoreSpec as Spec,
 } from './restore-spec.ts';
-import { restartComputes, resumeServices, stopServices, markDataAsIncomplete } from './service-pause.ts';
+import {
+  dataPhaseEntry,
+  restartComputes,
+  resumeServices,
+  stopServices,
+  markDataAsIncomplete,
+} from './service-pause.ts';
 import { releaseStatusField } from '../../openstack/backup/spec.ts';
 import { defineEntry } from '../../engine/checkpoint-entry.ts';
+import { unneeded } from '../../engine/managed-resource.ts';
+import { optionalResource } from '../../resources/optional-resource.ts';
 
 const importScript = asset(import.meta.url, 'scripts/import.sh');
 
@@ -67,13 +77,22 @@ const importJob = jobWithTimeout<Spec>({
   },
   container: (scope) => {
     const { id, keys } = getCheckedBackup(scope);
-    const download = archiveContainer(scope, 'download', { id, keys }, scope.cr.spec.privateKeySecretName);
+    const { allowUnauthenticated, privateKeySecretName } = scope.cr.spec;
+    const download = archiveContainer(scope, 'download', { id, keys, allowUnauthenticated }, privateKeySecretName);
     return { ...databaseContainer(scope, 'import', importScript), initContainers: [download] };
   },
   checkpointOnSuccess: (scope) => ({
     entries: importTimeEntry.write(getLiveJob(scope, 'import')?.metadata.creationTimestamp),
   }),
 });
+
+/** The user imports an external database before the restore, so all Pods up to this step can cache the previous data. */
+const importStep = recordOnCompletion(
+  optionalResource(importJob, (scope) =>
+    isKeysOnly(scope) ? { ...unneeded, message: 'The backup contains only keys' } : undefined,
+  ),
+  (scope) => (isKeysOnly(scope) ? importTimeEntry.write(getImportTime(scope) || toKubernetesTime(scope.now)) : {}),
+);
 
 /**
  * Returns the part of the `acceptData` annotation that tells the services which Jobs to rerun (ADR 16). It is empty if
@@ -102,7 +121,8 @@ function acceptData(scope: Scope, kinds: DataKinds): TaskProgress {
   const releases = listReleases(getCheckedBackup(scope).releases);
   const id = scope.cr.metadata.uid?.slice(-8);
   const suffix = [...(releases.length === 1 ? releases : []), id, ...describeBackupTime(scope, kinds)].join(':');
-  const value = `${mariadb.status?.dataID}=restored:${suffix}`;
+  // The age and the release of the data in an external database are unknown.
+  const value = `${mariadb.status?.dataID}=restored:${isKeysOnly(scope) ? id : suffix}`;
   if (mariadb.status?.['acceptedData'] === value) return undefined;
   return mariadb.metadata.annotations?.[Annotation.acceptData] === value
     ? waitFor(scope, mariadb, `Waiting for ${describeObject(mariadb)} to accept the restored data`)
@@ -135,7 +155,7 @@ function waitForAudits(scope: Scope, kinds: DataKinds): TaskProgress {
 function waitForControlPlane(scope: Scope): TaskProgress {
   const controlPlane = getControlPlane(scope);
   if (controlPlane === undefined) return requireMariaDB(scope) as BlockedResult;
-  if (!isResourceNotReady(controlPlane)) return undefined;
+  if (isSettled(controlPlane)) return undefined;
   const unready = scope.lookup
     .namespaceResources()
     .filter((each) => getControllerRef(each)?.uid === controlPlane.metadata.uid && isResourceNotReady(each));
@@ -143,7 +163,7 @@ function waitForControlPlane(scope: Scope): TaskProgress {
   const isHeld = (object: StoredResource) =>
     object.status?.observedGeneration === object.metadata.generation &&
     isServingWithHeldChange({ kind: object.kind, name: object.metadata.name, object });
-  const awaited = unready.find((object) => !isHeld(object));
+  const awaited = unready.find((object) => !isHeld(object) && !isSettled(object));
   const { cause, observedGeneration } = controlPlane.status ?? {};
   const isExplained =
     ['ChangeHeld', 'InvalidSpec'].includes(cause?.reason ?? '') ||
@@ -194,7 +214,7 @@ export function defineRestore(kinds: DataKinds, backup: KindDefinition): KindDef
       description: 'The databases contain the data of the backup. Each instance is locked until its node confirms it.',
       completeWhen: 'import Job succeeded',
       lock,
-      resources: [importJob],
+      resources: [importStep],
     },
     KeysRestored: {
       description:
@@ -213,8 +233,11 @@ export function defineRestore(kinds: DataKinds, backup: KindDefinition): KindDef
       completeWhen: 'pause removed',
       lock,
       resources: [
-        startedTask('resume', 'The services are resumed', (scope) =>
-          resumeServices(scope, kinds, getImportTime(scope)),
+        recordOnCompletion(
+          startedTask('resume', 'The services are resumed', (scope) =>
+            resumeServices(scope, kinds, getImportTime(scope)),
+          ),
+          () => dataPhaseEntry.write('Released'),
         ),
       ],
     },
@@ -231,7 +254,8 @@ export function defineRestore(kinds: DataKinds, backup: KindDefinition): KindDef
       ],
     },
     Completed: {
-      description: 'The control plane has become Ready with the restored data, except for changes that are held.',
+      description:
+        'The control plane has become Ready with the restored data, except for held changes and single broken node agents.',
       completeWhen: 'control plane Ready',
       resources: [startedTask('ready', 'The control plane is Ready', waitForControlPlane)],
     },

@@ -9,11 +9,22 @@ import type { StoredResource } from '../../engine/status/stored-status.ts';
 import { waitingForBackupState } from '../../openstack/upgrade/upgrade-workflow.ts';
 import { buildDeleteAction } from '../../resources/delete-action.ts';
 import { cronScheduleField, latestScheduledTime, nextScheduledTime } from '../../resources/jobs/schedule.ts';
-import { describeObject, getControlPlane, isWaiting, requireMariaDB } from './cloud.ts';
-import { publicKeySecret, s3Credentials } from './containers.ts';
+import {
+  checkTestRestore,
+  describeObject,
+  getControlPlane,
+  isKeysOnly,
+  isWaiting,
+  listKeySecrets,
+  listServices,
+  requireMariaDB,
+  type DataKinds,
+} from './cloud.ts';
+import { backupKeys, s3Credentials } from './containers.ts';
 import { backupFields, keepField, minimalCommonSpec } from '../../openstack/backup/spec.ts';
-import { openStackOperator } from '../../openstack/operator.ts';
+import { Annotation, openStackOperator } from '../../openstack/operator.ts';
 import { defineEntry } from '../../engine/checkpoint-entry.ts';
+import { Builtin } from '../../../kube/object.ts';
 
 const spec = z.strictObject({
   schedule: cronScheduleField.describe('Times of the backups, as a cron expression in UTC, such as 0 2 * * *.'),
@@ -26,7 +37,7 @@ const spec = z.strictObject({
   keep: keepField
     .default(7)
     .describe(
-      'Number of verified backups to keep. The operator deletes an older backup only after it has verified a new one. Defaults to 7.',
+      'Number of verified backups to keep. The operator deletes an older backup only after it has verified a new one, or if a full volume has no room for the new one. Defaults to 7.',
     ),
   ...backupFields,
 });
@@ -60,6 +71,8 @@ const hasFailed = ({ status }: StoredResource): boolean => ['Retry', 'UserAction
 const isFailing = (backup: StoredResource): boolean =>
   hasFailed(backup) || Object.keys(backup.status?.machine?.attempts ?? {}).length > 0;
 
+const requireSupportedMariaDB = (scope: Scope) => checkTestRestore(scope) ?? requireMariaDB(scope);
+
 const isWaitingForBackup = (scope: Scope): boolean =>
   getControlPlane(scope)?.status?.workflows?.some(({ state }) => state === waitingForBackupState) === true;
 
@@ -81,7 +94,21 @@ function findDueBackup(scope: Scope, newest: string): string | undefined {
   return isDue ? suffixFor(time) : undefined;
 }
 
-export function defineBackupSchedule({ type }: KindDefinition): KindDefinition {
+/** The steps of a rotation change its Secret three times. After this delay, one backup usually covers all of them. */
+const keyBackupDelayMs = 5 * 60_000;
+
+/** Returns the name suffix of a backup of changed keys. The next backup of an external server is useless without them. */
+function findDueKeyBackup(scope: Scope, kinds: DataKinds, newest: string): string | undefined {
+  if (scope.cr.spec.suspend || !isKeysOnly(scope)) return undefined;
+  const times = listServices(scope, kinds)
+    .flatMap(listKeySecrets)
+    .map(({ name }) => scope.lookup.get(Builtin.Secret, { namespace: scope.namespace, name })?.metadata)
+    .map((metadata) => Date.parse(metadata?.annotations?.[Annotation.rotatedAt] ?? metadata?.creationTimestamp ?? ''));
+  const isDue = times.some((time) => time + keyBackupDelayMs <= scope.now && suffixFor(time) >= newest);
+  return isDue ? suffixFor(scope.now) : undefined;
+}
+
+export function defineBackupSchedule(kinds: DataKinds, { type }: KindDefinition): KindDefinition {
   /** Returns the backups of this schedule, newest first. */
   const listBackups = ({ lookup, cr }: Scope): StoredResource[] =>
     lookup
@@ -98,7 +125,7 @@ export function defineBackupSchedule({ type }: KindDefinition): KindDefinition {
     const expired = backups.filter(isCompleted)[backupSpec.keep];
     if (expired !== undefined)
       return buildDeleteAction(type, expired, 'Background', 'deleting the resource of a backup beyond spec.keep');
-    const due = findDueBackup(scope, newest);
+    const due = findDueBackup(scope, newest) ?? findDueKeyBackup(scope, kinds, newest);
     if (due === undefined) return undefined;
     const unfinished = backups.find((backup) => !isCompleted(backup));
     if (unfinished === undefined) {
@@ -112,7 +139,7 @@ export function defineBackupSchedule({ type }: KindDefinition): KindDefinition {
   };
 
   const observe = (scope: Scope): Observation => {
-    const mariadb = requireMariaDB(scope);
+    const mariadb = requireSupportedMariaDB(scope);
     if (isWaiting(mariadb)) return { ...mariadb.blocked, health: 'blocked', completed: false };
     const backups = listBackups(scope);
     const newest = [newestEntry.read(scope.checkpoint) ?? '', ...backups.map(suffixOf)].toSorted().at(-1) ?? '';
@@ -192,7 +219,7 @@ export function defineBackupSchedule({ type }: KindDefinition): KindDefinition {
         SecretsReady: {
           description: 'The Secrets with the public key and the storage credentials exist.',
           completeWhen: 'Secrets exist',
-          resources: [publicKeySecret<Spec>(), ...s3Credentials<Spec>()],
+          resources: [...backupKeys<Spec>(), ...s3Credentials<Spec>()],
         },
         Scheduled: {
           description: 'The control plane exists, and the operator creates a backup at each scheduled time.',

@@ -1,10 +1,11 @@
 /**
  * Stops the services of a control plane for a restore, and resumes them afterwards.
  *
- * The `restore` annotation holds the name of an OpenStackRestore. On the MariaDB resource and its retained objects, it
- * marks the data as incomplete, and keeps the database lock even if the restore or the control plane is deleted.
+ * The `restore` annotation is a request to all other resources not to use the data. It is also on the retained objects
+ * of the MariaDB, so that it outlives the restore and the control plane. The progress is in `dataPhaseEntry`.
  */
 
+import * as z from 'zod';
 import { Builtin, refOf, type KubeObject, type ResourceType } from '../../../kube/object.ts';
 import { KubernetesLabel, Label } from '../../engine/annotations.ts';
 import { getControllerRef } from '../../engine/ownership.ts';
@@ -19,6 +20,7 @@ import {
   getMariaDB,
   listPodsOf,
   listServices,
+  mariadbName,
   waitFor,
   type CloudService,
   type DataKinds,
@@ -28,8 +30,16 @@ import { annotate, type TaskProgress } from '../../resources/operation.ts';
 import { findPausingRestore, findRestoreOfData, getRetainedObjects } from '../../openstack/database/restore-state.ts';
 import { Annotation } from '../../openstack/operator.ts';
 import { isPodNodeDown } from '../../resources/workloads/daemon-set.ts';
+import { defineEntry } from '../../engine/checkpoint-entry.ts';
 
 type Scope = RenderContext<CommonSpec>;
+
+/** `Replacing` from the moment that the import may start. `Released` when the services have been resumed. */
+export const dataPhaseEntry = defineEntry('data-phase', 'resource', z.enum(['Replacing', 'Released']));
+
+export function isLockedByOtherRestore(scope: Scope): boolean {
+  return (findRestoreOfData(scope, mariadbName(scope)) ?? scope.name) !== scope.name;
+}
 
 /**
  * Pauses the services and scales their Deployments to zero, one request per call. Returns the next request, a reason to
@@ -55,9 +65,10 @@ export function markDataAsIncomplete(scope: Scope, kinds: DataKinds, mariadb: St
 /** Returns the next request that sets the annotation on the MariaDB and on its retained objects. Null removes it. */
 function markData(scope: Scope, kinds: DataKinds, mariadb: StoredResource, name: string | null): TaskProgress {
   const why = `${name === null ? 'unlocking' : 'locking'} the databases`;
+  const writeAhead = { entries: dataPhaseEntry.write(name === null ? 'Released' : 'Replacing') };
   const mark = (type: ResourceType, object: KubeObject | undefined) =>
     object && (object.metadata.annotations?.[Annotation.restore] ?? null) !== name
-      ? annotate(type, object, { [Annotation.restore]: name }, why)
+      ? { ...annotate(type, object, { [Annotation.restore]: name }, why), writeAhead }
       : undefined;
   const { secret, claim } = getRetainedObjects(scope, mariadb.metadata.name);
   // The MariaDB is last, because its change triggers a reconcile of the services.
@@ -146,7 +157,8 @@ export function restartComputes(scope: Scope, kinds: DataKinds, importedAt: stri
  */
 export function resumeServices(scope: Scope, kinds: DataKinds, importedAt: string): TaskProgress {
   const mariadb = getMariaDB(scope);
-  if (mariadb === undefined || findRestoreOfData(scope, mariadb.metadata.name) !== scope.name) return undefined;
+  if (mariadb === undefined || isLockedByOtherRestore(scope)) return undefined;
+  if (dataPhaseEntry.read(scope.checkpoint) === 'Released') return markData(scope, kinds, mariadb, null);
   const restart = restartPod(listPodsOf(scope, 'Memcached', componentName(scope, 'memcached')), importedAt);
   if (restart !== undefined) return restart;
   const paused = listServices(scope, kinds).find(({ live }) => findPausingRestore(scope, live) !== undefined);

@@ -132,6 +132,7 @@ describe('the rotation of the Barbican key encryption key', () => {
     expect(configuredKeys()).toEqual([second, original]);
     await failJobs(null);
     expect(await advanceUntil(() => hasFinished() && keys()['retired-kek'] === second)).toBe(true);
+    expect(keys()['retired-kek-1']).toBe(original);
     expect([...violations]).toEqual([]);
   });
 
@@ -157,6 +158,22 @@ describe('the rotation of the Barbican key encryption key', () => {
     expect(await advanceUntil(() => !('old-kek' in keys()) && hasFinished())).toBe(true);
     expect(succeededJobPods.size).toBe(2);
     expect(keys()).toEqual(rotated);
+  });
+
+  it('loses no retired key, and refuses a rotation when a backup has no room for another one', async () => {
+    const { cloud, keys, request, advanceUntil, hasFinished } = await startBarbican();
+    const names = [...Array.from({ length: 10 }, (_, index) => `retired-kek-${index + 1}`), 'retired-kek'];
+    await cloud.admin.mergePatch(Builtin.Secret, kekRef, {
+      data: Object.fromEntries(names.map((name) => [name, btoa(name)])),
+    });
+    const before = keys();
+    await request('1');
+    expect(await advanceUntil(() => 'retired-kek-11' in keys() && hasFinished())).toBe(true);
+    const after = keys();
+    expect(Object.values(after)).toEqual(expect.arrayContaining(Object.values(before)));
+    await request('2');
+    await cloud.clock.advance(minuteMs);
+    expect(keys()).toEqual(after);
   });
 
   it('reports KeyReplaced if the Secret from before the rotation is restored', async () => {

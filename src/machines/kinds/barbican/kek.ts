@@ -1,7 +1,10 @@
-/** Barbican's key encryption key (KEK). After a rotation, the previous key is `retired-kek`, which no Pod loads. */
+/**
+ * Barbican's key encryption key (KEK). The previous key is `retired-kek`, and earlier ones are `retired-kek-1` (the
+ * oldest), `retired-kek-2` and so on. No Pod loads them.
+ */
 
 import { asset } from '../../engine/asset.ts';
-import type { RenderContext } from '../../engine/render-context.ts';
+import type { CachedSecret, RenderContext } from '../../engine/render-context.ts';
 import type { IniSections } from '../../openstack/config/secret-encodings.ts';
 import { defineDataKey } from '../../openstack/credentials/data-key.ts';
 import type { BaseServiceSpec } from '../../openstack/service/define-service-kind.ts';
@@ -14,11 +17,30 @@ const keyDirectory = '/etc/barbican/keys';
  */
 export const projectKeysScript = asset(import.meta.url, 'scripts/project_keys.py');
 
+const listNumbers = ({ digests }: CachedSecret): number[] =>
+  Object.keys(digests)
+    .flatMap((entry) => /^retired-kek-(\d+)$/.exec(entry)?.[1] ?? [])
+    .map(Number)
+    .toSorted((a, b) => a - b);
+
+const listRetired = (live: CachedSecret): string[] =>
+  [...listNumbers(live).map((number) => `retired-kek-${number}`), 'retired-kek'].filter(
+    (entry) => entry in live.digests,
+  );
+
+function retire(live: CachedSecret): Record<string, string> {
+  // A user copies a retired key to `old-kek` after the import of an old dump.
+  if (listRetired(live).some((entry) => live.digests[entry] === live.digests['old-kek'])) return {};
+  const next = `retired-kek-${Math.max(0, ...listNumbers(live)) + 1}`;
+  return { ...('retired-kek' in live.digests && { [next]: 'retired-kek' }), 'retired-kek': 'old-kek' };
+}
+
 export const kek = defineDataKey({
   id: 'kek',
   label: 'key encryption key',
   keys: { kek: { generate: 'key', bytes: 32 } },
-  entries: { current: () => 'kek', new: 'new-kek', old: 'old-kek', retired: () => 'retired-kek' },
+  entries: { current: () => 'kek', new: 'new-kek', old: 'old-kek', retired: listRetired },
+  retire,
   job: { id: 'kek-rewrap', script: projectKeysScript, argument: keyDirectory, keyDirectory },
 });
 

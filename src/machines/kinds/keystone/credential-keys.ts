@@ -16,8 +16,6 @@ type Scope = RenderContext<BaseServiceSpec>;
 const id = 'credential-keys';
 export const credentialKeyDirectory = '/etc/keystone/credential-keys';
 const [newEntry, oldEntry] = [-1, -2];
-/** The key file of a backup has room for about 20 keys (`MAX_KEY_FILE_BYTES` in `archive.py`). */
-const maxRetiredKeys = 12;
 const rotationFile = 'key-rotation';
 /** Maps the mount path of the file from `keyRotationFiles` to its key in the `-config` Secret. */
 export const keyRotationMountedFiles = { [`/etc/keystone/${rotationFile}`]: rotationFile };
@@ -35,14 +33,13 @@ export const credentialKeys = defineDataKey({
     current: (live) => String(Math.max(0, ...listNumbers(live))),
     new: String(newEntry),
     old: String(oldEntry),
-    retired: (live) => String(Math.min(oldEntry, ...listNumbers(live)) - 1),
+    retired: (live) =>
+      listNumbers(live)
+        .filter((number) => number < oldEntry)
+        .toSorted((a, b) => b - a)
+        .map(String),
   },
-  findRefusal: (live) => {
-    const retired = listNumbers(live).filter((number) => number < oldEntry);
-    return retired.length < maxRetiredKeys
-      ? undefined
-      : `Secret/${live.metadata.name} has ${retired.length} retired keys, and a backup has no room for more. Save and remove the oldest one, '${Math.max(...retired)}', and request the rotation again`;
-  },
+  retire: (live) => ({ [Math.min(oldEntry, ...listNumbers(live)) - 1]: String(oldEntry) }),
   job: {
     id: 'key-rewrap',
     script: asset(import.meta.url, 'scripts/rewrap_credentials.py'),

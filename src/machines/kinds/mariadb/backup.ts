@@ -28,12 +28,13 @@ export const lastBackupEntry = defineEntry('last-backup', 'resource', z.string()
 
 /** Returns the time of the latest verified backup since this MariaDB was created. An earlier one may hold other data. */
 function findLatestBackup({ cr, name, lookup, checkpoint, now }: RenderContext<unknown>): string | undefined {
-  const resources: readonly StoredResource<{ controlPlaneRef: string }, { backupTime: string }>[] =
+  const resources: readonly StoredResource<{ controlPlaneRef: string }, { backupTime: string; keysOnly: boolean }>[] =
     lookup.namespaceResources();
   const times = resources
     .filter(({ kind, spec }) => kind === backupJob.kind && `${spec?.controlPlaneRef}-mariadb` === name)
     // An undo backup holds data that is about to be replaced. It must not start an upgrade that waits for a backup.
     .filter((backup) => getControllerRef(backup)?.kind !== 'OpenStackRestore')
+    .filter(({ status }) => status?.keysOnly !== true)
     .flatMap(({ status }) => status?.backupTime ?? [])
     .filter((time) => time >= (cr.metadata.creationTimestamp ?? ''));
   // A time in the future would hide all later backups.

@@ -1,5 +1,11 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { backupSpec, createBackupObjects, restoreSpec } from '../../../../test/support/backup-cloud.ts';
+import {
+  backupSpec,
+  confirmRestore,
+  createBackupObjects,
+  readRequest,
+  restoreSpec,
+} from '../../../../test/support/backup-cloud.ts';
 import { createTestCa } from '../../../../test/support/certificates.ts';
 import { launchedCommand } from '../../../../test/support/launched-command.ts';
 import {
@@ -232,18 +238,41 @@ describe('A control plane with an external database', () => {
     expect(jobArguments(`${name}-placement-db-create`)[2]).toBe('a_long_name_of_cloud_placement');
   });
 
-  it('refuses backups and restores', async () => {
-    const { admin, apply, cr, untilReason, until } = await start(controlPlane);
+  it('backs up each new key, and restores keys without an import', async () => {
+    const cluster = await start(controlPlane);
+    const { admin, apply, clock, cr, get, patch, typeOf, until, world } = cluster;
+    const readKeys = () => get(Builtin.Secret, `${name}-keystone-credential-keys`)?.data;
+    const lastID = () => cr('OpenStackBackupSchedule', 's')?.status?.['lastBackupID'];
     await createBackupObjects(admin);
-    await apply('OpenStackBackup', 'a', { ...backupSpec, controlPlaneRef: name });
-    await apply('OpenStackRestore', 'b', { ...restoreSpec, controlPlaneRef: name });
-    await apply('OpenStackBackupSchedule', 'c', { ...backupSpec, controlPlaneRef: name, schedule: '0 2 * * *' });
-    expect(await untilReason('OpenStackBackup', 'a', 'BackupUnsupported')).toContain('spec.mariadb.external');
-    await untilReason('OpenStackRestore', 'b', 'BackupUnsupported');
+    await apply('OpenStackBackupSchedule', 's', { ...backupSpec, controlPlaneRef: name, schedule: '0 0 1 7 *' });
+    await until(() => lastID() !== undefined);
+    const [backupID, original] = [String(lastID()), readKeys()];
+    const upload = `${backupID.slice(0, -9)}-upload`;
+    expect(readRequest(cluster, upload)).toMatchObject({ keysOnly: true });
+    expect(JSON.stringify(get(Builtin.Job, upload))).not.toContain('mariadb-config');
+
+    await patch('Keystone', `${name}-keystone`, {
+      metadata: { annotations: { [Annotation.rotate]: 'credential-keys=1' } },
+    });
+    await clock.advance(20 * 60_000);
+    expect(world.api.store.list(typeOf('OpenStackBackup'))).toHaveLength(2);
+    expect(readKeys()).not.toEqual(original);
+    expect(conditionOf(cr('OpenStackControlPlane', name), 'BackedUp')?.reason).toBe('NoBackupRecorded');
+
+    await apply('OpenStackRestore', 'r', { ...restoreSpec, controlPlaneRef: name, backupID });
+    await confirmRestore(admin, typeOf('OpenStackRestore'), { namespace, name: 'r' });
+    await until(() => isReady(cr('OpenStackRestore', 'r')));
+    expect([readKeys(), get(Builtin.Job, 'r-import')]).toEqual([original, undefined]);
+  });
+
+  it('refuses a test restore, because its backups have no dump', async () => {
+    const { admin, apply, untilReason } = await start(controlPlane);
+    const tested = { ...backupSpec, controlPlaneRef: name, testRestore: true };
+    await createBackupObjects(admin);
+    await apply('OpenStackBackup', 'a', tested);
+    await apply('OpenStackBackupSchedule', 'c', { ...tested, schedule: '0 2 * * *' });
+    expect(await untilReason('OpenStackBackup', 'a', 'BackupUnsupported')).toContain('spec.testRestore');
     await untilReason('OpenStackBackupSchedule', 'c', 'BackupUnsupported');
-    await until(() =>
-      [cr('OpenStackBackup', 'a'), cr('OpenStackRestore', 'b')].every((each) => each?.status?.state === 'Failed'),
-    );
   });
 
   it('starts an upgrade when a backup of the server is recorded', async () => {

@@ -61,3 +61,9 @@ export function parseReleases(text: string): Readonly<Record<string, string>> {
 /** Returns the different releases in a map from `parseReleases`, oldest first. */
 export const listReleases = (releases: Readonly<Record<string, string>>): string[] =>
   [...new Set(Object.values(releases))].toSorted();
+
+/** Returns true until a restore has failed or has imported its backup. No client may delete that backup before. */
+export function isReadingBackup({ status }: StoredResource): boolean {
+  const isImported = status?.conditions?.some((each) => each.type === 'Imported' && each.status === 'True');
+  return status?.state !== 'Failed' && !isImported;
+}

@@ -85,13 +85,13 @@ export const keepField = z.int().min(1).max(200);
 export const backupFields = {
   ...commonFields,
   publicKeySecretName: secretNameField().describe(
-    'Name of a Secret whose key public.pem holds the RSA public key that encrypts the backup. Keep the private key outside the cluster.',
+    'Name of a Secret whose key public.pem holds the RSA public key that encrypts the backup, and whose key authenticationKey authenticates it. Derive both from the private key. Keep the private key outside the cluster.',
   ),
   testRestore: z
     .boolean()
     .default(false)
     .describe(
-      'Whether to load the dump into a scratch MariaDB server before it is uploaded. Requires ephemeral storage for the restored data. Defaults to false.',
+      'Whether to load the dump into a scratch MariaDB server before it is uploaded. Requires ephemeral storage for the restored data. Not supported with an external database. Defaults to false.',
     ),
 };
 

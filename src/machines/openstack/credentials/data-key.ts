@@ -48,10 +48,11 @@ interface DataKeyOptions {
     readonly current: (live: CachedSecret | undefined) => string;
     readonly new: string;
     readonly old: string;
-    readonly retired: (live: CachedSecret) => string;
+    /** The retired keys, oldest first. */
+    readonly retired: (live: CachedSecret) => readonly string[];
   };
-  /** Returns why a rotation must not start. The request then only causes a warning Event. */
-  readonly findRefusal?: (live: CachedSecret) => string | undefined;
+  /** Returns the copies that retire the old key, as a map from the target entry to the source entry. */
+  readonly retire: (live: CachedSecret) => Readonly<Record<string, string>>;
   /**
    * The Job that re-encrypts the data. It mounts the Secret at `keyDirectory`, and runs the Python source `script` with
    * `argument` and the service's `--config-file` arguments.
@@ -72,7 +73,7 @@ export function defineDataKey(options: DataKeyOptions) {
     rotate: {
       target: options.id,
       stagedKeys: { [options.entries.new]: { generate: 'key', bytes: 32 } },
-      noEffectReason: (_, live) => options.findRefusal?.(live),
+      noEffectReason: (_, live) => findRefusal(options, live),
     },
   });
   return {
@@ -81,6 +82,17 @@ export function defineDataKey(options: DataKeyOptions) {
     withRotation: <S extends Spec>(steps: Steps<S>, container: BaseContainer<S>) =>
       withRotation(options, secret, steps, container),
   };
+}
+
+/** The key file of a backup has room for this many of Keystone and of Barbican (`MAX_OUTPUT_BYTES` in `archive.py`). */
+export const maxRetiredKeys = 12;
+
+/** Only the user knows which dumps still need a retired key, so the operator never deletes one. */
+function findRefusal({ entries }: DataKeyOptions, live: CachedSecret): string | undefined {
+  const retired = entries.retired(live);
+  return retired.length < maxRetiredKeys
+    ? undefined
+    : `Secret/${live.metadata.name} has ${retired.length} retired keys, and a backup has no room for more. Save and remove the oldest one, '${retired[0]}', and request the rotation again`;
 }
 
 /** The last result of `listActiveEntries`, and the time of the Secret's last rotation at that moment. */
@@ -197,7 +209,8 @@ function nextTransition(scope: Scope, options: DataKeyOptions, live: CachedSecre
   const none: SecretGenerator = { generate: 'none' };
   if (hasOldKey(scope, options)) {
     const why = `retiring the old ${label}, because the new key decrypts all data`;
-    return rotateAction(scope, live, { [entries.retired(live)]: copyOf(entries.old), [entries.old]: none }, why);
+    const copies = Object.entries(options.retire(live)).map(([target, source]) => [target, copyOf(source)] as const);
+    return rotateAction(scope, live, { ...Object.fromEntries(copies), [entries.old]: none }, why);
   }
   const why = `activating the new ${label}, because every API Pod has loaded it`;
   const keys = { [current]: copyOf(entries.new), [entries.old]: copyOf(current), [entries.new]: none };

@@ -35,5 +35,5 @@ export function lastBackupTime(
 /** Returns how to take and record a backup of an external server, or undefined if the operator runs the server. */
 export function describeExternalBackup(mariadb: KubeObject | undefined): string | undefined {
   if (externalServerOf(mariadb) === undefined) return undefined;
-  return `Back up the external server with its own tools, and then set the annotation ${Annotation.backedUpAt} on MariaDB/${mariadb?.metadata.name} to the time of that backup`;
+  return `Back up the external server with its own tools, and then set the annotation ${Annotation.backedUpAt} on MariaDB/${mariadb?.metadata.name} to the time of that backup. An OpenStackBackup covers only the encryption keys`;
 }

@@ -35,7 +35,7 @@ export const externalServerField = z
   })
   .optional()
   .describe(
-    'Existing server (MariaDB 10.11 or later, or MySQL 8.4 or later) that stores the databases. If set, the operator runs no database server and takes no backups. The image and the Pod settings then apply to the Pods that check and prepare the server. Cannot be added to or removed from an existing resource.',
+    'Existing server (MariaDB 10.11 or later, or MySQL 8.4 or later) that stores the databases. If set, the operator runs no database server and backs up only keys. The image and the Pod settings then apply to the Pods that check and prepare the server. Cannot be added to or removed from an existing resource.',
   );
 
 export type ExternalServer = NonNullable<z.output<typeof externalServerField>>;

@@ -47,7 +47,7 @@ export const databaseRunbook: Readonly<Record<string, RunbookEntry>> = {
   BackupUnsupported: {
     requiresUserAction: true,
     description:
-      'The operator neither backs up nor restores an external database server. Delete this resource. Use the backup tools of the server, and also back up the Secrets of the namespace, which contain the encryption keys.',
+      'The backup of a cloud with an external database contains only the encryption keys, so there is no dump to test. Remove `spec.testRestore`.',
     commands: [describeResourceCommand],
     docsPage,
   },

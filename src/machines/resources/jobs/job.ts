@@ -84,6 +84,8 @@ interface JobOptions<Spec> {
   readonly isMigration?: true;
   /** For a run-once operation: the number of failed runs after which the operation fails. Defaults to no limit. */
   readonly maxAttempts?: number;
+  /** For a run-once operation, whose Jobs would accumulate. By default, a finished Job stays. */
+  readonly ttlSecondsAfterFinished?: number;
 }
 
 /**
@@ -537,6 +539,7 @@ function buildJobManifest<Spec>(
     },
     spec: {
       backoffLimit: 0,
+      ...(options.ttlSecondsAfterFinished && { ttlSecondsAfterFinished: options.ttlSecondsAfterFinished }),
       completions: 1,
       parallelism: isCleanup(scope) ? 0 : 1,
       podReplacementPolicy: 'Failed',

@@ -311,7 +311,7 @@ const stalls: Readonly<Record<ConditionName, readonly OperationName[]>> = {
   ),
   'a lost compute node': [],
   'a lost control node': [...serviceChanges, 'key rotation', 'restore', 'infrastructure upgrade'],
-  'a broken node agent': ['credential rotation', 'restore'],
+  'a broken node agent': ['credential rotation'],
   'a crashing Barbican': [...serviceChanges, 'key rotation', 'restore', 'database CA rollover'],
   'a rolled-back migration': [],
   'a broken network agent': [],

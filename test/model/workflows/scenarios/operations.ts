@@ -62,6 +62,13 @@ export const backup = inCloud({
   verify: (cluster) => expectState(cluster.cr('OpenStackBackup'), 'Succeeded'),
 });
 
+/** The check of a restore waits for an upload that can delete backups. Only the lock makes it wait for this one. */
+export const backupWithoutRetention: CloudChange = {
+  ...backup,
+  title: 'backup without retention',
+  start: (cluster) => cluster.create('OpenStackBackup', 'b', backupSpec),
+};
+
 export const schedule = inCloud({
   kind: 'OpenStackBackupSchedule',
   workflow: 'Schedule',

@@ -1,13 +1,14 @@
 """Stores, verifies, prunes, lists and reads encrypted backups. docs/reference/backup-format.md describes the format.
 
-Usage: archive.py upload|verify|prune|list|check|download
+Usage: archive.py upload|verify|prune|delete|list|check|download
 
 $BACKUP is the JSON description of the backup. $STORAGE is the JSON form of `spec.storage.s3`, or `{"path": ...}`.
 $SECRETS has the directories `encryption` and `s3`. $WORK holds the plain dump. `verify` and `check` write their result
-to $OUTPUT.
+to $OUTPUT. A backup with `keysOnly` has no dump, and reads the mounted Secrets in $KEYS.
 """
 
 import base64
+import errno
 import hashlib
 import hmac
 import io
@@ -17,25 +18,31 @@ import shutil
 import sys
 import zlib
 from collections.abc import Iterator
-from contextlib import closing
+from contextlib import closing, suppress
+from datetime import datetime, timedelta
 from pathlib import Path
 from typing import Any
 from urllib.parse import quote
 
-from cryptography.exceptions import InvalidTag
+from cryptography.exceptions import InvalidSignature, InvalidTag
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import padding, rsa
 from cryptography.hazmat.primitives.ciphers.aead import ChaCha20Poly1305
 from cryptography.hazmat.primitives.kdf.hkdf import HKDF
 
 FORMAT = 2
-# The names of the dump and of the key file.
-FILES = ("databases.sql.gz.age", "keys.json.age")
+DUMP_FILE, KEY_FILE = "databases.sql.gz.age", "keys.json.age"
 # The manifest has the second name until the backup is verified.
 MANIFEST, UNVERIFIED = "manifest.json", "unverified.json"
 CHUNK_BYTES, AGE_CHUNK_BYTES, TAG_BYTES = 1 << 20, 1 << 16, 16
-# `check` returns the key file in base64, in a termination message of at most 4 KiB.
-MAX_KEY_FILE_BYTES = 2500
+# `check` returns the key file in a termination message.
+MAX_OUTPUT_BYTES = 4096
+# The signature of this text is the authentication key (ADR 104).
+AUTHENTICATION_TEXT = b"openstack-operator backup authentication"
+# The undo backups of this many restores are kept, and so are all younger ones.
+UNDO_RESTORES, UNDO_AGE = 3, timedelta(days=30)
+# The maximum of `spec.timeout`.
+MAX_UPLOAD_TIME = timedelta(hours=48)
 AGE_VERSION = b"age-encryption.org/v1"
 
 backup = json.loads(os.environ["BACKUP"])
@@ -60,6 +67,10 @@ class VolumeStorage:
             file.flush()
             os.fsync(file.fileno())
         path.with_name("partial").replace(path)
+
+    def rename(self, name: str, target: str) -> None:
+        """Also works on a full volume."""
+        (self.root / name).replace(self.root / target)
 
     def delete(self, name: str) -> None:
         path = self.root / name
@@ -102,6 +113,10 @@ class S3Storage:
 
     def write(self, name: str, source: Any) -> None:
         self.client.upload_fileobj(source, self.bucket, self.prefix + name)
+
+    def rename(self, name: str, target: str) -> None:
+        write_json(target, read_json(name))
+        self.delete(name)
 
     def delete(self, name: str) -> None:
         self.client.delete_object(Bucket=self.bucket, Key=self.prefix + name)
@@ -188,10 +203,22 @@ def checksum(source: Any) -> tuple[str, int]:
     return digest.hexdigest(), size
 
 
+def serialize_without(manifest: Any, *omitted: str) -> bytes:
+    fields = {name: value for name, value in manifest.items() if name not in omitted}
+    return json.dumps(fields, sort_keys=True, separators=(",", ":")).encode()
+
+
 def manifest_digest(manifest: Any) -> str:
     """The key file contains this digest, so it must not cover the checksum of the key file."""
-    fields = {name: value for name, value in manifest.items() if name != "sha256"}
-    return hashlib.sha256(json.dumps(fields, sort_keys=True, separators=(",", ":")).encode()).hexdigest()
+    return hashlib.sha256(serialize_without(manifest, "sha256", "hmacSHA256")).hexdigest()
+
+
+def manifest_hmac(manifest: Any, key: bytes) -> str:
+    return hmac.digest(key, serialize_without(manifest, "hmacSHA256"), "sha256").hex()
+
+
+def list_files(manifest: Any) -> list[str]:
+    return [KEY_FILE] if manifest.get("keysOnly") else [DUMP_FILE, KEY_FILE]
 
 
 def write_json(name: str, value: Any) -> None:
@@ -211,7 +238,7 @@ def read_manifests(names: set[str], file: str) -> list[Any]:
             manifest = read_json(name) if name.endswith("/" + file) else {}
             if name == f"{manifest['id']}/{file}" and manifest["controlPlane"] == backup["controlPlane"]:
                 found.append((manifest["createdAt"], name, manifest))
-        except (ValueError, KeyError, TypeError):
+        except (ValueError, KeyError, TypeError, FileNotFoundError):
             continue
     return [manifest for *_, manifest in sorted(found)]
 
@@ -219,7 +246,7 @@ def read_manifests(names: set[str], file: str) -> list[Any]:
 def verify_checksums(manifest: Any, names: set[str]) -> int:
     """Returns the size of the stored files in bytes."""
     total = 0
-    for file in FILES:
+    for file in list_files(manifest):
         name = f"{manifest['id']}/{file}"
         if name not in names:
             sys.exit(f"The backup is incomplete, because {name} is missing.")
@@ -242,48 +269,95 @@ def write_encrypted(file: str, source: Any, public_key: Any) -> tuple[str, int]:
         return checksum(encrypted)
 
 
-def upload() -> None:
+def format_check_result(manifest: Any, key_file: bytes) -> str:
+    keys = base64.b64encode(key_file).decode()
+    return f"backup {manifest['id']} {format_releases(manifest)} {keys} {manifest['createdAt']} {manifest['writer']}"
+
+
+def read_upload_keys() -> tuple[Any, bytes]:
+    """Returns the public key and the authentication key. A mismatch must not stay unnoticed until a restore."""
     try:
         public_key = serialization.load_pem_public_key((secrets / "encryption/public.pem").read_bytes())
     except ValueError:
         public_key = None
     if not isinstance(public_key, rsa.RSAPublicKey) or not 2048 <= public_key.key_size <= 4096:
         sys.exit("public.pem must be an RSA public key with 2048 to 4096 bits.")
-    if f"{backup['id']}/{MANIFEST}" in storage.list():
-        return
+    try:
+        key = base64.b64decode((secrets / "encryption/authenticationKey").read_bytes())
+        public_key.verify(key, AUTHENTICATION_TEXT, padding.PKCS1v15(), hashes.SHA256())
+    except (ValueError, InvalidSignature):
+        sys.exit("authenticationKey does not match public.pem. Create it as docs/operate/backup.md describes.")
+    return public_key, key
+
+
+def read_secret(directory: Path) -> dict[str, str]:
+    # The kubelet updates a mounted Secret by replacing this link. Its target holds one version of all entries.
+    if (directory / "..data").exists():
+        directory = (directory / "..data").resolve()
+    return {key.name: key.read_text() for key in directory.iterdir()}
+
+
+def encrypt_dump(manifest: Any, public_key: Any) -> str:
+    """Adds the description of the dump to the manifest. Returns the digest of the plain dump."""
     revisions: dict[str, list[str]] = {}
     for database, revision in (line.split() for line in (work / "revisions").read_text().splitlines() if line):
         revisions.setdefault(database, []).append(revision)
-    dump_file, key_file = FILES
+    manifest.update(cloudID=(work / "cloud-id").read_text().strip(), schemaRevisions=revisions)
     with (work / "databases.sql.gz").open("rb") as dump:
-        plain_checksum, _ = checksum(dump)
+        manifest["sha256"][DUMP_FILE], manifest["dumpBytes"] = write_encrypted(DUMP_FILE, dump, public_key)
         dump.seek(0)
-        dump_checksum, dump_size = write_encrypted(dump_file, dump, public_key)
-    manifest = {
+        return checksum(dump)[0]
+
+
+def upload() -> None:
+    public_key, authentication_key = read_upload_keys()
+    if f"{backup['id']}/{MANIFEST}" in storage.list():
+        return
+    manifest: dict[str, Any] = {
         "format": FORMAT,
         **{field: backup[field] for field in ("id", "controlPlane", "writer", "series", "releases", "createdAt")},
-        "cloudID": (work / "cloud-id").read_text().strip(),
-        "dumpBytes": dump_size,
-        "schemaRevisions": revisions,
-        **({"partlyMigrated": backup["partlyMigrated"]} if backup.get("partlyMigrated") else {}),
+        **{field: backup[field] for field in ("partlyMigrated", "keysOnly") if backup.get(field)},
         "publicKeySHA256": fingerprint(public_key),
+        "sha256": {},
     }
-    # The key file authenticates the other files. The digest of the plain dump cannot be computed from the stored files,
-    # so not even the public key allows a client to combine this dump with another key file.
-    keys = {
-        "secrets": {each.name: {key.name: key.read_text() for key in each.iterdir()} for each in work.glob("keys/*")},
-        "manifestSHA256": manifest_digest(manifest),
-        "dumpSHA256": plain_checksum,
-    }
-    key_checksum, key_size = write_encrypted(key_file, io.BytesIO(json.dumps(keys).encode()), public_key)
-    if key_size > MAX_KEY_FILE_BYTES:
-        sys.exit("The encryption keys are too large to restore. Move some services to another MariaDB.")
-    manifest["sha256"] = {dump_file: dump_checksum, key_file: key_checksum}
-    # Written first, so that `prune` can identify an interrupted upload.
-    write_json(f"{backup['id']}/{UNVERIFIED}", manifest)
-    for file in FILES:
-        with (work / file).open("rb") as encrypted:
-            storage.write(f"{backup['id']}/{file}", encrypted)
+    directory = Path(os.environ["KEYS"]) if backup.get("keysOnly") else work / "keys"
+    keys: dict[str, Any] = {"secrets": {each.name: read_secret(each) for each in directory.iterdir()}}
+    # These digests bind the files together even if the HMAC is removed. The stored files do not reveal the digest of
+    # the plain dump.
+    if not backup.get("keysOnly"):
+        keys["dumpSHA256"] = encrypt_dump(manifest, public_key)
+    keys["manifestSHA256"] = manifest_digest(manifest)
+    manifest["sha256"][KEY_FILE], _ = write_encrypted(KEY_FILE, io.BytesIO(serialize_without(keys)), public_key)
+    if len(format_check_result(manifest, (work / KEY_FILE).read_bytes())) > MAX_OUTPUT_BYTES:
+        sys.exit(
+            "The encryption keys are too large to restore. Save and remove the oldest retired keys, "
+            "or move some services to another MariaDB."
+        )
+    manifest["hmacSHA256"] = manifest_hmac(manifest, authentication_key)
+    delete_backup(backup["id"])
+    delete_failed_uploads(manifest)
+    while not try_to_store(manifest):
+        # The new backup is not verified yet, so at least one other must stay.
+        expired = list_expired(manifest, max(backup["keep"] - 1, 1)) if backup.get("keep") else []
+        if not expired:
+            sys.exit("The backup volume is full. Expand it, lower spec.keep, or run: kubectl openstack backup delete")
+        delete_backup(expired[0]["id"])
+
+
+def try_to_store(manifest: Any) -> bool:
+    """Returns False, and leaves no file behind, if the volume is full."""
+    try:
+        # Written first, so that a later backup can identify an interrupted upload.
+        write_json(f"{manifest['id']}/{UNVERIFIED}", manifest)
+        for file in list_files(manifest):
+            with (work / file).open("rb") as encrypted:
+                storage.write(f"{manifest['id']}/{file}", encrypted)
+    except OSError as error:
+        if error.errno not in (errno.ENOSPC, errno.EDQUOT):
+            raise
+        delete_backup(manifest["id"])
+        return False
+    return True
 
 
 def verify() -> None:
@@ -291,37 +365,78 @@ def verify() -> None:
     manifest = read_json(unverified if unverified in names else f"{backup['id']}/{MANIFEST}")
     size = verify_checksums(manifest, names)
     if unverified in names:
-        write_json(f"{backup['id']}/{MANIFEST}", manifest)
-        storage.delete(unverified)
+        storage.rename(unverified, f"{backup['id']}/{MANIFEST}")
     Path(os.environ["OUTPUT"]).write_text(f"verified {size} {format_releases(manifest)}")
 
 
-def prune() -> None:
-    """Deletes old backups of the same writer, series and cloud. Fails unless this backup is verified."""
+def delete_backup(backup_id: str) -> None:
     names = storage.list()
-    own = read_json(f"{backup['id']}/{MANIFEST}")
-
-    def list_older(file: str) -> list[Any]:
-        return [
-            other
-            for other in read_manifests(names, file)
-            if all(field in other and other[field] == own.get(field) for field in ("writer", "series", "cloudID"))
-            and other["createdAt"] < own["createdAt"]
-        ]
-
-    verified = list_older(MANIFEST)
-    # The private key of a new public key may be lost or wrong, so the newest backup of each key stays.
-    newest_by_key = {each.get("publicKeySHA256"): each for each in [*verified, own]}
-    kept = {each["id"] for each in [*verified[::-1][: backup["keep"] - 1], *newest_by_key.values()]}
-    for backup_id in {each["id"] for each in [*verified, *list_older(UNVERIFIED)]} - kept:
-        if f"{backup_id}/{MANIFEST}" in names:
-            # An interrupted deletion must leave an unverified backup, which the next run deletes.
-            write_json(f"{backup_id}/{UNVERIFIED}", read_json(f"{backup_id}/{MANIFEST}"))
-            names.add(f"{backup_id}/{UNVERIFIED}")
-        for name in (f"{backup_id}/{file}" for file in (MANIFEST, *FILES, "partial", UNVERIFIED)):
-            if name in names:
+    # An interrupted deletion must leave an unverified backup, which a later run deletes.
+    if f"{backup_id}/{MANIFEST}" in names:
+        storage.rename(f"{backup_id}/{MANIFEST}", f"{backup_id}/{UNVERIFIED}")
+        names.add(f"{backup_id}/{UNVERIFIED}")
+        print("Deleting backup", backup_id)
+    for name in (f"{backup_id}/{file}" for file in (DUMP_FILE, KEY_FILE, "partial", UNVERIFIED)):
+        if name in names:
+            # Another backup can delete the same failed upload.
+            with suppress(FileNotFoundError):
                 storage.delete(name)
-        print("Deleted backup", backup_id)
+
+
+def list_older(own: Any, file: str, *fields: str) -> list[Any]:
+    """Returns the earlier manifests that have the same writer and `fields` as `own`, oldest first."""
+    return [
+        other
+        for other in read_manifests(storage.list(), file)
+        if all(other.get(field) == own.get(field) for field in ("writer", *fields))
+        and other["createdAt"] < own["createdAt"]
+    ]
+
+
+def is_older_by(other: Any, own: Any, age: timedelta) -> bool:
+    return bool(other["createdAt"] < (datetime.fromisoformat(own["createdAt"][:19]) - age).isoformat())
+
+
+def delete_failed_uploads(own: Any) -> None:
+    """The backups of one series never overlap, but a recent upload of another series can still be running."""
+    for other in list_older(own, UNVERIFIED):
+        has_ended = other.get("series") == own["series"] or is_older_by(other, own, MAX_UPLOAD_TIME)
+        if has_ended and f"{other['id']}/{MANIFEST}" not in storage.list():
+            delete_backup(other["id"])
+
+
+def omit_newest_of_each_key(candidates: list[Any], manifests: list[Any]) -> list[Any]:
+    """The private key of a new public key may be lost or wrong, so the newest backup of each key stays."""
+    newest = {each.get("publicKeySHA256"): each["id"] for each in manifests}
+    return [each for each in candidates if each["id"] not in newest.values()]
+
+
+def list_expired(own: Any, keep: int, is_verified: bool = False) -> list[Any]:
+    """Returns the verified backups of the same series and cloud, without the newest `keep`, oldest first."""
+    series = list_older(own, MANIFEST, "series", "cloudID") + ([own] if is_verified else [])
+    return omit_newest_of_each_key(series[:-keep], series)
+
+
+def list_expired_undo_backups(own: Any) -> list[Any]:
+    manifests = [*list_older(own, MANIFEST), own]
+    undo = [each for each in manifests if each.get("series", "").startswith("OpenStackRestore/")]
+    kept = list(dict.fromkeys(each["series"] for each in reversed(undo)))[:UNDO_RESTORES]
+    expired = [each for each in undo if each["series"] not in kept and is_older_by(each, own, UNDO_AGE)]
+    return omit_newest_of_each_key(expired, manifests)
+
+
+def prune() -> None:
+    """Deletes the expired backups of this writer, except for `restoredID`. Fails unless this backup is verified."""
+    own = read_json(f"{backup['id']}/{MANIFEST}")
+    expired = list_expired(own, backup["keep"], is_verified=True) if backup.get("keep") else []
+    for each in expired + list_expired_undo_backups(own):
+        if each["id"] != backup.get("restoredID"):
+            delete_backup(each["id"])
+    delete_failed_uploads(own)
+
+
+def delete() -> None:
+    delete_backup(find_manifest(storage.list())["id"])
 
 
 def list_backups() -> None:
@@ -330,9 +445,7 @@ def list_backups() -> None:
         print(json.dumps(manifest))
 
 
-def read_backup(output: Any) -> tuple[Any, bytes]:
-    """Authenticates the requested backup and writes its dump to `output`. Returns the manifest and the key file."""
-    names = storage.list()
+def find_manifest(names: set[str]) -> Any:
     manifests = read_manifests(names, MANIFEST)
     manifest = next((each for each in manifests if each["id"] == backup.get("id")), None)
     if manifest is None:
@@ -341,21 +454,25 @@ def read_backup(output: Any) -> tuple[Any, bytes]:
             f"The storage has no verified backup {backup.get('id')} of a control plane named {backup['controlPlane']}. "
             f"Check spec.storage, spec.controlPlaneRef and spec.backupID. Its newest backups are: {newest}."
         )
-    if manifest["format"] != FORMAT:
-        sys.exit(f"Backup {manifest['id']} has an unknown format. Restore it with the operator version that wrote it.")
-    try:
-        private_key = serialization.load_pem_private_key((secrets / "encryption/private.pem").read_bytes(), None)
-    except (ValueError, TypeError):
-        sys.exit("private.pem must be a private key without a passphrase.")
-    if fingerprint(private_key.public_key()) != manifest["publicKeySHA256"]:
-        sys.exit(f"Backup {manifest['id']} was encrypted for another key. Store the matching key as private.pem.")
-    verify_checksums(manifest, names)
-    dump_file, key_file = (f"{manifest['id']}/{file}" for file in FILES)
-    with storage.read(key_file) as source:
-        encrypted_keys = read_exactly(source, CHUNK_BYTES)
-    keys = json.loads(b"".join(decrypt(io.BytesIO(encrypted_keys), private_key)))
+    return manifest
+
+
+def authenticate(manifest: Any, private_key: Any) -> None:
+    if "hmacSHA256" in manifest:
+        key = private_key.sign(AUTHENTICATION_TEXT, padding.PKCS1v15(), hashes.SHA256())
+        if not hmac.compare_digest(str(manifest["hmacSHA256"]).encode(), manifest_hmac(manifest, key).encode()):
+            sys.exit(f"Backup {manifest['id']} was modified or forged, because its HMAC is wrong. Restore another one.")
+    elif not backup.get("allowUnauthenticated"):
+        sys.exit(
+            f"Backup {manifest['id']} is not authenticated, so it could be forged. If version 0.2.0 wrote it and you "
+            "trust the storage, create a restore with spec.allowUnauthenticated or --allow-unauthenticated."
+        )
+
+
+def read_dump(name: str, private_key: Any, output: Any) -> str:
+    """Returns the digest of the plain dump."""
     digest, inflater = hashlib.sha256(), zlib.decompressobj(wbits=31)
-    with storage.read(dump_file) as source:
+    with storage.read(name) as source:
         for chunk in decrypt(source, private_key):
             digest.update(chunk)
             output.write(chunk)
@@ -365,8 +482,34 @@ def read_backup(output: Any) -> tuple[Any, bytes]:
     inflater.flush()
     if not inflater.eof:
         sys.exit("The backup is corrupt, because its dump is truncated. Restore another backup.")
-    expected = (manifest_digest(manifest), digest.hexdigest())
-    if (keys["manifestSHA256"], keys["dumpSHA256"]) != expected:
+    return digest.hexdigest()
+
+
+def read_backup(output: Any) -> tuple[Any, bytes]:
+    """Authenticates the requested backup and writes its dump to `output`. Returns the manifest and the key file."""
+    names = storage.list()
+    manifest = find_manifest(names)
+    if manifest.get("keysOnly", False) != backup.get("keysOnly", False):
+        contents, relation = ("only keys", "with") if manifest.get("keysOnly") else ("databases", "without")
+        sys.exit(f"The backup contains {contents}. Restore it into a control plane {relation} spec.mariadb.external.")
+    if manifest["format"] != FORMAT:
+        sys.exit(f"Backup {manifest['id']} has an unknown format. Restore it with the operator version that wrote it.")
+    try:
+        private_key = serialization.load_pem_private_key((secrets / "encryption/private.pem").read_bytes(), None)
+    except (ValueError, TypeError):
+        sys.exit("private.pem must be a private key without a passphrase.")
+    if fingerprint(private_key.public_key()) != manifest["publicKeySHA256"]:
+        sys.exit(f"Backup {manifest['id']} was encrypted for another key. Store the matching key as private.pem.")
+    authenticate(manifest, private_key)
+    verify_checksums(manifest, names)
+    with storage.read(f"{manifest['id']}/{KEY_FILE}") as source:
+        encrypted_keys = read_exactly(source, CHUNK_BYTES)
+    # The storage can return other bytes for a second read. The key file in turn has the digest of the dump.
+    if hashlib.sha256(encrypted_keys).hexdigest() != manifest["sha256"][KEY_FILE]:
+        sys.exit("The backup was replaced in the storage while it was read. Restore another backup.")
+    keys = json.loads(b"".join(decrypt(io.BytesIO(encrypted_keys), private_key)))
+    digest = None if manifest.get("keysOnly") else read_dump(f"{manifest['id']}/{DUMP_FILE}", private_key, output)
+    if (keys["manifestSHA256"], keys.get("dumpSHA256")) != (manifest_digest(manifest), digest):
         sys.exit("The backup was modified, because its files do not belong together. Restore another backup.")
     return manifest, encrypted_keys
 
@@ -374,9 +517,7 @@ def read_backup(output: Any) -> tuple[Any, bytes]:
 def check() -> None:
     with open(os.devnull, "wb") as output:
         manifest, keys = read_backup(output)
-    writer = manifest["writer"]
-    fields = [manifest["id"], format_releases(manifest), base64.b64encode(keys).decode(), manifest["createdAt"], writer]
-    Path(os.environ["OUTPUT"]).write_text(" ".join(["backup", *fields]))
+    Path(os.environ["OUTPUT"]).write_text(format_check_result(manifest, keys))
 
 
 def download() -> None:
@@ -391,7 +532,7 @@ try:
     location = json.loads(os.environ["STORAGE"])
     storage = VolumeStorage(**location) if "path" in location else S3Storage(**location)
     commands = {"upload": upload, "verify": verify, "prune": prune, "list": list_backups, "check": check}
-    {**commands, "download": download}[sys.argv[1]]()
+    {**commands, "download": download, "delete": delete}[sys.argv[1]]()
 except Exception as error:
     # The status quotes the end of the log, so a traceback would hide the cause.
     sys.exit(f"{type(error).__name__}: {error}")
