@@ -39,6 +39,8 @@ const ClusterRole: ResourceType = {
   namespaced: false,
 };
 
+export const fieldManager = 'quickstart';
+
 export const isOwned = ({ live }: InstallationObject): boolean => live?.labels?.[quickstartLabel] !== undefined;
 export const isCrd = ({ type }: InstallationObject): boolean => type === Builtin.CustomResourceDefinition;
 export const nameOf = ({ desired }: InstallationObject): string => `${desired.kind}/${desired.metadata.name}`;

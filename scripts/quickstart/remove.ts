@@ -7,10 +7,13 @@ import { formatResourceKey } from '../../src/diagnosis/keys.ts';
 import type { KubeClient } from '../../src/kube/client.ts';
 import { ignoreApiError } from '../../src/kube/errors.ts';
 import { Builtin, refOf } from '../../src/kube/object.ts';
+import type { StoredResource } from '../../src/machines/engine/status/stored-status.ts';
 import { kinds } from '../../src/machines/index.ts';
 import { openStackOperator } from '../../src/machines/openstack/operator.ts';
 import {
+  fieldManager,
   formatObjects,
+  isCrd,
   isOwned,
   nameOf,
   readInstallation,
@@ -31,6 +34,9 @@ export async function removeInstallation(client: KubeClient, flags: CommonFlags)
   }
   const guide = 'docs/installation/uninstall.md';
   await requireNoOperator(client, guide);
+  const evidence = await findPermanentUse(client, namespace, objects);
+  if (evidence !== undefined)
+    throw new Error(`${evidence}. The cloud may be in use, so this command made no changes. Follow ${guide} instead.`);
   console.log(`This command deletes:\n${formatObjects(owned)}`);
   console.log("Warning: The namespaces are deleted with the cloud's data and all objects that you added to them.");
   await requireConfirmation({ prompt }, flags.yes, `Delete these objects in the context ${flags.context}?`);
@@ -52,6 +58,27 @@ export async function removeInstallation(client: KubeClient, flags: CommonFlags)
   await deleteObjects(client, remaining.toReversed(), flags);
   console.log('The quickstart is removed.');
   return 0;
+}
+
+/** The labels remain if the trial becomes a permanent cloud, whose operator may be uninstalled only temporarily. */
+async function findPermanentUse(
+  client: KubeClient,
+  namespace: string,
+  objects: readonly InstallationObject[],
+): Promise<string | undefined> {
+  const installer = objects
+    .filter(isCrd)
+    .flatMap(({ live }) => live?.managedFields ?? [])
+    .find(
+      ({ manager, fieldsV1 = {} }) =>
+        manager !== fieldManager && /"f:spec"|last-applied-configuration/.test(JSON.stringify(fieldsV1)),
+    );
+  if (installer !== undefined) return `The CRDs were also installed with ${installer.manager}`;
+  for (const { cr } of await listCustomResources(client, kinds, namespace)) {
+    const { spec }: StoredResource<{ virtType: string }> = cr;
+    if (cr.kind === 'Nova' && spec?.virtType !== 'fake') return `Nova/${cr.metadata.name} uses real compute nodes`;
+  }
+  return undefined;
 }
 
 /** Deletes the objects and waits until they no longer exist. Calls `unblock` while it waits. */

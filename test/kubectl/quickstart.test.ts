@@ -123,6 +123,16 @@ it('refuses both commands if the operator is installed, even without replicas', 
   kubectl('delete deployment operator -n openstack');
 });
 
+it('does not remove a cloud that has become permanent while no operator is installed', async () => {
+  kubectl('apply --server-side --force-conflicts --field-manager=helm -f crds/memcacheds.yaml');
+  await expectRefusal(remove, 'installed with helm');
+  kubectl('patch -f crds/memcacheds.yaml --type=merge -p {"metadata":{"managedFields":[{}]}}');
+  const nova = 'sed /virtType/d samples/nova.yaml | kubectl create -n trial -f -';
+  expect(await start(nova).result).toMatchObject({ code: 0 });
+  await expectRefusal(remove, 'Nova/nova uses real compute nodes');
+  kubectl('delete -n trial nova/nova');
+});
+
 it('removes nothing without a confirmation', () => expectRefusal(() => remove(''), '--yes'));
 
 it('keeps the finalizers of other controllers, and refuses to deploy during the removal', async () => {
