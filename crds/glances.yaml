@@ -868,6 +868,7 @@ spec:
                       - rpc-reply-polling
                       - uwsgi-signals
                       - glance-stage-proxy
+                      - glance-foreign-images
                 housekeeping:
                   description: If set, a scheduled Job permanently removes the database rows of deleted objects. In a control plane, omitted fields default to its spec.housekeeping.
                   type: object

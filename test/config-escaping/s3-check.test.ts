@@ -6,9 +6,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { s3CheckScript } from '../../src/machines/kinds/glance/s3.ts';
+import { patchScript } from '../../src/machines/openstack/patches/load.ts';
 import { storeInUseExitCode } from '../../src/machines/openstack/service/store-owner.ts';
 import { defaultRelease } from '../../src/machines/openstack/upgrade/releases.ts';
 import { pythonPathForRelease } from './package-options.ts';
+import { runSubprocess } from './subprocess.ts';
 
 const address = '127.0.0.48';
 const controlServer = (action: string) =>
@@ -55,6 +57,32 @@ it('uses the bucket of another installation only after a takeover', async () => 
   };
   expect([await check('original'), await check('copy'), await check('original')]).toEqual([0, storeInUseExitCode, 0]);
   expect([await check('copy', 'original'), await check('original')]).toEqual([0, storeInUseExitCode]);
+});
+
+it('does not let a Glance with another bucket delete an image that its restored database lists', async () => {
+  const program = `import io, glance_store as stores
+from glance.common import config, store_utils
+from oslo_config.cfg import CONF
+CONF.set_override("enabled_backends", {"s3": "s3"})
+stores.register_store_opts(CONF)
+CONF([])
+CONF.set_override("default_backend", "s3", "glance_store")
+${patchScript(['glance-foreign-images'])}
+def use(bucket):
+    options = dict(host="http://${address}:8333", access_key="test-access-key", secret_key="test-secret-key", bucket_url_format="path", bucket=bucket)
+    for name, value in options.items():
+        CONF.set_override("s3_store_" + name, value, "s3")
+    stores.create_multi_stores(CONF)
+use("images")
+url = stores.add_with_multihash(CONF, "image", io.BytesIO(b"data"), 4, "s3", "sha512")[0]
+for bucket in ("backups", "images"):
+    use(bucket)
+    store_utils.safe_delete_from_backend(None, "image", {"url": url, "metadata": {"store": "s3"}})
+    print(stores.get_size_from_uri_and_backend(url, "s3"))`;
+  const env = { AWS_REQUEST_CHECKSUM_CALCULATION: 'when_required' };
+  const { stdout, stderr } = await runSubprocess([pythonPathForRelease(defaultRelease), '-c', program], '', env);
+  expect(stdout, stderr).toBe('4\n');
+  expect(stderr).toContain('NotFound: Image image not found');
 });
 
 it.each([

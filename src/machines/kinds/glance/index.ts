@@ -66,9 +66,11 @@ export const glance = defineOpenStackService({
     healthPath: '/healthcheck',
     hasLongTransfers: true,
     preload: (spec) =>
-      spec.httpProxy === undefined
-        ? importPreload(spec)
-        : patchScript(['glance-http-proxy']) + (importPreload(spec) ?? ''),
+      [
+        spec.httpProxy && patchScript(['glance-http-proxy']),
+        (spec.rbd ?? spec.s3) && patchScript(['glance-foreign-images']),
+        importPreload(spec),
+      ].join('') || undefined,
     mountedFiles: storeMountedFiles,
     container: (scope, defaults) => {
       const env = { ...defaults.env, ...s3ApiEnv(scope), ...importEnv(scope, port) };

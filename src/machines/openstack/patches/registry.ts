@@ -151,6 +151,15 @@ const patches = {
     onFailure: 'skip',
     source: asset(import.meta.url, 'scripts/proxy_to_stage_host.py'),
   },
+  'glance-foreign-images': {
+    kinds: ['Glance'],
+    releases: ['2025.1', reviewed],
+    reason:
+      'Glance deletes image data in the pool or bucket that its database names, even if another one is configured. A restored copy of a cloud would delete the images of the original.',
+    targets: ['glance_store._drivers.rbd:Store.delete', 'glance_store._drivers.s3:Store.delete'],
+    onFailure: 'exit',
+    source: asset(import.meta.url, 'scripts/keep_foreign_images.py'),
+  },
   'alembic-database-url': {
     kinds: ['Designate', 'Keystone'],
     releases: ['2025.1', reviewed],
