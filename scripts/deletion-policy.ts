@@ -1,25 +1,58 @@
+import { buildAdmissionPolicy } from '../src/codegen/admission-policy.ts';
 import { Builtin } from '../src/kube/object.ts';
 import type { KindDefinition } from '../src/machines/engine/kind.ts';
 import type { ComponentSection } from '../src/machines/kinds/control-plane/spec.ts';
-import { Annotation, deletionPolicyName as name } from '../src/machines/openstack/operator.ts';
+import { nova } from '../src/machines/kinds/nova/index.ts';
+import { Annotation, deletionPolicyName } from '../src/machines/openstack/operator.ts';
 
-/**
- * Builds a ValidatingAdmissionPolicy and its binding. They reject the deletion of a control plane with real compute
- * nodes, and of its namespace, PVCs and irreplaceable Secrets (ADR 100). The API server evaluates the policy once for
- * each control plane in the namespace of the request.
- */
-export function buildDeletionAdmissionPolicy(
-  { type, operator }: KindDefinition,
+/** A kind whose resources stand for a cloud. The strings are CEL expressions, which can read `variables.cloud`. */
+interface CloudKind {
+  readonly kind: KindDefinition;
+  readonly needsProtection: string;
+  /** The custom resources whose data is protected with the cloud. */
+  readonly members: readonly { readonly kind: KindDefinition; readonly name: string; readonly exists?: string }[];
+}
+
+const spec = 'variables.cloud.spec';
+
+/** Builds the policies that protect a control plane, and a Nova without one, if they have real compute nodes (ADR 100). */
+export function buildDeletionAdmissionPolicies(
+  controlPlane: KindDefinition,
   components: readonly ComponentSection[],
 ): readonly object[] {
-  /** Returns a CEL list of the terms of all components that the control plane deploys. */
-  const listForComponents = (getTerms: (component: ComponentSection) => readonly string[]): string =>
-    components
-      .flatMap((component) => {
-        const terms = getTerms(component);
+  return [
+    ...buildDeletionPolicy(deletionPolicyName, {
+      kind: controlPlane,
+      needsProtection: `${spec}.?nova.?virtType.orValue('') != 'fake'`,
+      members: components.map(({ kind, id, section, isOptional }) => ({
+        kind,
+        name: `variables.name + '-${id}'`,
+        ...(isOptional && { exists: `has(${spec}.${section})` }),
+      })),
+    }),
+    ...buildDeletionPolicy(`nova-protection.${nova.type.group}`, {
+      kind: nova,
+      needsProtection: `${spec}.virtType != 'fake' && !variables.cloud.metadata.?ownerReferences.orValue([]).exists(owner, owner.kind == '${controlPlane.type.kind}')`,
+      members: components
+        .filter(({ id }) => `${id}Ref` in nova.declaration.spec.shape)
+        .map(({ kind, id }) => ({ kind, name: `string(${spec}.${id}Ref)`, exists: `has(${spec}.${id}Ref)` })),
+    }),
+  ];
+}
+
+/**
+ * Rejects the deletion of a cloud, and of its namespace, PVCs and irreplaceable Secrets. The API server evaluates the
+ * policy once for each cloud in the namespace of the request.
+ */
+function buildDeletionPolicy(name: string, { kind: { type, operator }, needsProtection, members }: CloudKind) {
+  /** Returns a CEL list of the terms of all members that exist. */
+  const listForMembers = (getTerms: (kind: KindDefinition, member: string) => readonly string[]): string =>
+    members
+      .flatMap((member) => {
+        const terms = getTerms(member.kind, member.name);
         const list = `[${terms.join(', ')}]`;
         if (terms.length === 0) return [];
-        return component.isOptional ? `(has(variables.cloud.spec.${component.section}) ? ${list} : [])` : list;
+        return member.exists === undefined ? list : `(${member.exists} ? ${list} : [])`;
       })
       .join('\n+ ');
   const isProtected = (object: string): string =>
@@ -34,16 +67,14 @@ export function buildDeletionAdmissionPolicy(
     // `params` comes from a cache, which can lack an annotation that was just added.
     cloud: `variables.resource == '${type.plural}' ? variables.target : dyn(params)`,
     name: 'string(variables.cloud.metadata.name)',
-    isLocked: `variables.cloud.spec.?nova.?virtType.orValue('') != 'fake' && ${isProtected('variables.cloud')}`,
-    volumeOwners: listForComponents(({ kind, id }) =>
+    isLocked: `${needsProtection} && ${isProtected('variables.cloud')}`,
+    volumeOwners: listForMembers((kind, member) =>
       kind.managedResources.some((managed) => managed.type === Builtin.PersistentVolumeClaim)
-        ? [`'${kind.type.kind}/' + variables.name + '-${id}'`]
+        ? [`'${kind.type.kind}/' + ${member}`]
         : [],
     ),
-    keySecrets: listForComponents(({ kind, id }) =>
-      kind.managedResources.flatMap((managed) =>
-        managed.isIrreplaceable ? `variables.name + '-${id}-${managed.id}'` : [],
-      ),
+    keySecrets: listForMembers((kind, member) =>
+      kind.managedResources.flatMap((managed) => (managed.isIrreplaceable ? `${member} + '-${managed.id}'` : [])),
     ),
     isData:
       "variables.resource == 'secrets' ? variables.target.metadata.name in variables.keySecrets\n" +
@@ -80,43 +111,29 @@ export function buildDeletionAdmissionPolicy(
     operations: ['DELETE'],
     resources,
   });
-  const apiVersion = 'admissionregistration.k8s.io/v1';
-  return [
+  return buildAdmissionPolicy(
+    name,
     {
-      apiVersion,
-      kind: 'ValidatingAdmissionPolicy',
-      metadata: { name },
-      spec: {
-        // With `Fail`, a missing CRD would block the deletion of every namespace, Secret and PVC in the cluster.
-        failurePolicy: 'Ignore',
-        paramKind: { apiVersion: `${type.group}/${type.version}`, kind: type.kind },
-        matchConstraints: {
-          resourceRules: [
-            deletionsOf(type.group, [type.plural]),
-            deletionsOf('', ['namespaces', 'persistentvolumeclaims', 'secrets']),
-          ],
-        },
-        matchConditions: [
-          {
-            name: 'is-not-operator',
-            expression:
-              `!(request.userInfo.username.matches('^system:serviceaccount:[^:]+:[^:]*${operator.name}[^:]*$')\n` +
-              `&& authorizer.group('${type.group}').resource('keystones').subresource('status').namespace(request.namespace).check('update').allowed())`,
-          },
+      // With `Fail`, a missing CRD would block the deletion of every namespace, Secret and PVC in the cluster.
+      failurePolicy: 'Ignore',
+      paramKind: { apiVersion: `${type.group}/${type.version}`, kind: type.kind },
+      matchConstraints: {
+        resourceRules: [
+          deletionsOf(type.group, [type.plural]),
+          deletionsOf('', ['namespaces', 'persistentvolumeclaims', 'secrets']),
         ],
-        variables: Object.entries(variables).map(([key, expression]) => ({ name: key, expression })),
-        validations,
       },
+      matchConditions: [
+        {
+          name: 'is-not-operator',
+          expression:
+            `!(request.userInfo.username.matches('^system:serviceaccount:[^:]+:[^:]*${operator.name}[^:]*$')\n` +
+            `&& authorizer.group('${type.group}').resource('keystones').subresource('status').namespace(request.namespace).check('update').allowed())`,
+        },
+      ],
+      variables: Object.entries(variables).map(([key, expression]) => ({ name: key, expression })),
+      validations,
     },
-    {
-      apiVersion,
-      kind: 'ValidatingAdmissionPolicyBinding',
-      metadata: { name },
-      spec: {
-        policyName: name,
-        paramRef: { selector: {}, parameterNotFoundAction: 'Allow' },
-        validationActions: ['Deny'],
-      },
-    },
-  ];
+    { paramRef: { selector: {}, parameterNotFoundAction: 'Allow' } },
+  );
 }

@@ -12,7 +12,7 @@ import { sandboxFlagGroups } from '../src/sandbox-flags.ts';
 import { renderAnnotationReference } from './annotation-reference.ts';
 import { renderPatchReference } from './patch-reference.ts';
 import { updateAccountPolicy } from '../src/codegen/account-policy.ts';
-import { buildDeletionAdmissionPolicy } from './deletion-policy.ts';
+import { buildDeletionAdmissionPolicies } from './deletion-policy.ts';
 import { listComponentSections } from '../src/machines/kinds/control-plane/components.ts';
 import { isOpenStackService } from '../src/machines/openstack/service/service-descriptor.ts';
 import { buildSecretAdmissionPolicy } from '../src/codegen/secret-policy.ts';
@@ -103,7 +103,10 @@ files.set(
 const accountPolicyPath = 'config/policy/account.yaml';
 files.set(accountPolicyPath, updateAccountPolicy(readFileSync(accountPolicyPath, 'utf8'), namespaced));
 const components = listComponentSections(kinds.filter(isOpenStackService));
-files.set('config/admission/deletion.yaml', toYaml(...buildDeletionAdmissionPolicy(openStackControlPlane, components)));
+files.set(
+  'config/admission/deletion.yaml',
+  toYaml(...buildDeletionAdmissionPolicies(openStackControlPlane, components)),
+);
 files.set('config/admission/secrets.yaml', toYaml(...buildSecretAdmissionPolicy(kinds)));
 files.set(
   'config/admission/images.yaml',

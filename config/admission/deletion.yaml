@@ -53,11 +53,11 @@ spec:
         + ['Nova/' + variables.name + '-nova']
     - name: keySecrets
       expression: |-
-        [variables.name + '-mariadb-root-password']
-        + [variables.name + '-rabbitmq-credentials']
-        + [variables.name + '-keystone-admin-password', variables.name + '-keystone-credential-keys']
-        + (has(variables.cloud.spec.barbican) ? [variables.name + '-barbican-kek'] : [])
-        + (has(variables.cloud.spec.heat) ? [variables.name + '-heat-encryption-key'] : [])
+        [variables.name + '-mariadb' + '-root-password']
+        + [variables.name + '-rabbitmq' + '-credentials']
+        + [variables.name + '-keystone' + '-admin-password', variables.name + '-keystone' + '-credential-keys']
+        + (has(variables.cloud.spec.barbican) ? [variables.name + '-barbican' + '-kek'] : [])
+        + (has(variables.cloud.spec.heat) ? [variables.name + '-heat' + '-encryption-key'] : [])
     - name: isData
       expression: |-
         variables.resource == 'secrets' ? variables.target.metadata.name in variables.keySecrets
@@ -78,6 +78,87 @@ metadata:
   name: deletion-protection.openstack.k8s.io
 spec:
   policyName: deletion-protection.openstack.k8s.io
+  paramRef:
+    selector: {}
+    parameterNotFoundAction: Allow
+  validationActions:
+    - Deny
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: nova-protection.openstack.k8s.io
+spec:
+  failurePolicy: Ignore
+  paramKind:
+    apiVersion: openstack.k8s.io/v1alpha1
+    kind: Nova
+  matchConstraints:
+    resourceRules:
+      - apiGroups:
+          - openstack.k8s.io
+        apiVersions:
+          - "*"
+        operations:
+          - DELETE
+        resources:
+          - novas
+      - apiGroups:
+          - ""
+        apiVersions:
+          - "*"
+        operations:
+          - DELETE
+        resources:
+          - namespaces
+          - persistentvolumeclaims
+          - secrets
+  matchConditions:
+    - name: is-not-operator
+      expression: |-
+        !(request.userInfo.username.matches('^system:serviceaccount:[^:]+:[^:]*openstack-operator[^:]*$')
+        && authorizer.group('openstack.k8s.io').resource('keystones').subresource('status').namespace(request.namespace).check('update').allowed())
+  variables:
+    - name: resource
+      expression: request.resource.resource
+    - name: target
+      expression: dyn(oldObject)
+    - name: cloud
+      expression: "variables.resource == 'novas' ? variables.target : dyn(params)"
+    - name: name
+      expression: string(variables.cloud.metadata.name)
+    - name: isLocked
+      expression: variables.cloud.spec.virtType != 'fake' && !variables.cloud.metadata.?ownerReferences.orValue([]).exists(owner, owner.kind == 'OpenStackControlPlane') && !has(variables.cloud.metadata.deletionTimestamp) && variables.cloud.metadata.?annotations['openstack.k8s.io/allow-deletion'].orValue('') != variables.cloud.metadata.uid
+    - name: volumeOwners
+      expression: |-
+        (has(variables.cloud.spec.mariadbRef) ? ['MariaDB/' + string(variables.cloud.spec.mariadbRef)] : [])
+        + (has(variables.cloud.spec.rabbitmqRef) ? ['RabbitMQ/' + string(variables.cloud.spec.rabbitmqRef)] : [])
+        + (has(variables.cloud.spec.glanceRef) ? ['Glance/' + string(variables.cloud.spec.glanceRef)] : [])
+    - name: keySecrets
+      expression: |-
+        (has(variables.cloud.spec.mariadbRef) ? [string(variables.cloud.spec.mariadbRef) + '-root-password'] : [])
+        + (has(variables.cloud.spec.rabbitmqRef) ? [string(variables.cloud.spec.rabbitmqRef) + '-credentials'] : [])
+        + (has(variables.cloud.spec.keystoneRef) ? [string(variables.cloud.spec.keystoneRef) + '-admin-password', string(variables.cloud.spec.keystoneRef) + '-credential-keys'] : [])
+    - name: isData
+      expression: |-
+        variables.resource == 'secrets' ? variables.target.metadata.name in variables.keySecrets
+        : variables.resource == 'persistentvolumeclaims' && variables.target.metadata.?annotations['openstack.k8s.io/owner'].orValue('') in variables.volumeOwners
+    - name: isTerminating
+      expression: "variables.resource == 'namespaces' ? has(variables.target.metadata.deletionTimestamp) : namespaceObject.status.phase == 'Terminating'"
+  validations:
+    - expression: "!(variables.resource in ['namespaces', 'novas'] && variables.isLocked) || variables.isTerminating"
+      messageExpression: "'Nova/' + variables.name + ' is protected from deletion, because its instances would lose their network. To review and delete the cloud, run: kubectl openstack teardown -n ' + variables.cloud.metadata.namespace + '. To only unlock it, run: ' + 'kubectl annotate --overwrite -n ' + variables.cloud.metadata.namespace + ' ' + 'nova' + '/' + variables.cloud.metadata.name + ' openstack.k8s.io/allow-deletion=' + variables.cloud.metadata.uid"
+      reason: Forbidden
+    - expression: "!(variables.isData && variables.isLocked && !has(variables.target.metadata.deletionTimestamp) && variables.target.metadata.?annotations['openstack.k8s.io/allow-deletion'].orValue('') != variables.target.metadata.uid) || variables.isTerminating"
+      messageExpression: "'this object is protected from deletion, because it holds data or keys of ' + 'Nova/' + variables.name + '. To allow the deletion of only this object, run: ' + 'kubectl annotate --overwrite -n ' + variables.cloud.metadata.namespace + ' ' + variables.resource + '/' + variables.target.metadata.name + ' openstack.k8s.io/allow-deletion=' + variables.target.metadata.uid"
+      reason: Forbidden
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: nova-protection.openstack.k8s.io
+spec:
+  policyName: nova-protection.openstack.k8s.io
   paramRef:
     selector: {}
     parameterNotFoundAction: Allow

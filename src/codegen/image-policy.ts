@@ -1,6 +1,7 @@
 import type { V1JSONSchemaProps } from '@kubernetes/client-node';
 import type { Wire } from '../kube/object.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
+import { buildAdmissionPolicy } from './admission-policy.ts';
 import { buildCrdSchema } from './crd.ts';
 import { getOperatorOf } from '../machines/engine/operator-definition.ts';
 
@@ -16,44 +17,27 @@ export function buildImageAdmissionPolicy(kinds: readonly KindDefinition[], imag
   const fields = [
     ...new Set(kinds.flatMap((kind) => imageFields(buildCrdSchema(kind).properties?.['spec'] ?? {}, 'spec'))),
   ].sort();
-  const apiVersion = 'admissionregistration.k8s.io/v1';
-  return [
-    {
-      apiVersion,
-      kind: 'ValidatingAdmissionPolicy',
-      metadata: { name },
-      spec: {
-        matchConstraints: {
-          resourceRules: [
-            {
-              apiGroups: [group],
-              apiVersions: ['*'],
-              operations: ['CREATE', 'UPDATE'],
-              resources: kinds.map(({ type }) => type.plural).sort(),
-            },
-          ],
+  return buildAdmissionPolicy(name, {
+    matchConstraints: {
+      resourceRules: [
+        {
+          apiGroups: [group],
+          apiVersions: ['*'],
+          operations: ['CREATE', 'UPDATE'],
+          resources: kinds.map(({ type }) => type.plural).sort(),
         },
-        variables: [
-          // config/kustomization.yaml inserts the operator's list of allowed images between the single quotes of this
-          // CEL string.
-          { name: 'list', expression: `'${images}'` },
-          { name: 'allowed', expression: allowedPrefixesExpression },
-          { name: 'images', expression: imagesExpression(fields) },
-          { name: 'refused', expression: rejectedFieldsExpression },
-        ],
-        validations: [{ expression: 'variables.refused.size() == 0', messageExpression: rejectionMessageExpression }],
-      },
+      ],
     },
-    {
-      apiVersion,
-      kind: 'ValidatingAdmissionPolicyBinding',
-      metadata: { name },
-      spec: {
-        policyName: name,
-        validationActions: ['Deny'],
-      },
-    },
-  ];
+    variables: [
+      // config/kustomization.yaml inserts the operator's list of allowed images between the single quotes of this
+      // CEL string.
+      { name: 'list', expression: `'${images}'` },
+      { name: 'allowed', expression: allowedPrefixesExpression },
+      { name: 'images', expression: imagesExpression(fields) },
+      { name: 'refused', expression: rejectedFieldsExpression },
+    ],
+    validations: [{ expression: 'variables.refused.size() == 0', messageExpression: rejectionMessageExpression }],
+  });
 }
 
 const allowedPrefixesExpression = "variables.list.split(',').map(prefix, prefix.trim()).filter(prefix, prefix != '')";

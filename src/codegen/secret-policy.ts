@@ -2,10 +2,14 @@ import type { V1JSONSchemaProps } from '@kubernetes/client-node';
 import type { Wire } from '../kube/object.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
 import { getOperatorOf } from '../machines/engine/operator-definition.ts';
+import { buildAdmissionPolicy } from './admission-policy.ts';
 import { buildCrdSchema } from './crd.ts';
 
 /** Matches the path of a string that names a Secret, such as `spec.database.secretName` or `spec.ldap[].caSecretName`. */
 const secretFieldPattern = /secret(Name|Ref)?s?(\[\])?(\.name)?$/i;
+
+/** Matches the fields beside a `secretName` that determine which server receives the Secret. */
+const destinationFieldPattern = /^(urls?|endpoint|host|port|issuer|\w+URL)$/;
 
 /**
  * The number of new references that one request can have checked by name. An authorization check costs 350,000 of the
@@ -14,11 +18,13 @@ const secretFieldPattern = /secret(Name|Ref)?s?(\[\])?(\.name)?$/i;
  */
 const maxCheckedReferences = 20;
 
-const secrets = "authorizer.group('').resource('secrets').namespace(request.namespace)";
+const authorizerFor = (resource: string) => `authorizer.group('').resource('${resource}').namespace(request.namespace)`;
+const secrets = authorizerFor('secrets');
 
 /**
  * Builds a ValidatingAdmissionPolicy and its binding. They reject a custom resource that sets a field to a Secret that
- * the requesting user may not read. References that the request does not change are not checked.
+ * the requesting user may not read, or that changes the address beside such a reference. Unchanged references are not
+ * checked. `spec.storage.claimName` needs permission to change that PVC.
  */
 export function buildSecretAdmissionPolicy(kinds: readonly KindDefinition[]): readonly object[] {
   const { group } = getOperatorOf(kinds);
@@ -29,7 +35,7 @@ export function buildSecretAdmissionPolicy(kinds: readonly KindDefinition[]): re
     ),
   );
   const variables = [
-    // Two lists of `FIELD=NAME`, for the new and the old object.
+    // Two lists of `FIELD=NAME[=DESTINATION]`, for the new and the old object.
     {
       name: 'references',
       expression: `[dyn(object), dyn(oldObject)].map(it, (it == null || !has(it.spec) ? '' :\n${referencesByKind.join(' +\n')}\n).split(' '))`,
@@ -38,6 +44,10 @@ export function buildSecretAdmissionPolicy(kinds: readonly KindDefinition[]): re
       name: 'added',
       expression:
         "variables.references[0].filter(it, it != '' && !(it in variables.references[1])).map(it, it.split('='))",
+    },
+    {
+      name: 'claims',
+      expression: "[dyn(object), dyn(oldObject)].map(it, it == null ? '' : it.?spec.?storage.?claimName.orValue(''))",
     },
     // Message expressions cannot use the authorizer, so they must not depend on this variable.
     {
@@ -50,7 +60,7 @@ export function buildSecretAdmissionPolicy(kinds: readonly KindDefinition[]): re
       const reference = `variables.added[${index}]`;
       return {
         expression: `variables.countToCheck <= ${index} || ${secrets}.name(${reference}[1]).check('get').allowed()`,
-        messageExpression: `${reference}[0] + ' must name a Secret that you can read. Ask an administrator for permission to get Secret/' + ${reference}[1]`,
+        messageExpression: `${reference}[0] + ' must name a Secret that you can read, also if only the address of its server changes. Ask an administrator for permission to get Secret/' + ${reference}[1]`,
         reason: 'Forbidden',
       };
     }),
@@ -59,25 +69,22 @@ export function buildSecretAdmissionPolicy(kinds: readonly KindDefinition[]): re
       message: `spec must not gain more than ${maxCheckedReferences} Secret references at once, unless you can read all Secrets in the namespace. Split the change`,
       reason: 'Forbidden',
     },
+    {
+      expression: `variables.claims[0] == '' || variables.claims[0] == variables.claims[1] || ${authorizerFor('persistentvolumeclaims')}.name(variables.claims[0]).check('patch').allowed()`,
+      messageExpression:
+        "'spec.storage.claimName must name a PVC that you can change. Ask an administrator for permission to patch PersistentVolumeClaim/' + string(variables.claims[0])",
+      reason: 'Forbidden',
+    },
   ];
   const resourceRules = [
     { apiGroups: [group], apiVersions: ['*'], operations: ['CREATE', 'UPDATE'], resources: ['*'] },
   ];
-  const apiVersion = 'admissionregistration.k8s.io/v1';
-  return [
-    {
-      apiVersion,
-      kind: 'ValidatingAdmissionPolicy',
-      metadata: { name },
-      spec: { failurePolicy: 'Fail', matchConstraints: { resourceRules }, variables, validations },
-    },
-    {
-      apiVersion,
-      kind: 'ValidatingAdmissionPolicyBinding',
-      metadata: { name },
-      spec: { policyName: name, validationActions: ['Deny'] },
-    },
-  ];
+  return buildAdmissionPolicy(name, {
+    failurePolicy: 'Fail',
+    matchConstraints: { resourceRules },
+    variables,
+    validations,
+  });
 }
 
 /**
@@ -95,8 +102,21 @@ function buildReferenceTerms(schema: Wire<V1JSONSchemaProps>, value: string, pat
   }
   const terms = Object.entries(schema.properties ?? {}).flatMap(([key, property]) =>
     buildReferenceTerms(property, `${value}.${key}`, `${path}.${key}`).map(
-      (term) => `(has(${value}.${key}) ? ${term} : '')`,
+      (term) =>
+        `(has(${value}.${key}) ? ${term}${key === 'secretName' ? buildDestinationTerms(schema, value) : ''} : '')`,
     ),
   );
   return terms.length === 0 ? [] : [terms.join(' +\n')];
+}
+
+/** Returns CEL terms that append `=VALUE` for each destination field of `value`. They add no space. */
+function buildDestinationTerms({ properties = {} }: Wire<V1JSONSchemaProps>, value: string): string {
+  return Object.entries(properties)
+    .filter(([key]) => destinationFieldPattern.test(key))
+    .map(([key, { type }]) => {
+      const field = `${value}.${key}`;
+      const text = type === 'array' ? `${field}.join(',')` : `string(${field})`;
+      return ` + '=' + (has(${field}) ? ${text}.replace(' ', '%20') : '')`;
+    })
+    .join('');
 }

@@ -341,6 +341,7 @@ describe('a user who can edit custom resources and read one Secret', () => {
     const rules = [
       { apiGroups: ['openstack.k8s.io'], resources: ['*'], verbs: ['create', 'patch'] },
       { apiGroups: [''], resources: ['secrets'], resourceNames: ['readable'], verbs: ['get'] },
+      { apiGroups: [''], resources: ['persistentvolumeclaims'], resourceNames: ['writable'], verbs: ['patch'] },
     ];
     applyAll(...roleWithBinding(plain, editor, rules, { kind: 'User', name: editor }));
     await vi.waitFor(async () => expect(await create(editor, cloud({}))).toBe('allowed'), propagation);
@@ -366,6 +367,44 @@ describe('a user who can edit custom resources and read one Secret', () => {
     expect(await patch({ replicas: 2 })).toBe('allowed');
     expect(await patch({ database: { secretName: 'third' } })).toContain('Secret/third');
     expect(await patch({ ldap: [ldap('of-another', 0)] })).toContain('Secret/of-another');
+  });
+
+  it('cannot send the Secret of another user to another server', async () => {
+    const [secretName, url, other] = ['of-another', 'https://a.example.org', 'https://b.example.org'];
+    const directory = ldap(secretName, 0);
+    onTestFinished(() => void kubectl('delete', '-n', plain, 'oscp/a'));
+    applyAll(
+      cloud({
+        nova: { virtType: 'fake' },
+        httpProxy: { url: 'http://a.example.org:3128', secretName },
+        mariadb: { external: { host: 'a.example.org', user: 'a', secretName, caSecretName: secretName } },
+        glance: { s3: { endpoint: url, bucket: 'images', secretName } },
+        keystone: { ldap: [directory] },
+      }),
+    );
+    const path = `${collectionPath('OpenStackControlPlane', plain)}/a`;
+    for (const spec of [
+      { httpProxy: { url: 'http://b.example.org:3128' } },
+      { mariadb: { external: { host: 'b.example.org' } } },
+      { mariadb: { external: { port: 3307 } } },
+      { glance: { s3: { endpoint: other } } },
+      { keystone: { ldap: [{ ...directory, urls: [...directory.urls, 'ldaps://b.example.org'] }] } },
+    ]) {
+      expect(await dryRun(editor, 'PATCH', path, { spec })).toMatch(/Secret\/of-another$/);
+      expect(await dryRun(admin, 'PATCH', path, { spec })).toBe('allowed');
+    }
+    for (const s3 of [{ region: 'other' }, { endpoint: other, secretName: 'readable' }])
+      expect(await dryRun(editor, 'PATCH', path, { spec: { glance: { s3 } } })).toBe('allowed');
+  });
+
+  it('cannot write backups to the PVC of another user, but can keep that reference', async () => {
+    const spec = { controlPlaneRef: 'a', publicKeySecretName: 'readable', schedule: '0 2 * * *' };
+    const schedule = (claimName: string) => resource('OpenStackBackupSchedule', { ...spec, storage: { claimName } });
+    expect(await create(editor, schedule('of-another'))).toContain('PersistentVolumeClaim/of-another');
+    expect(await create(editor, schedule('writable'))).toBe('allowed');
+    applyAll(schedule('of-another'));
+    const path = `${collectionPath('OpenStackBackupSchedule', plain)}/a`;
+    expect(await dryRun(editor, 'PATCH', path, { spec: { suspend: true } })).toBe('allowed');
   });
 
   it('can add 20 references at once, but no unchecked one after them', async () => {
@@ -466,6 +505,31 @@ describe('the deletion protection', () => {
     for (const target of [cloud, key]) expect(await remove(target)).toContain(denial);
   });
 
+  it('covers a Nova without a control plane, with the data of its dependencies', async () => {
+    const name = `standalone-${process.pid}`;
+    const place = (target: KubeObject) => ({ ...target, metadata: { ...target.metadata, namespace: name } });
+    const nova = place(object('Nova', { spec: { mariadbRef: 'a-mariadb', keystoneRef: 'a-keystone' } }));
+    const fake = place(object('Nova', { spec: { virtType: 'fake' } }, { name: 'fake' }));
+    const targets = [
+      { ...cloudNamespace, metadata: { name, labels: { [ENABLED_LABEL]: 'true' } } },
+      nova,
+      place(key),
+      place(database),
+    ];
+    applyAll(...targets, fake);
+    for (const target of targets) await eventually(() => remove(target)).toContain(denial);
+    expect(await remove(fake)).toBe('allowed');
+    await unlock(nova);
+    for (const target of targets) await eventually(() => remove(target)).toBe('allowed');
+    kubectl('delete', 'namespace', name, '--wait=false');
+
+    const uid = kubectl('get', '-n', namespace, 'oscp/a', '-o=jsonpath={.metadata.uid}').trim();
+    const ownerReferences = [{ apiVersion: cloud.apiVersion, kind: cloud.kind, name: 'a', uid, controller: true }];
+    const component = object('Nova', { spec: {} }, { namespace, ownerReferences });
+    applyAll(component);
+    expect(await remove(component)).toBe('allowed');
+  });
+
   it('is reported by preflight if it is missing or not enforced', async () => {
     const access = await loadKubeConfig({ clock, kubeconfig: testClusterEnv('KUBECONFIG') });
     const client = new HttpKubeClient(access, { fieldManager: 'test', clock });
@@ -495,7 +559,7 @@ describe('the deletion protection', () => {
     kubectl('wait', '--for=delete', `namespace/${namespace}`, '--timeout=5m');
   });
 
-  it.skipIf(isGate)('covers the data that the operator creates, until teardown deletes it', async () => {
+  it.skipIf(isGate)('covers the data of a cloud with a held change, until teardown deletes it', async () => {
     const name = `deployed-${process.pid}`;
     const harness = await startApiServerHarness(new OperatorProcess(undefined, { watchNamespace: name }));
     onTestFinished(() => harness.end());
@@ -518,6 +582,9 @@ describe('the deletion protection', () => {
     const slowly = { timeout: 600_000, interval: 2000 };
     await expect.poll(() => listNames('Secret'), slowly).toEqual(expect.arrayContaining(keys));
     await expect.poll(() => listNames('PersistentVolumeClaim'), slowly).toContain('c-glance-images');
+    await scene.patch(cloud.kind, 'c', { spec: { mariadb: { nodeSelector: { misspelt: 'true' } } } });
+    await scene.waitForCondition('MariaDB', 'c-mariadb', 'Ready', 'ChangeHeld');
+    expect(await listProtected(cloud.kind)).toEqual(['c']);
     expect(await listProtected('Secret')).toEqual(keys);
     expect(await listProtected('PersistentVolumeClaim')).toEqual(await listNames('PersistentVolumeClaim'));
 
@@ -597,7 +664,7 @@ describe('the admission policy of an operator that was renamed with kustomize', 
     const objects = parseAllDocuments(kubectl('kustomize', folder)).map((each) => each.toJS() as KubeObject);
     const policies = objects.filter(({ kind }) => kind === 'ValidatingAdmissionPolicy');
     const bindings = objects.filter(({ kind }) => kind === 'ValidatingAdmissionPolicyBinding');
-    expect(policies).toHaveLength(8);
+    expect(policies).toHaveLength(9);
     expect(bindings.map(({ spec }) => (spec as { policyName: string }).policyName).toSorted()).toEqual(
       policies.map(({ metadata }) => metadata.name).toSorted(),
     );

@@ -72,11 +72,11 @@ beforeAll(async () => {
 });
 
 afterAll(async () => {
-  const { type } = openStackControlPlane;
-  for (const { metadata } of (await client.list(type, { namespace })).items) {
-    const annotations = { [Annotation.allowDeletion]: metadata.uid };
-    await client.mergePatch(type, { namespace, name: metadata.name }, { metadata: { annotations } });
-  }
+  for (const { type } of [openStackControlPlane, getKindDefinition({ kind: 'Nova' })])
+    for (const { metadata } of (await client.list(type, { namespace })).items) {
+      const annotations = { [Annotation.allowDeletion]: metadata.uid };
+      await client.mergePatch(type, { namespace, name: metadata.name }, { metadata: { annotations } });
+    }
   kubectl('apply', '-f', 'config/admission/images.yaml');
   await vi.waitFor(() => client.delete(Builtin.Namespace, { name: namespace }), { timeout: 60_000 });
   await client.close();

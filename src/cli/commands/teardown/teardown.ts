@@ -31,7 +31,7 @@ export const teardownCommand: CommandDefinition<Flags> = {
   name: 'teardown',
   summary: 'Delete all OpenStack custom resources in dependency order',
   description:
-    'Delete all OpenStack custom resources in dependency order. The command first shows which data will be deleted and which will be retained, lists the instances on real compute nodes, and prompts for confirmation. It then unlocks the control planes that are protected from deletion. The operator and the CRDs are not deleted. You can interrupt the command and run it again. To delete a single custom resource, use kubectl delete.\n\n' +
+    'Delete all OpenStack custom resources in dependency order. The command first shows which data will be deleted and which will be retained, lists the instances on real compute nodes, and prompts for confirmation. It then unlocks the resources that are protected from deletion. The operator and the CRDs are not deleted. You can interrupt the command and run it again. To delete a single custom resource, use kubectl delete.\n\n' +
     'Requires permission to list, patch and delete the custom resources. To list the instances, it needs permission to get Deployments, to create, get and delete Jobs, and to read Pods and their logs.',
   options: [allNamespacesOption, yesOption, timeoutOption],
   examples: {
@@ -93,9 +93,10 @@ function isNotTerminating({ root }: TeardownGroup): boolean {
   return root.cr.metadata.deletionTimestamp === undefined;
 }
 
-/** Returns true for the resources that `config/admission/deletion.yaml` protects. */
+/** Returns true for the top-level resources that `config/admission/deletion.yaml` protects. */
 function isProtected(cr: KubeObject): boolean {
-  const { spec }: StoredResource<{ nova: { virtType: string } }> = cr;
+  const { spec }: StoredResource<{ virtType: string; nova: { virtType: string } }> = cr;
+  if (cr.kind === 'Nova') return spec?.virtType !== 'fake';
   return cr.kind === 'OpenStackControlPlane' && spec?.nova?.virtType !== 'fake';
 }
 
