@@ -84,7 +84,9 @@ const sim: ProjectOptions[] = [
         'openstack/service/policy',
         'resources/clustering/cluster-sequences',
         'tls/certificates',
-      ].map((name) => `src/machines/${name}.sim.test.ts`),
+      ]
+        .map((name) => `src/machines/${name}.sim.test.ts`)
+        .concat('test/model/workflows/unattended.sim.test.ts'),
       nightly: [],
     }),
     isolate: false,

@@ -959,6 +959,10 @@ spec:
                       type: string
                       maxLength: 1024
                       description: Internal. Time of the last progress, while the custom resource waits.
+                    certificateExpiry:
+                      type: string
+                      maxLength: 1024
+                      description: Internal. Expiry time of an overdue certificate.
                     retryAt:
                       type: string
                       maxLength: 1024
@@ -1059,7 +1063,7 @@ spec:
                       properties:
                         spec:
                           type: string
-                          maxLength: 8192
+                          maxLength: 131072
                           description: Internal. Accepted spec, as JSON. A large spec is compressed with gzip, and encoded in Base64.
                         signature:
                           type: string

@@ -108,13 +108,13 @@ groups:
           description: The audit after a restore has found differences that need a repair, or has not been able to finish.
           runbook_url: docs/troubleshooting/alerts.md#openstackdatainconsistent
       - alert: OpenStackCertificateExpiring
-        expr: count by (namespace) (max by (kind, namespace, name) (openstack_operator_resource_condition{job="openstack-operator/openstack-operator", condition=~"CertificateExpiring"}) == 1)
+        expr: min by (namespace) (max by (kind, namespace, name) (openstack_operator_overdue_certificate_expiry_timestamp_seconds{job="openstack-operator/openstack-operator"}))
         for: 10m
         labels:
           severity: warning
         annotations:
-          summary: "{{ $value }} API certificate(s) in {{ $labels.namespace }} expire soon or have expired"
-          description: An API certificate, or a CA in its chain, has not been renewed in time. For a 90-day certificate, the alert starts 15 days before expiry. After expiry, clients cannot connect to the API.
+          summary: A certificate in {{ $labels.namespace }} has not been renewed, and is valid only until {{ $value | humanizeTimestamp }}
+          description: A certificate in use, or a CA in its chain, has not been renewed in time. For a 90-day certificate, the alert starts 22 days before expiry. After expiry, new connections fail.
           runbook_url: docs/troubleshooting/alerts.md#openstackcertificateexpiring
       - alert: OpenStackVolumeFillingUp
         expr: |-

@@ -170,13 +170,15 @@ const alerts: readonly AlertDefinition[] = [
     name: 'OpenStackCertificateExpiring',
     severity: 'warning',
     // The services of a cloud share one CA.
-    expr: `count by (namespace) (${condition('CertificateExpiring')} == 1)`,
+    expr: `min by (namespace) (${perResource('overdue_certificate_expiry_timestamp_seconds')})`,
     for: '10m',
-    summary: '{{ $value }} API certificate(s) in {{ $labels.namespace }} expire soon or have expired',
+    summary:
+      'A certificate in {{ $labels.namespace }} has not been renewed, and is valid only until {{ $value | humanizeTimestamp }}',
     meaning:
-      'An API certificate, or a CA in its chain, has not been renewed in time. For a 90-day certificate, the alert starts 15 days before expiry. After expiry, clients cannot connect to the API.',
+      'A certificate in use, or a CA in its chain, has not been renewed in time. For a 90-day certificate, the alert starts 22 days before expiry. After expiry, new connections fail.',
     steps: [
-      'Run `kubectl describe openstack -n NAMESPACE`. The condition `CertificateExpiring` of each affected service names the certificate and its expiry time.',
+      'Run `kubectl describe openstack -n NAMESPACE`. The condition `CertificateExpiring` of each affected component names the certificate and its expiry time.',
+      'If the condition names a Pod, the operator could not replace that Pod. Run `kubectl openstack why -n NAMESPACE`, and fix the fault that it reports.',
       'If your CA expires, [replace it](../secure/tls.md#rotate-or-replace-a-ca). Otherwise, see [Troubleshoot certificates](../secure/tls.md#troubleshoot-certificates).',
     ],
   },

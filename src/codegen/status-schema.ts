@@ -189,6 +189,7 @@ const machine = (application: string) =>
       'Time since which the service has been available without interruption.',
     ),
     progressTime: internal(string(MAX_NAME_LENGTH), 'Time of the last progress, while the custom resource waits.'),
+    certificateExpiry: internal(string(MAX_NAME_LENGTH), 'Expiry time of an overdue certificate.'),
     retryAt: internal(
       string(MAX_NAME_LENGTH),
       'Time at which the operator next retries a failed operation, such as a Job.',

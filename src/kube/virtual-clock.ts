@@ -48,6 +48,11 @@ export class VirtualClock implements Clock {
     this.#elapsed = endMs;
   }
 
+  /** Moves the clock like a suspended host. The timers of that period fire late, so a periodic one fires only once. */
+  jump(ms: number): void {
+    this.#elapsed += ms;
+  }
+
   /** Fires timers in order until `condition` returns true. Returns false if no timer remains within `limitMs`. */
   async advanceUntil(condition: () => boolean, limitMs = 3_600_000): Promise<boolean> {
     const endMs = this.#elapsed + limitMs;

@@ -90,7 +90,7 @@ function normalizeObject(api: SandboxApi, object: KubeObject, secrets: ReadonlyM
     text
       .replaceAll(/\b(reload:[-\w]+):[0-9a-f]{12}/g, '$1:<ca ID>')
       .replaceAll(/[0-9a-f]{8}:[0-9a-f]{32}/g, '<digest>')
-      .replaceAll(/\b(ca|leaf):[0-9a-f]{12}(:[0-9a-f]{12}:\d+)?/g, '<$1 ID>')
+      .replaceAll(/\b(ca|leaf):[0-9a-f]{12}(:[0-9a-f]{12}:\d+:\d+)?/g, '<$1 ID>')
       .replaceAll(/\d{4}-\d\d-\d\dT[0-9:.]+Z/g, '<time>')
       // The name of a credential contains its creation time.
       .replaceAll(/\d{8}T\d{6}Z/g, '<time>')

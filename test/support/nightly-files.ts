@@ -35,6 +35,7 @@ const dataSafetyFiles = [
   'test/kubectl/drain',
   'test/model/workflows/conditions.sim',
   'test/model/workflows/overlaps.sim',
+  'test/model/workflows/unattended.sim',
   'test/operator-upgrade/upgrade',
   'test/simulation/cloud-data.sim',
   'test/simulation/clusters.sim',

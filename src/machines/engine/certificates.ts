@@ -35,6 +35,24 @@ export interface ParsedCertificate {
   readonly isCA: boolean;
 }
 
+/** The expiry of a certificate in use. Times are in milliseconds since the epoch. */
+export interface CertificateExpiry {
+  /** Names the certificate at the start of a message. */
+  readonly description: string;
+  readonly expiresAt: number;
+  /** From this time on, the operator reports that the renewal is overdue. */
+  readonly overdueAt: number;
+  /** True if only an unready Pod has the certificate, so that its expiry causes no outage. */
+  readonly isIdle?: boolean;
+}
+
+const maxWarningMs = 30 * 86_400_000;
+
+/** A renewal is due with a third of the lifetime left, and overdue with a quarter, which is 22.5 of 90 days. */
+export function getOverdueTime(notBefore: number, notAfter: number, renewBefore = Infinity): number {
+  return notAfter - Math.round(Math.min(maxWarningMs, (notAfter - notBefore) / 4, (renewBefore * 3) / 4));
+}
+
 /** Key types for API certificates. Gateways and browsers do not accept Ed25519. */
 export const apiCertificateKeyTypes = ['ECDSA-P256', 'ECDSA-P384', 'RSA-2048', 'RSA-3072', 'RSA-4096'] as const;
 
@@ -64,12 +82,12 @@ export interface CertificateRequest {
 }
 
 /**
- * Returns a short, non-secret ID for a certificate: `ca:<key ID>` or `leaf:<key ID>:<issuer's key ID>:<expiry in
- * seconds since the epoch>`.
+ * Returns a short, non-secret ID for a certificate: `ca:<key ID>` or `leaf:<key ID>:<issuer's key ID>:<notAfter>:<notBefore>`.
+ * The times are seconds since the epoch.
  */
-export function certificateID({ isCA, subjectKeyID, authorityKeyID, notAfter }: ParsedCertificate): string {
+export function certificateID({ isCA, subjectKeyID, authorityKeyID, notBefore, notAfter }: ParsedCertificate): string {
   if (isCA) return `ca:${shortKeyID(subjectKeyID)}`;
-  return `leaf:${shortKeyID(subjectKeyID)}:${shortKeyID(authorityKeyID)}:${(notAfter ?? Infinity) / 1000}`;
+  return `leaf:${shortKeyID(subjectKeyID)}:${shortKeyID(authorityKeyID)}:${(notAfter ?? Infinity) / 1000}:${notBefore / 1000}`;
 }
 
 /**
@@ -94,7 +112,12 @@ export interface CertificateIDs {
    * The issuer's short key ID and the expiry time of each leaf certificate. `notAfter` is in milliseconds since the
    * epoch. If the Pod reloads the certificate, `reloadedFrom` names its Secret, and `notAfter` is Infinity.
    */
-  readonly leaves: readonly { readonly issuerID: string; readonly notAfter: number; readonly reloadedFrom?: string }[];
+  readonly leaves: readonly {
+    readonly issuerID: string;
+    readonly notBefore?: number;
+    readonly notAfter: number;
+    readonly reloadedFrom?: string;
+  }[];
 }
 
 /** Parses a space-separated list of `certificateID` values. */
@@ -102,9 +125,9 @@ export function parseCertificateIDs(text: string): CertificateIDs {
   const ids = text.split(' ').map((id) => id.split(':'));
   return {
     caKeyIDs: ids.flatMap(([type, keyID = '']) => (type === 'ca' ? [keyID] : [])),
-    leaves: ids.flatMap(([type, name = '', issuerID = '', seconds]): CertificateIDs['leaves'] => {
+    leaves: ids.flatMap(([type, name = '', issuerID = '', seconds, start = '0']): CertificateIDs['leaves'] => {
       if (type === 'reload') return [{ issuerID, notAfter: Infinity, reloadedFrom: name }];
-      return type === 'leaf' ? [{ issuerID, notAfter: Number(seconds) * 1000 }] : [];
+      return type === 'leaf' ? [{ issuerID, notBefore: Number(start) * 1000, notAfter: Number(seconds) * 1000 }] : [];
     }),
   };
 }

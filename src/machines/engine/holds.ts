@@ -100,9 +100,9 @@ export interface ObservedResource {
  * true for any of the resource's objects.
  */
 interface ActionGate {
-  readonly isTriggeredBy: (resource: ObservedResource, all: readonly ObservedResource[]) => boolean;
+  readonly isTriggeredBy: (resource: ObservedResource) => boolean;
   /** Returns true if the gate holds back `action`. `kind` is the kind of the object that the action changes. */
-  readonly appliesTo: (kind: string, action: Action, observation: Observation) => boolean;
+  readonly appliesTo: (kind: string, action: Action) => boolean;
 }
 
 const isWorkload = (kind: string): boolean => ['Deployment', 'StatefulSet', 'DaemonSet'].includes(kind);
@@ -112,23 +112,26 @@ const startsPods = (kind: string, action: Action): boolean =>
   isRollout(kind, action) || (kind === 'Job' && action.verb === 'create');
 const rewritesConfig = (kind: string, { verb }: Action): boolean => kind === 'Secret' && verb === 'apply';
 
-/** Returns true if the action carries out a requested change. Repairs of drift and of deleted objects do not. */
-function isRequestedChange(kind: string, action: Action): boolean {
-  if (action.verb === 'apply') return action.cause === 'desiredState';
-  if (action.verb === 'create') return startsPods(kind, action) && action.isRecreation !== true;
-  return action.verb === 'rotate';
-}
-
 const needsRepair = ({ observation }: ObservedResource): boolean =>
   observation.available === false && observation.changeHold === undefined && isFault(observation);
 
+/**
+ * Extends `changeHold` to the configuration, the passwords and the schema that the old Pods need. The accepted revision
+ * cannot keep them if the change has another cause than the spec, such as a new operator version. Repairs and the
+ * renewal of certificates continue. So does everything else if it may end the outage of another workload.
+ */
+function omitHeldInputs(resources: readonly ObservedResource[]): readonly ObservedResource[] {
+  if (resources.every(({ observation }) => observation.changeHold === undefined) || resources.some(needsRepair))
+    return resources;
+  return resources.filter(({ managed, observation: { action, nonBlocking } }) => {
+    if (action === undefined || nonBlocking === true) return true;
+    if (action.verb === 'apply') return action.cause !== 'desiredState';
+    if (action.verb === 'create') return !startsPods(managed.type.kind, action) || action.isRecreation === true;
+    return action.verb !== 'rotate' || managed.observeCertificates !== undefined;
+  });
+}
+
 const actionGates: Readonly<Record<string, ActionGate>> = {
-  // While a workload keeps its old Pods, keep the configuration and the schema that they need. The exception is an
-  // outage of another workload, which the change may repair.
-  heldChange: {
-    isTriggeredBy: ({ observation }, all) => observation.changeHold !== undefined && !all.some(needsRepair),
-    appliesTo: (kind, action, { nonBlocking }) => nonBlocking !== true && isRequestedChange(kind, action),
-  },
   // Start no Pods while a Secret has a pending change. A Pod could otherwise start with the old password but be
   // recorded as having the new one.
   pendingSecret: {
@@ -169,13 +172,11 @@ export function collectActions(
   resources: readonly ObservedResource[],
   hasMissingDependency: boolean,
 ): Map<string, readonly Action[]> {
-  const gates = Object.values(actionGates).filter((gate) =>
-    resources.some((each) => gate.isTriggeredBy(each, resources)),
-  );
+  const gates = Object.values(actionGates).filter((gate) => resources.some(gate.isTriggeredBy));
   const actions = new Map<string, readonly Action[]>();
-  for (const { declarationId, managed, observation } of resources) {
+  for (const { declarationId, managed, observation } of omitHeldInputs(resources)) {
     const { action } = observation;
-    if (action === undefined || gates.some((gate) => gate.appliesTo(managed.type.kind, action, observation))) continue;
+    if (action === undefined || gates.some((gate) => gate.appliesTo(managed.type.kind, action))) continue;
     // While a dependency is missing, skip updates to the desired state. That state was rendered without the dependency
     // and may be wrong.
     if (hasMissingDependency && action.verb === 'apply' && action.cause === 'desiredState') continue;

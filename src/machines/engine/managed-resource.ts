@@ -1,5 +1,5 @@
 import type { KubeObject, ObjectRef, ResourceType } from '../../kube/object.ts';
-import type { CertificateRequest, PrivateKeyType } from './certificates.ts';
+import type { CertificateExpiry, CertificateRequest, PrivateKeyType } from './certificates.ts';
 import type { CheckpointPatch } from './checkpoint.ts';
 import { callCached, type RenderContext } from './render-context.ts';
 import type { SecretTemplate } from './secret-template.ts';
@@ -43,6 +43,8 @@ export interface ManagedResource<Spec> {
   readonly undoes?: string;
   /** Compares the desired state with the live object, and returns its health and the next action. It must be pure. */
   readonly observe: (scope: RenderContext<Spec>) => Observation;
+  /** Returns the state of the certificates in the live object or its Pods. It must be pure. */
+  readonly observeCertificates?: (scope: RenderContext<Spec>) => CertificateState;
   /** For a nested custom resource: the `deletionPolicy` that the parent's current spec requires. */
   readonly deletionPolicy?: (spec: Spec) => string | undefined;
   /** For a nested custom resource: returns true if the parent's spec requires it. */
@@ -222,7 +224,7 @@ export interface Observation {
   readonly action?: Action;
   /**
    * Set if the requested change of this workload must not start. The engine reports this status, and does not accept
-   * the spec. If the spec is not the cause, it withholds the related changes, such as a renewed certificate.
+   * the spec. If the spec is not the cause, it withholds the related changes, such as a rotated password.
    */
   readonly changeHold?: HoldReport | undefined;
   /** True if the spec requests an image or a version that must not run. The engine then does not accept the spec. */
@@ -247,6 +249,11 @@ export interface Observation {
   /** For a Job: its serialized inputs. `failures` counts the failed runs with those inputs. */
   readonly jobInputs?: string;
   readonly failures?: number;
+}
+
+/** The certificates that an object uses. `action` renews them, and waits for no step, dependency or hold. */
+export interface CertificateState extends Pick<Observation, 'action' | 'requeueAt' | 'watches' | 'pendingDiagnosis'> {
+  readonly expiries?: readonly CertificateExpiry[];
 }
 
 /** A pending action of a managed resource. */

@@ -61,6 +61,7 @@ import type { AcceptedRevision } from './status/accepted-revision.ts';
 import type { ObservationCache } from './observation-cache.ts';
 import { clearResourceEntries, restoredSecretsEntry } from './checkpoint-entry.ts';
 import { followWaits } from './status/wait-deadline.ts';
+import { observeRenewals } from './renewal.ts';
 
 /** The state of a custom resource and its managed resources at one instant, with the pending actions. */
 export interface ObservedState {
@@ -70,6 +71,10 @@ export interface ObservedState {
    * deleted, the map also has an entry for each deletion step.
    */
   readonly actions: ReadonlyMap<string, readonly Action[]>;
+  /** The actions that run in every live state, even if an earlier step is incomplete (ADR 102). */
+  readonly unorderedActions?: readonly Action[];
+  /** The expiry time of the certificate that the condition `CertificateExpiring` names, while it is true. */
+  readonly certificateExpiry?: string | undefined;
   readonly checkpoint: Checkpoint;
   readonly attempts: FailedJobAttempts;
   readonly events: readonly EventSpec[];
@@ -156,6 +161,13 @@ export function observeSpec(
   const pauseCause = kind.operator.explainPause?.(scope);
   const waits = [deadline, pauseCause, ...lockAttempts.map(({ wait }) => wait)];
   const requeueTimes = [...all, ...conditions, ...waits].flatMap((each) => each?.requeueAt ?? []);
+  const renewals = observeRenewals(
+    scope,
+    observedResources,
+    conditions,
+    computeAvailability(kind, scope, observations),
+  );
+  requeueTimes.push(...renewals.requeueTimes);
   return {
     resources: observedResources,
     machineInput: {
@@ -170,6 +182,7 @@ export function observeSpec(
     unusedResources: listUnusedResources(observedResources),
     awaited: followWaits(cr as StoredResource, snapshot.lookup),
     actions,
+    unorderedActions: renewals.actions,
     locks: lockAttempts.map(({ claim }) => claim),
     checkpoint: nextCheckpoint,
     attempts: updateAttempts(allResources, snapshot.attempts),
@@ -181,14 +194,17 @@ export function observeSpec(
       ...deletion.events,
     ],
     requeueAt: requeueTimes.length === 0 ? undefined : Math.min(...requeueTimes),
-    pendingDiagnoses: all.flatMap((observation) => observation.pendingDiagnosis ?? []),
-    watches: observedResources.flatMap(({ managed, observation }) => [
-      ...(managed.watches === undefined ? [] : callCached(scope, managed.watches)),
-      ...(observation.watches ?? []),
-    ]),
+    pendingDiagnoses: all
+      .flatMap((observation) => observation.pendingDiagnosis ?? [])
+      .concat(renewals.pendingDiagnoses),
+    watches: observedResources
+      .flatMap(({ managed, observation }) => [
+        ...(managed.watches === undefined ? [] : callCached(scope, managed.watches)),
+        ...(observation.watches ?? []),
+      ])
+      .concat(renewals.watches),
     kindStatus: getKindStatus(statusScope, kind),
-    availability: computeAvailability(kind, scope, observations),
-    conditions,
+    ...renewals.status,
     pauseCause,
     toleratedImageMessage: getToleratedImageMessage(scope, kind),
     // This field is last, because it moves the cache to the next checkpoint.

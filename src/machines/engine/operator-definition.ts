@@ -107,6 +107,8 @@ export type AnnotationFormat = readonly [key: string, pattern: RegExp, advice: s
 export interface CertificateSecret {
   /** Set if the Pods need no restart when the certificate changes. */
   readonly needsNoRestart?: true;
+  /** The exception to `needsNoRestart`: a Pod that also mounts a file with this suffix reads `tls.crt` only once. */
+  readonly needsRestartWith?: string;
   /** The size limit of `tls.crt`. Defaults to 8 KiB. */
   readonly maxBytes?: number;
 }

@@ -5,7 +5,7 @@ import type { ClusterSnapshot } from './cluster-snapshot.ts';
 import type { CustomResource } from './custom-resource.ts';
 import type { ObservedResource } from './holds.ts';
 import { parseSpec, type KindDefinition } from './kind.ts';
-import { aggregateStep, type MachineInput } from './machine/machine-input.ts';
+import { aggregateStep, isStepSettled, type MachineInput } from './machine/machine-input.ts';
 import { effectKey } from './machine/machine.ts';
 import type { ObservationCache } from './observation-cache.ts';
 import { observeSpec, type ObservedState } from './observe.ts';
@@ -25,28 +25,42 @@ export function observeCustomResource(
   snapshot: ClusterSnapshot,
   cache?: ObservationCache,
 ): ObservedState {
-  const acceptedSpec = readAcceptedSpec({ digest: snapshot.digest, operator: kind.operator }, cr);
+  const observed = observeSelectedSpec(kind, cr, snapshot, cache);
+  const isLive = observed.machineInput.lifecycle === 'live' && !snapshot.namespaceTerminating;
+  return isLive ? observed : { ...observed, unorderedActions: [] };
+}
+
+function observeSelectedSpec(
+  kind: KindDefinition,
+  cr: CustomResource<unknown>,
+  snapshot: ClusterSnapshot,
+  cache: ObservationCache | undefined,
+): ObservedState {
+  const readAccepted = () => readAcceptedSpec({ digest: snapshot.digest, operator: kind.operator }, cr);
   // Only a deployed resource has a revision. The checks depend on that fact, which can be lost with the status.
-  const provisioned = acceptedSpec && cr.metadata.uid;
-  const cluster = { ...snapshot, checkpoint: applyCheckpointPatches(snapshot.checkpoint, { provisioned }) };
+  const cluster =
+    isProvisioned(snapshot.checkpoint, cr) || readAccepted() === undefined
+      ? snapshot
+      : { ...snapshot, checkpoint: applyCheckpointPatches(snapshot.checkpoint, { provisioned: cr.metadata.uid }) };
   const { resources, ...newest } = observeSpec(kind, cr, cluster, cache);
   // The spec of an operation is immutable.
   if (kind.plan.operation !== undefined) return newest;
   const [stored, revision] = [findRevision(kind.operator, cr), createRevision(cluster.digest, cr)];
   if (newest.machineInput.lifecycle === 'deleting') return { ...newest, revision: stored };
-  if (revision !== undefined && revision.spec === stored?.spec) return { ...newest, revision };
+  if (revision.spec === stored?.spec) return { ...newest, revision };
   const promoted = isProvisioned(newest.checkpoint, cr) ? { ...newest, revision } : newest;
   const refusal = resources.find(({ observation }) => observation.refusesSpec === true);
   const unpassed = findUnpassedCheck(kind, cr, resources);
   let blocker = refusal ?? unpassed;
   if (blocker === undefined) return promoted;
+  const acceptedSpec = readAccepted();
   const spec = acceptedSpec && parseSpec(kind, acceptedSpec);
   // Without a revision, the holds of the single resources still keep the running Pods.
   if (stored === undefined || typeof spec !== 'object') return newest;
   const outdated = { spec: stored.spec, signature: stored.signature, isOutdated: true } as const;
   // The result of the check arrives within this reconcile, so rendering the accepted revision would be wasted.
   if (blocker.observation.changeHold?.health === 'progressing')
-    return { ...newest, actions: new Map(), checkpoint: cluster.checkpoint, revision: outdated };
+    return { ...newest, actions: new Map(), unorderedActions: [], checkpoint: cluster.checkpoint, revision: outdated };
   const newestChecks = resources.filter(({ managed }) => managed.checksSpec === true);
   const { resources: kept, ...accepted } = observeSpec(
     kind,
@@ -57,8 +71,9 @@ export function observeCustomResource(
   // A refusal that also applies to the accepted revision is not caused by the edit.
   if (kept.some(({ managed, observation }) => observation.refusesSpec && !managed.checksSpec)) blocker = unpassed;
   if (blocker === undefined) return promoted;
-  if (blocksCheck(kind, accepted.machineInput, kept, blocker)) return newest;
-  const held = reportUnpassedCheck(kind, { ...mergeWithNewest(kind, accepted, newest), revision: outdated }, blocker);
+  const unorderedActions = listBlockedChecks(kind, accepted.machineInput, kept).concat(accepted.unorderedActions ?? []);
+  const merged = { ...mergeWithNewest(kind, accepted, newest), unorderedActions, revision: outdated };
+  const held = reportUnpassedCheck(kind, merged, blocker);
   return newest.isRefused === true ? reportRefusedUpgrade(kind, held, newest) : held;
 }
 
@@ -93,20 +108,17 @@ function listUpgrades({ workflows = [] }: KindDefinition['plan']): string[] {
   return workflows.flatMap(({ name, activity }) => (activity === 'Upgrading' ? name : []));
 }
 
-/** Returns true if a fault of the accepted revision could keep the check of its repair from starting. */
-function blocksCheck(
-  { plan }: KindDefinition,
-  input: MachineInput,
-  resources: readonly ObservedResource[],
-  { declarationId, managed, observation }: ObservedResource,
-): boolean {
-  if (observation.stalled === true || managed.checksSpec !== true) return false;
-  const index = Object.values(plan.steps).findIndex((step) => step.resources.some(({ id }) => id === declarationId));
-  const earlierSteps = Object.values(input.steps).slice(0, index);
-  return (
-    resources.some((each) => each.observation.dataRisk !== undefined) ||
-    earlierSteps.some(({ progress }) => progress === 'blocked' || progress === 'failed')
-  );
+/** Returns the actions of the checks that would wait for a fault of the accepted revision, which the edit may repair. */
+function listBlockedChecks({ plan }: KindDefinition, input: MachineInput, resources: readonly ObservedResource[]) {
+  const hasDataRisk = resources.some(({ observation }) => observation.dataRisk !== undefined);
+  return resources.flatMap(({ declarationId, managed, observation: { action } }) => {
+    if (managed.checksSpec !== true || action === undefined) return [];
+    const index = Object.values(plan.steps).findIndex((step) => step.resources.some(({ id }) => id === declarationId));
+    const earlierSteps = Object.values(input.steps).slice(0, index);
+    return hasDataRisk || earlierSteps.some(({ progress }) => ['blocked', 'failed', 'lost'].includes(progress))
+      ? action
+      : [];
+  });
 }
 
 /** Returns the resource that keeps the newest spec from being accepted. A failed check precedes a running one. */
@@ -166,5 +178,5 @@ export function holdInvalidSpec(kind: KindDefinition, accepted: ObservedState): 
 }
 
 function isSettled({ steps, activeWorkflows = [] }: MachineInput): boolean {
-  return activeWorkflows.length === 0 && Object.values(steps).every(({ healthy }) => healthy);
+  return activeWorkflows.length === 0 && Object.values(steps).every(isStepSettled);
 }

@@ -5,14 +5,19 @@ import type { KubeObject } from '../../kube/object.ts';
 import type { CustomResource } from './custom-resource.ts';
 import type { KeyedDigestFn } from './digest.ts';
 import { getRawSpec } from './kind.ts';
-import { maxRevisionLength, type AcceptedRevision } from './status/accepted-revision.ts';
+import type { AcceptedRevision } from './status/accepted-revision.ts';
 import type { StoredResource } from './status/stored-status.ts';
 import { compressJson, decompressJson } from '../../kube/compressed-json.ts';
 import type { OperatorDefinition } from './operator-definition.ts';
+import { getControllerRef } from './ownership.ts';
+
+/** A longer spec is compressed. If it stays longer, it has no copy, because the cache truncates long annotations. */
+const maxCopyLength = 8192;
 
 const serializeSpec = memoizeByIdentity((spec: object) => {
   const text = JSON.stringify(getRawSpec(spec));
-  return text.length > maxRevisionLength ? compressJson(getRawSpec(spec)) : text;
+  const compressed = text.length > maxCopyLength ? compressJson(getRawSpec(spec)) : text;
+  return compressed.length < text.length ? compressed : text;
 });
 const parseRevision = memoizeRecent(
   32,
@@ -23,10 +28,10 @@ function signSpec(sign: KeyedDigestFn, { metadata }: KubeObject, spec: string): 
   return sign(`revision of ${metadata.uid}: ${spec}`);
 }
 
-/** Returns the revision for the current spec, or undefined if that spec is too large to store. */
-export function createRevision(sign: KeyedDigestFn, cr: CustomResource<unknown>): AcceptedRevision | undefined {
+/** Returns the revision for the current spec. */
+export function createRevision(sign: KeyedDigestFn, cr: CustomResource<unknown>): AcceptedRevision {
   const spec = serializeSpec(cr.spec);
-  return spec.length > maxRevisionLength ? undefined : { spec, signature: signSpec(sign, cr, spec) };
+  return { spec, signature: signSpec(sign, cr, spec) };
 }
 
 /** Returns the revision in the status. Its signature is not verified, so use only its flags. */
@@ -42,7 +47,9 @@ interface RevisionReader {
 
 /** Returns the value of the annotation `accepted-revision`. Only an outdated revision needs this copy. */
 export function serializeRevisionCopy(revision: AcceptedRevision | undefined): string | undefined {
-  return revision?.isOutdated === true ? `${revision.signature} ${revision.spec}` : undefined;
+  return revision?.isOutdated === true && revision.spec.length <= maxCopyLength
+    ? `${revision.signature} ${revision.spec}`
+    : undefined;
 }
 
 function parseRevisionCopy(operator: OperatorDefinition, { metadata }: KubeObject): AcceptedRevision | undefined {
@@ -62,10 +69,37 @@ export function readAcceptedSpec({ digest, operator }: RevisionReader, cr: KubeO
   return spec !== undefined && signature === signSpec(digest, cr, spec) ? parseRevision(spec) : undefined;
 }
 
+const keyIDOf = (digest = '') => digest.split(':')[0];
+
+/**
+ * Returns the revision with a new signature, if a newer spec is pending and the operator has lost the key of the old
+ * signature. The workloads prove the loss, because they all have a digest of that key. The copy in the annotation is
+ * never trusted without its key, because users can write it.
+ */
+export function recoverRevision(
+  { digest, operator }: RevisionReader,
+  cr: StoredResource,
+  listWorkloads: () => readonly KubeObject[],
+): AcceptedRevision | undefined {
+  const stored = getStoredRevision(cr);
+  if (stored === undefined || isSpecAccepted(cr)) return undefined;
+  const signature = signSpec(digest, cr, stored.spec);
+  if (keyIDOf(signature) === keyIDOf(stored.signature)) return undefined;
+  const digests = listWorkloads()
+    .filter((workload) => getControllerRef(workload)?.uid === cr.metadata.uid)
+    .flatMap(({ metadata }) => metadata.annotations?.[operator.annotations.applied] ?? []);
+  const isKeyLost = digests.length > 0 && digests.every((each) => keyIDOf(each) === keyIDOf(stored.signature));
+  return isKeyLost ? { ...stored, signature } : undefined;
+}
+
+function isSpecAccepted(cr: StoredResource): boolean {
+  const isObserved = (cr.status?.observedGeneration ?? 0) >= (cr.metadata.generation ?? 0);
+  return isObserved && getStoredRevision(cr)?.isOutdated !== true;
+}
+
 /** Returns a custom resource as other resources must read it: with its accepted spec, until a newer one is accepted. */
 export function withAcceptedSpec(reader: RevisionReader, cr: StoredResource): KubeObject {
-  const isObserved = (cr.status?.observedGeneration ?? 0) >= (cr.metadata.generation ?? 0);
-  if (isObserved && getStoredRevision(cr)?.isOutdated !== true) return cr;
+  if (isSpecAccepted(cr)) return cr;
   const spec = readAcceptedSpec(reader, cr);
   return spec === undefined ? cr : { ...cr, spec };
 }

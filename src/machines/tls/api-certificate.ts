@@ -12,11 +12,12 @@ import {
   certManagerCertificateId,
   buildCandidateCertificate,
   getCachedSecret,
-  type CertificateExpiry,
   type CandidateCertificate,
 } from './candidate-certificate.ts';
 import type { TlsSpec } from './tls-spec.ts';
 import { CertificateSecretID } from './certificate-secrets.ts';
+import { expiringCondition } from '../engine/renewal.ts';
+import { toKubernetesTime } from '../../kube/time.ts';
 
 /**
  * Declares the resources for an API's TLS certificate. cert-manager or a CA from a Secret issues each new certificate.
@@ -71,7 +72,11 @@ export function apiCertificateResources(...serviceSuffixes: readonly string[]): 
       'issued-secret',
       (scope) => scope.cr.spec.tls?.issuerRef && managedResourceName(scope, certManagerCertificateId),
     ),
-    { ...secret, observe },
+    {
+      ...secret,
+      observe,
+      observeCertificates: (scope) => ({ expiries: [getServedCertificate(scope)?.expiry ?? []].flat() }),
+    },
   ];
 }
 
@@ -145,7 +150,7 @@ function watchedSecret(
 function observeExpiry(scope: RenderContext<TlsSpec>): Partial<Observation> {
   const expiry = getServedCertificate(scope)?.expiry;
   if (expiry === undefined) return {};
-  const { status, reason, message } = expiringCondition(expiry, scope.now);
+  const { status, reason, message } = expiringCondition(scope, expiry);
   if (expiry.expiresAt <= scope.now) return { available: false };
   const requeueAt = Math.min(status === 'True' ? expiry.expiresAt : expiry.overdueAt, scope.now + dayMs);
   return { message, requeueAt, ...(status === 'True' ? { events: [{ type: 'Warning', reason, message }] } : {}) };
@@ -154,24 +159,7 @@ function observeExpiry(scope: RenderContext<TlsSpec>): Partial<Observation> {
 /** Returns the `CertificateExpiring` condition, or no condition if the API has no certificate with an expiry time. */
 export function certificateExpiryConditions(scope: RenderContext<TlsSpec>): readonly ConditionInput[] {
   const expiry = getServedCertificate(scope)?.expiry;
-  return expiry === undefined ? [] : [expiringCondition(expiry, scope.now)];
-}
-
-function expiringCondition(
-  { description, expiresAt, timestamp, overdueAt }: CertificateExpiry,
-  now: number,
-): ConditionInput {
-  const type = 'CertificateExpiring';
-  if (now < overdueAt)
-    return { type, status: 'False', reason: 'Valid', message: `${description} is valid until ${timestamp}` };
-  if (now >= expiresAt)
-    return { type, status: 'True', reason: 'CertificateExpired', message: `${description} expired at ${timestamp}` };
-  return {
-    type,
-    status: 'True',
-    reason: 'RenewalOverdue',
-    message: `${description} expires at ${timestamp} and has not been renewed`,
-  };
+  return expiry === undefined ? [] : [expiringCondition(scope, expiry)];
 }
 
 /** Schema of `status.certificate`. */
@@ -212,5 +200,11 @@ export function certificateStatus(scope: RenderContext<TlsSpec>): CertificateSta
   );
   const next =
     candidate.problem === undefined && candidate.caBundle !== caBundle ? { nextCABundle: candidate.caBundle } : {};
-  return { certificate: { caBundle, ...next, ...(expiry === undefined ? {} : { notAfter: expiry.timestamp }) } };
+  return {
+    certificate: {
+      caBundle,
+      ...next,
+      ...(expiry === undefined ? {} : { notAfter: toKubernetesTime(expiry.expiresAt) }),
+    },
+  };
 }

@@ -1,5 +1,11 @@
 import { Builtin } from '../../kube/object.ts';
-import type { ParsedCertificate, CertificateSubject } from '../engine/certificates.ts';
+import { toKubernetesTime } from '../../kube/time.ts';
+import {
+  getOverdueTime,
+  type CertificateExpiry,
+  type ParsedCertificate,
+  type CertificateSubject,
+} from '../engine/certificates.ts';
 import type { Observation, SecretGenerators } from '../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext, type CachedSecret } from '../engine/render-context.ts';
 import { mergePemBundles } from './ca-bundle.ts';
@@ -231,7 +237,7 @@ function findCertificateProblem(
   if (expiry !== undefined && expiry.expiresAt <= scope.now)
     return {
       reason: 'CertificateExpired',
-      message: `${secretLabel}: ${expiry.description} expired at ${expiry.timestamp}`,
+      message: `${secretLabel}: ${expiry.description} expired at ${toKubernetesTime(expiry.expiresAt)}`,
       involvedObject,
       stalled: true,
     };
@@ -242,22 +248,6 @@ function findCertificateProblem(
   const message = `${secretLabel}: the certificate is not valid before ${startTime}`;
   return { reason: 'CertificatePending', message, involvedObject, requeueAt: Math.min(validFrom, scope.now + 60_000) };
 }
-
-/** The expiry of a certificate chain. Times are in milliseconds since the epoch. */
-export interface CertificateExpiry {
-  /** Names the certificate that expires first, for use in messages. */
-  readonly description: string;
-  readonly expiresAt: number;
-  /** `expiresAt` in RFC 3339 format. */
-  readonly timestamp: string;
-  /**
-   * After this time, the operator reports the certificate's renewal as overdue. Normal renewal happens earlier:
-   * cert-manager renews at two thirds of the lifetime.
-   */
-  readonly overdueAt: number;
-}
-
-const monthMs = 30 * 86_400_000;
 
 /** Returns the earliest expiry in a certificate chain, or undefined if none of its certificates expires. */
 export function chainExpiry(
@@ -273,14 +263,7 @@ export function chainExpiry(
       ? `The CA certificate '${firstToExpire.subject}'`
       : `The certificate for ${firstToExpire.dnsNames[0] ?? 'an unnamed host'}`,
     expiresAt,
-    timestamp: `${new Date(expiresAt).toISOString().slice(0, 19)}Z`,
-    overdueAt:
-      expiresAt -
-      Math.min(
-        monthMs,
-        Math.round((expiresAt - firstToExpire.notBefore) / 6),
-        firstToExpire.isCA ? Infinity : renewBefore / 2,
-      ),
+    overdueAt: getOverdueTime(firstToExpire.notBefore, expiresAt, firstToExpire.isCA ? Infinity : renewBefore),
   };
 }
 

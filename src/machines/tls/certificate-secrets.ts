@@ -31,12 +31,12 @@ export const maxCertificateAddresses = 2500;
 export const maxNodeCertificateBytes = 65_536;
 
 /**
- * Compute nodes reload the libvirt and QEMU certificates. The console proxy reloads the API certificate, and the API
- * Pods restart when their configuration digest changes.
+ * Compute nodes reload the libvirt and QEMU certificates. The console proxy reloads the API certificate, but uWSGI
+ * does not.
  */
 export const certificateSecrets = new Map<string, CertificateSecret>([
   ...Object.values(CertificateSecretID).map((id) => [id, {}] as const),
-  [CertificateSecretID.api, { needsNoRestart: true }],
+  [CertificateSecretID.api, { needsNoRestart: true, needsRestartWith: 'uwsgi.ini' }],
   [CertificateSecretID.libvirt, { needsNoRestart: true, maxBytes: maxNodeCertificateBytes }],
   [CertificateSecretID.qemu, { needsNoRestart: true, maxBytes: maxNodeCertificateBytes }],
 ]);

@@ -13,7 +13,7 @@ import {
   certificateValidityPeriod,
   type CertificateLifetime,
 } from './lifetime.ts';
-import { defaultCertificateSubject, getCachedSecret } from './candidate-certificate.ts';
+import { chainExpiry, defaultCertificateSubject, getCachedSecret } from './candidate-certificate.ts';
 
 interface InternalCertificateOptions<Spec> extends CARolloverOptions<Spec> {
   /**
@@ -61,8 +61,14 @@ export function certificateWithDedicatedCA<Spec>(options: InternalCertificateOpt
     const checkpointPatch = { ...observation.checkpointPatch, ...rollover.checkpointPatch(scope) };
     return { ...observation, ...plan.waiting, checkpointPatch };
   };
+  const observeCertificates = (scope: RenderContext<Spec>) => {
+    const name = baseSecret.name(scope);
+    const chain = getCachedSecret(scope, name)?.certificates?.chain ?? [];
+    const expiry = chainExpiry(chain, options.lifetime ?? leafCertificateLifetime);
+    return { expiries: expiry ? [{ ...expiry, description: `The certificate in Secret/${name}` }] : [] };
+  };
   return {
-    secrets: [selfSignedCASecret(caID, 'Ed25519', isUnused), { ...baseSecret, observe }],
+    secrets: [selfSignedCASecret(caID, 'Ed25519', isUnused), { ...baseSecret, observe, observeCertificates }],
     caRollover: rollover.workflow,
   };
 }

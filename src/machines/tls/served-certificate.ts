@@ -1,14 +1,9 @@
-import type { ParsedCertificate } from '../engine/certificates.ts';
+import type { CertificateExpiry, ParsedCertificate } from '../engine/certificates.ts';
 import { isTrustedSecret } from '../engine/ownership.ts';
 import { managedResourceName, type RenderContext } from '../engine/render-context.ts';
 import type { SecretTemplate } from '../engine/secret-template.ts';
 import { mergePemBundles } from './ca-bundle.ts';
-import {
-  chainExpiry,
-  apiCertificateLifetime,
-  getCachedSecret,
-  type CertificateExpiry,
-} from './candidate-certificate.ts';
+import { chainExpiry, apiCertificateLifetime, getCachedSecret } from './candidate-certificate.ts';
 import type { TlsSpec } from './tls-spec.ts';
 import { CertificateSecretID } from './certificate-secrets.ts';
 

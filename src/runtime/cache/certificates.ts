@@ -50,7 +50,11 @@ export function certificateIDsByKey(
   data: Readonly<Record<string, string>>,
   keys: readonly string[],
 ): Record<string, readonly string[]> | undefined {
-  const files = keys.filter((key) => data[key]?.startsWith(certificatePrefix)).slice(0, maxCertificateFiles);
+  const files = keys
+    .filter((key) => data[key]?.startsWith(certificatePrefix))
+    // Many CA files must not hide the renewal of a leaf certificate.
+    .sort((a, b) => Number(b.endsWith('tls.crt')) - Number(a.endsWith('tls.crt')))
+    .slice(0, maxCertificateFiles);
   if (files.length === 0) return undefined;
   return Object.fromEntries(
     files.map((key) => {

@@ -28,6 +28,8 @@ import { listFieldWriters } from '../history/changes.ts';
 import { truncateName, trimMetadata } from './trim-metadata.ts';
 import type { OperatorDefinition } from '../../machines/engine/operator-definition.ts';
 import { maskIncompatibleStatus } from '../../machines/engine/state-version.ts';
+import { maxRevisionLength } from '../../machines/engine/status/accepted-revision.ts';
+import type { StoredResource } from '../../machines/engine/status/stored-status.ts';
 
 /**
  * Returns the pure function that trims objects of a type before they are cached. It replaces Secret data with digests,
@@ -112,13 +114,13 @@ export function ownershipSignatureVerifier(
 
 /** The size limit for one cached managed object. The operator's own objects use at most a third of it. */
 const maxObjectBytes = 65_536;
-/** The size limit for the status of a custom resource. The history uses at most two thirds of it. */
+/** The size limit for a status without its accepted revision. The history uses at most two thirds of it. */
 const maxStatusBytes = 98_304;
 /**
  * The size limit for the spec of a custom resource. The API server bounds each string but not their sum. A large
  * spec is about 5 KB.
  */
-export const maxSpecBytes = 131_072;
+export const maxSpecBytes: number = maxRevisionLength;
 /** When a spec exceeds `maxSpecBytes`, only its top-level fields up to this size are cached. */
 const maxSpecFieldBytes = 4_096;
 /** The size limit for a trimmed Pod. */
@@ -157,8 +159,14 @@ function trimCustomResource(operator: OperatorDefinition, resource: KubeObject):
             spec: Object.fromEntries(fields.filter(([, value]) => jsonSize(value) <= maxSpecFieldBytes)),
             unreadBytes,
           }),
-    ...(status === undefined || jsonSize(status) > maxStatusBytes ? {} : { status }),
+    ...(status === undefined || isStatusOversized(status) ? {} : { status }),
   };
+}
+
+function isStatusOversized(status: StoredResource['status'] | null): boolean {
+  const spec = status?.machine?.revision?.spec;
+  const revisionBytes = typeof spec === 'string' && spec.length <= maxRevisionLength ? jsonSize(spec) : 0;
+  return jsonSize(status) > maxStatusBytes + revisionBytes;
 }
 
 function jsonSize(value: unknown): number {

@@ -40,18 +40,22 @@ export function planActions(
   const invokes = (verb: EffectVerb): boolean => decision.effects.some((effect) => effect.verb === verb);
   if (invokes('addFinalizer') && !canSkipAddingFinalizer(kind.operator, cr, operatorNamespace))
     return [{ invocation: { verb: 'addFinalizer', work: { type: kind.type, cr, operatorNamespace } } }];
-  const actions = decision.effects.flatMap((effect): PlannedAction[] =>
+  const ordered = decision.effects.flatMap((effect) =>
     effect.resource === undefined
       ? []
-      : (observed.actions.get(effectKey(effect)) ?? [])
-          .filter((action) => action.writeAhead === undefined || !writeAhead.includes(action.writeAhead))
-          .map((action) => ({
-            invocation: { verb: effect.verb, work: action },
-            needsLiveRead: needsLiveRead(action) || addsControllerReference(context, action),
-            event: eventFor(action),
-            dedupeKey: dedupeKeyFor(action),
-          })),
+      : (observed.actions.get(effectKey(effect)) ?? []).map((work) => ({ verb: effect.verb, work })),
   );
+  const unordered = (observed.unorderedActions ?? [])
+    .filter((action) => !ordered.some(({ work }) => describeTarget(work) === describeTarget(action)))
+    .map((work) => ({ verb: work.type === Builtin.Job ? 'run' : 'apply', work }) as const);
+  const actions = [...ordered, ...unordered]
+    .filter(({ work }) => work.writeAhead === undefined || !writeAhead.includes(work.writeAhead))
+    .map(({ verb, work }): PlannedAction => ({
+      invocation: { verb, work },
+      needsLiveRead: needsLiveRead(work) || addsControllerReference(context, work),
+      event: eventFor(work),
+      dedupeKey: dedupeKeyFor(work),
+    }));
   // Save the checkpoint (the operator's persisted record of progress) if the current state invokes `saveCheckpoint`.
   // Write-ahead entries force a save in any state, because they must be stored before their actions run.
   if (invokes('saveCheckpoint') || writeAhead.length > 0)
@@ -117,9 +121,13 @@ function isUpdate({ cause }: Extract<Action, { verb: 'apply' }>): boolean {
   return cause === 'desiredState';
 }
 
+function describeTarget(action: Action): string {
+  return `${action.type.kind}/${'ref' in action ? action.ref.name : action.object.metadata.name}`;
+}
+
 function dedupeKeyFor(action: Action): string | undefined {
   if (action.verb === 'delete') return action.uid;
-  return action.verb === 'relabel' ? `${action.type.kind}/${action.object.metadata.name}` : undefined;
+  return action.verb === 'relabel' ? describeTarget(action) : undefined;
 }
 
 function eventFor(action: Action): PlannedAction['event'] {
@@ -132,9 +140,8 @@ function eventFor(action: Action): PlannedAction['event'] {
     return { type: 'Warning', reason: 'SecretRegenerated', message };
   }
   if (action.verb === 'create' || action.verb === 'generate' || action.verb === 'relabel') return undefined;
-  const name = 'ref' in action ? action.ref.name : action.object.metadata.name;
   const reasons = { apply: 'Repaired', rotate: 'Rotated', delete: 'Removed', patch: 'Changed' } as const;
   const isRepair = action.verb === 'patch' && (action.revertsDrift === true || !('spec' in action.patch));
   const reason = action.verb === 'apply' && isUpdate(action) ? 'Updated' : isRepair ? 'Repaired' : reasons[action.verb];
-  return { type: 'Normal', reason, message: `${action.type.kind}/${name}: ${action.why}` };
+  return { type: 'Normal', reason, message: `${describeTarget(action)}: ${action.why}` };
 }

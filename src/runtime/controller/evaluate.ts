@@ -139,8 +139,12 @@ function findUnsavedEntries(
 }
 
 /** Returns the write-ahead entries of the pending actions, including those that are already saved. */
-function writeAheadEntries({ actions }: ObservedState, decision: MachineDecision): readonly CheckpointPatch[] {
+function writeAheadEntries(
+  { actions, unorderedActions = [] }: ObservedState,
+  decision: MachineDecision,
+): readonly CheckpointPatch[] {
   return decision.effects
     .flatMap((effect) => actions.get(effectKey(effect)) ?? [])
+    .concat(unorderedActions)
     .flatMap(({ writeAhead }) => writeAhead ?? []);
 }

@@ -2,7 +2,7 @@ import type { KubeObject } from '../../kube/object.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
 import type { ReconcileTrigger } from '../../machines/engine/status/stored-status.ts';
 import { executeActions } from './execute.ts';
-import { isRevisionUnsaved, saveRevision, updateStatus } from './update-status.ts';
+import { isRevisionUnsaved, saveRecoveredRevision, saveRevision, updateStatus } from './update-status.ts';
 import type { ReconcileContext } from './context.ts';
 import { findIncompatibleObject, reportIncompatibleState } from './incompatible-state.ts';
 import { parseReconcileKey } from './keys.ts';
@@ -49,6 +49,11 @@ export async function reconcile(
     { initialResource: resource, trigger, termination: await getTerminationState(context, kind, resource, signal) },
     signal,
   );
+  return (await saveRecoveredRevision(state)) ? await runPasses(state) : { result: 'requeue' };
+}
+
+async function runPasses(state: ReconcileState): Promise<ReconcileResult> {
+  const { context, kind } = state;
   for (let pass = 0; ; pass++) {
     const evaluation = await evaluateResource(state, pass);
     if ('result' in evaluation) return evaluation;
@@ -56,7 +61,7 @@ export async function reconcile(
       ({ dedupeKey }) => dedupeKey === undefined || !state.executedKeys.has(dedupeKey),
     );
     if (actions.length > 0 && isRevisionUnsaved(evaluation)) {
-      if (await saveRevision(state, evaluation)) continue;
+      if (await saveRevision(state, evaluation.cr, evaluation.observed.revision)) continue;
       return { result: 'requeue' };
     }
     // Some actions may run only after the operator has saved a value, such as the new size of a cluster. A resource

@@ -17,10 +17,11 @@ import type { ReconcileEvaluation } from './evaluate.ts';
 import { eventsForStatusChange } from './status-events.ts';
 import { isMessageOnlyChange } from './status-rate-limiter.ts';
 import type { ReconcileResult, ReconcileState } from './reconcile-state.ts';
-import { getStoredRevision, serializeRevisionCopy } from '../../machines/engine/revision.ts';
-import { omitUndefined, qualifiedResourceName, type KubeObject, refOf } from '../../kube/object.ts';
+import { getStoredRevision, recoverRevision, serializeRevisionCopy } from '../../machines/engine/revision.ts';
+import { Builtin, omitUndefined, qualifiedResourceName, type KubeObject, refOf } from '../../kube/object.ts';
 import { hasIncompatibleState } from '../../machines/engine/state-version.ts';
 import { getWaitDeadline } from '../../machines/engine/status/wait-deadline.ts';
+import type { AcceptedRevision } from '../../machines/engine/status/accepted-revision.ts';
 
 /**
  * Returns how often an error is retried before the status reports it. Conflicts get 4 retries, which cover about 0.2 s
@@ -122,10 +123,14 @@ export function isRevisionUnsaved({ cr, observed }: ReconcileEvaluation): boolea
  *
  * @throws ApiError if the request fails for another reason.
  */
-export async function saveRevision(state: ReconcileState, { cr, observed }: ReconcileEvaluation): Promise<boolean> {
+export async function saveRevision(
+  state: ReconcileState,
+  cr: KubeObject,
+  revision: AcceptedRevision | undefined,
+): Promise<boolean> {
   const { context, kind, signal } = state;
   const { status: stored }: StoredResource = cr;
-  const status = { ...stored, machine: omitUndefined({ ...stored?.machine, revision: observed.revision }) };
+  const status = { ...stored, machine: omitUndefined({ ...stored?.machine, revision }) };
   const { client, updateCache } = context.effectContext;
   const request = client.replace(kind.type, { ...withoutFieldWriters(cr), status }, { subresource: 'status', signal });
   const written = await ignoreApiError(request, 'Conflict', 'NotFound');
@@ -135,7 +140,20 @@ export async function saveRevision(state: ReconcileState, { cr, observed }: Reco
   }
   updateCache(kind.type, written);
   state.initialMachineState = readStoredStatus(written)?.machine;
-  return getStoredRevision(written)?.spec === observed.revision?.spec;
+  return getStoredRevision(written)?.spec === revision?.spec;
+}
+
+/** Signs the accepted revision again after the loss of the key. Resolves to false if the reconcile must restart. */
+export async function saveRecoveredRevision(state: ReconcileState): Promise<boolean> {
+  const { context, initialResource: cr, ref } = state;
+  const revision = recoverRevision(context.effectContext, cr, () =>
+    [Builtin.Deployment, Builtin.StatefulSet, Builtin.DaemonSet].flatMap((type): readonly KubeObject[] =>
+      state.kind.managedResources.some((each) => each.type === type)
+        ? context.caches.listByOwner<KubeObject>(type, ref.namespace, cr.kind, ref.name)
+        : [],
+    ),
+  );
+  return revision === undefined || (await saveRevision(state, cr, revision));
 }
 
 /** Sets or removes the annotation `accepted-revision`. The copy is optional, so a failed write waits for the next reconcile. */

@@ -36,6 +36,10 @@ export const resourceMetricDefinitions = {
     // The label is named `job_name`, because Prometheus reserves `job` for the scrape target.
     labelNames: [...resourceLabels, 'job_name'],
   },
+  overdue_certificate_expiry_timestamp_seconds: {
+    help: 'Unix time at which the first certificate in use expires. The series exists while the CertificateExpiring condition is True.',
+    labelNames: resourceLabels,
+  },
   workflow_step: {
     help: 'Number of the current step of a workflow, such as an upgrade. An idle workflow has no series.',
     labelNames: [...resourceLabels, 'workflow', 'state', 'category'],
@@ -83,6 +87,7 @@ export function renderResourceMetrics(
     resource_condition_inherited: inheritedConditionSeries(kinds, listResources),
     resource_unavailable_seconds: [],
     resource_job_failures: [],
+    overdue_certificate_expiry_timestamp_seconds: [],
     workflow_step: [],
     workflow_steps: [],
     nodes: [],
@@ -110,6 +115,7 @@ export function renderResourceMetrics(
       lines.resource_unavailable_seconds.push(`{${resource}} ${Math.max(0, now - unavailableSince) / 1000}`);
       for (const [job, { failures }] of Object.entries(status?.machine.attempts ?? {}))
         lines.resource_job_failures.push(`{${resource},job_name="${sanitizeLabelValue(job)}"} ${failures}`);
+      lines.overdue_certificate_expiry_timestamp_seconds.push(...expirySeries(resource, cr));
       const workflows = workflowSeries(resource, status);
       lines.workflow_step.push(...workflows.map(({ labels, step }) => `${labels} ${step}`));
       lines.workflow_steps.push(...workflows.map(({ labels, total }) => `${labels} ${total}`));
@@ -180,4 +186,9 @@ function nodesOf(cr: StoredResource) {
 /** Truncates and escapes a label value. Object names do not need this, but a status can contain arbitrary text. */
 function sanitizeLabelValue(text: string, maxLength = 64): string {
   return text.slice(0, maxLength).replaceAll(/["\\\n]/g, '_');
+}
+
+function expirySeries(labels: string, { status }: StoredResource): string[] {
+  const time = Date.parse(status?.machine?.certificateExpiry ?? '');
+  return Number.isNaN(time) ? [] : [`{${labels}} ${time / 1000}`];
 }

@@ -35,11 +35,15 @@ const minuteMs = 60_000;
 /** The time after which an operation must have its outcome. It is shorter than the start deadline of a backup. */
 const deadlineMs = 45 * minuteMs;
 /** Covers the eviction of the Pods on a lost node, and their replacement. */
-const settlingMs = 8 * minuteMs;
+export const settlingMs = 8 * minuteMs;
 
 const preparedClouds = new Map<string, Map<LastingCondition, Replay>>();
 
-async function prepareCloud(cloud: WorkflowScenario, kinds: WorkflowUnderTest['kinds'], condition: LastingCondition) {
+export async function prepareCloud(
+  cloud: WorkflowScenario,
+  kinds: WorkflowUnderTest['kinds'],
+  condition: LastingCondition,
+) {
   const deployed = await startReplay(cloud, kinds);
   if (condition.prepare === undefined) return deployed;
   const replays = preparedClouds.get(cloud.title) ?? new Map<LastingCondition, Replay>();

@@ -428,6 +428,12 @@ export class WorkflowRun implements ScenarioCluster {
     this.#scheduled = [...this.#scheduled, { at: this.now() + ms, action }].toSorted((a, b) => a.at - b.at);
   }
 
+  /** Moves the clock to `time` in one step. The periodic Jobs may then run again. */
+  jumpTo(time: number): void {
+    this.#monitor.jobRuns.clear();
+    this.#clock.jump(Math.max(0, time - this.now()));
+  }
+
   /** Advances the clock until `condition` is true. Returns false after advancing it by `limitMs`. */
   async waitFor(condition: () => boolean, limitMs: number): Promise<boolean> {
     const endsAt = this.now() + limitMs;

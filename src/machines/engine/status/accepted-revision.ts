@@ -1,7 +1,7 @@
 import * as z from 'zod';
 
-/** The limit of the stored text, because the status must also have room for the history and the checkpoint. */
-export const maxRevisionLength = 8192;
+/** The limit of the stored text. The operator rejects a larger spec, so every valid spec has a revision. */
+export const maxRevisionLength = 131_072;
 
 /** The field `status.machine.revision`. */
 export const AcceptedRevision = z.object({

@@ -12,7 +12,7 @@ import {
 const certificateRenewal: RunbookEntry = {
   requiresUserAction: true,
   description:
-    'A certificate has expired or its renewal is overdue. If the condition message names a Pod, the operator must first restart that Pod with a new CA certificate. Resume or repair the custom resource that owns the Pod. If the message names no Pod, check the certificate issuer, and replace its CA if the CA has expired.',
+    'A certificate has expired or its renewal is overdue. If the condition message names a Pod, the operator has not been able to replace that Pod. Resume or repair the custom resource that owns the Pod. If the message names no Pod, check the certificate issuer, and replace its CA if the CA has expired.',
   commands: [listCertificatesCommand, editSpecCommand],
   docsPage: 'secure/tls.md',
 };

@@ -130,7 +130,7 @@ export function buildStatus(
       ...servingAndRetryFields(observed),
       checkpoint: observed.checkpoint,
       ...signatureField(observed.checkpoint, sign),
-      ...omitUndefined({ revision: observed.revision, progressTime }),
+      ...omitUndefined({ revision: observed.revision, progressTime, certificateExpiry: observed.certificateExpiry }),
     },
   };
 }

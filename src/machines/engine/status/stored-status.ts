@@ -25,6 +25,8 @@ export interface MachineStatus extends PersistedState {
    * those entries.
    */
   readonly signature?: string;
+  /** The expiry time of an overdue certificate (RFC 3339). */
+  readonly certificateExpiry?: string;
   readonly recorder?: RecorderState;
   readonly revision?: AcceptedRevision;
 }

@@ -16,10 +16,10 @@ import { serverSideAppliedResource, isLastApplied, type UndeterminedState } from
 import { removeForeignFields } from '../../resources/drift.ts';
 import { listSecretMounts } from '../../resources/pods/pod-spec.ts';
 import { catalogCacheKey } from '../../tls/api-tls.ts';
-import { apiCertificateSecretName } from '../../tls/served-certificate.ts';
 import { caFileName, trustedCAFiles, isCAFileName } from '../../tls/server-tls.ts';
 import { secretDigest } from '../../resources/data/secret.ts';
 import { Annotation } from '../operator.ts';
+import { findCopiedLeaf, renewCertificateCopies } from './certificate-copies.ts';
 
 /**
  * The ID of the Secret with the files of a service's node agents. A kubelet can read every key of a Secret that one of
@@ -37,7 +37,7 @@ export function configSecret<Spec>(options: {
   /** Returns the reason why the files cannot be rendered yet, or undefined if they can. */
   readonly blocker?: (scope: RenderContext<Spec>) => UndeterminedState | undefined;
 }): ManagedResource<Spec> {
-  return serverSideAppliedResource<Spec, Secret>({
+  const secret = serverSideAppliedResource<Spec, Secret>({
     id: options.id,
     type: Builtin.Secret,
     desired: (scope, self) => {
@@ -52,13 +52,14 @@ export function configSecret<Spec>(options: {
         const message = `The operator cannot write the configuration to Secret/${configSecretName} yet, because the entry '${missing.key}' in Secret/${missing.secret} is missing or invalid`;
         return { blocked: { reason: 'SecretNotReady', message, involvedObject } };
       }
+      const secretDigests = Object.fromEntries(
+        refs.map((ref) => [`${ref.secret}/${ref.key}`, secretDigest(scope, ref) ?? '']),
+      );
       return {
         object: { ...buildManagedObject(scope, self, self.id), type: 'Opaque' },
         files,
-        secretDigests: Object.fromEntries(
-          refs.map((ref) => [`${ref.secret}/${ref.key}`, secretDigest(scope, ref) ?? '']),
-        ),
-        contentDigest: configSourceDigest(scope, options.files),
+        secretDigests,
+        contentDigest: scope.digest(JSON.stringify([configSourceDigest(scope, options.files), secretDigests])),
       };
     },
     assessHealth: (scope, live, { object, files = {} }) => {
@@ -82,6 +83,11 @@ export function configSecret<Spec>(options: {
       return { health: 'ready', completed: true, reason: 'Rendered', message, ...drift, ...repair };
     },
   });
+  return {
+    ...secret,
+    observeCertificates: (scope) =>
+      renewCertificateCopies(scope, secret.name(scope), () => getFiles(scope, options.files as BuildFiles)),
+  };
 }
 
 /**
@@ -100,7 +106,7 @@ function isDamagedPem<Spec>(
  * Returns a digest of the configuration templates and the Secret values that they reference. The digest changes when a
  * file or a referenced value changes. If `pod` is given, it covers only the CA files and the files that the Pod mounts
  * from the `-config` Secret. For Keystone, which calls no other API, it then omits the CA that signs the API
- * certificates.
+ * certificates. A renewal never changes the digest, because `mountedCertificatesAnnotation` restarts the Pods.
  */
 export function configSourceDigest<Spec>(
   scope: RenderContext<Spec>,
@@ -128,15 +134,12 @@ const sourceDigestOf = memoizeByIdentity((buildFiles: BuildFiles) =>
         ? segment
         : [segment.secret, segment.key, segment.encoding, secretDigest(scope, segment)];
     const spec = scope.cr.spec as TlsSpec;
-    // With TLS, the digest also covers two values that require a Pod restart: the URL scheme of the Keystone catalog,
-    // which clients cache, and the API certificate, which uWSGI loads only at startup.
-    const servesApi = includedFiles.some(([name]) => name.endsWith('uwsgi.ini'));
-    const certificate = { secret: apiCertificateSecretName(scope), key: 'tls.crt' };
-    const tlsInputs =
-      spec.tls?.mode === undefined
-        ? []
-        : [callsApis && catalogCacheKey(spec), servesApi && secretDigest(scope, certificate)];
-    const inputs = [...includedFiles.map(([name, text]) => [name, text.map(withDigest)]), ...tlsInputs];
+    // Clients cache the Keystone catalog, so they must restart when its URL scheme changes.
+    const tlsInputs = spec.tls?.mode === undefined ? [] : [callsApis && catalogCacheKey(spec)];
+    const inputs = [
+      ...includedFiles.map(([name, text]) => [name, findCopiedLeaf(text) ?? text.map(withDigest)]),
+      ...tlsInputs,
+    ];
     return scope.digest(JSON.stringify(inputs));
   }),
 );

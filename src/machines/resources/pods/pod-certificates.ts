@@ -1,7 +1,12 @@
 import type { V1PodSpec, V1PodTemplateSpec } from '@kubernetes/client-node';
 import { Builtin, type KubeObject, type WithPodTemplate, type StatefulSet, type Wire } from '../../../kube/object.ts';
-import { KubernetesLabel } from '../../engine/annotations.ts';
-import { parseCertificateIDs, toReloadedCertificateID, type CertificateIDs } from '../../engine/certificates.ts';
+import { KubernetesLabel, Label } from '../../engine/annotations.ts';
+import {
+  certificateID,
+  parseCertificateIDs,
+  toReloadedCertificateID,
+  type CertificateIDs,
+} from '../../engine/certificates.ts';
 import type { RenderContext, CachedPod, CachedSecret } from '../../engine/render-context.ts';
 import { listSecretMounts } from './pod-spec.ts';
 import type { OperatorDefinition } from '../../engine/operator-definition.ts';
@@ -29,9 +34,15 @@ export function mountedCertificatesAnnotation<Spec>(
   live: KubeObject | undefined,
 ): Readonly<Record<string, string>> {
   const isReloaded = pod.containers.some(({ env }) => env?.some(({ name }) => name in reloadsCertificatesEnv));
-  const ids = listSecretMounts(pod).flatMap(({ secret: name, keys: mounted }) => {
+  const mounts = listSecretMounts(pod);
+  const ids = mounts.flatMap(({ secret: name, keys: mounted }) => {
     const secret = lookup.get(Builtin.Secret, { namespace, name });
     if (secret === undefined || (isReloaded && isDamaged(secret))) return [undefined];
+    const file = operator.certificateSecrets?.get(secret.metadata.labels?.[Label.component] ?? '')?.needsRestartWith;
+    if (file !== undefined && mounts.some(({ keys }) => keys?.some((key) => key.endsWith(file)))) {
+      const [leaf] = secret.certificates?.chain ?? [];
+      return [leaf && certificateID(leaf)];
+    }
     return Object.entries(secret.certificateIDs ?? {}).flatMap(([key, keyIDs]) =>
       mounted?.includes(key) === false ? [] : keyIDs.map((id) => (isReloaded ? toReloadedCertificateID(id, name) : id)),
     );

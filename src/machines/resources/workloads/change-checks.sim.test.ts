@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import { expect, it, onTestFinished } from 'vitest';
 import { createCephKeySecrets, testCeph } from '../../../../test/support/ceph.ts';
 import { computeNodeNames, startComputeCluster } from '../../../../test/support/compute-cluster.ts';
@@ -12,7 +13,7 @@ import {
 } from '../../../../test/support/test-cluster.ts';
 import { ApiError } from '../../../kube/errors.ts';
 import { Builtin } from '../../../kube/object.ts';
-import { Annotation, MANAGED_BY } from '../../openstack/operator.ts';
+import { Annotation, MANAGED_BY, openStackOperator } from '../../openstack/operator.ts';
 import { podTemplateImages } from '../../engine/images.ts';
 import { rejectionExitCode } from '../../openstack/service/check-job.ts';
 
@@ -279,22 +280,92 @@ it('does not continue an upgrade whose rollback is part of an invalid spec', asy
   ]);
 });
 
-it('ignores a revision that the operator has not signed', async () => {
-  const { hold, admin, get, clock, cr, typeOf } = await startCloud();
-  await hold(hugeDatabase);
-  const stored = cr('MariaDB', 'cloud-mariadb')?.status?.machine?.revision?.spec ?? '';
-  const spec = JSON.stringify({ ...JSON.parse(stored), podLabels: { forged: 'true' } });
-  const status = { machine: { revision: { spec } } };
-  await admin.mergePatch(
-    typeOf('MariaDB'),
-    { namespace, name: 'cloud-mariadb' },
-    { status },
-    { subresource: 'status' },
-  );
+it('recreates a held workload after the loss of the signing key, with a spec of 16 KiB', async () => {
+  const { patch, untilReady, hold, admin, get, clock, restartOperator, world } = await startCloud();
+  const noise = (seed: number) => createHash('shake256', { outputLength: 750 }).update(`${seed}`).digest('base64');
+  const podAnnotations = Object.fromEntries(Array.from({ length: 16 }, (_, index) => [`a${index}`, noise(index)]));
+  await patch({ placement: { podAnnotations } });
+  await untilReady();
+  await hold({ placement: { nodeSelector: { role: 'contrl' } } });
+  const secrets = world.api.store.list(Builtin.Secret);
+  const key = secrets.find(({ metadata }) => metadata.name === openStackOperator.digestKeySecret)!;
+  await restartOperator(() => admin.replace(Builtin.Secret, { ...key, data: { key: noise(0) } }));
   await clock.advance(120_000);
-  expect(cr('MariaDB', 'cloud-mariadb')?.status?.machine?.revision).toBeUndefined();
-  expect(get(Builtin.StatefulSet, 'cloud-mariadb')?.metadata.generation).toBe(1);
+  await admin.delete(Builtin.Deployment, { namespace, name: 'cloud-placement-api' });
+  await clock.advance(120_000);
+  expect(get(Builtin.Deployment, 'cloud-placement-api')?.status?.readyReplicas).toBe(1);
 });
+
+it('checks an edit during a fault, and keeps the accepted revision if the check fails', async () => {
+  const { patch, until, untilReady, message, admin, get, clock, cr } = await startCloud();
+  const image = 'quay.io/openstack.kolla/placement-api:2026.1';
+  const readImages = () => podTemplateImages(get(Builtin.Deployment, 'cloud-placement-api'));
+  const before = readImages();
+  await patch({ placement: { database: { secretName: 'late' } } });
+  await until(() => message().includes('Secret/late'));
+  await patch({ placement: { image: `${image}-missing` } });
+  await until(() => conditionOf(cr('Placement', 'cloud-placement'), 'Stalled')?.reason === 'ChangeHeld');
+  const [metadata, stringData] = [
+    { namespace, name: 'late' },
+    { username: 'placement', password: 'secret' },
+  ];
+  await admin.create(Builtin.Secret, { apiVersion: 'v1', kind: 'Secret', metadata, stringData });
+  await until(() => get(Builtin.Deployment, 'cloud-placement-api')?.metadata.generation === 2);
+  expect(readImages()).toEqual(before);
+
+  await admin.delete(Builtin.Secret, metadata);
+  await clock.advance(60_000);
+  await patch({ placement: { image: `${image}-new`, database: null } });
+  await untilReady();
+  expect(readImages()).toContain(`${image}-new`);
+});
+
+it('renews the certificates of a service that lacks a referenced Secret, and reports a Pod that it cannot replace', async () => {
+  const { patch, until, message, clock, world, cr } = await startCloud();
+  const listLoaded = (prefix: string) =>
+    world.api.store
+      .list(Builtin.Pod)
+      .filter(({ metadata }) => metadata.name.startsWith(prefix))
+      .flatMap((pod) => world.kubelet.loadedCertificates(pod).map(({ pem }) => pem));
+  const skipDays = (days: number) => {
+    clock.jump(days * 86_400_000);
+    return clock.advance(120_000);
+  };
+  const reasonOf = (type: string) => conditionOf(cr('Placement', 'cloud-placement'), type)?.reason;
+  const before = listLoaded('cloud-keystone-api');
+  await patch({ keystone: { database: { secretName: 'late' } } });
+  await until(() => message().includes('Secret/late'));
+  world.overridePodBehavior(
+    ({ metadata }) => metadata.name.startsWith('cloud-placement-api') && metadata.creationTimestamp! > '2026-02',
+    { neverReady: true },
+  );
+  await skipDays(61);
+  await skipDays(7);
+  expect(listLoaded('cloud-keystone-api').map((pem) => before.includes(pem))).toEqual([false, false]);
+  expect(['CertificateExpiring', 'Available'].map(reasonOf)).toEqual(['RenewalOverdue', 'Serving']);
+  await skipDays(23);
+  expect(['CertificateExpiring', 'Available'].map(reasonOf)).toEqual(['CertificateExpired', 'CertificateExpired']);
+});
+
+it.each([{}, { signature: '00000000:lost' }])(
+  'ignores a revision that the operator has not signed: %j',
+  async (forged) => {
+    const { hold, admin, get, clock, cr, typeOf } = await startCloud();
+    await hold(hugeDatabase);
+    const stored = cr('MariaDB', 'cloud-mariadb')?.status?.machine?.revision?.spec ?? '';
+    const spec = JSON.stringify({ ...JSON.parse(stored), podLabels: { forged: 'true' } });
+    const status = { machine: { revision: { spec, ...forged } } };
+    await admin.mergePatch(
+      typeOf('MariaDB'),
+      { namespace, name: 'cloud-mariadb' },
+      { status },
+      { subresource: 'status' },
+    );
+    await clock.advance(120_000);
+    expect(cr('MariaDB', 'cloud-mariadb')?.status?.machine?.revision).toBeUndefined();
+    expect(get(Builtin.StatefulSet, 'cloud-mariadb')?.metadata.generation).toBe(1);
+  },
+);
 
 it('stores a revision before it acts on it', async () => {
   const { world, cr, patch, untilDatabaseStops } = await startCloud();

@@ -114,7 +114,7 @@ export function checkWorkloadChange(
 }
 
 /** Returns true if the update stops a Pod before it replaces it. A rolling update of a Deployment does not. */
-function stopsPodFirst(live: Workload, desired: WithPodTemplate): boolean {
+export function stopsPodFirst(live: Workload, desired: WithPodTemplate): boolean {
   if (live.kind === 'Deployment' && !isRecreated(desired)) return false;
   const [before, after] = [live.spec?.template, desired.spec?.template];
   return findFirstDifference(after, before) !== undefined || removesSetting(before, after);

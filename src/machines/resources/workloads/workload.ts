@@ -37,6 +37,7 @@ import {
   isPodTerminating,
 } from '../pods/pods.ts';
 import { checkWorkloadChange } from './change-checks.ts';
+import { observeWorkloadCertificates } from './live-renewal.ts';
 import {
   deploymentRolloutStatus,
   hasImage,
@@ -140,7 +141,8 @@ export function workloadResource<Spec, T extends Workload>(
       const isUnchanged = isLastApplied(scope.operator, live, desired);
       return {
         ...assessWorkloadHealth(scope, options, type, live, getRolloutStatus, isUnchanged),
-        ...(!isUnchanged &&
+        // After the loss of the signing key, `isUnchanged` is true even for a held change.
+        ...(appliedDigest(scope, live) !== appliedDigest(scope, desired.object) &&
           checkWorkloadChange(
             scope,
             { live: live as Workload, pods: listWorkloadPods(scope, options.id, live) },
@@ -155,7 +157,8 @@ export function workloadResource<Spec, T extends Workload>(
     const { containers, initContainers = [] } = callCached(scope, options.pod);
     return [...containers, ...initContainers].flatMap(({ image }) => image ?? []);
   };
-  const resource = { ...applied, desiredImage: options.image, podImages };
+  const observeCertificates = (scope: RenderContext<Spec>) => observeWorkloadCertificates(scope, applied);
+  const resource = { ...applied, desiredImage: options.image, podImages, observeCertificates };
   if (options.isAuxiliary === true || type === Builtin.DaemonSet) return resource;
   return {
     ...resource,

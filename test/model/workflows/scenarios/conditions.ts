@@ -54,7 +54,7 @@ const listPods = (run: WorkflowRun, prefix: string) =>
   run.list(Builtin.Pod).filter(({ metadata }) => metadata.name.startsWith(prefix) && !metadata.deletionTimestamp);
 const isComputeAgent = ({ metadata }: KubeObject) => metadata.labels?.[Label.component] === 'compute-node';
 
-function badEdit(change: object, revert: object, blocker: RegExp, setUp?: (run: WorkflowRun) => unknown) {
+export function badEdit(change: object, revert: object, blocker: RegExp, setUp?: (run: WorkflowRun) => unknown) {
   const start = async (run: WorkflowRun) => {
     setUp?.(run);
     await edit(run, change);

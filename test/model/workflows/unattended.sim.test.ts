@@ -1,0 +1,54 @@
+import { describe, expect, it } from 'vitest';
+import { byTier } from '../../support/tier.ts';
+import type { LastingCondition } from './conditions.ts';
+import { badEdit, cloudWith, conditions, type Availability } from './scenarios/conditions.ts';
+import { replayUnattended } from './unattended.ts';
+import { testCeph } from '../../support/ceph.ts';
+
+const missingPassword = (section: string) =>
+  badEdit({ [section]: { database: { secretName: 'missing' } } }, { [section]: { database: null } }, /Secret\/missing/);
+
+const allConditions = {
+  ...conditions,
+  // All other services then have an unready dependency.
+  'a missing Keystone password': missingPassword('keystone'),
+  // Glance stops its Pod before it replaces it.
+  'a missing Glance password': missingPassword('glance'),
+  // Neutron has a DaemonSet, and copies of the OVN certificates.
+  'a missing Neutron password': missingPassword('neutron'),
+} satisfies Record<string, LastingCondition>;
+
+type Name = keyof typeof allConditions;
+
+/** The only permitted losses. `expired` lists the components whose Pods can neither reload nor be replaced. */
+const losses: Partial<Record<Name, { expired?: string[]; hasBackups?: false }>> = {
+  'rejected Pod creation': {
+    expired: ['barbican', 'glance', 'keystone', 'neutron', 'nova', 'placement'],
+    hasBackups: false,
+  },
+  // The Secret has Barbican's key, without which a backup could not be restored.
+  'a missing Secret': { hasBackups: false },
+};
+
+const casesFor = (availability: Availability, names = Object.keys(allConditions) as Name[]) =>
+  names.map((name) => [availability, name] as const);
+const cases = byTier({
+  gate: [],
+  nightly: [...casesFor('Single'), ...casesFor('HA', ['a lost control node'])],
+  onDemand: [...casesFor('Single'), ...casesFor('HA')],
+});
+
+describe('a broken cloud keeps its certificates, its backups and its size for 400 days', () => {
+  it.each(cases)('%s: %s', async (availability, name) => {
+    const result = await replayUnattended(cloudWith(availability), allConditions[name]);
+    expect(result).toEqual({ expired: [], hasBackups: true, ...losses[name], problems: [] });
+  });
+
+  it('with all services and a missing Keystone password', async () => {
+    const cloud = cloudWith('Single');
+    const services = { cinder: {}, designate: {}, heat: {}, octavia: {}, horizon: {}, ceph: testCeph };
+    const specs = { [cloud.kind]: { ...cloud.specs?.[cloud.kind], ...services } };
+    const result = await replayUnattended({ ...cloud, specs }, allConditions['a missing Keystone password']);
+    expect(result).toEqual({ expired: [], hasBackups: true, problems: [] });
+  });
+});
