@@ -195,7 +195,10 @@ describe('housekeeping', () => {
     const apiPods = cluster.world.api
       .list(Builtin.Pod, { namespace })
       .items.filter(({ metadata }) => /^cloud-nova-(api|metadata)-/.test(metadata.name));
-    expect(apiPods.map(({ metadata }) => command?.includes(`"${metadata.name}"`))).toEqual([true, true]);
+    const hosts = apiPods.map(
+      (pod) => /"OS_DEFAULT__HOST","value":("[^"]+")/.exec(JSON.stringify(pod))?.[1] ?? 'unset',
+    );
+    expect(hosts.filter((host) => command?.includes(host))).toEqual(['"cloud-nova-api"', '"cloud-nova-metadata"']);
     expect(condition()).toMatchObject({ status: 'False', message: expect.stringContaining('cloud-nova-housekeeping') });
     expect(isReady(cluster.cr(kind, 'cloud'))).toBe(true);
   });
