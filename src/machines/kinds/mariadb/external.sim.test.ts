@@ -1,6 +1,8 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import {
   backupSpec,
+  checkOutput,
+  keys,
   confirmRestore,
   createBackupObjects,
   readRequest,
@@ -263,6 +265,22 @@ describe('A control plane with an external database', () => {
     await confirmRestore(admin, typeOf('OpenStackRestore'), { namespace, name: 'r' });
     await until(() => isReady(cr('OpenStackRestore', 'r')));
     expect([readKeys(), get(Builtin.Job, 'r-import')]).toEqual([original, undefined]);
+  });
+
+  it.skipIf(isGate)('restores the keys into a new cloud whose Barbican cannot start without them', async () => {
+    const { admin, apply, cr, get, typeOf, until, world } = await start(externalStack);
+    const hasKey = () => get(Builtin.Secret, 'c-barbican-kek')?.data?.['kek'] === btoa(keys['barbican-kek'].kek);
+    world.overridePodBehavior(({ metadata }) => metadata.name.startsWith('c-barbican-api') && !hasKey(), {
+      crash: true,
+      neverReady: true,
+    });
+    world.overridePodBehavior(({ metadata }) => metadata.name.startsWith('r-check'), checkOutput());
+    await createBackupObjects(admin);
+    await apply('OpenStackControlPlane', 'c', { ...spec, barbican: {} });
+    await apply('OpenStackRestore', 'r', restoreSpec);
+    await confirmRestore(admin, typeOf('OpenStackRestore'), { namespace, name: 'r' });
+    await until(() => isReady(cr('OpenStackRestore', 'r')));
+    expect([hasKey(), isReady(cr('OpenStackControlPlane', 'c'))]).toEqual([true, true]);
   });
 
   it('refuses a test restore, because its backups have no dump', async () => {
