@@ -14,6 +14,7 @@ import type { StoreEvent } from '../sandbox/store/store.ts';
 import { compareFiles, isRendered, listSecretValues } from './differences.ts';
 import { describeObject } from './manifests.ts';
 import type { Finding, Plan } from './schema.ts';
+import { FORCE_ROTATION_SUFFIX } from '../machines/engine/password-rotation.ts';
 
 type Effects = Omit<
   Plan,
@@ -179,12 +180,18 @@ export class Recorder {
       effects.deletedData.push(finding('The generated passwords or keys are deleted'));
     else if (action !== 'update' || !object.apiVersion.startsWith(this.#operator.group))
       effects.otherObjects.push({ ...names, action });
-    if (action !== 'update') return;
+    if (action === 'update') this.#addRotation(effects, object);
+  }
+
+  #addRotation(effects: Effects, object: KubeObject): void {
+    const { names, declaration } = this.#ownerOf(object)!;
+    const finding = (message: string): Finding => ({ ...names, message });
     const restarts = declaration?.rotationRestarts !== undefined;
     const { password } = recordAt(this.#initial.get(names.object), 'data');
     if (restarts || (password !== undefined && password !== recordAt(object, 'data')['password']))
       effects.irreversible.push(finding('The old password is discarded'));
-    if (restarts) addPasswordChange(effects, names);
+    const isForced = object.metadata.annotations?.[this.#operator.annotations.rotatedFor]?.endsWith(FORCE_ROTATION_SUFFIX);
+    if (isForced === true || (restarts && declaration.previousPasswordKey === undefined)) addPasswordChange(effects, names);
   }
 
   #addImpact(effects: Effects, object: KubeObject): void {

@@ -70,6 +70,20 @@ it('accepts the new password and rejects the old one after a rotation', async ()
   for (const [index, { validPassword }] of after.entries()) expect(validPassword).toEqual(expectedSession(index));
 });
 
+it('fails no login with the old password during a rotation, and rejects it afterwards', async () => {
+  const [old, rotated] = [values.slice(0, 10), values.slice(10, 20)];
+  const apply = (current: readonly string[], previous: readonly string[] = []) =>
+    runJob(current.map((value, index) => buildFixture(index, value, previous[index])), 'db-create', 'database.sql');
+  const denied = expect.stringMatching(/^\(1045, /);
+  const accepted = old.map((_, index) => ({ validPassword: expectedSession(index), invalidPassword: denied }));
+  await apply(old);
+  for (const _ of ['first', 'again']) await apply(rotated, old);
+  expect([await tryLogins(old), await tryLogins(rotated)]).toEqual([accepted, accepted]);
+  await apply(rotated);
+  expect(await tryLogins(rotated)).toEqual(accepted);
+  expect(await tryLogins(old)).toMatchObject(old.map(() => ({ validPassword: denied })));
+});
+
 it('drops only the requested database and user', async () => {
   for (const [index, value] of values.slice(0, 10).entries())
     await runJob([buildFixture(index, value)], 'db-drop', 'drop.sql');
@@ -103,9 +117,9 @@ it.each([
   },
 );
 
-function buildFixture(index: number, value: string): ResourceFixture {
+function buildFixture(index: number, value: string, previous?: string): ResourceFixture {
   const name = resourceName(index);
-  const secrets = { mine: { password: value }, [`${name}-admin-password`]: { password: 'x' } };
+  const secrets = { mine: { password: value, ...(previous && { 'previous-password': previous }) }, [`${name}-admin-password`]: { password: 'x' } };
   return { kind: keystone, name, spec: { database: { secretName: 'mine' } }, secrets };
 }
 

@@ -60,15 +60,15 @@ describe.each(byTier({ gate: [mariadb], nightly: [mariadb, mysql] }))('$product'
   type Login = Partial<Pick<MySQLServer, 'host' | 'port' | 'ca'> & MySQLServer['admin']>;
 
   /** Runs a command of the script. `service` is the user of the service and its password. */
-  async function run(command: readonly string[], login: Login = {}, [name, servicePassword] = ['', 'unused']) {
+  async function run(command: readonly string[], login: Login = {}, [name = '', servicePassword = 'unused', previous = '']: readonly string[] = []) {
     const { host, port, user, password, ca } = { ...server, ...server.admin, ...login };
     const spec = { host, port, user, secretName: 'password', caSecretName: 'ca' };
-    const database = { host, port, isExternal: true, user: name, names: [] };
+    const database = { host, port, isExternal: true, user: name, names: [], ...(previous && { previousPassword: { secret: 'previous', key: '', encoding: 'sql' as const } }) };
     const files = {
       ...externalServerFiles(spec),
       ...databaseSqlFiles({ ...database, password: (encoding) => ({ secret: 'service', key: '', encoding }) }),
     };
-    const values: Record<string, string> = { password, ca, service: servicePassword };
+    const values: Record<string, string> = { password, ca, service: servicePassword, previous };
     for (const [file, template] of Object.entries(files))
       writeFileSync(
         join(folder, file),
@@ -86,8 +86,8 @@ describe.each(byTier({ gate: [mariadb], nightly: [mariadb, mysql] }))('$product'
 
   const check = (login?: Login) => run(checkCommand('cloud-mariadb', 'a'), login);
   /** Runs an action for the user `name` and its databases `name_1` and `name_2`. */
-  const runJob = (action: 'create' | 'update' | 'drop', owner: string, name: string, password = 'first') =>
-    run(externalServerCommand(action, owner, name, `${name}_1`, `${name}_2`), {}, [name, password]);
+  const runJob = (action: 'create' | 'update' | 'drop', owner: string, name: string, password = 'first', previous = '') =>
+    run(externalServerCommand(action, owner, name, `${name}_1`, `${name}_2`), {}, [name, password, previous]);
   const succeeded = { code: 0, stderr: '' };
 
   /** Returns the databases that a user can access, or the error code of the login. */
@@ -186,6 +186,17 @@ describe.each(byTier({ gate: [mariadb], nightly: [mariadb, mysql] }))('$product'
     expect(await runJob('update', original, 'cloud_copy')).toMatchObject(ownedBy(copy));
     for (const owner of [original, copy]) expect(await runJob('drop', owner, 'cloud_copy')).toMatchObject(succeeded);
     expect(await logIn('cloud_copy', 'second')).toHaveLength(2);
+  });
+
+  it('fails no login with the old password during a rotation, and rejects it afterwards', async () => {
+    const [user, databases] = ['cloud_r', ['cloud_r_1', 'cloud_r_2']];
+    const logInWithBoth = async () => [await logIn(user, printableAscii), await logIn(user, 'second')];
+    await runJob('create', 'a', user, printableAscii);
+    for (const _ of ['first', 'again'])
+      expect(await runJob('update', 'a', user, 'second', printableAscii)).toMatchObject(succeeded);
+    expect(await logInWithBoth()).toEqual([databases, databases]);
+    expect(await runJob('update', 'a', user, 'second')).toMatchObject(succeeded);
+    expect(await logInWithBoth()).toEqual(['ERROR 1045', databases]);
   });
 
   it('neither changes nor drops a foreign user', async () => {

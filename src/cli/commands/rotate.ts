@@ -23,7 +23,7 @@ export const rotateCommand: CommandDefinition<{ force?: true }> = {
     ),
     new Argument('[credential]', 'Name of the credential to rotate, such as db-password'),
   ],
-  options: [new Option('--force', 'Rotate the credential even if the OpenStack services that use it are not Ready')],
+  options: [new Option('--force', 'Invalidate the old credential without waiting for the Pods that use it')],
   examples: {
     'List the Keystone credentials that you can rotate': 'rotate -n openstack keystone/cloud-keystone',
     'Rotate the database password of Keystone': 'rotate -n openstack keystone/cloud-keystone db-password',

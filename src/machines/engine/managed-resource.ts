@@ -80,6 +80,8 @@ export interface ManagedResource<Spec> {
    * immediately. The rotation then waits until those Pods can be replaced.
    */
   readonly rotationRestarts?: 'self' | 'dependents' | undefined;
+  /** The key of a Secret under which the old password stays valid while the Pods restart. */
+  readonly previousPasswordKey?: string | undefined;
   /** Returns the objects that this resource reads but does not own. The operator starts a watch for each entry. */
   readonly watches?: (scope: RenderContext<Spec>) => readonly ExternalWatch[];
 }

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { startHeldWorkflow } from '../../../test/support/held-workflow.ts';
-import { conditionOf, keystoneStack } from '../../../test/support/test-cluster.ts';
+import { conditionOf, isReady, keystoneStack } from '../../../test/support/test-cluster.ts';
+import { Builtin } from '../../kube/object.ts';
 
 const start = () => startHeldWorkflow(keystoneStack, ['Keystone', 'keystone', 'PasswordRotation']);
 const rotatedObjects = [
@@ -34,4 +35,44 @@ it('does not attribute a later failure to a finished rotation', async () => {
   cloud.world.overridePodBehavior(({ metadata }) => metadata.name.startsWith('keystone-api-'), { neverReady: true });
   expect(await holdIn('Idle')).toEqual([]);
   expect(conditionOf(cloud.cr('Keystone', 'keystone'), 'Ready')?.status).toBe('False');
+});
+
+it.each([
+  { requests: ['1'], locksOut: false },
+  { requests: ['1', '2'], locksOut: false },
+  { requests: ['1', '2:force'], locksOut: true },
+])('locks a running Pod out of the database only if the rotation is forced: $requests', async (row) => {
+  const { cloud, annotate } = await start();
+  const read = (id: string, key: string) => atob(cloud.get(Builtin.Secret, `keystone-${id}`)?.data?.[key] ?? '');
+  const passwordByPod = new Map<string | undefined, string>();
+  const jobs = new Set<string | undefined>();
+  let [appliedSql, locksOut] = ['', false];
+  const record = () => {
+    const job = cloud.get(Builtin.Job, 'keystone-db-create')?.metadata.uid;
+    if (job !== undefined && !jobs.has(job)) appliedSql = read('config', 'database.sql');
+    jobs.add(job);
+    for (const { metadata, status } of cloud.world.api.list(Builtin.Pod).items) {
+      if (!metadata.name.startsWith('keystone-api-') || status?.phase !== 'Running') continue;
+      const password = passwordByPod.get(metadata.uid) ?? read('db-password', 'password');
+      passwordByPod.set(metadata.uid, password);
+      locksOut ||= !appliedSql.includes(password);
+    }
+  };
+  const runUntil = async (isDone: () => boolean) => {
+    const step = () => {
+      record();
+      return isDone();
+    };
+    expect(await cloud.clock.advanceUntil(step)).toBe(true);
+  };
+  record();
+  for (const request of row.requests) {
+    const before = read('db-password', 'password');
+    await annotate('rotate', `db-password=${request}`);
+    await runUntil(() => read('db-password', 'password') !== before && !isReady(cloud.cr('Keystone', 'keystone')));
+  }
+  await runUntil(() => isReady(cloud.cr('Keystone', 'keystone')));
+  expect(locksOut).toBe(row.locksOut);
+  const valid = [...new Set(passwordByPod.values())].filter((password) => appliedSql.includes(password));
+  expect(valid).toEqual([read('db-password', 'password')]);
 });

@@ -36,7 +36,7 @@ interface Rotation {
 }
 
 /**
- * The workflow that rotates a password whose old value stops working immediately. `observe` returns the rotation in
+ * The workflow that rotates a password in place. `observe` returns the rotation in
  * progress, or undefined if there is none.
  */
 export interface PasswordRotation<Spec> {
@@ -46,7 +46,7 @@ export interface PasswordRotation<Spec> {
 
 /**
  * Defines the password rotation workflow for the Secrets that set `rotationRestarts`. Returns undefined if there are
- * none. The old password stops working immediately, so the workflow first waits until every Pod that uses it can
+ * none. Most old passwords stop working immediately, so the workflow first waits until every Pod that uses it can
  * restart (ADR 32).
  */
 export function definePasswordRotation<Spec>(
@@ -61,7 +61,7 @@ export function definePasswordRotation<Spec>(
   };
   const workflow = defineWorkflow({
     name: 'PasswordRotation',
-    description: 'Replaces a password whose old value stops working immediately, and restarts the Pods that use it.',
+    description: 'Replaces a password, and restarts the Pods that use it.',
     activity: 'Progressing',
     runType: 'Rotation',
     guards: {

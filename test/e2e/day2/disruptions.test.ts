@@ -240,7 +240,8 @@ function rotationScenarios(): (Disruption & { onLeader?: boolean })[] {
       description: `db-password of ${service}`,
       change: () => rotateSecretAndWait(service, service, 'db-password', `${service}-db-password`),
       reruns: [`${service}-db-create`],
-      mayFail,
+      // Glance stops its only Pod first, because of the image volume.
+      mayFail: service === 'glance' ? mayFail : [],
       onLeader: ['keystone', 'glance', 'nova'].includes(service),
     },
     ...(service === 'keystone'

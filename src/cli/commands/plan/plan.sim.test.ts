@@ -151,7 +151,8 @@ describe('kubectl openstack plan', () => {
 
   it.each([
     ['admin-password=1', { code: 2, irreversible: [{ object: 'Secret/keystone-admin-password' }] }],
-    ['db-password=1', { downtime: [{ object: 'Keystone/keystone' }] }],
+    ['db-password=1', { downtime: [], irreversible: [{ object: 'Secret/keystone-db-password' }] }],
+    ['db-password=1:force', { downtime: [{ object: 'Keystone/keystone' }] }],
     ['admin=1', { warnings: expect.arrayContaining([expect.stringContaining('admin-password')]) }],
   ])('plans the rotation %s', async (value, expected) => {
     expect(await plan(await createReadyCluster(keystoneStack), [annotated('rotate', value)])).toMatchObject(expected);

@@ -4,9 +4,9 @@ import { waitingFor } from '../../engine/holds.ts';
 import { cachedPerContext, type RenderContext } from '../../engine/render-context.ts';
 import { dependencyNotReady, isServingWithHeldChange } from '../../engine/status/dependencies.ts';
 import { defineWorkflow, type Workflow } from '../../engine/workflow.ts';
-import { isPodNodeDown } from '../../resources/workloads/daemon-set.ts';
+import { findOutdated } from '../../resources/workloads/outdated.ts';
 import { findUnsettled } from '../../resources/unsettled.ts';
-import { isPodTerminating, listComponentPods } from '../../resources/pods/pods.ts';
+import { FORCE_ROTATION_SUFFIX } from '../../engine/password-rotation.ts';
 import { credentialJob, credentialSecret, type RotatableCredential } from './credential.ts';
 
 /** The workflow that creates and rotates the credentials of a service, and the objects that it controls. */
@@ -51,7 +51,7 @@ export function defineCredentialRotation<Spec>(
       blocker !== undefined && pendingGrant !== undefined && findIncomplete(scope, secrets) === undefined;
     const isRequested = isDue && !isDeferred;
     const isRollingOut = pendingGrant === undefined && pendingRevoke !== undefined;
-    const outdated = isRollingOut ? findOutdated(scope, grants, workloads) : undefined;
+    const outdated = isRollingOut ? (findUnsettled(scope, grants) ?? findOutdated(scope, workloads)) : undefined;
     return { isRequested, blocker, pendingGrant, pendingRevoke, outdated };
   });
   const when = (holds: (facts: ReturnType<typeof observe>) => boolean) => (scope: RenderContext<Spec>) =>
@@ -64,11 +64,13 @@ export function defineCredentialRotation<Spec>(
     const { reason, message, involvedObject = observation.involvedObject } = observe(scope).blocker ?? observation;
     return { health: 'blocked', reason, message, involvedObject };
   };
-  const holdRevocation = waitingFor<Spec>(({ scope, declarationId }) =>
-    idsOf(revokes).includes(declarationId)
-      ? describeCause(observe(scope).pendingGrant ?? observe(scope).outdated)
-      : undefined,
-  );
+  const holdRevocation = waitingFor<Spec>(({ scope, declarationId }) => {
+    const secret = secrets[idsOf(revokes).indexOf(declarationId)];
+    if (secret === undefined) return undefined;
+    const { pendingGrant, outdated } = observe(scope);
+    // A compromised node could stop the rollout, and thereby keep its credential valid.
+    return outdated !== undefined && isForced(scope, secret) ? undefined : describeCause(pendingGrant ?? outdated);
+  });
   const holdWorkloads = waitingFor<Spec>(({ scope, declarationId }) =>
     idsOf(workloads).includes(declarationId) ? describeCause(observe(scope).pendingGrant) : undefined,
   );
@@ -141,19 +143,10 @@ function findUnreadyDependency<Spec>(scope: RenderContext<Spec>) {
     .find((problem) => problem !== undefined);
 }
 
-/** Returns an object that can still need the old credential, or undefined if that credential can be revoked. */
-function findOutdated<Spec>(
-  scope: RenderContext<Spec>,
-  grants: readonly ManagedResource<Spec>[],
-  workloads: readonly ManagedResource<Spec>[],
-): ObjectName | undefined {
-  const unsettled = findUnsettled(scope, [...grants, ...workloads]);
-  if (unsettled !== undefined) return unsettled;
-  // Terminating Pods can still be finishing requests with the old credential. Ignore Pods on unreachable nodes, which
-  // never finish terminating.
-  const pods = workloads.flatMap(({ id }) => listComponentPods(scope, id));
-  const terminatingPod = pods.find((pod) => isPodTerminating(pod) && !isPodNodeDown(scope, pod));
-  return terminatingPod && { kind: 'Pod', name: terminatingPod.metadata.name };
+/** Returns true if the user has forced the rotation that generated the current credential. */
+function isForced<Spec>(scope: RenderContext<Spec>, secret: ManagedResource<Spec>): boolean {
+  const live = scope.lookup.get(Builtin.Secret, { namespace: scope.namespace, name: secret.name(scope) });
+  return live?.metadata.annotations?.[scope.operator.annotations.rotatedFor]?.endsWith(FORCE_ROTATION_SUFFIX) === true;
 }
 
 function describeCause(cause: ObjectName | undefined): string {

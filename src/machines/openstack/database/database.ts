@@ -51,9 +51,14 @@ export interface ServiceDatabase {
   readonly user: string;
   readonly names: readonly string[];
   readonly password: (as: SecretValueRef['encoding']) => SecretValueRef;
+  /** Set during a rotation. The server accepts this password too. */
+  readonly previousPassword?: SecretValueRef;
   /** The oslo.db timeout options for clients. */
   readonly timeouts?: IniSections[string];
 }
+
+/** The key of the password Secret that holds the previous password while Pods still use it. */
+export const previousPasswordKey = 'previous-password';
 
 export interface DatabaseSpec {
   readonly database: { readonly secretName?: string | undefined };
@@ -74,16 +79,19 @@ export function getServiceDatabase<Spec extends DatabaseSpec>(
   const userSecretName = scope.cr.spec.database.secretName;
   const external = getExternalServer(scope);
   const user = usesBaseNames ? service : qualifiedDatabaseName(scope.name, service);
+  const source =
+    userSecretName === undefined
+      ? { secret: managedResourceName(scope, 'db-password') }
+      : { secret: userSecretName, providedBy: 'user' as const };
+  const previousPassword = { ...source, key: previousPasswordKey, encoding: 'sql' } as const;
   return {
     host: external?.host ?? `${scope.dependency('database').name}.${scope.namespace}.svc`,
     port: external?.port ?? mysqlPort,
     isExternal: external !== undefined,
     user: external !== undefined && user.length > maxExternalUserLength ? scope.name.replaceAll('-', '_') : user,
     names: usesBaseNames ? names : names.map((name) => qualifiedDatabaseName(scope.name, name)),
-    password: (as) =>
-      userSecretName === undefined
-        ? { secret: managedResourceName(scope, 'db-password'), key: 'password', encoding: as }
-        : { secret: userSecretName, key: 'password', providedBy: 'user', encoding: as },
+    password: (encoding) => ({ ...source, key: 'password', encoding }),
+    ...(secretDigest(scope, previousPassword) !== undefined && { previousPassword }),
     timeouts: databaseClientTimeouts(scope),
   };
 }
@@ -293,11 +301,19 @@ export function createDatabaseSql(database: ServiceDatabase): SecretTemplate {
     ...database.names.map((name) => `CREATE DATABASE IF NOT EXISTS \`${name}\` CHARACTER SET utf8mb3;\n`),
     `CREATE USER IF NOT EXISTS ${account} IDENTIFIED BY '`,
     database.password('sql'),
-    `';\nALTER USER ${account} IDENTIFIED BY '`,
-    database.password('sql'),
-    `';\n`,
+    `';\nALTER USER ${account} `,
+    ...(bothPasswordsSql(database) ?? passwordSql(database)),
+    ';\n',
     ...database.names.map((name) => `GRANT ALL PRIVILEGES ON \`${name}\`.* TO ${account};\n`),
   ];
+}
+
+const passwordSql = ({ password }: ServiceDatabase): SecretTemplate => ["IDENTIFIED BY '", password('sql'), "'"];
+
+/** Returns MariaDB's clause for an account with two passwords, or undefined if no rotation is in progress. */
+function bothPasswordsSql({ password, previousPassword }: ServiceDatabase): SecretTemplate | undefined {
+  const method = (ref: SecretValueRef) => ["mysql_native_password USING PASSWORD('", ref, "')"];
+  return previousPassword && ['IDENTIFIED VIA ', ...method(password('sql')), ' OR ', ...method(previousPassword)];
 }
 
 /**
@@ -333,7 +349,8 @@ export function databaseSqlFiles(database: ServiceDatabase): FileTemplates {
     return { 'database.sql': createDatabaseSql(database), 'drop.sql': dropDatabaseSql(database) };
   return {
     'account.cnf': [`[client]\nuser = ${database.user}\npassword = "`, database.password('option'), '"\n'],
-    'password.sql': ["IDENTIFIED BY '", database.password('sql'), "'"],
+    'password.sql': passwordSql(database),
+    'both-passwords.sql': bothPasswordsSql(database) ?? ['\n'],
   };
 }
 
@@ -355,7 +372,8 @@ export function databaseCreateJob<Spec extends DatabaseSpec>(
       if (typeof dataID !== 'string') return dataID;
       const database = getServiceDatabase(scope, options.baseNames);
       const password = secretDigest(scope, database.password('sql')) ?? '';
-      return { database: dataID, user: database.user, password, ...(database.isExternal && storeOwnerEnv(scope)) };
+      const previousPassword = database.previousPassword && secretDigest(scope, database.previousPassword);
+      return { database: dataID, user: database.user, password, ...(previousPassword && { previousPassword }), ...(database.isExternal && storeOwnerEnv(scope)) };
     },
     container: (scope) =>
       externalJobContainer(scope, 'db-create', isNewDatabase(scope) ? 'create' : 'update', options.baseNames) ??
@@ -491,6 +509,7 @@ export function databasePasswordSecrets<Spec extends DatabaseSpec>(): ManagedRes
       rotate: {
         target: 'db-password',
         restarts: 'self',
+        previousKey: previousPasswordKey,
         noEffectReason: ({ database: { secretName } }) =>
           secretName &&
           `the database password comes from your own Secret/${secretName} (spec.database.secretName). To rotate the password, edit that Secret`,

@@ -78,6 +78,7 @@ import {
   notificationsField,
   type NotificationsSpec,
 } from './notifications.ts';
+import { withPreviousPasswordRemoval } from '../../resources/data/previous-password.ts';
 
 /** The parsed spec of a service whose own fields are `Fields`. */
 export type ServiceSpec<Fields extends z.ZodRawShape> = BaseServiceSpec & {
@@ -361,10 +362,14 @@ function withHoldsAndUpgrade(
   { storage = [], migration, upgrade, credentialUsers }: ServiceKindOptions<BaseServiceSpec>,
   steps: ReconcilePlan<BaseServiceSpec>['steps'],
 ) {
+  // Node agents have no database password, and a check of an external server has no `desiredImage`.
+  const databaseClients = Object.values(steps)
+    .flatMap(({ resources }) => resources)
+    .filter(({ type, desiredImage }) => type.kind === 'Deployment' && desiredImage !== undefined);
   const hold = (resource: ManagedResource<BaseServiceSpec>) => {
     if (resource.encryptsData === true) return lockKeyRotation(resource);
     const isClient = resource.desiredImage !== undefined && credentialUsers.some(({ id }) => id === resource.id);
-    return isClient ? storage.reduce((held, client) => client.holdUntilChecked(held), resource) : resource;
+    return isClient ? storage.reduce((held, client) => client.holdUntilChecked(held), resource) : withPreviousPasswordRemoval(resource, databaseClients);
   };
   const held = Object.fromEntries(
     Object.entries(steps).map(([name, step]) => [name, { ...step, resources: step.resources.map(hold) }]),

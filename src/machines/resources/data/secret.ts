@@ -21,6 +21,7 @@ import type { SecretValueRef } from '../../engine/secret-template.ts';
 import { findObjectDifference, checkTerminating } from '../applied-resource.ts';
 import { detectForeignFields, correctDrift } from '../drift.ts';
 import type { OperatorDefinition } from '../../engine/operator-definition.ts';
+import { FORCE_ROTATION_SUFFIX } from '../../engine/password-rotation.ts';
 
 /** Returns a generator for a random alphanumeric password. With 62 symbols, 22 characters give 130 bits of entropy. */
 export function passwordGenerator(length: number): SecretGenerator {
@@ -83,6 +84,11 @@ interface GeneratedSecretOptions<Spec> {
      * restart. `self` means this resource's Pods, and `dependents` adds the Pods of dependent resources.
      */
     readonly restarts?: ManagedResource<Spec>['rotationRestarts'];
+    /**
+     * If set, a rotation that is not forced copies the old `password` to this key. The caller must keep both valid, and
+     * pass the Secret through `withPreviousPasswordRemoval`.
+     */
+    readonly previousKey?: string;
     /** The keys to regenerate. Defaults to all keys. */
     readonly keys?: readonly string[];
     /**
@@ -113,6 +119,7 @@ export function generatedSecret<Spec>(options: GeneratedSecretOptions<Spec>): Ma
       ? {}
       : { rotationTargets: [options.rotate.target, ...(options.rotate.separateKeys ?? [])] }),
     rotationRestarts: options.rotate?.restarts,
+    previousPasswordKey: options.rotate?.previousKey,
     encryptsData: options.encryptsData,
     isIrreplaceable: options.findDependentData !== undefined,
     name: (scope) => managedResourceName(scope, options.id),
@@ -376,7 +383,16 @@ function planRotation<Spec>(
     return { ...handled, events: [{ type: 'Warning', reason: 'UnknownRotation', message }] };
   }
   const reason = `generating new Secret values, as requested with the annotation ${scope.operator.annotations.rotate}`;
-  return { action: { ...rotateKeys(separateKey === undefined ? rotate.keys : [separateKey], reason), nonce: request } };
+  const action = rotateKeys(separateKey === undefined ? rotate.keys : [separateKey], reason);
+  const previous = keepPreviousPassword(rotate.previousKey, live, request);
+  return { action: { ...action, keys: { ...action.keys, ...previous }, nonce: request } };
+}
+
+function keepPreviousPassword(key: string | undefined, live: CachedSecret, request: string): SecretGenerators {
+  if (key === undefined) return {};
+  if (request.endsWith(FORCE_ROTATION_SUFFIX)) return { [key]: { generate: 'none' } };
+  const { name, resourceVersion } = live.metadata;
+  return { [key]: { generate: 'copy', privateKey: { name, resourceVersion }, key: 'password' } };
 }
 
 /** Returns the time of the next scheduled rotation, in milliseconds since the epoch. It is not finite if there is none. */

@@ -94,6 +94,30 @@ check() {
   done
 }
 
+is_mariadb() { [[ $(query 'SELECT VERSION()') == *MariaDB* ]]; }
+is_rotating() { [[ -n $(<"$directory/both-passwords.sql") ]]; }
+
+# Sets the new password and keeps the previous one. Fails outside of a rotation, or if a password policy forbids it.
+add_password() {
+  is_rotating || return 1
+  if is_mariadb; then
+    query "ALTER USER $account $(<"$directory/both-passwords.sql")"
+  else
+    query "ALTER USER $account $(<"$directory/password.sql") RETAIN CURRENT PASSWORD"
+  fi
+}
+
+discard_previous_password() {
+  local definition
+  if is_mariadb; then
+    # A password policy can forbid setting the same password again, so do that only if the account has two.
+    definition=$(run /tmp/login.cnf <<<'SHOW CREATE USER')
+    [[ $definition != *' OR '* ]] || query "ALTER USER $account $(<"$directory/password.sql")"
+  else
+    query "ALTER USER $account DISCARD OLD PASSWORD"
+  fi
+}
+
 create() {
   local database marker missing=() taken=() identified_by
   for database; do
@@ -120,9 +144,10 @@ create() {
       grep -q '^ERROR 1396' "$errors" || fail 1 "$(<"$errors")"
       [ ${#missing[@]} -lt $# ] ||
         fail 1 "The user $account already exists on the server of spec.external and was not created for this cloud, so it is left unchanged. Drop the user, or use another name for the control plane."
-      query "ALTER USER $account $identified_by"
+      add_password || query "ALTER USER $account $identified_by"
     fi
   fi
+  is_rotating || discard_previous_password
   # PyMySQL continues without TLS if the server does not offer it. Version 1.2.3 then fails the first login to MySQL.
   query "ALTER USER $account REQUIRE SSL PASSWORD EXPIRE NEVER"
   for database in "${missing[@]}"; do

@@ -1,0 +1,31 @@
+import type { ManagedResource, Observation } from '../../engine/managed-resource.ts';
+import type { RenderContext } from '../../engine/render-context.ts';
+import { hasPodFinished, isPodTerminating, listComponentPods } from '../pods/pods.ts';
+import { isPodNodeDown } from './daemon-set.ts';
+
+/**
+ * Returns an object that can still use the previous configuration of these workloads, such as an old credential. Pods
+ * on unreachable nodes and tolerated faults do not count, because they can last indefinitely.
+ */
+export function findOutdated<Spec>(
+  scope: RenderContext<Spec>,
+  workloads: readonly ManagedResource<Spec>[],
+): Observation['involvedObject'] | undefined {
+  return findUnfinishedRollout(scope, workloads) ?? findDrainingPod(scope, workloads);
+}
+
+export function findUnfinishedRollout<Spec>(scope: RenderContext<Spec>, workloads: readonly ManagedResource<Spec>[]) {
+  for (const workload of workloads) {
+    const { health, action, involvedObject } = workload.observe(scope);
+    if (action !== undefined || health !== 'ready') return involvedObject;
+  }
+  return undefined;
+}
+
+/** Returns a terminating Pod that can still be finishing requests. */
+export function findDrainingPod<Spec>(scope: RenderContext<Spec>, workloads: readonly ManagedResource<Spec>[]) {
+  const pod = workloads
+    .flatMap(({ id }) => listComponentPods(scope, id))
+    .find((each) => isPodTerminating(each) && !hasPodFinished(each) && !isPodNodeDown(scope, each));
+  return pod && { kind: 'Pod', name: pod.metadata.name };
+}
