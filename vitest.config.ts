@@ -103,6 +103,8 @@ const integration: ProjectOptions[] = [
     ...testFiles('config-escaping', {
       nightlyOnly: [
         'certificate-reload',
+        'account-rights',
+        'bind',
         'clouds-yaml',
         'compute-host-jobs',
         'config-check',

@@ -16,7 +16,7 @@ export function renderPortReference(kinds: readonly KindDefinition[]): string {
       '- **Nova**, or another custom resource kind: the Pods that the operator runs for that kind can connect to the port.',
       '- **Nodes**: the addresses in `spec.networkPolicy.nodeCIDRs` can connect. Pods on compute and network nodes use the host network, so a policy can match them only by address.',
     ].join('\n'),
-    'Pods that belong to the same custom resource can connect to each other on any port. The operator also restricts [some outgoing connections](../secure/network-policies.md#outgoing-connections-of-heat-and-horizon).',
+    'Pods that belong to the same custom resource can connect to each other on any port. The operator also restricts [some outgoing connections](../secure/network-policies.md#outgoing-connections).',
   ].join('\n\n');
   return `${text}\n`;
 }

@@ -190,8 +190,10 @@ export class Recorder {
     const { password } = recordAt(this.#initial.get(names.object), 'data');
     if (restarts || (password !== undefined && password !== recordAt(object, 'data')['password']))
       effects.irreversible.push(finding('The old password is discarded'));
-    const isForced = object.metadata.annotations?.[this.#operator.annotations.rotatedFor]?.endsWith(FORCE_ROTATION_SUFFIX);
-    if (isForced === true || (restarts && declaration.previousPasswordKey === undefined)) addPasswordChange(effects, names);
+    const isForced =
+      object.metadata.annotations?.[this.#operator.annotations.rotatedFor]?.endsWith(FORCE_ROTATION_SUFFIX);
+    if (isForced === true || (restarts && declaration.previousPasswordKey === undefined))
+      addPasswordChange(effects, names);
   }
 
   #addImpact(effects: Effects, object: KubeObject): void {

@@ -73,7 +73,11 @@ it('accepts the new password and rejects the old one after a rotation', async ()
 it('fails no login with the old password during a rotation, and rejects it afterwards', async () => {
   const [old, rotated] = [values.slice(0, 10), values.slice(10, 20)];
   const apply = (current: readonly string[], previous: readonly string[] = []) =>
-    runJob(current.map((value, index) => buildFixture(index, value, previous[index])), 'db-create', 'database.sql');
+    runJob(
+      current.map((value, index) => buildFixture(index, value, previous[index])),
+      'db-create',
+      'database.sql',
+    );
   const denied = expect.stringMatching(/^\(1045, /);
   const accepted = old.map((_, index) => ({ validPassword: expectedSession(index), invalidPassword: denied }));
   await apply(old);
@@ -119,7 +123,10 @@ it.each([
 
 function buildFixture(index: number, value: string, previous?: string): ResourceFixture {
   const name = resourceName(index);
-  const secrets = { mine: { password: value, ...(previous && { 'previous-password': previous }) }, [`${name}-admin-password`]: { password: 'x' } };
+  const secrets = {
+    mine: { password: value, ...(previous && { 'previous-password': previous }) },
+    [`${name}-admin-password`]: { password: 'x' },
+  };
   return { kind: keystone, name, spec: { database: { secretName: 'mine' } }, secrets };
 }
 

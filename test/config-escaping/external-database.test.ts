@@ -60,10 +60,21 @@ describe.each(byTier({ gate: [mariadb], nightly: [mariadb, mysql] }))('$product'
   type Login = Partial<Pick<MySQLServer, 'host' | 'port' | 'ca'> & MySQLServer['admin']>;
 
   /** Runs a command of the script. `service` is the user of the service and its password. */
-  async function run(command: readonly string[], login: Login = {}, [name = '', servicePassword = 'unused', previous = '']: readonly string[] = []) {
+  async function run(
+    command: readonly string[],
+    login: Login = {},
+    [name = '', servicePassword = 'unused', previous = '']: readonly string[] = [],
+  ) {
     const { host, port, user, password, ca } = { ...server, ...server.admin, ...login };
     const spec = { host, port, user, secretName: 'password', caSecretName: 'ca' };
-    const database = { host, port, isExternal: true, user: name, names: [], ...(previous && { previousPassword: { secret: 'previous', key: '', encoding: 'sql' as const } }) };
+    const database = {
+      host,
+      port,
+      isExternal: true,
+      user: name,
+      names: [],
+      ...(previous && { previousPassword: { secret: 'previous', key: '', encoding: 'sql' as const } }),
+    };
     const files = {
       ...externalServerFiles(spec),
       ...databaseSqlFiles({ ...database, password: (encoding) => ({ secret: 'service', key: '', encoding }) }),
@@ -86,8 +97,13 @@ describe.each(byTier({ gate: [mariadb], nightly: [mariadb, mysql] }))('$product'
 
   const check = (login?: Login) => run(checkCommand('cloud-mariadb', 'a'), login);
   /** Runs an action for the user `name` and its databases `name_1` and `name_2`. */
-  const runJob = (action: 'create' | 'update' | 'drop', owner: string, name: string, password = 'first', previous = '') =>
-    run(externalServerCommand(action, owner, name, `${name}_1`, `${name}_2`), {}, [name, password, previous]);
+  const runJob = (
+    action: 'create' | 'update' | 'drop',
+    owner: string,
+    name: string,
+    password = 'first',
+    previous = '',
+  ) => run(externalServerCommand(action, owner, name, `${name}_1`, `${name}_2`), {}, [name, password, previous]);
   const succeeded = { code: 0, stderr: '' };
 
   /** Returns the databases that a user can access, or the error code of the login. */

@@ -1,7 +1,11 @@
 import { Argument, Option } from 'commander';
 import { sanitizeForTerminal } from '../../kube/sanitize.ts';
 import type { StoredResource } from '../../machines/engine/status/stored-status.ts';
-import { objectStoreUser, type ObjectStoreSpec } from '../../machines/openstack/service/object-store-spec.ts';
+import {
+  objectStoreCheckName,
+  objectStoreUser,
+  type ObjectStoreSpec,
+} from '../../machines/openstack/service/object-store-spec.ts';
 import { CommandError, ExitCode, type CommandContext, type CommandDefinition } from '../command.ts';
 import { selectResourceOfKind } from '../resource-entries.ts';
 import { loadResources } from '../resources.ts';
@@ -51,13 +55,13 @@ async function printRgwConfig(context: CommandContext, { internal, showPassword 
     `rgw_keystone_url = ${sanitizeForTerminal(url).replace(/\/v3$/, '')}`,
     'rgw_keystone_api_version = 3',
     'rgw_keystone_admin_domain = Default',
-    'rgw_keystone_admin_project = service',
+    `rgw_keystone_admin_project = ${objectStoreUser}`,
     `rgw_keystone_admin_user = ${objectStoreUser}`,
     showPassword
       ? `rgw_keystone_admin_password = "${await readPassword(context, summary.namespace, name)}"`
       : `# rgw_keystone_admin_password is in Secret/${name}. To include it, add --show-password.`,
     // RGW's default is `Member, admin`, which does not match Keystone's role `member`.
-    'rgw_keystone_accepted_roles = member,admin',
+    `rgw_keystone_accepted_roles = member,admin,${objectStoreCheckName}`,
     // Otherwise all projects share one namespace of container names.
     'rgw_keystone_implicit_tenants = true',
     `rgw_swift_account_in_url = ${accountInURL}`,

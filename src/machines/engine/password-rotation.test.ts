@@ -2,6 +2,7 @@ import { expect, it } from 'vitest';
 import { startHeldWorkflow } from '../../../test/support/held-workflow.ts';
 import { conditionOf, isReady, keystoneStack } from '../../../test/support/test-cluster.ts';
 import { Builtin } from '../../kube/object.ts';
+import { getPath } from '../../../test/simulation/invariant-context.ts';
 
 const start = () => startHeldWorkflow(keystoneStack, ['Keystone', 'keystone', 'PasswordRotation']);
 const rotatedObjects = [
@@ -32,6 +33,7 @@ it('does not attribute a later failure to a finished rotation', async () => {
   await annotate('rotate', 'db-password=1');
   await holdIn('RestartingPods', /^keystone-api-/);
   await finish();
+  expect(await holdIn('Idle')).toEqual(rotatedObjects.slice(1));
   cloud.world.overridePodBehavior(({ metadata }) => metadata.name.startsWith('keystone-api-'), { neverReady: true });
   expect(await holdIn('Idle')).toEqual([]);
   expect(conditionOf(cloud.cr('Keystone', 'keystone'), 'Ready')?.status).toBe('False');
@@ -51,8 +53,9 @@ it.each([
     const job = cloud.get(Builtin.Job, 'keystone-db-create')?.metadata.uid;
     if (job !== undefined && !jobs.has(job)) appliedSql = read('config', 'database.sql');
     jobs.add(job);
-    for (const { metadata, status } of cloud.world.api.list(Builtin.Pod).items) {
-      if (!metadata.name.startsWith('keystone-api-') || status?.phase !== 'Running') continue;
+    for (const pod of cloud.world.api.list(Builtin.Pod).items) {
+      const { metadata } = pod;
+      if (!metadata.name.startsWith('keystone-api-') || getPath(pod, 'status', 'phase') !== 'Running') continue;
       const password = passwordByPod.get(metadata.uid) ?? read('db-password', 'password');
       passwordByPod.set(metadata.uid, password);
       locksOut ||= !appliedSql.includes(password);

@@ -5,12 +5,14 @@ import { loadResources } from '../../resources.ts';
 
 export interface SignInFlags {
   readonly serviceAccount?: string;
+  readonly ownToken?: true;
   readonly yes: boolean;
 }
 
 export const viewerAccount = 'web-viewer';
 /** The shortest lifetime that the API server accepts. */
 const tokenLifetimeMs = 600_000;
+const ownTokenHint = 'To send the token of your kubeconfig to the operator instead, use --own-token.';
 
 const RoleBinding: ResourceType = {
   group: 'rbac.authorization.k8s.io',
@@ -21,16 +23,19 @@ const RoleBinding: ResourceType = {
 };
 
 /**
- * Selects the identity for the web UI, and returns its description and a function that returns a current token. A
- * client certificate cannot be passed on to the operator, so its user signs in as a ServiceAccount.
+ * Selects the identity for the web UI, and returns its description and a function that returns a current token. The
+ * default is a ServiceAccount, because a compromised operator could act with all permissions of the user's own token.
  */
 export async function selectIdentity(
   context: CommandContext,
-  { serviceAccount, yes }: SignInFlags,
+  { serviceAccount, ownToken, yes }: SignInFlags,
 ): Promise<{ description: string; getToken: () => Promise<string> }> {
   const { cli, namespace = '', kubectlFlags } = context;
-  if (serviceAccount === undefined && (await cli.getBearerToken()) !== undefined)
+  if (ownToken) {
+    if ((await cli.getBearerToken()) === undefined)
+      throw new CommandError('Your kubeconfig has no token. Omit --own-token to sign in as a ServiceAccount.');
     return { description: 'the user of your kubeconfig', getToken: async () => (await cli.getBearerToken()) ?? '' };
+  }
   const name = serviceAccount ?? viewerAccount;
   if (name === viewerAccount) await ensureViewerAccount(context, yes);
   let cached = { token: '', renewAt: -Infinity };
@@ -40,7 +45,7 @@ export async function selectIdentity(
     const output = await cli.captureKubectl([...kubectlFlags, ...args]);
     const token = /^eyJ[\w.-]+$/m.exec(output)?.[0];
     if (token === undefined)
-      throw new CommandError(`Cannot create a token for ServiceAccount/${name}: ${output.trim()}`);
+      throw new CommandError(`Cannot create a token for ServiceAccount/${name}: ${output.trim()}\n${ownTokenHint}`);
     cached = { token, renewAt: cli.clock.now() + tokenLifetimeMs / 2 };
     return token;
   };
@@ -60,7 +65,7 @@ async function ensureViewerAccount(context: CommandContext, isConfirmed: boolean
   // Fails if the namespace has nothing to view.
   await loadResources(context, 'text');
   cli.print(
-    `Signing in needs a token. The command can create ServiceAccount/${viewerAccount} with the role view in namespace ${namespace}, and reuse it later.\n`,
+    `Signing in needs a token. The command can create ServiceAccount/${viewerAccount} with the role view in namespace ${namespace}, and reuse it later. ${ownTokenHint}\n`,
   );
   await requireConfirmation(cli, isConfirmed, 'Create the ServiceAccount and its RoleBinding?');
   const create = (type: ResourceType, fields: object) =>

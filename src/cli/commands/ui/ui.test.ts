@@ -25,7 +25,7 @@ const client = {
   list: async () => ({ items: [{ metadata: { name: 'operator' }, status }] }),
 } as unknown as KubeClient;
 
-function start(overrides: Partial<CliEnvironment> = {}) {
+function start(overrides: Partial<CliEnvironment> = {}, flags = ['--own-token']) {
   const { promise: link, resolve: openBrowser } = Promise.withResolvers<string>();
   const cli = createTestCli({ client, clock: { ...systemClock, now: () => now } }, (text) => void (output += text), {
     getBearerToken: async () => 'own-token',
@@ -34,7 +34,7 @@ function start(overrides: Partial<CliEnvironment> = {}) {
     openBrowser,
     ...overrides,
   });
-  const exited = runCli(['ui', '--port', '0'], cli);
+  const exited = runCli(['ui', '--port', '0', ...flags], cli);
   // If the command fails, its output appears in the error about an invalid URL.
   return { link: Promise.race([link, exited.then(() => output)]), exited };
 }
@@ -68,10 +68,8 @@ it('keeps the session while the operator restarts', async () => {
   expect(await request()).toBe(200);
 });
 
-it('renews the token of the ServiceAccount if the kubeconfig has no token', async () => {
-  const request = await signIn(
-    await start({ getBearerToken: async () => undefined, captureKubectl: async () => `eyJ${now}` }).link,
-  );
+it('sends only renewed tokens of the ServiceAccount by default, although the kubeconfig has a token', async () => {
+  const request = await signIn(await start({ captureKubectl: async () => `eyJ${now}` }, []).link);
   for (now of [1, 400_000]) await request();
   expect(operator.received.map(({ headers }) => headers.authorization)).toEqual([
     'Bearer eyJ0',
@@ -84,4 +82,12 @@ it('prints no link if the operator rejects the token', async () => {
   operator.handler = (_, response) => sendJson(response, 401, {});
   expect(await start().exited).toBe(3);
   expect(output).toMatch(/^Error: .*--service-account.*\n$/);
+});
+
+it.each([
+  { flags: [], overrides: { captureKubectl: async () => 'forbidden' } },
+  { flags: ['--own-token'], overrides: { getBearerToken: async () => undefined } },
+])('does not fall back to another identity with the flags $flags', async ({ flags, overrides }) => {
+  expect(await start(overrides, flags).exited).toBe(3);
+  expect([operator.received, output]).toEqual([[], expect.stringContaining('--own-token')]);
 });

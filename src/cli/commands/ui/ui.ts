@@ -23,13 +23,17 @@ export const uiCommand: CommandDefinition<Flags> = {
   name: 'ui',
   summary: 'Open the web UI in a signed-in browser',
   description:
-    'Serve the web UI on a local port until you press Ctrl+C, and open it in your browser. The command sends the token of your kubeconfig to the operator, but not to the browser. ' +
-    `If the kubeconfig has no token, the command signs in as the ServiceAccount ${viewerAccount}, and offers to create it with the role view.\n\n` +
+    'Serve the web UI on a local port until you press Ctrl+C, and open it in your browser. ' +
+    `The command signs in as the ServiceAccount ${viewerAccount}, and offers to create it with the role view. It sends a ten-minute token to the operator, but not to the browser.\n\n` +
     'Requires permission to list Pods and to get and create pods/portforward in the namespace of the operator. Signing in as a ServiceAccount requires permission to create its tokens.',
   options: [
     new Option('--port <number>', 'Local port. 0 selects a free port.').argParser(parsePort).default(uiPort),
     new Option('--no-browser', 'Only print the sign-in link'),
     new Option('--service-account <name>', 'Sign in as this ServiceAccount of the selected namespace'),
+    new Option(
+      '--own-token',
+      'Sign in as yourself, which sends the token of your kubeconfig to the operator',
+    ).conflicts('serviceAccount'),
     // This namespace receives the user's token, so it must not come from an annotation that other users can write.
     new Option('--operator-namespace <name>', 'Namespace of the operator').default(defaultOperatorNamespace),
     new Option('--operator-port <number>', 'Web UI port of an operator that runs on this computer instead of in a Pod')
@@ -100,7 +104,7 @@ async function checkSignIn(upstream: Upstream): Promise<void> {
   if (statusCode === 200) return;
   throw new CommandError(
     statusCode === 401
-      ? `The operator rejected the token. If you reach the cluster through an authenticating proxy, use --service-account ${viewerAccount}.`
+      ? `The operator rejected the token. If you reach the cluster through an authenticating proxy, use --service-account ${viewerAccount} instead of --own-token.`
       : `The web UI responded with HTTP status ${statusCode}. Check that the operator may create TokenReviews and SubjectAccessReviews.`,
   );
 }

@@ -44,7 +44,7 @@ it.each([
   expect(rules?.some((rule) => !('from' in rule))).toBe(isOpen);
 });
 
-it.each(['designate', 'heat', 'horizon'])(
+it.each(['designate', 'glance', 'heat', 'horizon'])(
   'lets %s reach the cloud and public web servers, but no internal address',
   (service) => {
     const rules =

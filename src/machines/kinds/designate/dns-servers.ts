@@ -55,6 +55,9 @@ options {
   recursion no;
   dnssec-validation no;
   minimal-any yes;
+  # Limits reflection attacks. A Service can hide all clients behind one address, so no response is dropped: above
+  # the limit, each one is truncated, and real clients retry over TCP. The startup probe must not be limited.
+  rate-limit { responses-per-second 100; slip 1; exempt-clients { 127.0.0.1; }; };
   notify no;
   allow-query { any; };
   allow-transfer { none; };

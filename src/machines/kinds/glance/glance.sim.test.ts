@@ -7,7 +7,7 @@ import {
   keystoneStack,
   namespace,
 } from '../../../../test/support/test-cluster.ts';
-import { Builtin } from '../../../kube/object.ts';
+import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import { Label } from '../../engine/annotations.ts';
 import { Annotation } from '../../openstack/operator.ts';
 
@@ -40,6 +40,8 @@ async function startFixture() {
     waitUntilReady,
     deploy: (spec: object) => apply(spec).then(waitUntilReady),
     waitForReason: (reason: string) => waitFor(() => ready()?.reason === reason),
+    // The first four rules are the same for all services.
+    storeRules: () => cluster.get(Builtin.NetworkPolicy, 'glance-egress')?.spec?.egress?.slice(4),
     readConfig: () => atob(cluster.get(Builtin.Secret, 'glance-config')?.data?.['glance-api.conf'] ?? ''),
     apiVariable: (name: string) =>
       api()?.spec?.template.spec?.containers[0]?.env?.find((each) => each.name === name)?.value,
@@ -60,6 +62,7 @@ describe('Glance on S3', () => {
     expect(cluster.get(Builtin.PersistentVolumeClaim, 'glance-images')).toBeUndefined();
     expect(readConfig()).toMatch(/enabled_backends = s3:s3\n.*s3_store_secret_key = hidden\/key\n/s);
     expect(readConfig()).not.toContain('show_image_direct_url');
+    expect(JSON.stringify(api())).toContain('/etc/glance/policy.d/');
     expect(JSON.stringify([api(), cluster.get(Builtin.Deployment, 'glance-s3-check')])).not.toContain('hidden/key');
   });
 
@@ -136,5 +139,39 @@ describe('image import on Ceph', () => {
     await deploy({ ...onCeph, imageImport: { convertToRaw: false, webDownloadHosts: ['images.example.org'] } });
     expect(readConfig()).toMatch(/methods = \[glance-direct,web-download]\n.*allowed_hosts = \[images.example.org]\n/s);
     expect(readConfig()).not.toContain('image_conversion');
+  });
+});
+
+describe('the egress policy', () => {
+  const tcp = (port: number) => ({ protocol: 'TCP', port });
+
+  it.each([
+    ['https://s3.example.org', { ports: [tcp(443)] }],
+    ['http://10.0.0.1:8333', { to: [{ ipBlock: { cidr: '10.0.0.1/32' } }], ports: [tcp(8333)] }],
+    [
+      'http://rgw.rook.svc',
+      { to: [{ namespaceSelector: { matchLabels: { 'kubernetes.io/metadata.name': 'rook' } } }] },
+    ],
+  ])('allows the S3 server %s', async (endpoint, rule) => {
+    const { deploy, storeRules } = await startFixture();
+    await deploy({ s3: { ...s3, endpoint } });
+    expect(storeRules()).toEqual([rule]);
+  });
+
+  it('does not disconnect the running Pods from Ceph while new monitors fail their check', async () => {
+    const { cluster, apply, deploy, storeRules, waitFor, waitForReason } = await startFixture();
+    const withMonitor = (port: number) => ({ rbd: {}, ceph: { ...testCeph, monitors: [`v2:192.0.2.1:${port}`] } });
+    const rule = (port: number) => ({ ports: [tcp(3300), tcp(6789), tcp(port), { ...tcp(6800), endPort: 7568 }] });
+    await createCephKeySecrets(cluster.admin, namespace);
+    await deploy(withMonitor(13_300));
+    const isCheck = ({ metadata }: KubeObject) => metadata.labels?.[Label.component] === 'ceph-check';
+    const repair = cluster.world.overridePodBehavior(isCheck, { crash: true, neverReady: true, exitCode: 10 });
+    await apply(withMonitor(23_300));
+    await waitForReason('CephUnreachable');
+    await waitFor(() => JSON.stringify(storeRules()).includes('23300'));
+    expect(storeRules()).toEqual([rule(23_300), rule(13_300)]);
+    repair();
+    await waitFor(() => storeRules()?.length === 1);
+    expect(storeRules()).toEqual([rule(23_300)]);
   });
 });

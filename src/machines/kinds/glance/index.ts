@@ -10,7 +10,7 @@ import { desiredRelease } from '../../openstack/upgrade/releases.ts';
 import { kollaVenvBinary, relaxedGcScript } from '../../openstack/service/service-container.ts';
 import { glanceRestrictedOptions } from './restricted-options.ts';
 import { importEnv, importPreload, importSections } from './image-import.ts';
-import { glanceS3, s3ApiEnv, s3Files } from './s3.ts';
+import { glanceS3, s3ApiEnv, s3Files, s3Policy } from './s3.ts';
 import { glanceFields, glanceRules, glanceUid, usesFileStore } from './spec.ts';
 import {
   glanceAudit,
@@ -21,6 +21,7 @@ import {
   storeSections,
 } from './stores.ts';
 import { patchScript } from '../../openstack/patches/load.ts';
+import { glanceEgressPolicy } from './egress.ts';
 
 const port = 9292;
 
@@ -59,7 +60,7 @@ export const glance = defineOpenStackService({
   crd: { rules: glanceRules },
   storage: [glanceCeph, glanceS3],
   audit: glanceAudit,
-  files: (scope) => ({ ...glanceCeph.files(scope), ...s3Files(scope) }),
+  files: (scope) => ({ ...glanceCeph.files(scope), ...s3Files(scope), ...s3Policy.files(scope.cr.spec) }),
   api: {
     port,
     wsgi: 'glance.wsgi.api:application',
@@ -71,7 +72,7 @@ export const glance = defineOpenStackService({
         (spec.rbd ?? spec.s3) && patchScript(['glance-foreign-images']),
         importPreload(spec),
       ].join('') || undefined,
-    mountedFiles: storeMountedFiles,
+    mountedFiles: (scope) => ({ ...storeMountedFiles(scope), ...s3Policy.mountedFiles(scope.cr.spec) }),
     container: (scope, defaults) => {
       const env = { ...defaults.env, ...s3ApiEnv(scope), ...importEnv(scope, port) };
       return Object.keys(env).length === 0 ? {} : { env };
@@ -107,6 +108,13 @@ export const glance = defineOpenStackService({
     }),
   },
   restrictedOptions: [glanceRestrictedOptions, castellanRestrictedOptions],
+  steps: ({ SecretsReady, ...steps }) => ({
+    SecretsReady: {
+      ...SecretsReady,
+      resources: [glanceEgressPolicy(steps.Deployed.resources), ...SecretsReady.resources],
+    },
+    ...steps,
+  }),
   stepDescriptions: { Deployed: 'The Glance API is running and ready, and its image store is usable.' },
   controlPlane: {
     isRequired: true,

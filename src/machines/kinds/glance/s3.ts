@@ -12,6 +12,7 @@ import { desiredRelease } from '../../openstack/upgrade/releases.ts';
 import { secretDigest, userSecret } from '../../resources/data/secret.ts';
 import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
 import { glanceUid, type GlanceSpec } from './spec.ts';
+import { definePolicyDefaults } from '../../openstack/service/policy.ts';
 
 type Scope = RenderContext<GlanceSpec>;
 type S3Spec = NonNullable<GlanceSpec['s3']>;
@@ -34,6 +35,14 @@ export function s3Files(scope: Scope): FileTemplates {
   const ca = scope.cr.spec.s3 && secretRef(scope.cr.spec.s3, 'ca.crt', 'certificates');
   return ca && secretDigest(scope, ca) !== undefined ? { [caFile.key]: [ca] } : {};
 }
+
+/**
+ * Up to 2026.1, the location of an image contains the S3 key. By default, the role `service` can read it, and the
+ * compute nodes have that role. Cinder also has `admin`, and requests the location with its own token or a service token.
+ */
+export const s3Policy = definePolicyDefaults<GlanceSpec>('glance', ({ s3 }) => s3 !== undefined, {
+  fetch_image_location: '(role:service and role:admin) or (service_roles:service and service_roles:admin)',
+});
 
 const hasCA = (scope: Scope): boolean => caFile.key in s3Files(scope);
 

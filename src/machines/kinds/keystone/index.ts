@@ -50,7 +50,7 @@ import {
 } from './ldap.ts';
 import { withLoginCheck } from './login-check.ts';
 import { objectStoreField } from '../../openstack/service/object-store-spec.ts';
-import { objectStoreCheck, objectStoreFiles } from './object-store.ts';
+import { objectStoreCheck, objectStoreFiles, objectStorePolicy } from './object-store.ts';
 import { dashboardUrlField, oidcField } from './oidc-spec.ts';
 import {
   oidcCheck,
@@ -159,6 +159,7 @@ export const keystone = defineOpenStackService({
       ...keyRotationMountedFiles,
       ...ldapMountedFiles(cr.spec),
       ...oidcMountedFiles(cr.spec),
+      ...objectStorePolicy.mountedFiles(cr.spec),
     }),
     container: (scope, base) => {
       // Do not mount the CA bundle of the OpenStack APIs. Keystone calls none of them, and its Pods would restart
@@ -232,6 +233,7 @@ export const keystone = defineOpenStackService({
     ...ldapFiles(scope.cr.spec),
     ...oidcFiles(scope),
     ...objectStoreFiles(scope),
+    ...objectStorePolicy.files(scope.cr.spec),
     ...checks.files(scope),
   }),
   restrictedOptions: [keystoneRestrictedOptions],

@@ -63,7 +63,7 @@ async function startFixture() {
 }
 
 describe('the object store', () => {
-  it('is registered without a restart of Keystone, and is checked without the admin password', async () => {
+  it('is registered with one rollout of Keystone for its policy, and is checked without the admin password', async () => {
     const { cluster, deploy, keystone } = await startFixture();
     const generation = () => cluster.get(Builtin.Deployment, 'keystone-api')?.metadata.generation;
     const before = generation();
@@ -75,7 +75,7 @@ describe('the object store', () => {
       url: 'http://rgw.ceph.svc:8080/swift/v1/AUTH_%(project_id)s',
       public: 'https://rgw.example.org/swift/v1/AUTH_%(project_id)s',
     });
-    expect(generation()).toBe(before);
+    expect(generation()).toBe(Number(before) + 1);
     const check = cluster.get(Builtin.Deployment, 'keystone-object-store-check');
     expect(JSON.stringify([check?.spec, keystone()?.status?.conditions])).not.toMatch(
       /"keystone-admin-password"|rgw#secret/,
@@ -83,7 +83,7 @@ describe('the object store', () => {
   });
 
   it('reports a missing Secret, a failed registration and a rejected token while Keystone stays Ready', async () => {
-    const { apply, createSecret, overridePods, waitForReason, condition, keystone } = await startFixture();
+    const { apply, createSecret, overridePods, waitFor, waitForReason, condition, keystone } = await startFixture();
     const expectProblem = async (reason: string, mention: string) => {
       await waitForReason(reason);
       expect(condition()).toMatchObject({ status: 'False', message: expect.stringContaining(mention) });
@@ -92,6 +92,7 @@ describe('the object store', () => {
     const repairJob = overridePods('object-store', { exitCode: 1 });
     const repairCheck = overridePods('object-store-check', { crash: true, neverReady: true, exitCode: 20 });
     await apply({ objectStore });
+    await waitFor(() => condition() !== undefined && isReady(keystone()));
     await expectProblem('SecretNotFound', 'spec.objectStore.secretName');
     await createSecret();
     await expectProblem('ObjectStoreRegistrationFailed', 'keystone-object-store');

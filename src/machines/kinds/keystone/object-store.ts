@@ -20,8 +20,13 @@ import { jobResource } from '../../resources/jobs/job.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
 import { apiCABundleEnv } from '../../tls/api-tls.ts';
 import type { IdentityCheck } from './identity-check.ts';
-import { objectStoreUser, type ObjectStoreSpec } from '../../openstack/service/object-store-spec.ts';
+import {
+  objectStoreCheckName,
+  objectStoreUser,
+  type ObjectStoreSpec,
+} from '../../openstack/service/object-store-spec.ts';
 import { defineEntry, withEntries, withWriteAheadEntries } from '../../engine/checkpoint-entry.ts';
+import { definePolicyDefaults } from '../../openstack/service/policy.ts';
 
 type Spec = BaseServiceSpec & KeystoneSpec & { readonly objectStore?: ObjectStoreSpec | undefined };
 type Scope = RenderContext<Spec>;
@@ -29,6 +34,19 @@ type Scope = RenderContext<Spec>;
 const id = 'object-store';
 /** Exists while the catalog can list RGW. */
 const registrationEntry = defineEntry(id, 'data', z.literal(true));
+
+/** The role of RGW. The usual role `service` would also let it change the ports and allocations of every project. */
+const validatorRole = 'token-validator';
+
+/** Adds the role of RGW to Keystone's default rules for Swift tokens and S3 signatures. */
+export const objectStorePolicy = definePolicyDefaults<Spec>(
+  'keystone',
+  ({ objectStore }) => objectStore !== undefined,
+  {
+    'identity:validate_token': `rule:service_admin_or_token_subject or (role:reader and system_scope:all) or role:${validatorRole}`,
+    'identity:s3tokens_validate': `rule:service_or_admin or role:${validatorRole}`,
+  },
+);
 
 function endpointsOf({ publicURL, internalURL = publicURL, accountInURL }: ObjectStoreSpec) {
   const path = accountInURL ? '/swift/v1/AUTH_%(project_id)s' : '/swift/v1';
@@ -50,8 +68,8 @@ export function objectStoreFiles(scope: Scope): FileTemplates {
     region,
     type: 'object-store',
     name: objectStoreUser,
-    // RGW needs `service` to validate tokens. The check needs `member` to send the same request as a user.
-    roles: ['service', 'member'],
+    // The check sends its token to RGW. It needs its own user, because a token can be exchanged for any role of its user.
+    isolated_users: { [objectStoreUser]: validatorRole, [objectStoreCheckName]: objectStoreCheckName },
     ...(objectStore && endpointsOf(objectStore)),
     owner: `${scope.kind} ${scope.namespace}/${scope.name}`,
   };
@@ -132,7 +150,16 @@ export const objectStoreCheck: IdentityCheck<Spec> = {
   sources: ({ objectStore }) =>
     objectStore === undefined
       ? []
-      : [[JSON.stringify({ url: endpointsOf(objectStore).url, user: objectStoreUser, ca: objectStore.caBundle })]],
+      : [
+          [
+            JSON.stringify({
+              url: endpointsOf(objectStore).url,
+              user: objectStoreCheckName,
+              project: objectStoreUser,
+              ca: objectStore.caBundle,
+            }),
+          ],
+        ],
   password: ({ objectStore }) => objectStore && passwordRef(objectStore),
   setup: [passwordSecret, { ...job, observe: observeJob }].map(withoutEffectOnReadiness),
   findPendingSetup: (scope) => {

@@ -60,7 +60,7 @@ export const identityRunbook: Readonly<Record<string, RunbookEntry>> = {
     requiresUserAction: true,
     commands: ['kubectl openstack rgw-config -n $NS'],
     description:
-      'RGW rejects valid Keystone tokens. It is not configured for this Keystone, has an outdated password, cannot reach or verify Keystone, or does not accept the role `member`. Compare its configuration with the printed settings, and restart it after a change.',
+      'RGW rejects valid Keystone tokens. It is not configured for this Keystone, has an outdated password, cannot reach or verify Keystone, or does not accept the role `ceph-rgw-check`. Compare its configuration with the printed settings, and restart it after a change.',
   },
   ObjectStorePathMismatch: {
     ...objectStore,

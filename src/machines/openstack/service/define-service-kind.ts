@@ -369,7 +369,9 @@ function withHoldsAndUpgrade(
   const hold = (resource: ManagedResource<BaseServiceSpec>) => {
     if (resource.encryptsData === true) return lockKeyRotation(resource);
     const isClient = resource.desiredImage !== undefined && credentialUsers.some(({ id }) => id === resource.id);
-    return isClient ? storage.reduce((held, client) => client.holdUntilChecked(held), resource) : withPreviousPasswordRemoval(resource, databaseClients);
+    return isClient
+      ? storage.reduce((held, client) => client.holdUntilChecked(held), resource)
+      : withPreviousPasswordRemoval(resource, databaseClients);
   };
   const held = Object.fromEntries(
     Object.entries(steps).map(([name, step]) => [name, { ...step, resources: step.resources.map(hold) }]),

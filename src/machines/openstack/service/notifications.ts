@@ -63,8 +63,8 @@ export const notificationsDependency: Dependency<NotificationsSpec> = {
 
 /** Returns the names of the Secrets with the URLs of the external brokers for RPC and for notifications. */
 export function externalBrokerSecrets(spec: unknown): readonly string[] {
-  const { messageQueue, notifications } = spec as MessagingSpec & NotificationsSpec;
-  return [messageQueue.secretName ?? [], notifications?.external?.secretName ?? []].flat();
+  const { messageQueue, notifications } = spec as Partial<MessagingSpec> & NotificationsSpec;
+  return [messageQueue?.secretName ?? [], notifications?.external?.secretName ?? []].flat();
 }
 
 /** The user-provided Secret of an external broker. */

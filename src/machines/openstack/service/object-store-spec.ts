@@ -4,8 +4,10 @@ import * as z from 'zod';
 import { patternStringField, secretNameField } from '../../resources/field-validation.ts';
 import { pemBundleField } from '../../tls/tls-spec.ts';
 
-/** The name of the catalog service, and of the Keystone user with which RGW validates tokens. */
+/** The name of the catalog service, of the Keystone user with which RGW validates tokens, and of its project. */
 export const objectStoreUser = 'ceph-rgw';
+/** The user of the check, and its role. Only RGW accepts this role. */
+export const objectStoreCheckName = 'ceph-rgw-check';
 
 const urlField = (name: string) =>
   patternStringField(

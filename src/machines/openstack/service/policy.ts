@@ -87,6 +87,26 @@ export function policyMounts(scope: Scope, configPath: string) {
   return hasOverrides(scope) ? [{ path, secret: managedResourceName(scope, secretId), file: fileName }] : [];
 }
 
+/**
+ * Declares the rules with which the operator replaces defaults of a service. Add `files` to the `-config` Secret and
+ * `mountedFiles` to the API. oslo.policy prefers this file to `policy.yaml`, so it omits the rules that the user sets.
+ */
+export function definePolicyDefaults<Spec extends PolicySpec>(
+  service: string,
+  isEnabled: (spec: Spec) => boolean,
+  rules: Readonly<Record<string, string>>,
+) {
+  const key = 'policy-defaults.yaml';
+  return {
+    files: (spec: Spec): FileTemplates => {
+      const kept = Object.entries(rules).filter(([name]) => spec.policyOverrides?.[name] === undefined);
+      const lines = renderPolicyLines({ policyOverrides: Object.fromEntries(kept) });
+      return isEnabled(spec) ? { [key]: [['# Defaults of the operator', ...lines, ''].join('\n')] } : {};
+    },
+    mountedFiles: (spec: Spec) => (isEnabled(spec) ? { [`/etc/${service}/policy.d/${key}`]: key } : {}),
+  };
+}
+
 /** Adds `spec.policyOverrides` to a workload's configuration digest, so that a policy change restarts its Pods. */
 export function withPolicyDigest(scope: Scope, configDigest: string): string {
   return hasOverrides(scope) ? scope.digest(configDigest + renderPolicy(scope)) : configDigest;

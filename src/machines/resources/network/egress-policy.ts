@@ -7,6 +7,7 @@ import { serverSideAppliedResource } from '../applied-resource.ts';
 import { nonBlockingResource } from '../optional-resource.ts';
 import { ownPodsSelector } from './network-policy.ts';
 import { httpProxyEgressRule, httpProxyOf } from './http-proxy.ts';
+import { isSemanticallyEqual } from '../../../kube/difference.ts';
 
 /** The ranges of RFC 6890 in which clusters place their nodes, Pods, Services and metadata servers. */
 const internalRanges = [
@@ -23,6 +24,13 @@ const tcp = (port: number) => ({ protocol: 'TCP', port });
 /** OpenShift's DNS Pods listen on port 5353. */
 const dnsPorts = [53, 5353];
 
+/** The external stores of a service. */
+interface StoreAccess<Spec> {
+  readonly rules: (spec: Spec) => readonly object[];
+  /** Returns true while Pods can still use the stores of an earlier spec. The policy then keeps its existing rules. */
+  readonly hasOutdatedPods: (scope: RenderContext<Spec>) => boolean;
+}
+
 /**
  * Declares the NetworkPolicy `-egress` of a service that fetches user-supplied URLs. Its Pods can reach only
  * DNS, the operator's Pods in the namespace, `spec.httpProxy`, and web servers with a public IPv4 address.
@@ -31,6 +39,7 @@ const dnsPorts = [53, 5353];
  */
 export function egressNetworkPolicy<Spec>(
   brokerSecrets: (spec: Spec) => readonly string[] = () => [],
+  stores?: StoreAccess<Spec>,
 ): ManagedResource<Spec> {
   const resource = serverSideAppliedResource<Spec>({
     id: 'egress',
@@ -44,14 +53,18 @@ export function egressNetworkPolicy<Spec>(
           listOpenPorts(scope, self.name(scope)),
       );
       const openPorts = new Set([...dnsPorts, ...(scope.podDefaults().externalPorts ?? []), ...brokerPorts]);
-      const egress = [
+      const rules = [
         { to: [{ podSelector: { matchLabels: { [Label.managedBy]: scope.operator.name } } }] },
         // A DNS cache can run on the node, so the address is not restricted.
         { ports: dnsPorts.map((port) => ({ protocol: 'UDP', port })) },
         { ports: [...openPorts].toSorted((a, b) => a - b).map(tcp) },
         { to: [{ ipBlock: { cidr: '0.0.0.0/0', except: internalRanges } }], ports: [80, 443].map(tcp) },
         ...(proxy ? [httpProxyEgressRule(proxy)] : []),
+        ...(stores?.rules(scope.cr.spec) ?? []),
       ];
+      const isObsolete = (live: object) => !rules.some((rule) => isSemanticallyEqual(rule, live));
+      const obsolete = stores ? listLiveRules(scope, self.name(scope)).filter(isObsolete) : [];
+      const egress = obsolete.length > 0 && stores?.hasOutdatedPods(scope) ? [...rules, ...obsolete] : rules;
       const spec = { podSelector: ownPodsSelector(scope), policyTypes: ['Egress'], egress };
       return { object: { ...buildManagedObject(scope, self, self.id), spec } };
     },
@@ -59,10 +72,13 @@ export function egressNetworkPolicy<Spec>(
   return nonBlockingResource(resource);
 }
 
+function listLiveRules({ lookup, namespace }: RenderContext<unknown>, name: string) {
+  return lookup.get(Builtin.NetworkPolicy, { namespace, name })?.spec?.egress ?? [];
+}
+
 /** Returns the ports that an existing egress policy opens for any address. */
-function listOpenPorts({ lookup, namespace }: RenderContext<unknown>, name: string): number[] {
-  const { egress = [] } = lookup.get(Builtin.NetworkPolicy, { namespace, name })?.spec ?? {};
-  return egress
+function listOpenPorts(scope: RenderContext<unknown>, name: string): number[] {
+  return listLiveRules(scope, name)
     .flatMap(({ to, ports = [] }) => (to === undefined ? ports : []))
     .flatMap(({ port }) => (typeof port === 'number' ? port : []));
 }

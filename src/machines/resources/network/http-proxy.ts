@@ -65,9 +65,14 @@ export function httpProxyCredentials<Spec>(
   );
 }
 
-/** Returns the NetworkPolicy egress rule for a proxy. A policy cannot name a host, so it then restricts only the port. */
+/** Returns the NetworkPolicy egress rule for a proxy. */
 export function httpProxyEgressRule({ url }: HttpProxy): object {
   const [host = '', port] = url.slice('http://'.length).split(':');
-  const ports = [{ protocol: 'TCP', port: Number(port) }];
+  return serverEgressRule(host, Number(port));
+}
+
+/** Returns the egress rule for a server. A policy cannot name a host, so it then restricts only the port. */
+export function serverEgressRule(host: string, port: number): object {
+  const ports = [{ protocol: 'TCP', port }];
   return z.ipv4().safeParse(host).success ? { to: [{ ipBlock: { cidr: `${host}/32` } }], ports } : { ports };
 }

@@ -286,7 +286,8 @@ def sync_provider(keystone: Keystone, source: Source) -> None:
 def check_object_store(source: Source) -> None:
     """Sends a new token, because RGW caches tokens and its health check does not contact Keystone."""
     try:
-        session = Keystone(os.environ["OS_AUTH_URL"], os.environ["OS_PASSWORD"], source["user"], "service").session
+        account = source["user"], source["project"]
+        session = Keystone(os.environ["OS_AUTH_URL"], os.environ["OS_PASSWORD"], *account).session
     except exceptions.ClientException as error:
         sys.exit(f"Cannot log in to Keystone as {source['user']}: {error}")
     url = urlsplit(source["url"] % {"project_id": session.get_project_id()})

@@ -67,10 +67,7 @@ def create_domain(desired: Any) -> None:
     ensure_password(user, password, session)
 
 
-def create() -> None:
-    if conflicts:
-        sys.exit(f"{conflicts[0]} Use a different Keystone, or delete that resource and its catalog entry.")
-    password = read_file("/etc/catalog/service-password")
+def create_service_user(password: str) -> None:
     project = keystone.find_one("project", "name=service&domain_id=default")
     if project is None:
         sys.exit("Keystone has no project 'service'")
@@ -78,6 +75,28 @@ def create() -> None:
     for role_name in entry["roles"]:
         grant_role("/projects/" + project["id"], user, role_name)
     ensure_password(user, password, create_session(entry["auth_url"], name, password, "service"))
+
+
+def create_isolated_users(password: str) -> None:
+    """Gives each user one role in a dedicated project, and none in the project `service`."""
+    project = keystone.ensure("project", f"name={name}&domain_id=default", {"name": name, "domain_id": "default"})
+    service_project = keystone.find_one("project", "name=service&domain_id=default")
+    for user_name, role_name in entry["isolated_users"].items():
+        keystone.ensure("role", "name=" + role_name, {"name": role_name})
+        user = ensure_user(user_name, "default", password)
+        grant_role("/projects/" + project["id"], user, role_name)
+        # A backup of version 0.2.0 contains such roles.
+        path = f"/projects/{service_project['id']}/users/{user['id']}/roles"
+        for role in keystone.request("GET", path)["roles"]:
+            keystone.request("DELETE", f"{path}/{role['id']}")
+        ensure_password(user, password, create_session(entry["auth_url"], user_name, password, name))
+
+
+def create() -> None:
+    if conflicts:
+        sys.exit(f"{conflicts[0]} Use a different Keystone, or delete that resource and its catalog entry.")
+    password = read_file("/etc/catalog/service-password")
+    (create_isolated_users if "isolated_users" in entry else create_service_user)(password)
     if "domain" in entry:
         create_domain(entry["domain"])
     for api in apis:
@@ -116,7 +135,8 @@ def remove() -> None:
         keystone.request("DELETE", "/services/" + service["id"])
         print("Deleted service", service["type"])
     keystone.delete_node_users(name)
-    remove_user(name, "default")
+    for user_name in entry.get("isolated_users", [name]):
+        remove_user(user_name, "default")
 
 
 {"create": create, "remove": remove}[sys.argv[1]]()
