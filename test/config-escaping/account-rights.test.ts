@@ -20,7 +20,11 @@ describe.each(oldestAndNewestRelease)('OpenStack %s', (release) => {
   let admin: Awaited<ReturnType<typeof logIn>>;
 
   async function call(token: string, method: string, path: string, body?: object, subject = '') {
-    const headers = { 'Content-Type': 'application/json', ...(token && { 'X-Auth-Token': token }), ...(subject && { 'X-Subject-Token': subject }) };
+    const headers = {
+      'Content-Type': 'application/json',
+      ...(token && { 'X-Auth-Token': token }),
+      ...(subject && { 'X-Subject-Token': subject }),
+    };
     const response = await fetch(`${server.url}/v3${path}`, {
       method,
       headers,

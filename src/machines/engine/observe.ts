@@ -415,8 +415,12 @@ export function createRenderContext(
       const { [kind.operator.annotations.rotate]: _, ...annotations } = cr.metadata.annotations ?? {};
       const withoutRequest = { ...cr, metadata: { ...cr.metadata, annotations } };
       const nested = createRenderContext(kind, withoutRequest, snapshot, checkpoint, cache?.nested);
-      const { steps } = observeSteps(kind, nested, snapshot);
-      return Object.values(steps).find((step) => !isStepSettled(step));
+      const { steps, observedResources } = observeSteps(kind, nested, snapshot);
+      // A cluster that lacks a member serves its clients, but cannot restart the other members.
+      const cluster = observedResources.find(
+        ({ managed, observation }) => managed.type === Builtin.StatefulSet && observation.isTolerated,
+      );
+      return Object.values(steps).find((step) => !isStepSettled(step)) ?? cluster?.observation;
     },
     workflowState: <State extends string>({ name }: { name: string; states: Record<State, unknown> }): State => {
       const workflow = kind.plan.workflows?.find((declared) => declared.name === name);

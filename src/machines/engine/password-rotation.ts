@@ -2,7 +2,7 @@ import * as z from 'zod';
 import type { KubeObject } from '../../kube/object.ts';
 import type { ManagedResource, Observation } from './managed-resource.ts';
 import { cachedPerContext, type RenderContext } from './render-context.ts';
-import { dependencyNotReady, isServingWithHeldChange } from './status/dependencies.ts';
+import { dependencyNotReady, isServingWithHeldChange, isSettled } from './status/dependencies.ts';
 import { defineWorkflow, type Workflow } from './workflow.ts';
 import { isPauseRequest } from './annotations.ts';
 import { defineEntry, withEntries } from './checkpoint-entry.ts';
@@ -168,7 +168,7 @@ function findBlocker<Spec>(scope: RenderContext<Spec>, dependents: readonly Kube
     scope.findUnhealthyStep() ??
     dependents
       .map((object) => ({ kind: object.kind, name: object.metadata.name, object }))
-      .filter((dependent) => !isServingWithHeldChange(dependent))
+      .filter((dependent) => !isServingWithHeldChange(dependent) && !isSettled(dependent.object))
       .map((dependent) => dependencyNotReady(scope.operator, dependent))
       .find((status) => status !== undefined);
   return unhealthy && { reason: 'RolloutBlocked', message: unhealthy.message };

@@ -58,6 +58,8 @@ export interface WorkflowState<State extends string, GuardName extends string, S
    * `idle` for the first state, and to `planned` for all others.
    */
   readonly category?: WorkflowStateCategory;
+  /** Set on a `fault` state that blocks no other work if its objects report `Observation.isTolerated`. */
+  readonly isTolerated?: true;
   /** Set if a run that ends in this state has left or restored the previous configuration. Its outcome is `RolledBack`. */
   readonly rollsBack?: boolean;
   /**

@@ -276,7 +276,7 @@ function buildOutageInput(
  * Pod is ignored, because it alternates during one failure, for example between Error and CrashLoopBackOff.
  */
 function buildCause(
-  { operator }: KindDefinition,
+  { operator, plan }: KindDefinition,
   cr: KubeObject,
   blocker: Blocker,
   { steps, activeWorkflows = [] }: MachineInput,
@@ -290,7 +290,11 @@ function buildCause(
   const isTolerated =
     blocker.isTolerated === true &&
     Object.values(steps).every(isStepSettled) &&
-    activeWorkflows.every(({ category }) => category !== 'fault');
+    activeWorkflows.every(
+      (active) =>
+        active.category !== 'fault' ||
+        plan.workflows?.find((each) => each.name === active.name)?.states[active.state]?.isTolerated,
+    );
   return {
     kind,
     name,

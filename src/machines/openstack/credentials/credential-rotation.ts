@@ -2,7 +2,7 @@ import { Builtin } from '../../../kube/object.ts';
 import type { Hold, ManagedResource, Observation } from '../../engine/managed-resource.ts';
 import { waitingFor } from '../../engine/holds.ts';
 import { cachedPerContext, type RenderContext } from '../../engine/render-context.ts';
-import { dependencyNotReady, isServingWithHeldChange } from '../../engine/status/dependencies.ts';
+import { findUnreadyDependency } from '../../engine/status/dependencies.ts';
 import { defineWorkflow, type Workflow } from '../../engine/workflow.ts';
 import { findOutdated } from '../../resources/workloads/outdated.ts';
 import { findUnsettled } from '../../resources/unsettled.ts';
@@ -19,6 +19,9 @@ export interface CredentialRotation<Spec> {
   /** The Jobs that revoke old credentials. Add them to the last reconcile step whose workloads use the credentials. */
   readonly revokeJobs: readonly ManagedResource<Spec>[];
 }
+
+/** The dependencies that the grant Jobs need. */
+const grantDependencies = ['database', 'cache', 'identity', 'messaging'];
 
 type ObjectName = Observation['involvedObject'];
 
@@ -43,7 +46,7 @@ export function defineCredentialRotation<Spec>(
   const observe = cachedPerContext((scope: RenderContext<Spec>) => {
     const isDue = secrets.some((secret) => writesSecret(secret.observe(scope)));
     const [pendingGrant, pendingRevoke] = [findIncomplete(scope, grants), findIncomplete(scope, revokes)];
-    const blocker = isDue ? findUnreadyDependency(scope) : undefined;
+    const blocker = isDue ? findUnreadyDependency(undefined, scope, grantDependencies) : undefined;
     // Defer a blocked rotation request while the grant Job of the current credential is unfinished. The workflow then
     // stays in `Granting`, where workloads wait for that Job. A missing Secret has no current credential to grant, so
     // it defers nothing.
@@ -132,15 +135,6 @@ function observedOnce<Spec>(resource: ManagedResource<Spec>): ManagedResource<Sp
 
 function writesSecret(observation: Observation | undefined): boolean {
   return observation?.action?.verb === 'generate' || observation?.action?.verb === 'rotate';
-}
-
-/** Returns the problem of the first dependency that is not Ready, which prevents a rotation. */
-function findUnreadyDependency<Spec>(scope: RenderContext<Spec>) {
-  const dependencies = ['database', 'cache', 'identity', 'messaging'].filter(scope.hasDependency).map(scope.dependency);
-  return dependencies
-    .filter((dependency) => !isServingWithHeldChange(dependency))
-    .map((dependency) => dependencyNotReady(scope.operator, dependency))
-    .find((problem) => problem !== undefined);
 }
 
 /** Returns true if the user has forced the rotation that generated the current credential. */

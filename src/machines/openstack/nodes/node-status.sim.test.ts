@@ -178,3 +178,22 @@ it('starts a pending rotation when it is forced, and does not let another reques
   await runPlugin('rotate', 'nova/c-nova', 'service-password', '--force');
   await cloud.waitFor(() => password() !== before && conditionOf(nova(), 'RotationPending') === undefined);
 });
+
+it('revokes the credential of the nodes although one is broken, and by force if the rollout has stopped', async () => {
+  cloud = await startComputeCluster();
+  const revokeJob = () => cloud.get(Builtin.Job, 'c-nova-node-user-revoke');
+  const isRevokedAfter = async (...flags: string[]) => {
+    const before = revokeJob()?.metadata.uid;
+    await runPlugin('rotate', 'nova/c-nova', 'node-user', ...flags);
+    const isRevoked = () => revokeJob()?.metadata.uid !== before && revokeJob()?.status?.succeeded === 1;
+    return cloud.clock.advanceUntil(isRevoked, 900_000);
+  };
+  cloud.breakCompute('n1');
+  await cloud.clock.advance(180_000);
+  expect(await isRevokedAfter()).toBe(true);
+  expect(cloud.updatedNodes('c-nova-compute')).toEqual(expect.arrayContaining(['n2', 'n3', 'n4']));
+
+  for (const node of ['n2', 'n3']) cloud.breakCompute(node);
+  expect(await isRevokedAfter()).toBe(false);
+  expect(await isRevokedAfter('--force')).toBe(true);
+});

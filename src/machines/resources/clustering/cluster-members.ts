@@ -232,6 +232,13 @@ export function clusterRolloutStatus(
   };
 }
 
+/** Returns true if a majority of the `desired` members is serving, the others have a lasting fault, and none is outdated. */
+export function hasOnlyFailedMinority(live: StatefulSet, pods: readonly CachedPod[], desired: number): boolean {
+  const serving = pods.filter(isServing).length;
+  const isSteady = (pod: CachedPod) => isServing(pod) || isNodeUnreachable(pod) || findPodFailure([pod]) !== undefined;
+  return pods.length === desired && serving < desired && serving * 2 > desired && isStable(live, pods, isSteady);
+}
+
 /**
  * Returns true if more than half of the members are ready. During a scale-up, new Pods count only after they have
  * joined.

@@ -101,6 +101,7 @@ export function defineQuorumCluster<Spec>(options: QuorumClusterOptions<Spec>): 
     Joining: active('New or replaced members join the cluster.', change),
     MemberDown: active('A member is not ready, but the others have a quorum.', {
       category: 'fault',
+      isTolerated: true,
       transitions: [when('quorum lost', 'NoQuorum')],
     }),
     NoQuorum: active('Half or more of the members are not ready, so the cluster has no quorum.', { category: 'fault' }),

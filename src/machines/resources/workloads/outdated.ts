@@ -1,4 +1,4 @@
-import type { ManagedResource, Observation } from '../../engine/managed-resource.ts';
+import { expandInstances, type ManagedResource, type Observation } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { hasPodFinished, isPodTerminating, listComponentPods } from '../pods/pods.ts';
 import { isPodNodeDown } from './daemon-set.ts';
@@ -15,9 +15,9 @@ export function findOutdated<Spec>(
 }
 
 export function findUnfinishedRollout<Spec>(scope: RenderContext<Spec>, workloads: readonly ManagedResource<Spec>[]) {
-  for (const workload of workloads) {
-    const { health, action, involvedObject } = workload.observe(scope);
-    if (action !== undefined || health !== 'ready') return involvedObject;
+  for (const workload of expandInstances(workloads, scope)) {
+    const { health, action, isTolerated, involvedObject } = workload.observe(scope);
+    if (action !== undefined || (health !== 'ready' && isTolerated !== true)) return involvedObject;
   }
   return undefined;
 }

@@ -12,6 +12,7 @@ import { findPodWithUnusableCertificate } from '../pods/pod-certificates.ts';
 import {
   type QuorumClusterState,
   currentClusterSize,
+  hasOnlyFailedMinority,
   hasQuorum,
   usesOnDeleteStrategy,
   liveReplicas,
@@ -33,7 +34,7 @@ import {
   podReadinessTimes,
 } from '../pods/pods.ts';
 import { statefulSetRolloutStatus } from './rollout.ts';
-import { workloadResource, type ReplicatedWorkloadOptions } from './workload.ts';
+import { hasRolledOut, workloadResource, type ReplicatedWorkloadOptions } from './workload.ts';
 import type { OperatorDefinition } from '../../engine/operator-definition.ts';
 import { withEntries, withWriteAheadEntries } from '../../engine/checkpoint-entry.ts';
 
@@ -55,15 +56,14 @@ export function statefulSetResource<Spec>(options: StatefulSetOptions<Spec>): Ma
   const resource = workloadResource(
     options,
     Builtin.StatefulSet,
-    (live, pods, scope) =>
-      usesOnDeleteStrategy(live)
-        ? clusterRolloutStatus(
-            live,
-            pods,
-            options.replicas(scope.cr.spec),
-            membershipOf(scope)?.cluster.publishedCount(),
-          )
-        : statefulSetRolloutStatus(live),
+    (live, pods, scope) => {
+      if (!usesOnDeleteStrategy(live)) return statefulSetRolloutStatus(live);
+      const desired = options.replicas(scope.cr.spec);
+      return {
+        ...clusterRolloutStatus(live, pods, desired, membershipOf(scope)?.cluster.publishedCount()),
+        isTolerated: hasOnlyFailedMinority(live, pods, desired) && hasRolledOut(scope, options.id, live),
+      };
+    },
     (scope) => ({
       replicas: membershipOf(scope)?.replicas ?? options.replicas(scope.cr.spec),
       serviceName: options.service(scope),

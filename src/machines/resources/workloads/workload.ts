@@ -347,6 +347,12 @@ const rolloutKey = (id: string): string => `rollout:${id}`;
 const appliedDigest = <Spec>(scope: RenderContext<Spec>, { metadata }: KubeObject): string | undefined =>
   metadata.annotations?.[scope.operator.annotations.applied];
 
+/** Returns true if the live manifest of a workload was once rolled out completely. */
+export function hasRolledOut<Spec>(scope: RenderContext<Spec>, id: string, live: KubeObject): boolean {
+  const rolledOut = scope.checkpoint.digests[rolloutKey(id)];
+  return rolledOut !== undefined && isSameInputValue(rolledOut, appliedDigest(scope, live));
+}
+
 /**
  * Returns true if a workload lacks ready Pods because of a rollout, rather than because it lost a Pod. Both cases look
  * the same in the workload's status, so this function compares the current manifest with the last one that was fully
@@ -361,9 +367,8 @@ function isRolloutRequested<Spec>(
   pods: readonly CachedPod[],
 ): boolean {
   if (isMembershipChanging) return true;
-  const rolledOut = scope.checkpoint.digests[rolloutKey(id)];
-  if (rolledOut === undefined) return isRolling;
-  if (!isSameInputValue(rolledOut, appliedDigest(scope, live))) return true;
+  if (scope.checkpoint.digests[rolloutKey(id)] === undefined) return isRolling;
+  if (!hasRolledOut(scope, id, live)) return true;
   const revisions = new Set(pods.map(({ metadata }) => metadata.labels?.[KubernetesLabel.revision]));
   return isRolling && (revisions.size > 1 || pods.filter(isPodReady).length >= specReplicas(live));
 }

@@ -214,6 +214,15 @@ export const operations = {
   ),
   'password rotation': rotation('Placement', 'PasswordRotation', 'db-password', 'c-placement-api'),
   'credential rotation': rotation('Nova', 'CredentialRotation', 'broker-user', 'c-nova-conductor'),
+  'node credential rotation': {
+    kind: 'Nova',
+    start: async (run) => {
+      const findJob = () => run.world.api.find(Builtin.Job, { namespace, name: 'c-nova-node-user-revoke' });
+      const before = findJob()?.metadata.uid;
+      await rotate('Nova', 'node-user')(run);
+      return () => findJob()?.metadata.uid !== before && getPath(findJob(), 'status', 'succeeded') === 1;
+    },
+  },
   'key rotation': {
     kind: 'Barbican',
     start: async (run) => {
@@ -311,7 +320,7 @@ const stalls: Readonly<Record<ConditionName, readonly OperationName[]>> = {
   ),
   'a lost compute node': [],
   'a lost control node': [...serviceChanges, 'key rotation', 'restore', 'infrastructure upgrade'],
-  'a broken node agent': ['credential rotation'],
+  'a broken node agent': [],
   'a crashing Barbican': [...serviceChanges, 'key rotation', 'restore', 'database CA rollover'],
   'a rolled-back migration': [],
   'a broken network agent': [],
@@ -319,14 +328,9 @@ const stalls: Readonly<Record<ConditionName, readonly OperationName[]>> = {
 
 /**
  * In a highly available cloud, every control node runs a member of MariaDB, RabbitMQ and OVN. These operations change
- * one of those clusters or its users, and wait until it has all of its members (ADRs 28 and 32).
+ * one of those clusters, and wait until it has all of its members (ADRs 28 and 32).
  */
-const stallsWithoutMember: readonly OperationName[] = [
-  'password rotation',
-  'credential rotation',
-  'cluster scale-down',
-  'database CA rollover',
-];
+const stallsWithoutMember: readonly OperationName[] = ['cluster scale-down', 'database CA rollover'];
 
 export function expectedOutcome(
   condition: ConditionName,
