@@ -373,7 +373,13 @@ export function databaseCreateJob<Spec extends DatabaseSpec>(
       const database = getServiceDatabase(scope, options.baseNames);
       const password = secretDigest(scope, database.password('sql')) ?? '';
       const previousPassword = database.previousPassword && secretDigest(scope, database.previousPassword);
-      return { database: dataID, user: database.user, password, ...(previousPassword && { previousPassword }), ...(database.isExternal && storeOwnerEnv(scope)) };
+      return {
+        database: dataID,
+        user: database.user,
+        password,
+        ...(previousPassword && { previousPassword }),
+        ...(database.isExternal && storeOwnerEnv(scope)),
+      };
     },
     container: (scope) =>
       externalJobContainer(scope, 'db-create', isNewDatabase(scope) ? 'create' : 'update', options.baseNames) ??
