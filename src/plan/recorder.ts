@@ -131,7 +131,7 @@ export class Recorder {
             : `Changed inputs: ${changed}`;
     effects.jobs.push({ ...names, message, isCheck: isCheck(job) });
     if (undone !== undefined) effects.deletedData.push({ ...names, message });
-    if (changed?.split(', ').includes('password')) addPasswordChange(effects, names);
+    if (changed?.split(', ').includes('password') && !('previousPassword' in inputs)) addPasswordChange(effects, names);
     this.#addImpact(effects, job);
   }
 
