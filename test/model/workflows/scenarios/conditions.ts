@@ -326,11 +326,16 @@ const stalls: Readonly<Record<ConditionName, readonly OperationName[]>> = {
   'a broken network agent': [],
 };
 
-/**
- * In a highly available cloud, every control node runs a member of MariaDB, RabbitMQ and OVN. These operations change
- * one of those clusters, and wait until it has all of its members (ADRs 28 and 32).
- */
-const stallsWithoutMember: readonly OperationName[] = ['cluster scale-down', 'database CA rollover'];
+/** The stalls of a highly available cloud that has lost a control node. */
+const stallsWithoutMember: readonly OperationName[] = [
+  // A change of MariaDB, RabbitMQ or OVN needs all members (ADR 28).
+  'infrastructure upgrade',
+  'cluster scale-down',
+  'database CA rollover',
+  // An API Pod on the lost node could still write, or encrypt with the old key (ADR 45).
+  'restore',
+  'key rotation',
+];
 
 export function expectedOutcome(
   condition: ConditionName,
@@ -338,7 +343,5 @@ export function expectedOutcome(
   availability: Availability,
 ): Outcome {
   const hasLostMember = availability === 'HA' && condition === 'a lost control node';
-  return [...stalls[condition], ...(hasLostMember ? stallsWithoutMember : [])].includes(operation)
-    ? 'stalls'
-    : 'completes';
+  return (hasLostMember ? stallsWithoutMember : stalls[condition]).includes(operation) ? 'stalls' : 'completes';
 }
