@@ -34,7 +34,7 @@ export function s3Credentials<Spec extends CommonSpec>(): ManagedResource<Spec>[
 /** Declares the user-provided Secret with the keys that encrypt and authenticate the backups. */
 export function backupKeys<Spec extends { readonly publicKeySecretName: string }>(): ManagedResource<Spec>[] {
   const field = 'publicKeySecretName';
-  return Object.entries({ 'public-key': 'public.pem', 'authentication-key': 'authenticationKey' } as const).map(
+  return Object.entries({ 'public-key': 'public.pem', 'hmac-key': 'authenticationKey' } as const).map(
     ([id, key]) => userSecret<Spec>({ id, name: (spec) => spec[field], key, field }),
   );
 }
