@@ -80,7 +80,10 @@ function runArchive(command: string, backup: object = {}, work = mkdtempSync(pat
 
 async function upload(
   id: string,
-  { cloud = 'cloud-1', ...fields }: { cloud?: string; series?: string; writer?: string; keep?: number } = {},
+  {
+    cloud = 'cloud-1',
+    ...fields
+  }: { cloud?: string; series?: string; writer?: string; keep?: number; secretUIDs?: object } = {},
 ) {
   const work = mkdtempSync(path('work-'));
   cpSync(dumped, work, { recursive: true });
@@ -387,6 +390,17 @@ it('prunes only after a verified backup, and only the backups of the same series
   await createBackup('third');
   expect(await runArchive('prune', { id: 'third', keep: 2 })).toMatchObject(succeeded);
   expect(readdirSync(path('storage')).toSorted()).toEqual(['manual', 'other-cloud', 'second', 'third']);
+});
+
+it('does not delete the last copy of a key whose Secret was recreated', async () => {
+  await createBackup('without-heat', { secretUIDs: { kek: 'lost' } });
+  await createBackup('real-key', { secretUIDs: { kek: 'lost', heat: 'same' } });
+  for (const id of ['placeholder-1', 'placeholder-2']) {
+    await createBackup(id, { secretUIDs: { kek: 'recreated', heat: 'same' } });
+    expect(await runArchive('prune', { id, keep: 1 })).toMatchObject(succeeded);
+    expect(readdirSync(path('storage')).toSorted()).toEqual([id, 'real-key']);
+  }
+  expect(await runArchive('check', { id: 'real-key' })).toMatchObject(succeeded);
 });
 
 it('keeps the backups of another installation, and the newest one of each key', async () => {

@@ -69,6 +69,10 @@ function backupID(scope: Scope): string {
   return `${scope.name}-${scope.cr.metadata.uid?.slice(-8)}`;
 }
 
+function getSecretUID({ lookup, namespace }: Scope, name: string): string | undefined {
+  return lookup.get(Builtin.Secret, { namespace, name })?.metadata.uid;
+}
+
 /** Returns the services whose database schema has been created, each with the OpenStack release of its schema. */
 function listMigratedServices(scope: Scope, kinds: DataKinds) {
   return listServices(scope, kinds).flatMap(({ checkpoint, ...service }) =>
@@ -106,7 +110,7 @@ function findDumpBlocker(scope: Scope, kinds: DataKinds): BlockedResult | undefi
   // A Pod that cannot mount a Secret would hold the database lock until its timeout.
   for (const service of services)
     for (const { name } of listKeySecrets(service)) {
-      if (scope.lookup.get(Builtin.Secret, { namespace: scope.namespace, name }) !== undefined) continue;
+      if (getSecretUID(scope, name) !== undefined) continue;
       const message = `Waiting for Secret/${name}, because the data of ${describeObject(service.live)} is unreadable without it`;
       return waitFor(scope, service.live, message, 'DependencyNotReady');
     }
@@ -158,10 +162,10 @@ function uploadJob(kinds: DataKinds): ManagedResource<Spec> {
       const partlyMigrated = listPartlyMigrated(scope, kinds);
       const backup = { id: backupID(scope), writer, series: `${kind}/${name}`, releases, createdAt, partlyMigrated };
       const keep = findReasonNotToPrune(scope) === undefined ? cr.spec.keep : undefined;
-      const upload = archiveContainer(scope, 'upload', { ...backup, keep }, cr.spec.publicKeySecretName);
-      const mounts = services
-        .flatMap(listKeySecrets)
-        .map(({ entry, name: secret }) => ({ path: `${keysDirectory}/${entry}`, secret }));
+      const secrets = services.flatMap(listKeySecrets);
+      const secretUIDs = Object.fromEntries(secrets.map((each) => [each.entry, getSecretUID(scope, each.name)]));
+      const upload = archiveContainer(scope, 'upload', { ...backup, keep, secretUIDs }, cr.spec.publicKeySecretName);
+      const mounts = secrets.map(({ entry, name: secret }) => ({ path: `${keysDirectory}/${entry}`, secret }));
       if (isKeysOnly(scope))
         return { ...upload, env: { ...upload.env, KEYS: keysDirectory }, mounts: [...upload.mounts, ...mounts] };
       const encrypting = kinds.services.filter((each) => listKeySecretIds(each).length > 0);

@@ -316,7 +316,7 @@ def upload() -> None:
     manifest: dict[str, Any] = {
         "format": FORMAT,
         **{field: backup[field] for field in ("id", "controlPlane", "writer", "series", "releases", "createdAt")},
-        **{field: backup[field] for field in ("partlyMigrated", "keysOnly") if backup.get(field)},
+        **{field: backup[field] for field in ("partlyMigrated", "keysOnly", "secretUIDs") if backup.get(field)},
         "publicKeySHA256": fingerprint(public_key),
         "sha256": {},
     }
@@ -411,10 +411,17 @@ def omit_newest_of_each_key(candidates: list[Any], manifests: list[Any]) -> list
     return [each for each in candidates if each["id"] not in newest.values()]
 
 
+def has_lost_secret(manifest: Any, successor: Any) -> bool:
+    """A recreated key Secret can hold a placeholder, so the backup before it can have the last copy of the real key."""
+    later = successor.get("secretUIDs", {})
+    return any(later.get(name, uid) != uid for name, uid in manifest.get("secretUIDs", {}).items())
+
+
 def list_expired(own: Any, keep: int, is_verified: bool = False) -> list[Any]:
     """Returns the verified backups of the same series and cloud, without the newest `keep`, oldest first."""
     series = list_older(own, MANIFEST, "series", "cloudID") + ([own] if is_verified else [])
-    return omit_newest_of_each_key(series[:-keep], series)
+    expired = [each for index, each in enumerate(series[:-keep]) if not has_lost_secret(each, series[index + 1])]
+    return omit_newest_of_each_key(expired, series)
 
 
 def list_expired_undo_backups(own: Any) -> list[Any]:
