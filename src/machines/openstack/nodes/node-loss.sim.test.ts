@@ -300,7 +300,7 @@ it('tolerates an older fault of a node, but not a Pod that the rollout has broke
   expect(listOutdated()).toEqual([]);
   repair();
   await cloud.waitFor(() => isSettled(nova()));
-  expect(nova().status?.state).toBe('Degraded');
+  expect(nova()?.status?.state).toBe('Degraded');
 });
 
 const controller = 'c-ovn-controller-east';
