@@ -161,7 +161,7 @@ function uploadJob(kinds: DataKinds): ManagedResource<Spec> {
       const createdAt = new Date(scope.now).toISOString();
       const partlyMigrated = listPartlyMigrated(scope, kinds);
       const backup = { id: backupID(scope), writer, series: `${kind}/${name}`, releases, createdAt, partlyMigrated };
-      const keep = findReasonNotToPrune(scope) === undefined ? cr.spec.keep : undefined;
+      const keep = findReasonNotToPrune(scope, kinds) === undefined ? cr.spec.keep : undefined;
       const secrets = services.flatMap(listKeySecrets);
       const secretUIDs = Object.fromEntries(secrets.map((each) => [each.entry, getSecretUID(scope, each.name)]));
       const upload = archiveContainer(scope, 'upload', { ...backup, keep, secretUIDs }, cr.spec.publicKeySecretName);
@@ -216,8 +216,11 @@ function archiveJob(id: 'verify' | 'prune'): ManagedResource<Spec> {
   });
 }
 
-/** Skips retention while a restore has not read its backup, which it could delete. The next backup catches up. */
-function findReasonNotToPrune(scope: Scope): DisabledReason | undefined {
+/**
+ * Skips retention while a restore has not read its backup, or while only the old backups have the right key. The next
+ * backup catches up.
+ */
+function findReasonNotToPrune(scope: Scope, kinds: DataKinds): DisabledReason | undefined {
   const { metadata, status } = getOwningRestore(scope) ?? {};
   // The first undo backup deletes expired undo backups. The second one would prolong the downtime.
   const isFirstUndo = scope.name === `${metadata?.name}-undo` && status?.['backupID'] !== undefined;
@@ -225,7 +228,9 @@ function findReasonNotToPrune(scope: Scope): DisabledReason | undefined {
   const restore = listSiblings(scope, 'OpenStackRestore').find(
     (each) => each.metadata.uid !== metadata?.uid && isReadingBackup(each),
   );
-  return restore && { ...unneeded, message: `Old backups are kept, because ${describeObject(restore)} may need one` };
+  const user =
+    restore ?? listServices(scope, kinds).find(({ live }) => live.status?.cause?.reason === 'KeyReplaced')?.live;
+  return user && { ...unneeded, message: `Old backups are kept, because ${describeObject(user)} may need one` };
 }
 
 function buildStatus(scope: Scope) {
@@ -313,7 +318,7 @@ export function defineBackup(kinds: DataKinds): KindDefinition {
           Pruned: {
             description: 'The backups beyond spec.keep and the expired undo backups are deleted from the storage.',
             completeWhen: 'old backups deleted',
-            resources: [optionalResource(archiveJob('prune'), findReasonNotToPrune)],
+            resources: [optionalResource(archiveJob('prune'), (scope) => findReasonNotToPrune(scope, kinds))],
           },
         },
       ],

@@ -219,6 +219,15 @@ it('a restore stops no service while the patch that protects the instances is di
   await until(() => job('r-import') !== undefined);
 });
 
+it('a backup of an overwritten key does not displace the backups of the original key', async () => {
+  const cloud = await startCloud();
+  const data = { kek: btoa(btoa('x'.repeat(32))) };
+  await cloud.admin.mergePatch(Builtin.Secret, { namespace, name: 'c-barbican-kek' }, { data });
+  await cloud.until(() => conditionOf(cloud.cr('Barbican', 'c-barbican'), 'Stalled')?.reason === 'KeyReplaced');
+  await backUp(cloud, 'b', { keep: 1 });
+  expect([cloud.job('b-prune'), readRequest(cloud, 'b-upload')['keep']]).toEqual([undefined, undefined]);
+});
+
 it('a restore stops no service while a key Secret is missing', async () => {
   const cloud = await startCloud();
   await backUp(cloud);
