@@ -13,6 +13,7 @@ import { policyMounts, withPolicyDigest, type PolicySpec } from '../../openstack
 import { computeLauncher } from './compute-launcher.ts';
 import { computeGracePeriodSeconds, shutdownEnv } from './shutdown.ts';
 import { computeNodeSelector, hypervisorInitContainers, hypervisorMounts, sshClientConfig } from './libvirt.ts';
+import { libvirtId } from './migration-credentials.ts';
 import { migrationAddressWrapper } from './migration-network.ts';
 import { computeConfigKey, type ComputeGroupsSpec } from './node-groups.ts';
 import { novaCeph, type StorageSpec } from './storage.ts';
@@ -64,6 +65,7 @@ export function computeNodeDaemonSet<Spec extends ComputeNodeSpec>(options: {
         nodeSelector: computeNodeSelector,
       }),
     daemonSet: (group) => ({
+      startsAfter: libvirtId,
       image: (scope) => relatedServiceImage(scope, 'nova-api', 'nova-compute'),
       config: (scope, pod) => withComputePolicyDigest(scope, configSourceDigest(scope, options.files, pod)),
       pod: (scope) =>

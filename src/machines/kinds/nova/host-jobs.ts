@@ -30,7 +30,7 @@ interface ComputeHostJobOptions<Spec> {
   /** Returns the hosts that belong to the cloud, whether or not they have a Pod. */
   readonly presentHosts: (scope: RenderContext<Spec>) => readonly string[];
   /**
-   * Returns true if every expected compute Pod is ready. Only then does a host without a Pod count as permanently
+   * Returns true if every compute Pod is ready or tolerated. Only then does a host without a Pod count as permanently
    * removed.
    */
   readonly isComplete: (scope: RenderContext<Spec>) => boolean;

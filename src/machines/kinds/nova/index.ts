@@ -44,6 +44,7 @@ import { nodeUserCredential } from '../../openstack/credentials/node-user.ts';
 import { statefulSetResource } from '../../resources/workloads/stateful-set.ts';
 import { perReplicaVolumes } from '../../resources/data/volume.ts';
 import { deploymentResource } from '../../resources/workloads/workload.ts';
+import { findUnfinishedRollout } from '../../resources/workloads/outdated.ts';
 import { novaAudit } from './audit.ts';
 import { withCellCheck } from './cell-check.ts';
 import { allNodes } from './drain-tools.ts';
@@ -95,7 +96,7 @@ import {
 import { vendorDataConfig } from './vendor-data.ts';
 import { dependencyServers } from '../../openstack/pods/server-addresses.ts';
 import { replicasOfComponent } from '../../openstack/service/component-replicas.ts';
-import { computeNodeId, listMemberHosts, listReadyComputeHosts } from './compute-hosts.ts';
+import { computeNodeId, listMemberHosts, listNodesWithComputePod, listReadyComputeHosts } from './compute-hosts.ts';
 
 type Spec = ServiceSpec<typeof novaFields>;
 
@@ -394,7 +395,7 @@ function listNodesNeedingCompute(scope: RenderContext<Spec>) {
 
 /** Returns the Jobs that map hosts to the cell, deregister them, and put them into availability zones. */
 function hostJobs(apiUrl: (scope: RenderContext<Spec>) => string): ManagedResource<Spec>[] {
-  const shared = { isComplete: areAllComputesReady, apiUrl };
+  const shared = { isComplete: areComputesSettled, apiUrl };
   const [discovery, deregistration] = computeHostJobs<Spec>({
     ...shared,
     computes: activeComputes,
@@ -455,13 +456,17 @@ function presentComputeHosts(scope: RenderContext<Spec>): string[] {
   return [...desiredComputeHosts(scope), ...listComponentPods(scope, 'compute').map(({ metadata }) => metadata.name)];
 }
 
-function areAllComputesReady(scope: RenderContext<Spec>): boolean {
-  const { health, reason, action } = activeComputes.observe(scope);
-  if (health !== 'ready' || reason !== 'Available') return false;
+function areComputesSettled(scope: RenderContext<Spec>): boolean {
+  const { health, reason, action, isTolerated } = activeComputes.observe(scope);
+  if (isTolerated !== true && (health !== 'ready' || reason !== 'Available')) return false;
   if (usesFakeDriver(scope)) return true;
   if (scope.lookup.isLoading?.(allNodes) === true) return false;
   // Count the Pods too, because the Pod cache can lag behind the status of the DaemonSets.
   const { ready, total, unreachable = [] } = countReadyNodes(scope, libvirtComputes);
+  if (isTolerated === true)
+    return (
+      findUnfinishedRollout(scope, [libvirtComputes]) === undefined && listNodesWithComputePod(scope).length === total
+    );
   return action === undefined && ready + unreachable.length === total;
 }
 

@@ -64,6 +64,17 @@ it('names a labeled node whose Pods cannot be created, and deregisters it only w
   await expectDeregistration(true);
 });
 
+it('assigns zones and deregisters a host while nova-compute is broken on another node', async () => {
+  cloud.breakCompute('n4');
+  await cloud.clock.advance(180_000);
+  await cloud.change({ nodeGroups: [{ name: 'default', availabilityZone: 'east' }] });
+  await cloud.waitFor(() =>
+    JSON.stringify(cloud.get(Builtin.Job, 'c-nova-availability-zones') ?? '').includes('n2=east'),
+  );
+  await patchNode({ metadata: { labels: { 'openstack.k8s.io/compute': null } } });
+  await expectDeregistration(false);
+});
+
 it('does not deregister a labeled host that has moved to a group without nova-compute', async () => {
   const selector = { matchLabels: { 'kubernetes.io/hostname': 'n1' } };
   await cloud.change({

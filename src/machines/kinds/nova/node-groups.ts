@@ -22,9 +22,9 @@ import { schedulingFields } from '../../openstack/config/spec-fields.ts';
 import { formatNodeList } from '../../resources/workloads/daemon-set-rollout.ts';
 import { jobResource } from '../../resources/jobs/job.ts';
 import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
-import { listComponentPods } from '../../resources/pods/pods.ts';
+import { isPodReady, listComponentPods } from '../../resources/pods/pods.ts';
 import { apiCABundleEnv } from '../../tls/api-tls.ts';
-import { parseRetainedHosts, placementApiUrl } from './host-jobs.ts';
+import { listRegisteredHosts, parseRetainedHosts, placementApiUrl } from './host-jobs.ts';
 import { migrationCIDRField } from './migration-network.ts';
 import { nodeGroupRestrictedOptions } from './restricted-options.ts';
 import { Annotation } from '../../openstack/operator.ts';
@@ -69,7 +69,10 @@ export const assignZonesScript = withKeystoneClient(asset(import.meta.url, 'scri
 
 /** Returns `HOST=ZONE` for each compute host, separated by spaces. The zone is empty if the group sets none. */
 function zonesByHost(scope: RenderContext<ComputeGroupsSpec>): string {
+  const registered = new Set<string | undefined>(listRegisteredHosts(scope));
   const entries = listComponentPods(scope, computeNodeId).flatMap((pod) => {
+    // Nova rejects a host that has never worked, because it is not mapped to the cell.
+    if (!isPodReady(pod) && !registered.has(pod.nodeName)) return [];
     const { availabilityZone = '' } = getNodeGroup(scope.cr.spec, nodeGroupOf(pod));
     return pod.nodeName === undefined ? [] : [`${pod.nodeName}=${availabilityZone}`];
   });
@@ -95,7 +98,7 @@ function describeBlockedHosts(scope: RenderContext<ComputeGroupsSpec>): Pick<Obs
 export function availabilityZonesJob<Spec extends ComputeGroupsSpec>(options: {
   /** The Job that maps the hosts to the cell. Nova adds only mapped hosts to an aggregate. */
   readonly after: ManagedResource<Spec>;
-  /** Returns true if every compute Pod is ready. During a rollout, the list of hosts is incomplete. */
+  /** Returns true if every compute Pod is ready or tolerated. During a rollout, the list of hosts is incomplete. */
   readonly isComplete: (scope: RenderContext<Spec>) => boolean;
   readonly container: (scope: RenderContext<Spec>) => Pick<ContainerOptions, 'image' | 'user'>;
   readonly apiUrl: (scope: RenderContext<Spec>) => string;

@@ -157,7 +157,7 @@ const listSkippedGateways = cachedPerContext((scope: RenderContext<NodeNetworkSp
       namespace: scope.namespace,
       name: managedResourceName(scope, id),
     });
-    return listBrokenNodes(scope, id, { live, pods: getDaemonSetPods(scope, id, live) });
+    return listBrokenNodes(scope, { id }, { live, pods: getDaemonSetPods(scope, id, live) });
   };
   return [...Map.groupBy(listGatewayPods(scope), nodeGroupOf)].flatMap(([group, pods]) => {
     const broken = [openVSwitchAgent.id, nameForGroup(ovnControllerId, group)].flatMap(listBroken);

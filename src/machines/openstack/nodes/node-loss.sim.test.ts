@@ -303,6 +303,26 @@ it('tolerates an older fault of a node, but not a Pod that the rollout has broke
   expect(nova()?.status?.state).toBe('Degraded');
 });
 
+it.each([
+  { broken: 'c-nova-libvirt', waiting: 'c-nova-compute', section: 'nova' },
+  { broken: ovs, waiting: 'c-ovn-controller', section: 'ovnNetwork' },
+])('passes a node on which $waiting cannot start because $broken was broken', async ({ broken, waiting, section }) => {
+  cloud = await startComputeCluster();
+  cloud.breakAgent(broken, 'n1');
+  // The running Pod stays ready, but the init container of its replacement waits for the broken agent.
+  cloud.world.overridePodBehavior(
+    (pod) => pod.metadata.name.startsWith(waiting) && isFaulty(pod) && nodeOf(pod) === 'n1',
+    { neverReady: true },
+  );
+  await cloud.waitFor(() => !isReady(cloud.controlPlane()) && isSettled(cloud.controlPlane()));
+  await cloud.change({ [section]: { podLabels } });
+  await cloud.waitFor(() => {
+    const serving = cloud.podsOf(waiting).filter((pod) => isReady(pod) && !pod.metadata.deletionTimestamp);
+    expect(serving.length).toBeGreaterThan(1);
+    return serving.filter(isFaulty).length === 3 && isSettled(cloud.controlPlane());
+  });
+});
+
 const controller = 'c-ovn-controller-east';
 
 it.each([

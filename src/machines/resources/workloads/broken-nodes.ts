@@ -11,18 +11,25 @@ import { hasSettledTemplate } from './rollout-losses.ts';
 
 type Scope = RenderContext<unknown>;
 
+export interface AgentIds {
+  /** The resource ID of the DaemonSet. */
+  readonly id: string;
+  /** The resource ID of another DaemonSet, whose Pod must work before a Pod of this one can start on that node. */
+  readonly startsAfter?: string;
+}
+
 /** The last result of `listBrokenNodes`. A replaced Pod no longer shows since when its node is broken. */
 export const brokenNodesEntry = defineEntryPerResource('broken-nodes', 'resource', z.array(z.string()));
 /** Limits the size of that entry. */
 const maxBrokenNodes = 3;
 
 /**
- * Returns the broken nodes of the DaemonSet with this resource ID. A node is added if its Pod fails after a complete
- * rollout, or before a pending change. It is removed if it leaves, or if it works after a complete rollout.
+ * Returns the broken nodes of a DaemonSet. A node is added if its Pod fails after a complete rollout, before a pending
+ * change, or while `startsAfter` is broken there. It is removed if it leaves, or if it works after a complete rollout.
  */
 export function listBrokenNodes(
   scope: Scope,
-  id: string,
+  { id, startsAfter }: AgentIds,
   { live, pods }: { readonly live: DaemonSet | undefined; readonly pods: DaemonSetPods },
   hasPendingChange: () => boolean = () => false,
 ): string[] {
@@ -35,16 +42,20 @@ export function listBrokenNodes(
     return pod === undefined ? isPodMissing(pods) : !(isUnchanged && isServing(pod));
   });
   const isOlderFault = !rollingDaemonSetStatus(live, pods).rolling && (isUnchanged || hasPendingChange());
-  const added = isOlderFault ? failing.flatMap((pod) => nodeOfPod(pod) ?? []).sort() : [];
+  const inherited = startsAfter === undefined ? undefined : brokenNodesEntry(startsAfter).read(scope.checkpoint);
+  const added = failing
+    .flatMap((pod) => nodeOfPod(pod) ?? [])
+    .filter((node) => isOlderFault || inherited?.includes(node))
+    .sort();
   return [...new Set([...kept, ...added])].slice(0, maxBrokenNodes);
 }
 
 /** Returns true if only broken nodes lack a ready Pod, and the agent works on at least half of the nodes of all groups. */
-export function hasOnlyBrokenNodes(scope: Scope, id: string, live: DaemonSet, pods: DaemonSetPods): boolean {
-  const broken = listBrokenNodes(scope, id, { live, pods });
+export function hasOnlyBrokenNodes(scope: Scope, agent: AgentIds, live: DaemonSet, pods: DaemonSetPods): boolean {
+  const broken = listBrokenNodes(scope, agent, { live, pods });
   if (broken.length === 0 || isPodMissing(pods) || pods.reachable.some(isPodTerminating)) return false;
   const unready = pods.reachable.filter((pod) => !isPodReady(pod));
-  const ofAllGroups = listComponentPods(scope, live.spec?.selector.matchLabels?.[Label.component] ?? id);
+  const ofAllGroups = listComponentPods(scope, live.spec?.selector.matchLabels?.[Label.component] ?? agent.id);
   return (
     unready.length > 0 &&
     unready.every((pod) => broken.includes(nodeOfPod(pod) ?? '')) &&

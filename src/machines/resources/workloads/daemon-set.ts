@@ -22,7 +22,7 @@ import {
   findPodToReplace,
   type RolloutBudgetInput,
 } from './rollout-budget.ts';
-import { brokenNodesEntry, hasOnlyBrokenNodes, listBrokenNodes } from './broken-nodes.ts';
+import { brokenNodesEntry, hasOnlyBrokenNodes, listBrokenNodes, type AgentIds } from './broken-nodes.ts';
 import { recordSettledRollout, findPodsLostInRollout } from './rollout-losses.ts';
 import { workloadResource, type WorkloadOptions } from './workload.ts';
 import { withEntries } from '../../engine/checkpoint-entry.ts';
@@ -35,7 +35,7 @@ export interface DaemonSpec {
   readonly networkPolicy?: object | undefined;
 }
 
-export interface DaemonSetOptions<Spec> extends WorkloadOptions<Spec> {
+export interface DaemonSetOptions<Spec> extends WorkloadOptions<Spec>, AgentIds {
   /** Set if the Pods never connect to the control plane, so that a NetworkPolicy cannot affect them. */
   readonly isNodeLocal?: true;
   /** With `OnDelete`, outdated Pods run until a user deletes them. Defaults to `RollingUpdate`. */
@@ -84,7 +84,7 @@ export function daemonSetResource<Spec>(options: DaemonSetOptions<Spec>): Manage
         const pods = getDaemonSetPods(scope, options.id, live);
         const status = (isOnDelete(scope) ? onDeleteDaemonSetStatus : rollingDaemonSetStatus)(live, pods);
         const nodeSet = compareNodeSet(scope.checkpoint, options.id, live, pods);
-        const isTolerated = !status.complete && !status.rolling && hasOnlyBrokenNodes(scope, options.id, live, pods);
+        const isTolerated = !status.complete && !status.rolling && hasOnlyBrokenNodes(scope, options, live, pods);
         const entries = status.complete || isTolerated ? recordSettledRollout(scope, options.id, live, pods) : {};
         return { ...status, ...nodeSet, isTolerated, entries };
       },
@@ -108,7 +108,7 @@ export function daemonSetResource<Spec>(options: DaemonSetOptions<Spec>): Manage
     const live = getLive(scope);
     const pods = getDaemonSetPods(scope, options.id, live);
     const hasPendingChange = () => needsUpdate(scope);
-    const brokenNodes = listBrokenNodes(scope, options.id, { live, pods }, hasPendingChange);
+    const brokenNodes = listBrokenNodes(scope, options, { live, pods }, hasPendingChange);
     const input: RolloutBudgetInput = {
       live,
       pods,
