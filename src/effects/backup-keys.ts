@@ -76,7 +76,7 @@ export function derivePublicKey(privateKeyPem: string): string {
  * @throws TerminalError if the private key is invalid or has a passphrase.
  */
 export function deriveAuthenticationKey(privateKeyPem: string): string {
-  const text = Buffer.from('openstack-operator backup authentication');
+  const text = Buffer.from('backup manifest authentication v1');
   return sign('sha256', text, parsePrivateKey(privateKeyPem)).toString('base64');
 }
 
