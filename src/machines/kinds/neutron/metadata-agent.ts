@@ -20,6 +20,7 @@ import { shouldClientsUseTls } from '../../tls/api-tls.ts';
 import { caFilePath, caFilesByMountPath } from '../../tls/server-tls.ts';
 import type { TlsSpec } from '../../tls/tls-spec.ts';
 import { openVSwitchDbAddresses, openVSwitchRunMount } from '../ovn/node-agents.ts';
+import { openVSwitchAgent } from '../ovn/node-network.ts';
 import { metadataProxySecret } from './client.ts';
 import { iniTemplate } from '../../openstack/config/secret-encodings.ts';
 
@@ -81,6 +82,7 @@ export function metadataAgentDaemonSet<Spec extends MetadataAgentSpec>(options: 
     daemonSetResource<Spec>({
       id: metadataAgentId,
       image: agentImage,
+      startsAfter: { id: openVSwitchAgent.id, dependency: 'network' },
       blockedBy: options.blockedBy,
       config: (scope, pod) => configSourceDigest(scope, options.files, pod),
       pod: (scope) =>

@@ -65,7 +65,7 @@ export function computeNodeDaemonSet<Spec extends ComputeNodeSpec>(options: {
         nodeSelector: computeNodeSelector,
       }),
     daemonSet: (group) => ({
-      startsAfter: libvirtId,
+      startsAfter: { id: libvirtId },
       image: (scope) => relatedServiceImage(scope, 'nova-api', 'nova-compute'),
       config: (scope, pod) => withComputePolicyDigest(scope, configSourceDigest(scope, options.files, pod)),
       pod: (scope) =>

@@ -124,7 +124,7 @@ export function ovnNodeAgentResources<Spec extends OvnNodeAgentSpec>(options: {
         image: (scope) => image(scope, 'ovn-controller'),
         config: configSourceFor(controllerContainers),
         blockedBy,
-        startsAfter: openVSwitchAgent.id,
+        startsAfter: { id: openVSwitchAgent.id },
         canSkipNode,
         redundancyGroups: (scope) => [
           nodeNamesOf(listRequiredGatewayPods(scope).filter((pod) => nodeGroupOf(pod) === group)),

@@ -298,6 +298,8 @@ it('tolerates an older fault of a node, but not a Pod that the rollout has broke
   );
   expect(await cloud.clock.advanceUntil(() => isSettled(nova()), 900_000)).toBe(false);
   expect(listOutdated()).toEqual([]);
+  await cloud.change({ nova: { podLabels: { team: 'a' } } });
+  expect(await cloud.clock.advanceUntil(() => isSettled(nova()), 900_000)).toBe(false);
   repair();
   await cloud.waitFor(() => isSettled(nova()));
   expect(nova()?.status?.state).toBe('Degraded');
@@ -306,6 +308,7 @@ it('tolerates an older fault of a node, but not a Pod that the rollout has broke
 it.each([
   { broken: 'c-nova-libvirt', waiting: 'c-nova-compute', section: 'nova' },
   { broken: ovs, waiting: 'c-ovn-controller', section: 'ovnNetwork' },
+  { broken: ovs, waiting: 'c-neutron-metadata-agent', section: 'neutron' },
 ])('passes a node on which $waiting cannot start because $broken was broken', async ({ broken, waiting, section }) => {
   cloud = await startComputeCluster();
   cloud.breakAgent(broken, 'n1');

@@ -4,6 +4,7 @@ import type { DaemonSet } from '../../../kube/object.ts';
 import { Label } from '../../engine/annotations.ts';
 import { defineEntryPerResource } from '../../engine/checkpoint-entry.ts';
 import { hasPassed, type RenderContext } from '../../engine/render-context.ts';
+import { readStatusCheckpoint } from '../../engine/status/stored-status.ts';
 import { isPodReady, isPodTerminating, listComponentPods } from '../pods/pods.ts';
 import { isPodMissing, nodeOfPod, rollingDaemonSetStatus, type DaemonSetPods } from './daemon-set-rollout.ts';
 import { brokenAt, isServing } from './rollout-budget.ts';
@@ -14,8 +15,11 @@ type Scope = RenderContext<unknown>;
 export interface AgentIds {
   /** The resource ID of the DaemonSet. */
   readonly id: string;
-  /** The resource ID of another DaemonSet, whose Pod must work before a Pod of this one can start on that node. */
-  readonly startsAfter?: string;
+  /**
+   * Another DaemonSet, whose Pod must work before a Pod of this one can start on that node. `dependency` is set if it
+   * belongs to a dependency of the custom resource.
+   */
+  readonly startsAfter?: { readonly id: string; readonly dependency?: string };
 }
 
 /** The last result of `listBrokenNodes`. A replaced Pod no longer shows since when its node is broken. */
@@ -24,8 +28,9 @@ export const brokenNodesEntry = defineEntryPerResource('broken-nodes', 'resource
 const maxBrokenNodes = 3;
 
 /**
- * Returns the broken nodes of a DaemonSet. A node is added if its Pod fails after a complete rollout, before a pending
- * change, or while `startsAfter` is broken there. It is removed if it leaves, or if it works after a complete rollout.
+ * Returns the broken nodes of a DaemonSet. A node is added if its Pod fails after a complete rollout, or while
+ * `startsAfter` is broken there. It is removed if it leaves, or if it works after a complete rollout. If no rollout is
+ * recorded, a node is also added before a pending change.
  */
 export function listBrokenNodes(
   scope: Scope,
@@ -41,13 +46,19 @@ export function listBrokenNodes(
     const pod = pods.reachable.find((each) => nodeOfPod(each) === node);
     return pod === undefined ? isPodMissing(pods) : !(isUnchanged && isServing(pod));
   });
-  const isOlderFault = !rollingDaemonSetStatus(live, pods).rolling && (isUnchanged || hasPendingChange());
-  const inherited = startsAfter === undefined ? undefined : brokenNodesEntry(startsAfter).read(scope.checkpoint);
+  const isOlderFault = !rollingDaemonSetStatus(live, pods).rolling && (isUnchanged ?? hasPendingChange());
+  const inherited = startsAfter && brokenNodesEntry(startsAfter.id).read(getCheckpoint(scope, startsAfter.dependency));
   const added = failing
     .flatMap((pod) => nodeOfPod(pod) ?? [])
     .filter((node) => isOlderFault || inherited?.includes(node))
     .sort();
   return [...new Set([...kept, ...added])].slice(0, maxBrokenNodes);
+}
+
+function getCheckpoint(scope: Scope, dependency: string | undefined) {
+  if (dependency === undefined) return scope.checkpoint;
+  const { object } = scope.dependency(dependency);
+  return object && readStatusCheckpoint(object);
 }
 
 /** Returns true if only broken nodes lack a ready Pod, and the agent works on at least half of the nodes of all groups. */

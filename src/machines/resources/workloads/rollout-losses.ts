@@ -60,9 +60,10 @@ export function findPodsLostInRollout(scope: Scope, id: string, live: DaemonSet,
   });
 }
 
-/** Returns true if the DaemonSet has the Pod template of its last complete rollout. */
-export function hasSettledTemplate(scope: Scope, id: string, live: DaemonSet): boolean {
-  return settledEntry(id).read(scope.checkpoint)?.hash === hashTemplate(live);
+/** Returns true if the DaemonSet has the Pod template of its last complete rollout, or undefined if none is recorded. */
+export function hasSettledTemplate(scope: Scope, id: string, live: DaemonSet): boolean | undefined {
+  const settled = settledEntry(id).read(scope.checkpoint);
+  return settled && settled.hash === hashTemplate(live);
 }
 
 /** Returns the checkpoint entry for a complete rollout. */
