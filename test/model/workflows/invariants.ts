@@ -7,6 +7,7 @@ import type { SimulatedRequest } from '../../simulation/faults.ts';
 import type { InvariantChecker, InvariantContext } from '../../simulation/invariant-context.ts';
 import { createInvariantCheckers } from '../../simulation/invariants.ts';
 import { Annotation } from '../../../src/machines/openstack/operator.ts';
+import { conditionOf } from '../../support/test-cluster.ts';
 
 /** One change of a stored object. `request` is set if the operator made the change. */
 export interface RecordedChange {
@@ -76,6 +77,8 @@ export class InvariantMonitor {
     const run = `Job/${object.metadata.name} with the inputs ${object.metadata.annotations?.[Annotation.key]}`;
     if (type === 'ADDED' && this.jobRuns.has(run)) this.violations.add(`${run} runs twice`);
     if (type === 'ADDED') this.jobRuns.add(run);
+    // The operator retries a failed Job.
+    if (conditionOf(object, 'Failed')?.status === 'True') this.jobRuns.delete(run);
     // The operator deletes a pending Job if a conflicting Job must run first. A Job that never had a Pod has not run.
     if (type === 'DELETED' && !this.#hasOwnedObject(object.metadata.uid)) this.jobRuns.delete(run);
   }

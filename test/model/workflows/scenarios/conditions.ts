@@ -72,6 +72,22 @@ function injectFault(specOf: (run: WorkflowRun) => string, blocker: RegExp): Las
   return { start, blocker };
 }
 
+/** The nova-compute service on n3 cannot register a new release, so the Job that checks the releases fails. */
+function withOutdatedService({ start, blocker }: LastingCondition): LastingCondition {
+  const failure = { exitCode: 1, terminationMessage: 'nova-compute has not started with the new release on: n3' };
+  return {
+    blocker,
+    start: async (run) => {
+      const register = run.world.overridePodBehavior((pod) => pod.metadata.name.includes('compute-versions'), failure);
+      const end = await start(run);
+      return () => {
+        register();
+        return end(run);
+      };
+    },
+  };
+}
+
 const typo = { nodeSelector: { role: 'contrl' } };
 const unrelatedGroup = (name: string) => ({
   name,
@@ -112,18 +128,18 @@ export const conditions = {
     blocker: /c-barbican-kek|Pod\/c-barbican-api-\S+ to be replaced/,
   },
   'rejected Pod creation': injectFault(() => 'webhook-dead', /dead\.sandbox\.example/),
-  'a lost compute node': injectFault(() => 'node-lost:n3', /n3/),
+  'a lost compute node': withOutdatedService(injectFault(() => 'node-lost:n3', /n3/)),
   // The node runs an API, but no server whose loss would stop a cloud without high availability.
   'a lost control node': injectFault((run) => {
     const busy = ['c-mariadb-0', 'c-rabbitmq-0'].flatMap((prefix) => listPods(run, prefix).map(nodeOf));
     const nodes = ['c-keystone-api', 'c-nova-', 'c-placement-api'].flatMap((name) => listPods(run, name).map(nodeOf));
     return `node-lost:${nodes.find((node) => node.length === 1 && !busy.includes(node))}`;
   }, /Pod\/c-/),
-  'a broken node agent': {
+  'a broken node agent': withOutdatedService({
     start: ({ world }) =>
       world.overridePodBehavior((pod) => isComputeAgent(pod) && nodeOf(pod) === 'n3', { neverReady: true }),
-    blocker: /Nova\/c-nova|Node\/n3/,
-  },
+    blocker: /n3/,
+  }),
   'a broken network agent': {
     start: ({ world }) =>
       world.overridePodBehavior((pod) => pod.metadata.name.startsWith('c-ovn-controller') && nodeOf(pod) === 'n3', {
@@ -318,9 +334,10 @@ const stalls: Readonly<Record<ConditionName, readonly OperationName[]>> = {
   'rejected Pod creation': (Object.keys(operations) as OperationName[]).filter(
     (name) => name !== 'reverted edit' && name !== 'cluster scale-down',
   ),
-  'a lost compute node': [],
+  // Nova migrates its data only when every compute service has the new release, or is forced down.
+  'a lost compute node': ['upgrade'],
   'a lost control node': [...serviceChanges, 'key rotation', 'restore', 'infrastructure upgrade'],
-  'a broken node agent': [],
+  'a broken node agent': ['upgrade'],
   'a crashing Barbican': [...serviceChanges, 'key rotation', 'restore', 'database CA rollover'],
   'a rolled-back migration': [],
   'a broken network agent': [],
