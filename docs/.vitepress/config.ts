@@ -174,6 +174,7 @@ export default defineConfig({
           page('Failure modes', '/concepts/failure-modes'),
           page('Held changes', '/concepts/held-changes'),
           page('Waiting and deadlines', '/concepts/waiting'),
+          page('Guarantees', '/concepts/guarantees'),
           page('Deletion and data retention', '/concepts/deletion'),
           page('Security model and RBAC', '/concepts/security'),
         ],
