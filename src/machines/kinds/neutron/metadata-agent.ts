@@ -19,8 +19,7 @@ import { daemonSetResource } from '../../resources/workloads/daemon-set.ts';
 import { shouldClientsUseTls } from '../../tls/api-tls.ts';
 import { caFilePath, caFilesByMountPath } from '../../tls/server-tls.ts';
 import type { TlsSpec } from '../../tls/tls-spec.ts';
-import { openVSwitchDbAddresses, openVSwitchRunMount } from '../ovn/node-agents.ts';
-import { openVSwitchAgent } from '../ovn/node-network.ts';
+import { openVSwitchAgent, openVSwitchDbAddresses, openVSwitchRunMount } from '../ovn/node-agents.ts';
 import { metadataProxySecret } from './client.ts';
 import { iniTemplate } from '../../openstack/config/secret-encodings.ts';
 

@@ -23,6 +23,8 @@ import { nodeNetworkSidecar, openVSwitchAgent, ovnControllerId, type NodeNetwork
 import { canSkipNode, listRequiredGatewayPods } from './gateway-rollout.ts';
 import { inactivityProbeMs, type OvnTuningSpec } from './tuning.ts';
 
+export { openVSwitchAgent };
+
 const checkNoOtherOvsScript = asset(import.meta.url, 'scripts/check_no_other_ovs.sh');
 const detectDatapathScript = asset(import.meta.url, 'scripts/detect_datapath.sh');
 const runVswitchdScript = asset(import.meta.url, 'scripts/run_vswitchd.sh');
