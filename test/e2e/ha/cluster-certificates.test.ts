@@ -46,6 +46,7 @@ const clusters = [
 ];
 
 beforeAll(async () => {
+  await kubectl(['apply', '-f', 'test/e2e/support/small-requests.yaml']);
   await installOperator();
   await createRestrictedNamespace(namespace);
 });
