@@ -179,6 +179,16 @@ function checkInstanceProtection(scope: Scope, kinds: DataKinds): BlockedResult 
   return { blocked: { ...waitFor(scope, nova, message, 'RestoreUnsafe').blocked, stalled: true } };
 }
 
+/** A service whose accepted revision fails a check keeps its Pods, but could not start them again. */
+function checkServicesCanRestart(scope: Scope, kinds: DataKinds): BlockedResult | undefined {
+  const held = listServices(scope, kinds).find(
+    ({ live: { status } }) => status?.cause?.reason === 'ChangeHeld' && status.machine?.revision?.isOutdated !== true,
+  )?.live;
+  if (held === undefined) return undefined;
+  const message = `${describeObject(held)} could not start again after the restore. End its hold first: ${held.status?.waitingFor}`;
+  return { blocked: { ...waitFor(scope, held, message, 'RestoreUnsafe').blocked, stalled: true } };
+}
+
 /** Waits for an upgrade of the broker or of OVN. A stuck upgrade does not delay the restore. */
 function waitForServerUpgrades(scope: Scope): BlockedResult | undefined {
   const server = [
@@ -323,6 +333,7 @@ export function defineRestoreChecks(kinds: DataKinds, backup: KindDefinition) {
       checkInstanceProtection(scope, kinds) ??
       checkKeySecrets(scope, kinds) ??
       checkServicesCanStop(scope, kinds) ??
+      checkServicesCanRestart(scope, kinds) ??
       waitForServerUpgrades(scope),
   );
   return {

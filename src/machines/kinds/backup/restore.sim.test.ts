@@ -219,6 +219,32 @@ it('a restore stops no service while the patch that protects the instances is di
   await until(() => job('r-import') !== undefined);
 });
 
+it('a restore stops no service while a held one has no revision with which it could start again', async () => {
+  const cloud = await startCloud();
+  const { admin, clock, controlPlane, cr, job, patch, typeOf, until } = cloud;
+  const select = (nodeSelector: object | null) =>
+    patch('OpenStackControlPlane', 'c', { spec: { keystone: { nodeSelector } } });
+  const keystone = () => cr('Keystone', 'c-keystone');
+  await select({ role: 'contrl' });
+  await until(() => keystone()?.status?.cause?.reason === 'ChangeHeld');
+  await Promise.all([
+    patch('Keystone', 'c-keystone', { metadata: { annotations: { [Annotation.acceptedRevision]: null } } }),
+    admin.mergePatch(
+      typeOf('Keystone'),
+      { namespace, name: 'c-keystone' },
+      { status: null },
+      { subresource: 'status' },
+    ),
+  ]);
+  cloud.override('check', checkOutput());
+  await cloud.restore('r', { backupCurrentState: false });
+  await clock.advance(5 * minute);
+  expect(conditionOf(controlPlane(), 'Available')?.status).toBe('True');
+  expect(conditionOf(cr(kind, 'r'), 'Stalled')).toMatchObject({ status: 'True', reason: 'RestoreUnsafe' });
+  await select(null);
+  await until(() => job('r-import') !== undefined);
+});
+
 it('a backup of an overwritten key does not displace the backups of the original key', async () => {
   const cloud = await startCloud();
   const data = { kek: btoa(btoa('x'.repeat(32))) };

@@ -98,7 +98,7 @@ export const backupRunbook: Readonly<Record<string, RunbookEntry>> = {
   RestoreUnsafe: {
     requiresUserAction: true,
     description:
-      'The control plane disables a runtime patch that protects the instances after a restore. Nothing has been changed. Remove the patch from `spec.nova.disabledPatches`. The restore then continues.',
+      'The control plane disables a runtime patch that protects the instances after a restore, or a held service could not start again. Nothing has been changed. Remove the patch from `spec.nova.disabledPatches`, or end the hold. The restore then continues.',
     commands: [describeResourceCommand],
     docsPage: 'operate/restore.md',
   },
