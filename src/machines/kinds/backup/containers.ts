@@ -34,8 +34,8 @@ export function s3Credentials<Spec extends CommonSpec>(): ManagedResource<Spec>[
 /** Declares the user-provided Secret with the keys that encrypt and authenticate the backups. */
 export function backupKeys<Spec extends { readonly publicKeySecretName: string }>(): ManagedResource<Spec>[] {
   const field = 'publicKeySecretName';
-  return Object.entries({ 'public-key': 'public.pem', 'hmac-key': 'authenticationKey' } as const).map(
-    ([id, key]) => userSecret<Spec>({ id, name: (spec) => spec[field], key, field }),
+  return Object.entries({ 'public-key': 'public.pem', 'hmac-key': 'authenticationKey' } as const).map(([id, key]) =>
+    userSecret<Spec>({ id, name: (spec) => spec[field], key, field }),
   );
 }
 
