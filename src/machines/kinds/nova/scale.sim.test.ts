@@ -82,8 +82,8 @@ describe('Nova with too many compute hosts to list in its checkpoint', () => {
     expect(plan.assumptions.join()).toContain('node rollout');
     const restart = { action: 'restart', pods: hosts.length };
     expect(plan.workloads.filter(({ object }) => object.startsWith('DaemonSet/'))).toMatchObject([restart, restart]);
-    // A Pod stops in two seconds and starts in one. The two rollouts overlap.
-    expect(plan.estimatedSeconds! / hosts.length).toBeCloseTo(3, 0);
+    // A Pod stops in two seconds and starts in one. The two rollouts overlap, and their canaries take one minute.
+    expect((plan.estimatedSeconds! - 60) / hosts.length).toBeCloseTo(3, 0);
   });
 
   it('predicts the node Pods that an upgrade replaces, with gateways and several nodes at a time', async () => {
