@@ -49,7 +49,7 @@ describe("the rotation of Keystone's credential keys", () => {
   });
 
   it('continues after the restore of a backup that was taken halfway through it', async () => {
-    const { keys, request, until, untilRetired, override, apply, restore, cr } = await startFixture();
+    const { keys, request, until, untilRetired, override, apply, restore, cr, job } = await startFixture();
     const repair = override('key-rewrap', { exitCode: 1 });
     await request(1);
     await until(() => '-2' in keys());
@@ -58,9 +58,12 @@ describe("the rotation of Keystone's credential keys", () => {
     await until(() => isReady(cr('OpenStackBackup', 'b')));
     repair();
     await untilRetired('-3');
+    const repairSecond = override('key-rewrap', { exitCode: 1 });
     await request(2);
     await until(() => '-1' in keys());
     await restore('r', { backupRef: 'b' });
+    await until(() => job('r-import') !== undefined);
+    repairSecond();
     await until(() => isReady(cr('OpenStackRestore', 'r')));
     // The restore has undone the unfinished second rotation, so that rotation runs again after the first.
     await untilRetired('-4');
