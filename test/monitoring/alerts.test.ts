@@ -110,7 +110,19 @@ const scenarios: readonly Scenario[] = [
     title: 'a first deployment that does not finish',
     initialFault: 'pod-not-ready:c-glance-api',
     run: withFaults(80),
-    alerts: forKinds('OpenStackNotReady', ['Glance']),
+    alerts: forKinds('OpenStackStalled', ['Glance']),
+  },
+  {
+    title: 'a first deployment that is paused',
+    initialFault: 'pod-not-ready:c-glance-api',
+    run: async ({ admin, recording, typeOf }) => {
+      await recording.record(10);
+      const metadata = { annotations: { [Annotation.paused]: 'true' } };
+      await admin.mergePatch(typeOf('Glance'), { namespace, name: 'c-glance' }, { metadata });
+      await recording.record(80);
+    },
+    // A paused resource has no deadline, but the control plane that waits for it has one.
+    alerts: [...forKinds('OpenStackNotReady', ['Glance']), ...forKinds('OpenStackStalled', [controlPlane])],
   },
   {
     title: 'a schema migration that does not finish',
