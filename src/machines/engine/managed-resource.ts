@@ -247,7 +247,7 @@ export interface Observation {
     readonly message: string;
   };
   /** Set if Pods are missing, unready or about to be replaced, and the cached objects do not show enough. */
-  readonly pendingDiagnosis?: PendingDiagnosis;
+  readonly pendingDiagnosis?: PendingDiagnosis | readonly PendingDiagnosis[];
   /** For a Job: its serialized inputs. `failures` counts the failed runs with those inputs. */
   readonly jobInputs?: string;
   readonly failures?: number;

@@ -1,8 +1,9 @@
-import type { WithPodTemplate } from '../../kube/object.ts';
+import type { Pod, WithPodTemplate } from '../../kube/object.ts';
 
-/** A running Pod, and the template of the Pod that is about to replace it. */
+/** A Pod, and the template of the Pod that is about to replace it. */
 export interface PodReplacement {
-  readonly podName: string;
+  /** The name of the Pod. A workload without Pods passes a substitute that has only its owner and its PVCs. */
+  readonly pod: string | Pod;
   readonly template: NonNullable<NonNullable<WithPodTemplate['spec']>['template']>;
 }
 

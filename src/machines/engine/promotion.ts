@@ -9,7 +9,7 @@ import { aggregateStep, isStepSettled, type MachineInput } from './machine/machi
 import { effectKey } from './machine/machine.ts';
 import type { ObservationCache } from './observation-cache.ts';
 import { observeSpec, type ObservedState } from './observe.ts';
-import { createRevision, findRevision, readAcceptedSpec } from './revision.ts';
+import { createRevision, findRevision, readAcceptedSpec, wasSpecHeld } from './revision.ts';
 import type { AcceptedRevision } from './status/accepted-revision.ts';
 import type { StoredResource } from './status/stored-status.ts';
 
@@ -123,10 +123,8 @@ function listBlockedChecks({ plan }: KindDefinition, input: MachineInput, resour
 
 /** Returns the resource that keeps the newest spec from being accepted. A failed check precedes a running one. */
 function findUnpassedCheck({ operator }: KindDefinition, cr: StoredResource, resources: readonly ObservedResource[]) {
-  const { generation } = cr.metadata;
   // A deleted workload cannot fail a check, so the held spec waits until the workload is recreated.
-  const wasHeld =
-    findRevision(operator, cr)?.isOutdated === true && (cr.status?.observedGeneration ?? generation) === generation;
+  const wasHeld = wasSpecHeld(operator, cr);
   const unpassed = resources.filter(({ managed, observation: { changeHold, completed, action } }) => {
     if (managed.checksSpec === true) return !completed;
     const isRecreated = action?.verb === 'create' && (action.isRecreation === true || cr.status?.machine === undefined);

@@ -63,6 +63,14 @@ export function findRevision(operator: OperatorDefinition, cr: StoredResource): 
   return cr.status?.machine === undefined ? parseRevisionCopy(operator, cr) : getStoredRevision(cr);
 }
 
+/** Returns true if an earlier reconcile has found that the current spec cannot be accepted yet. */
+export function wasSpecHeld(operator: OperatorDefinition, cr: StoredResource): boolean {
+  const { generation } = cr.metadata;
+  return (
+    findRevision(operator, cr)?.isOutdated === true && (cr.status?.observedGeneration ?? generation) === generation
+  );
+}
+
 /** Returns the accepted spec, or undefined if the custom resource has no revision with a valid signature. */
 export function readAcceptedSpec({ digest, operator }: RevisionReader, cr: KubeObject): object | undefined {
   const { spec, signature } = findRevision(operator, cr) ?? {};

@@ -6,6 +6,7 @@ import {
   namespace,
   withClientOverrides,
 } from '../../../test/support/test-cluster.ts';
+import { rejectedLabel, rejectLabeledPods } from '../../../test/support/pod-admission.ts';
 import { ApiError } from '../../kube/errors.ts';
 import { Builtin } from '../../kube/object.ts';
 import { Annotation, MANAGED_BY } from '../../machines/openstack/operator.ts';
@@ -154,4 +155,14 @@ it('holds a Pod that does not fit beside the Pods of other namespaces, and credi
   expect(stalled()).toMatchObject({ reason: 'ChangeHeld', message: expect.stringContaining('free memory') });
   await edit(memory('2Gi'));
   await expectReplaced();
+});
+
+it('keeps holding a rejected edit while the database restarts', async () => {
+  const { admin, world, clock, edit, expectRunning, get } = await startDatabase();
+  rejectLabeledPods(world);
+  await edit({ podLabels: rejectedLabel });
+  await expectRunning();
+  await admin.delete(Builtin.Pod, { namespace, name: 'db-0' });
+  await clock.advance(300_000);
+  expect([isReady(get(Builtin.Pod, 'db-0')), get(Builtin.StatefulSet, 'db')?.metadata.generation]).toEqual([true, 1]);
 });

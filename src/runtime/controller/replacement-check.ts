@@ -20,11 +20,13 @@ type Amounts = Readonly<Record<string, number>>;
 export async function checkReplacement(
   client: Client,
   namespace: string,
-  { podName, template }: PodReplacement,
+  { pod, template }: PodReplacement,
   signal: AbortSignal,
 ): Promise<ReplacementVerdict | undefined> {
-  const { items } = await client.list(Builtin.Pod, { namespace, fieldSelector: `metadata.name=${podName}`, signal });
-  const [old] = items;
+  const [old] =
+    typeof pod === 'string'
+      ? (await client.list(Builtin.Pod, { namespace, fieldSelector: `metadata.name=${pod}`, signal })).items
+      : [pod];
   if (old === undefined) return undefined;
   const submitted = await submitPod(client, buildReplacement(old, template), old, signal);
   if (typeof submitted === 'string') return { rejection: submitted };

@@ -100,7 +100,7 @@ export class SandboxApi {
   readonly store: ObjectStore;
   readonly registry = new ResourceTypeRegistry();
   /** Hooks that run before an object is created. A hook rejects the object by throwing. */
-  readonly admissionHooks = new Set<(type: ResourceType, name: string) => void>();
+  readonly admissionHooks = new Set<(type: ResourceType, name: string, labels?: Record<string, string>) => void>();
   readonly #options: SandboxApiOptions;
   readonly #ownership = new Map<string, ManagedFieldsTracker>();
   #serial = 0;
@@ -331,7 +331,7 @@ export class SandboxApi {
       throw internalServerError('resourceVersion should not be set on objects to be created');
     }
     if (!name) throw invalidFieldError(type, '', 'metadata.name', 'Required value: name or generateName is required');
-    for (const hook of this.admissionHooks) hook(type, name);
+    for (const hook of this.admissionHooks) hook(type, name, meta.labels);
     const { deletionTimestamp, deletionGracePeriodSeconds, managedFields, generation, resourceVersion, ...rest } = meta;
     return {
       ...rest,

@@ -43,7 +43,7 @@ import { checkServicesCanStop, dataPhaseEntry, isLockedByOtherRestore } from './
 import { getCheckedBackup, type RestoreScope as Scope, type RestoreSpec as Spec } from './restore-spec.ts';
 import { confirmationReason, undoUnavailableReason, type CommonSpec } from '../../openstack/backup/spec.ts';
 import { defineEntry, withEntries, type EntryUpdates } from '../../engine/checkpoint-entry.ts';
-import { allNodes } from '../../resources/workloads/change-checks.ts';
+import { checkServicesCanRestart, withRestartCheck } from './restart-check.ts';
 import { checkKeySecrets } from './restore-keys.ts';
 
 /** The UID of the matching control plane, and the IDs of the restored backup and of the two undo backups. */
@@ -177,16 +177,6 @@ function checkInstanceProtection(scope: Scope, kinds: DataKinds): BlockedResult 
   if (nova === undefined) return undefined;
   const message = `${describeObject(nova)} disables the patch ${protectionPatch}, which protects the instances after a restore. Remove it from disabledPatches`;
   return { blocked: { ...waitFor(scope, nova, message, 'RestoreUnsafe').blocked, stalled: true } };
-}
-
-/** A service whose accepted revision fails a check keeps its Pods, but could not start them again. */
-function checkServicesCanRestart(scope: Scope, kinds: DataKinds): BlockedResult | undefined {
-  const held = listServices(scope, kinds).find(
-    ({ live: { status } }) => status?.cause?.reason === 'ChangeHeld' && status.machine?.revision?.isOutdated !== true,
-  )?.live;
-  if (held === undefined) return undefined;
-  const message = `${describeObject(held)} could not start again after the restore. End its hold first: ${held.status?.waitingFor}`;
-  return { blocked: { ...waitFor(scope, held, message, 'RestoreUnsafe').blocked, stalled: true } };
 }
 
 /** Waits for an upgrade of the broker or of OVN. A stuck upgrade does not delay the restore. */
@@ -364,7 +354,7 @@ export function defineRestoreChecks(kinds: DataKinds, backup: KindDefinition) {
         recordOnCompletion(compatibility, (scope) =>
           RestoreEntry.controlPlane.write(getControlPlane(scope)?.metadata.uid),
         ),
-        { ...preconditions, watches: () => [allNodes] },
+        withRestartCheck(preconditions, kinds),
       ],
     },
     Confirmed: {

@@ -11,9 +11,11 @@ import {
   startCloud,
   type Cloud,
 } from '../../../../test/support/backup-cloud.ts';
+import { rejectedLabel, rejectLabeledPods } from '../../../../test/support/pod-admission.ts';
 import { conditionOf, isReady, namespace } from '../../../../test/support/test-cluster.ts';
 import { isGate } from '../../../../test/support/tier.ts';
 import { Builtin } from '../../../kube/object.ts';
+import { Label } from '../../engine/annotations.ts';
 import { isResourceNotReady } from '../../engine/status/dependencies.ts';
 import { listRuns } from '../../engine/status/run.ts';
 import { Annotation } from '../../openstack/operator.ts';
@@ -242,6 +244,67 @@ it('a restore stops no service while a held one has no revision with which it co
   expect(conditionOf(controlPlane(), 'Available')?.status).toBe('True');
   expect(conditionOf(cr(kind, 'r'), 'Stalled')).toMatchObject({ status: 'True', reason: 'RestoreUnsafe' });
   await select(null);
+  await until(() => job('r-import') !== undefined);
+});
+
+it('a restore does not release a held image or a rejected edit', async () => {
+  const cloud = await startCloud();
+  const { clock, controlPlane, cr, patch, until, world } = cloud;
+  rejectLabeledPods(world);
+  world.overridePodBehavior((pod) => JSON.stringify(pod['spec']).includes('-typo'), { imageMissing: true });
+  const spec = {
+    keystone: { image: 'quay.io/openstack.kolla/keystone:2025.2-typo' },
+    glance: { podLabels: rejectedLabel },
+  };
+  await patch('OpenStackControlPlane', 'c', { metadata: { annotations: { [Annotation.skipChecks]: 'order' } }, spec });
+  const listReasons = () =>
+    [cr('Keystone', 'c-keystone'), cr('Glance', 'c-glance')].map((each) => conditionOf(each, 'Stalled')?.reason);
+  await until(() => listReasons().every((reason) => reason === 'ChangeHeld'));
+  cloud.override('check', checkOutput());
+  await cloud.restore('r', { backupCurrentState: false });
+  await until(() => isReady(cr(kind, 'r')));
+  await clock.advance(minute);
+  expect([conditionOf(controlPlane(), 'Available')?.status, ...listReasons()]).toEqual([
+    'True',
+    'ChangeHeld',
+    'ChangeHeld',
+  ]);
+});
+
+it('a restore stops no service while the next Pod of one would be rejected or would fit no node', async () => {
+  const cloud = await startCloud();
+  const { admin, clock, controlPlane, cr, job, until, world } = cloud;
+  const expectRefusal = async (cause: string) => {
+    await clock.advance(3 * minute);
+    expect(conditionOf(controlPlane(), 'Available')?.status).toBe('True');
+    const stalled = { status: 'True', reason: 'RestoreUnsafe', message: expect.stringContaining(cause) };
+    expect(conditionOf(cr(kind, 'r'), 'Stalled')).toMatchObject(stalled);
+  };
+  const setTaints = (taints: object[]) =>
+    Promise.all(['a', 'b', 'c'].map((name) => admin.mergePatch(Builtin.Node, { name }, { spec: { taints } })));
+  const admit = rejectLabeledPods(world, { [Label.instance]: 'c-keystone' });
+  cloud.override('check', checkOutput());
+  await cloud.restore('r', { backupCurrentState: false });
+  await expectRefusal('the policy example');
+  await setTaints([{ key: 'gpu', effect: 'NoSchedule' }]);
+  admit();
+  await expectRefusal('gpu');
+  await setTaints([]);
+  await until(() => job('r-import') !== undefined);
+});
+
+it('a restore stops no service while it would wait for a Job that cannot start', async () => {
+  const cloud = await startCloud();
+  const { clock, controlPlane, cr, job, patch, until } = cloud;
+  const repair = cloud.override('db-create', { imageMissing: true });
+  await patch('Placement', 'c-placement', { metadata: { annotations: { [Annotation.rotate]: 'db-password=1' } } });
+  await clock.advance(minute);
+  cloud.override('check', checkOutput());
+  await cloud.restore('r', { backupCurrentState: false });
+  await clock.advance(3 * minute);
+  expect(conditionOf(controlPlane(), 'Available')?.status).toBe('True');
+  expect(conditionOf(cr(kind, 'r'), 'Stalled')).toMatchObject({ status: 'True', reason: 'RestoreUnsafe' });
+  repair();
   await until(() => job('r-import') !== undefined);
 });
 

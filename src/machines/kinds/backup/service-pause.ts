@@ -13,7 +13,7 @@ import type { CachedPod, RenderContext } from '../../engine/render-context.ts';
 import { readStoredStatus, type StoredResource } from '../../engine/status/stored-status.ts';
 import { buildDeleteAction } from '../../resources/delete-action.ts';
 import type { BlockedResult } from '../../resources/jobs/job.ts';
-import { hasPodFinished, isPodTerminating } from '../../resources/pods/pods.ts';
+import { findPodFailure, hasPodFinished, isPodTerminating } from '../../resources/pods/pods.ts';
 import {
   componentName,
   describeObject,
@@ -77,7 +77,8 @@ function markData(scope: Scope, kinds: DataKinds, mariadb: StoredResource, name:
   );
 }
 
-function stopService(scope: Scope, { kind, live }: CloudService): TaskProgress {
+function stopService(scope: Scope, service: CloudService): TaskProgress {
+  const { kind, live } = service;
   const request = `${scope.kind}/${scope.name}`;
   // The pause of a user stays in place, so that the restore does not resume that service.
   if (!['true', request].includes(live.metadata.annotations?.[Annotation.paused] ?? ''))
@@ -90,12 +91,13 @@ function stopService(scope: Scope, { kind, live }: CloudService): TaskProgress {
     const why = `scaling ${describeObject(running)} to zero replicas`;
     return { verb: 'patch', type: Builtin.Deployment, ref: refOf(running), patch, why };
   }
-  const pods = listPodsToStop(scope, live);
+  const pods = listPodsToStop(scope, service);
   const [pod] = pods;
   return waitForLostPod(scope, pods) ?? (pod && waitFor(scope, pod, `Waiting for ${describeObject(pod)} to terminate`));
 }
 
-function listDeploymentsToStop(scope: Scope, { kind, metadata: { name, uid } }: KubeObject) {
+/** Returns the Deployments of a service that a restore scales to zero. */
+export function listDeploymentsToStop(scope: Scope, { kind, metadata: { name, uid } }: KubeObject) {
   return (
     scope.lookup
       .listLabeled(Builtin.Deployment, { kind, name })
@@ -105,13 +107,15 @@ function listDeploymentsToStop(scope: Scope, { kind, metadata: { name, uid } }: 
   );
 }
 
-/** Returns the Pods of a service that must have terminated before the import starts. */
-function listPodsToStop(scope: Scope, live: KubeObject): CachedPod[] {
+/** Returns the Pods of a service that must have terminated before the import starts. The checks of a spec use no data. */
+function listPodsToStop(scope: Scope, { kind, live }: CloudService): CachedPod[] {
+  const checks = kind.managedResources.flatMap(({ id, checksSpec }) => (checksSpec === true ? id : []));
   const deployments = listDeploymentsToStop(scope, live);
   const components = new Set(deployments.map(({ spec }) => spec?.selector.matchLabels?.[Label.component]));
   return listPodsOf(scope, live.kind, live.metadata.name).filter(
     (each) =>
       !hasPodFinished(each) &&
+      !checks.includes(each.metadata.labels?.[Label.component] ?? '') &&
       (KubernetesLabel.job in (each.metadata.labels ?? {}) || components.has(each.metadata.labels?.[Label.component])),
   );
 }
@@ -128,10 +132,18 @@ function waitForLostPod(scope: Scope, pods: readonly CachedPod[]): BlockedResult
 
 /** Returns why `stopServices` could not finish, or undefined if it can. */
 export function checkServicesCanStop(scope: Scope, kinds: DataKinds): BlockedResult | undefined {
-  return waitForLostPod(
-    scope,
-    listServices(scope, kinds).flatMap(({ live }) => listPodsToStop(scope, live)),
+  const pods = listServices(scope, kinds).flatMap((service) => listPodsToStop(scope, service));
+  return waitForLostPod(scope, pods) ?? waitForStuckJob(scope, pods);
+}
+
+/** The Pod of a Job that cannot start does not terminate either, and could start during the import. */
+function waitForStuckJob(scope: Scope, pods: readonly CachedPod[]): BlockedResult | undefined {
+  const pod = pods.find(
+    (each) => KubernetesLabel.job in (each.metadata.labels ?? {}) && each.status?.phase === 'Pending' && findPodFailure([each]),
   );
+  if (pod === undefined) return undefined;
+  const message = `The restore would have to wait for a Job that cannot start. Fix that cause first: ${findPodFailure([pod])?.message}`;
+  return { blocked: { ...waitFor(scope, pod, message, 'RestoreUnsafe').blocked, stalled: true } };
 }
 
 /** Returns the request that deletes one of these Pods that is older than `importedAt`, if there is one. */

@@ -11,6 +11,7 @@ import type { Action, ManagedResource, Observation } from '../../engine/managed-
 import type { RenderContext } from '../../engine/render-context.ts';
 import { isSettled } from '../../engine/status/dependencies.ts';
 import { readStoredStatus, type StoredResource } from '../../engine/status/stored-status.ts';
+import { isOpenStackService } from '../../openstack/service/service-descriptor.ts';
 import { isCheckSkipped } from '../../resources/workloads/change-checks.ts';
 import type { ComponentChange, ControlPlaneComponent } from './component-resource.ts';
 import { getStoredRevision } from '../../engine/revision.ts';
@@ -18,10 +19,10 @@ import { buildManagedObject } from '../../engine/ownership.ts';
 import { haRolloutName } from './ha-rollout.ts';
 
 /**
- * A change of one of these fields never waits for its turn, even if other fields do. The upgrade, HA, TLS and CA
+ * A change of one of these fields never waits for its turn, even if other fields do. The HA, TLS and CA
  * workflows and the public endpoints have their own order. An outdated `deletionPolicy` could delete data that the user wants to retain.
  */
-const unorderedFields = /^(release|availability|tls|\w+Endpoint|deletionPolicy)$/;
+const unorderedFields = /^(availability|tls|\w+Endpoint|deletionPolicy)$/;
 
 /**
  * The edits of a component whose rollout is still in progress. The generations are those of the
@@ -171,9 +172,10 @@ function splitUpdate<Spec>(
   const changes = Object.entries(createMergePatch(before, after) as object).filter(
     ([field]) => !(field === 'replicas' && isScaledExternally),
   );
-  // A release must not run with the images of another one.
-  const imageFields = changes.some(([field]) => field === 'release') ? ['image', 'imagePins'] : [];
-  const unordered = changes.filter(([field]) => unorderedFields.test(field) || imageFields.includes(field));
+  // The `Upgrade` workflow orders the releases of the services. A release must not run with the images of another one.
+  const isUpgraded = isOpenStackService(kind) && changes.some(([field]) => field === 'release');
+  const upgradeFields = isUpgraded ? ['release', 'image', 'imagePins'] : [];
+  const unordered = changes.filter(([field]) => unorderedFields.test(field) || upgradeFields.includes(field));
   if (unordered.length === changes.length) return { isQueued: false };
   if (unordered.length === 0) return { isQueued: true };
   const { uid = '', resourceVersion, annotations = {} } = live.metadata;

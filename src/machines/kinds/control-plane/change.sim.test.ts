@@ -43,6 +43,13 @@ async function startCloud() {
         ({ metadata: { labels = {} } }) => labels[Label.instance] === nameOf(kind) && teams.includes(labels['team']),
         { crash: true, neverReady: true },
       ),
+    loseStatus: async (whileStopped: () => Promise<unknown>) => {
+      operator.kill();
+      const type = cluster.typeOf('OpenStackControlPlane');
+      await cluster.admin.mergePatch(type, { namespace, name: 'c' }, { status: null }, { subresource: 'status' });
+      await whileStopped();
+      operator = await cluster.start();
+    },
     restartOperator: async () => {
       operator.kill();
       operator = await cluster.start();
@@ -157,6 +164,30 @@ it.each([
   await change({ ...edit, release: '2026.2', backupBeforeUpgrade: {} });
   await settle();
   expect(['Glance', 'Nova'].map((kind) => get(kind).spec?.release)).toEqual(['2026.1', '2026.1']);
+});
+
+it('waits for a backup before a database image without a version', async () => {
+  const { change, settle, get, cloud } = await startCloud();
+  await change({ mariadb: { image: 'quay.io/openstack.kolla/mariadb-server:latest' }, backupBeforeUpgrade: {} });
+  await settle();
+  expect([get('MariaDB').spec?.image, cloud().status?.cause?.reason]).toEqual([undefined, 'BackupRequired']);
+});
+
+it('does not upgrade the broker while the database has not finished the same edit', async () => {
+  const { change, settle, breakPods, get } = await startCloud();
+  breakPods('MariaDB', 'a');
+  await change({ mariadb: { release: '2026.2', ...label('a') }, rabbitmq: { release: '2026.2' } });
+  await settle();
+  expect(['MariaDB', 'RabbitMQ'].map((kind) => get(kind).spec?.release)).toEqual(['2026.2', '2026.1']);
+});
+
+it('rolls an upgrade back if spec.release is removed after the loss of the status', async () => {
+  const { change, waitFor, waitForReady, loseStatus, get } = await startCloud();
+  await change({ release: '2026.2' });
+  await waitFor(() => get('Glance').spec?.release === '2026.2');
+  await loseStatus(() => change({ release: null }));
+  await waitForReady();
+  expect(['Keystone', 'Nova'].map((kind) => get(kind).spec?.release)).toEqual(['2026.1', '2026.1']);
 });
 
 it('repairs a component while the rollout is stopped at an earlier one', async () => {

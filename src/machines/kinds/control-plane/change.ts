@@ -1,5 +1,6 @@
 /** The `Change` workflow, which checks an edit of the control plane and applies it one component at a time (ADR 99). */
 
+import { addEntries } from '../../engine/checkpoint-entry.ts';
 import type { Hold, ManagedResource, Observation } from '../../engine/managed-resource.ts';
 import { cachedPerContext, type RenderContext } from '../../engine/render-context.ts';
 import { defineWorkflow, type Workflow, type WorkflowGuard, type WorkflowState } from '../../engine/workflow.ts';
@@ -145,12 +146,11 @@ export function defineChange(
       // A component that fails after it was Ready still stops the edit, so keep its record while others wait.
       const isKept = change?.firstGeneration !== 0 || listMembers(scope).some((each) => each.isQueued);
       const { entries: saved, digests } = saveProgress(id, { readyDigest, ...(isKept && { change, isQueued }) });
-      const { checkpointPatch } = observation;
       const isEarly = unorderedUpdate !== undefined && scope.workflowState(workflow) !== updatingState(kind);
       return {
         ...observation,
         ...(isEarly && { action: unorderedUpdate }),
-        checkpointPatch: { ...checkpointPatch, entries: { ...checkpointPatch?.entries, ...saved }, digests },
+        checkpointPatch: { ...addEntries(observation.checkpointPatch, saved), digests },
       };
     },
   }));

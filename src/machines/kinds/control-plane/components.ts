@@ -52,14 +52,15 @@ export function getComponent<T extends KubeObject>(
 
 /**
  * Returns the OpenStack release that all services must eventually run. Without `spec.release`, it is the release of the
- * last finished upgrade, so that a revert of the manifest rolls an unfinished upgrade back.
+ * last finished upgrade, so that a revert of the manifest rolls an unfinished upgrade back. If that record is lost with
+ * the status, the services that the upgrade has not reached still have the release.
  */
-function targetRelease(scope: Scope): string {
+function targetRelease(scope: Scope, services: readonly OpenStackServiceKind[]): string {
   const { release, image } = sectionOf(scope.cr.spec, 'keystone') ?? {};
   return (
     scope.cr.spec.release ??
     release ??
-    (image === undefined ? scope.checkpoint.release : undefined) ??
+    (image === undefined ? (scope.checkpoint.release ?? listFollowingReleases(scope, services)[0]) : undefined) ??
     currentComponentRelease(scope, { kind: keystone, id: 'keystone' }) ??
     currentComponentRelease(scope, { kind: mariadb, id: 'mariadb' }) ??
     releaseForNewResources(scope)
@@ -99,7 +100,7 @@ export function tlsWorkflowsFor(services: readonly OpenStackServiceKind[], apis:
 /** Defines the workflow that upgrades the given services. `services` must be in upgrade order. */
 export function upgradeFor(services: readonly OpenStackServiceKind[]): ControlPlaneUpgrade {
   return defineControlPlaneUpgrade(services, {
-    targetRelease,
+    targetRelease: (scope) => targetRelease(scope, services),
     followsTarget,
     getService: (scope, kind) =>
       sectionOf(scope.cr.spec, kind.service.name) && getComponent(scope, kind, kind.service.name),
@@ -232,10 +233,17 @@ function followsTarget({ cr }: Scope, { service }: OpenStackServiceKind): boolea
  * this release, so that adding it during an upgrade does not prevent a rollback.
  */
 export function oldestRelease(scope: Scope, services: readonly OpenStackServiceKind[]): string {
+  const target = targetRelease(scope, services);
+  const [oldest = target] = listFollowingReleases(scope, services);
+  return oldest < target ? oldest : target;
+}
+
+/** Returns the releases of the existing services that follow the target release, oldest first. */
+function listFollowingReleases(scope: Scope, services: readonly OpenStackServiceKind[]): string[] {
   const following = services.filter((kind) => followsTarget(scope, kind));
   return Object.values(getLiveServices(scope, following))
     .flatMap((live) => specRelease(live) ?? [])
-    .reduce((oldest, release) => (release < oldest ? release : oldest), targetRelease(scope));
+    .toSorted();
 }
 
 /** Returns the `release` field for a component's spec. */
@@ -249,9 +257,11 @@ function releaseFields(
   const live = getComponent(scope, kind, id);
   // Recreate a missing component at its last known release, which matches its existing data.
   if (live === undefined)
-    return { release: release ?? (isOpenStackService(kind) ? oldestRelease(scope, services) : targetRelease(scope)) };
+    return {
+      release: release ?? (isOpenStackService(kind) ? oldestRelease(scope, services) : targetRelease(scope, services)),
+    };
   if (isOpenStackService(kind))
-    return { release: upgrade.findHold(scope, kind.type.kind)?.currentRelease ?? targetRelease(scope) };
+    return { release: upgrade.findHold(scope, kind.type.kind)?.currentRelease ?? targetRelease(scope, services) };
   // The section's own `release` overrides this value. Removing it must withdraw an upgrade that could resume later.
   return release === undefined ? {} : { release: findReleaseBeforeStuckUpgrade(live) ?? release };
 }

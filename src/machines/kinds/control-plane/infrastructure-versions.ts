@@ -79,7 +79,10 @@ export function findReleaseBeforeStuckUpgrade(live: StoredResource): string | un
   return others.length === 0 && isOlderVersion(release, spec?.release) ? release : undefined;
 }
 
-/** Returns the servers for which the control plane requests a newer version than their own specs have. */
+/**
+ * Returns the servers for which the control plane requests a newer version than their own specs have. Another image
+ * counts as newer if a tag does not show the version.
+ */
 export function listRequestedServerUpgrades(scope: Scope): StoredResource[] {
   return servers.flatMap(({ server, kind, id, section }) => {
     const live = scope.lookup
@@ -88,7 +91,10 @@ export function listRequestedServerUpgrades(scope: Scope): StoredResource[] {
     const versionOf = ({ image, release = live?.spec?.release }: Partial<ImageSpec> = {}) =>
       image === undefined ? toServerVersion(server, release) : serverVersionOfImage(server, image);
     if (live === undefined || externalServerOf(live) !== undefined) return [];
-    return isOlderVersion(versionOf(live.spec), versionOf(sectionOf(scope.cr.spec, section))) ? live : [];
+    const requested = sectionOf(scope.cr.spec, section);
+    const [from, to] = [versionOf(live.spec), versionOf(requested)];
+    const isUnknown = (from === undefined || to === undefined) && requested?.image !== live.spec?.image;
+    return isUnknown || isOlderVersion(from, to) ? live : [];
   });
 }
 

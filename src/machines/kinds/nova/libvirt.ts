@@ -17,6 +17,7 @@ import {
 } from '../../openstack/pods/kolla-pod.ts';
 import { nodeRoleLabel, privilegedNodeAgent } from '../../openstack/nodes/node-agent.ts';
 import type { ImageSpec } from '../../openstack/upgrade/releases.ts';
+import { computeNodeId } from './compute-hosts.ts';
 import { kollaVenvBinary } from '../../openstack/service/service-container.ts';
 import { daemonSetResource } from '../../resources/workloads/daemon-set.ts';
 import { minimalResourceRequests } from '../../resources/pods/pod-spec.ts';
@@ -65,6 +66,7 @@ export function libvirtDaemonSet<Spec extends LibvirtSpec>(): ManagedResource<Sp
   return privilegedNodeAgent(
     daemonSetResource<Spec>({
       id: libvirtId,
+      requiredBy: computeNodeId,
       isNodeLocal: true,
       image: (scope) => novaImage(scope, 'nova-libvirt'),
       config: (scope) => scope.digest(JSON.stringify(libvirtConfigFiles(scope))),

@@ -85,6 +85,7 @@ export function ovnNodeAgentResources<Spec extends OvnNodeAgentSpec>(options: {
           nodeNamesOf(pods.some(isPodReady) ? pods.filter(isPodReady) : pods),
         ),
       canSkipNode,
+      requiredBy: ovnControllerId,
       updateStrategy: (spec) => spec.openVSwitchUpdateStrategy,
       image: (scope) => image(scope, 'openvswitch-db-server'),
       config: configSourceFor(openVSwitchContainers),

@@ -3,16 +3,24 @@ import { findFirstDifference } from '../../../kube/difference.ts';
 import { asWorkload, Builtin, type DaemonSet, type KubeObject } from '../../../kube/object.ts';
 import type { ManagedResource } from '../../engine/managed-resource.ts';
 import { cachedPerContext, hasPassed, type CachedPod, type RenderContext } from '../../engine/render-context.ts';
+import { brokenNodesEntry } from '../../resources/workloads/broken-nodes.ts';
 import { isCheckSkipped } from '../../resources/workloads/change-checks.ts';
 import {
   hasTooManyUnreachableNodes,
+  nodeOfPod,
   rollingDaemonSetStatus,
   type DaemonSetPods,
 } from '../../resources/workloads/daemon-set-rollout.ts';
 import { getDaemonSetPods, type NodeRolloutState } from '../../resources/workloads/daemon-set.ts';
-import { isServing, listUpdatedPods, readRolloutBudget, soakedAt } from '../../resources/workloads/rollout-budget.ts';
+import {
+  canaryPassesAt,
+  isServing,
+  listUpdatedPods,
+  readRolloutBudget,
+} from '../../resources/workloads/rollout-budget.ts';
+import { hasSettledTemplate } from '../../resources/workloads/rollout-losses.ts';
 
-/** Kubernetes detects a lost node within this time. A canary that is only unready then no longer delays other groups. */
+/** Kubernetes detects a lost node within this time. A node that was already broken then no longer delays other groups. */
 const detectionMs = 120_000;
 
 /** Marks a DaemonSet between two desired states. It matches neither, so a revert is applied as a change. */
@@ -61,7 +69,7 @@ const readCached = cachedPerContext(
     if (pods.lostInRollout.length > 0) return { ...common, state: 'Stopped', isRolling, isInProgress: true };
     if (isMoving(scope, live)) return { ...common, state: 'MovingNodes', isRolling, isInProgress: true };
     const updated = listUpdatedPods(live, pods);
-    const deadline = getCanaryDeadline(scope, updated, isRolling && pods.total > pods.unreachableNodes.length);
+    const deadline = getCanaryDeadline(scope, { group, live, pods, isRolling }, updated);
     const stateIfReady = () => (hasPassed(scope, deadline) ? 'UpdatingNodes' : 'VerifyingCanary');
     return {
       ...common,
@@ -73,8 +81,16 @@ const readCached = cachedPerContext(
   },
 );
 
-function getCanaryDeadline(scope: RenderContext<unknown>, updated: readonly CachedPod[], expectsPod: boolean): number {
-  if (updated.some(isServing)) return isCheckSkipped(scope, 'canary') ? 0 : Math.min(...updated.map(soakedAt));
-  if (updated.length === 0) return expectsPod ? Infinity : 0;
+function getCanaryDeadline(
+  scope: RenderContext<unknown>,
+  { group: { id }, live, pods, isRolling }: Pick<GroupRollout<unknown>, 'group' | 'live' | 'pods' | 'isRolling'>,
+  updated: readonly CachedPod[],
+): number {
+  const isSkipped = isCheckSkipped(scope, 'canary');
+  if (updated.some(isServing)) return isSkipped ? 0 : canaryPassesAt(updated, pods);
+  if (updated.length === 0) return isRolling && pods.total > pods.unreachableNodes.length ? Infinity : 0;
+  const brokenBefore = brokenNodesEntry(id).read(scope.checkpoint) ?? [];
+  const hasWorked = updated.some((pod) => !brokenBefore.includes(nodeOfPod(pod) ?? ''));
+  if (hasWorked && !isSkipped && hasSettledTemplate(scope, id, live) === false) return Infinity;
   return Math.min(...updated.map(({ metadata }) => Date.parse(metadata.creationTimestamp ?? ''))) + detectionMs;
 }

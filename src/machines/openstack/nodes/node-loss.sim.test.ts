@@ -113,7 +113,7 @@ it('a node that is lost while its old Pod terminates stops the rollout until the
   await cloud.waitFor(() => cloud.updatedNodes(ovs).length === 4 && isReady(cloud.controlPlane()));
 });
 
-it('the only node of a group stops the other groups if it is lost, but not if its canary is only unready', async () => {
+it('the only node of a group stops the other groups if its update breaks it, but not if it was already broken', async () => {
   cloud = await startComputeCluster();
   const names = ['n1', 'n2', 'n3'];
   const daemonSets = names.map((name) => `c-ovn-controller-${name}`);
@@ -141,9 +141,40 @@ it('the only node of a group stops the other groups if it is lost, but not if it
   await cloud.waitFor(() => isReady(cloud.controlPlane()));
   expect(generations()).toBe('3,1,1');
 
+  const repair = cloud.world.overridePodBehavior(
+    (pod) => pod.metadata.name.startsWith('c-ovn-controller') && JSON.stringify(pod['spec']).includes('eth8'),
+    { neverReady: true },
+  );
+  await setInterface('eth8');
+  await cloud.clock.advance(600_000);
+  // n1 is still lost, so n2 is the canary.
+  expect(generations()).toBe('4,2,1');
+  await setInterface('eth1');
+  await cloud.waitFor(() => generations() === '5,3,1' && isReady(cloud.controlPlane()));
+  repair();
+
   cloud.breakAgent('c-ovn-controller-n2', 'n2');
+  await cloud.waitFor(() => !isReady(cloud.controlPlane()) && isSettled(cloud.controlPlane()));
   await setInterface('eth2');
-  await cloud.waitFor(() => generations() === '4,2,2');
+  await cloud.waitFor(() => generations() === '6,4,2');
+});
+
+it.each([
+  { updated: ovs, dependent: 'c-ovn-controller', section: 'ovnNetwork' },
+  { updated: 'c-nova-libvirt', dependent: 'c-nova-compute', section: 'nova' },
+])('a ready canary of $updated that breaks $dependent stops the rollout', async ({ updated, dependent, section }) => {
+  cloud = await startComputeCluster();
+  const repairs = new Map<string, () => void>();
+  const listUpdated = () => cloud.podsOf(updated).filter(isBound).filter(isFaulty).map(nodeOf);
+  await cloud.change({ [section]: { podLabels } });
+  const end = cloud.clock.now() + 600_000;
+  await cloud.waitFor(() => {
+    for (const node of listUpdated()) if (!repairs.has(node)) repairs.set(node, cloud.breakAgent(dependent, node));
+    return cloud.clock.now() >= end;
+  });
+  expect(listUpdated()).toHaveLength(1);
+  for (const repair of repairs.values()) repair();
+  await cloud.waitFor(() => listUpdated().length === 4 && isReady(cloud.controlPlane()));
 });
 
 it('a canary that disconnects its node 45 seconds after it is ready stops the rollout', async () => {

@@ -3,11 +3,11 @@ import * as z from 'zod';
 import type { DaemonSet } from '../../../kube/object.ts';
 import { Label } from '../../engine/annotations.ts';
 import { defineEntryPerResource } from '../../engine/checkpoint-entry.ts';
-import { hasPassed, type RenderContext } from '../../engine/render-context.ts';
+import { hasPassed, type CachedPod, type RenderContext } from '../../engine/render-context.ts';
 import { readStatusCheckpoint } from '../../engine/status/stored-status.ts';
-import { isPodReady, isPodTerminating, listComponentPods } from '../pods/pods.ts';
+import { isNodeUnreachable, isPodReady, isPodTerminating, listComponentPods } from '../pods/pods.ts';
 import { isPodMissing, nodeOfPod, rollingDaemonSetStatus, type DaemonSetPods } from './daemon-set-rollout.ts';
-import { brokenAt, isServing } from './rollout-budget.ts';
+import { brokenAt, isServing, listUpdatedPods } from './rollout-budget.ts';
 import { hasSettledTemplate } from './rollout-losses.ts';
 
 type Scope = RenderContext<unknown>;
@@ -20,6 +20,8 @@ export interface AgentIds {
    * belongs to a dependency of the custom resource.
    */
   readonly startsAfter?: { readonly id: string; readonly dependency?: string };
+  /** The component label of the Pods that need this agent on their node. They must survive its canary. */
+  readonly requiredBy?: string;
 }
 
 /** The last result of `listBrokenNodes`. A replaced Pod no longer shows since when its node is broken. */
@@ -53,6 +55,36 @@ export function listBrokenNodes(
     .filter((node) => isOlderFault || inherited?.includes(node))
     .sort();
   return [...new Set([...kept, ...added])].slice(0, maxBrokenNodes);
+}
+
+/** The nodes on which a Pod of `requiredBy` was broken before the rollout, and those on which it has failed since. */
+export const dependentsEntry = defineEntryPerResource(
+  'dependents',
+  'resource',
+  z.object({ brokenBefore: z.array(z.string()), failed: z.array(z.string()) }),
+);
+
+/** Returns the next value of `dependentsEntry`, or undefined if it has no nodes. */
+export function observeDependents(
+  scope: Scope,
+  { id, requiredBy }: AgentIds,
+  live: DaemonSet | undefined,
+  pods: DaemonSetPods,
+) {
+  if (requiredBy === undefined || live === undefined) return undefined;
+  const dependents = listComponentPods(scope, requiredBy).filter((pod) => !isNodeUnreachable(pod));
+  const unready = dependents.filter((pod) => !isPodReady(pod));
+  const nodesOf = (each: readonly CachedPod[]) => [...new Set(each.flatMap((pod) => pod.nodeName ?? []))].sort();
+  const recorded = dependentsEntry(id).read(scope.checkpoint)?.brokenBefore ?? [];
+  const { rolling } = rollingDaemonSetStatus(live, pods);
+  const isBroken = (pod: CachedPod) => recorded.includes(pod.nodeName ?? '') || hasPassed(scope, brokenAt(pod));
+  const brokenBefore = rolling ? recorded : nodesOf(unready.filter(isBroken)).slice(0, maxBrokenNodes);
+  // If no dependent Pod works, the rollout has nothing to protect and may be the repair.
+  const updated = rolling && dependents.some(isServing) ? nodesOf(listUpdatedPods(live, pods)) : [];
+  const failed = nodesOf(unready)
+    .filter((node) => updated.includes(node) && !brokenBefore.includes(node))
+    .slice(0, maxBrokenNodes);
+  return brokenBefore.length + failed.length === 0 ? undefined : { brokenBefore, failed };
 }
 
 function getCheckpoint(scope: Scope, dependency: string | undefined) {

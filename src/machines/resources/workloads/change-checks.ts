@@ -6,6 +6,7 @@ import {
   Builtin,
   ofType,
   type KubeObject,
+  type Pod,
   type WithPodTemplate,
   type Workload,
   omitUndefined,
@@ -15,7 +16,8 @@ import type { HoldReport, ObjectQuery, Observation } from '../../engine/managed-
 import { getControllerRef } from '../../engine/ownership.ts';
 import type { skippableChecks } from '../../engine/request-annotations.ts';
 import type { CachedPod, RenderContext } from '../../engine/render-context.ts';
-import { isNodeUnreachable, isPodReady, isPodTerminating } from '../pods/pods.ts';
+import { wasSpecHeld } from '../../engine/revision.ts';
+import { hasPodFinished, isNodeUnreachable, isPodReady, isPodTerminating } from '../pods/pods.ts';
 import { specReplicas } from './rollout.ts';
 import { unkeyedHash } from '../../engine/digest.ts';
 import { truncateMessage } from '../../engine/status/truncate.ts';
@@ -27,10 +29,10 @@ type CheckResult = Pick<Observation, 'changeHold' | 'watches' | 'pendingDiagnosi
 
 export const allNodes: ObjectQuery = { type: Builtin.Node };
 
-/** Returns true if the `skip-checks` annotation of the custom resource or of its parent lists the check. */
-export function isCheckSkipped(scope: Scope, check: Check): boolean {
-  const parent = getControllerRef(scope.cr);
-  return [scope.cr, parent && scope.getCustomResource(parent.kind, parent.name)].some((cr) =>
+/** Returns true if the `skip-checks` annotation of a custom resource or of its parent lists the check. */
+export function isCheckSkipped(scope: Scope, check: Check, resource: KubeObject = scope.cr): boolean {
+  const parent = getControllerRef(resource);
+  return [resource, parent && scope.getCustomResource(parent.kind, parent.name)].some((cr) =>
     cr?.metadata.annotations?.[scope.operator.annotations.skipChecks]?.split(',').includes(check),
   );
 }
@@ -138,19 +140,58 @@ function removesSetting(before: PodTemplate, after: PodTemplate): boolean {
   return findFirstDifference(settingsOf(before), settingsOf(after)) !== undefined;
 }
 
-/** Holds a restart if the API server rejects the replacement of a working Pod, or if no node has room for it. */
+/** Returns a Pod that serves requests, if there is one. */
+export function findWorkingPod(pods: readonly CachedPod[]): CachedPod | undefined {
+  return pods.find((pod) => isPodReady(pod) && !isPodTerminating(pod) && !isNodeUnreachable(pod));
+}
+
+/**
+ * Requests a dry run of a Pod with this template in place of `old`, which is undefined if the workload has no Pod. The
+ * verdict is undefined until the operator has processed the returned `pendingDiagnosis`.
+ */
+export function requestDryRun(
+  { namespace, lookup }: Scope,
+  live: Workload,
+  old: CachedPod | undefined,
+  template: PodReplacement['template'],
+) {
+  const uid = `${(old ?? live).metadata.uid}/${unkeyedHash(JSON.stringify(template))}`;
+  const replacement = { pod: old?.metadata.name ?? buildSubstitutePod(live), template };
+  return { pendingDiagnosis: { uid, namespace, replacement }, verdict: lookup.replacementVerdict(uid) };
+}
+
+function buildSubstitutePod(live: Workload): Pod {
+  const { apiVersion, kind, metadata } = live;
+  const { name, namespace = '', uid = '' } = metadata;
+  const claims = ofType(Builtin.StatefulSet, live)?.spec?.volumeClaimTemplates ?? [];
+  const volumes = claims
+    .flatMap((claim) => claim.metadata?.name ?? [])
+    .map((claim) => ({ name: claim, persistentVolumeClaim: { claimName: `${claim}-${name}-0` } }));
+  return {
+    apiVersion: 'v1',
+    kind: 'Pod',
+    metadata: { name, namespace, ownerReferences: [{ apiVersion, kind, name, uid, controller: true }] },
+    spec: { containers: [], volumes },
+  };
+}
+
+/**
+ * Holds a restart if the API server rejects the replacement of a working Pod, or if no node has room for it. A spec that
+ * was held is also checked without a working Pod, so that an eviction or a restore does not release it.
+ */
 function checkReplacement(
   scope: Scope,
   live: Workload,
   pods: readonly CachedPod[],
   template: PodTemplate,
 ): CheckResult {
-  const pod = pods.find((each) => isPodReady(each) && !isPodTerminating(each) && !isNodeUnreachable(each));
+  const working = findWorkingPod(pods);
   const [checksAdmission, checksRoom] = [!isCheckSkipped(scope, 'admission'), !isCheckSkipped(scope, 'scheduling')];
-  if (pod === undefined || template === undefined || !(checksAdmission || checksRoom)) return {};
-  const uid = `${pod.metadata.uid}/${unkeyedHash(JSON.stringify(template))}`;
-  const pendingDiagnosis = { uid, namespace: scope.namespace, replacement: { podName: pod.metadata.name, template } };
-  const [verdict, workload] = [scope.lookup.replacementVerdict(uid), `${live.kind}/${live.metadata.name}`];
+  if (template === undefined || !(checksAdmission || checksRoom)) return {};
+  if (working === undefined && (scope.isSpecChecked === true || !wasSpecHeld(scope.operator, scope.cr))) return {};
+  const old = working ?? pods.find((pod) => !hasPodFinished(pod));
+  const { pendingDiagnosis, verdict } = requestDryRun(scope, live, old, template);
+  const workload = `${live.kind}/${live.metadata.name}`;
   const findHold = (): HoldReport | undefined => {
     if (verdict === undefined)
       return {

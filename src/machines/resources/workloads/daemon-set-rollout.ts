@@ -12,6 +12,8 @@ export interface DaemonSetPods {
   readonly unreachableNodes: readonly string[];
   /** The unreachable Pods whose nodes the rollout may have disconnected. They stop the rollout. */
   readonly lostInRollout: readonly CachedPod[];
+  /** The updated nodes on which a Pod that needs this agent has failed. They do not pass as the canary. */
+  readonly failedDependents: readonly string[];
   /** Number of nodes, including the unreachable ones. */
   readonly total: number;
 }

@@ -8,7 +8,12 @@ import {
   cachedPerContext,
   hasPassed,
 } from '../../engine/render-context.ts';
-import { rollingDaemonSetStatus, onDeleteDaemonSetStatus, type DaemonSetPods } from './daemon-set-rollout.ts';
+import {
+  formatNodeList,
+  rollingDaemonSetStatus,
+  onDeleteDaemonSetStatus,
+  type DaemonSetPods,
+} from './daemon-set-rollout.ts';
 import { isPodReady, isNodeUnreachable, findUnreadyPod, listWorkloadPods, findPodFailure } from '../pods/pods.ts';
 import { compareNodeSet } from './node-set.ts';
 import {
@@ -22,7 +27,14 @@ import {
   findPodToReplace,
   type RolloutBudgetInput,
 } from './rollout-budget.ts';
-import { brokenNodesEntry, hasOnlyBrokenNodes, listBrokenNodes, type AgentIds } from './broken-nodes.ts';
+import {
+  brokenNodesEntry,
+  dependentsEntry,
+  hasOnlyBrokenNodes,
+  listBrokenNodes,
+  observeDependents,
+  type AgentIds,
+} from './broken-nodes.ts';
 import { recordSettledRollout, findPodsLostInRollout } from './rollout-losses.ts';
 import { workloadResource, type WorkloadOptions } from './workload.ts';
 import { withEntries } from '../../engine/checkpoint-entry.ts';
@@ -128,6 +140,7 @@ export function daemonSetResource<Spec>(options: DaemonSetOptions<Spec>): Manage
     return {
       budget,
       brokenNodes,
+      dependents: observeDependents(scope, options, live, pods),
       nextBrokenAt: Math.min(...pods.reachable.map(brokenAt).filter((time) => !hasPassed(scope, time))),
       isPaused: isPaused || skipsNodes,
       pausedUntil: isPaused ? soakEnd : undefined,
@@ -141,20 +154,35 @@ export function daemonSetResource<Spec>(options: DaemonSetOptions<Spec>): Manage
   return {
     ...resource,
     observe: (scope) => {
-      const { brokenNodes, nextBrokenAt, replacement, pausedUntil = Infinity } = readRollout(scope);
+      const {
+        brokenNodes,
+        dependents,
+        nextBrokenAt,
+        replacement,
+        isPaused,
+        pausedUntil = Infinity,
+      } = readRollout(scope);
       const observation = withNodeDiagnosis(scope, options, resource.observe(scope));
       const soak = pausedUntil !== Infinity && {
         message: `${observation.message}; the other nodes follow if the first one stays ready`,
       };
+      const failure = isPaused &&
+        dependents?.failed[0] !== undefined && {
+          message: `${observation.message}; the other nodes wait, because ${options.requiredBy} has been unready on ${formatNodeList(dependents.failed)} since the update`,
+        };
       const requeueAt = Math.min(observation.requeueAt ?? Infinity, pausedUntil, nextBrokenAt || Infinity);
       return withEntries(
         {
           ...(observation.health === 'progressing' && replacement && { action: replacement }),
           ...observation,
           ...soak,
+          ...failure,
           ...(requeueAt !== Infinity && { requeueAt }),
         },
-        brokenEntry.write(brokenNodes.length === 0 ? undefined : brokenNodes),
+        {
+          ...brokenEntry.write(brokenNodes.length === 0 ? undefined : brokenNodes),
+          ...dependentsEntry(options.id).write(dependents),
+        },
       );
     },
     hasPendingChange: needsUpdate,
@@ -196,6 +224,7 @@ export function getDaemonSetPods<Spec>(
     unreachable,
     unreachableNodes: nodeNamesOf(unreachable),
     lostInRollout: live === undefined ? [] : findPodsLostInRollout(scope, id, live, { reachable, unreachable }),
+    failedDependents: dependentsEntry(id).read(scope.checkpoint)?.failed ?? [],
     total: live === undefined ? 0 : Math.max(desiredNumberScheduled, occupied),
   };
 }

@@ -167,7 +167,10 @@ function needsNewImage<Spec>(
   return image !== completed && !hasImage(live, image, completed);
 }
 
-/** A DaemonSet counts as healthy if any Pod is ready, because a large cloud always has a broken node. */
+/**
+ * A DaemonSet counts as healthy if any Pod is ready, because a large cloud always has a broken node. A stopped
+ * Deployment is included, because a restore scales the Deployments to zero.
+ */
 function listWorkloadsWithPods<Spec>(scope: RenderContext<Spec>, declared: readonly ManagedResource<Spec>[]) {
   return expandInstances(declared, scope).flatMap((resource) => {
     const ref = { namespace: scope.namespace, name: resource.name(scope) };
@@ -177,7 +180,7 @@ function listWorkloadsWithPods<Spec>(scope: RenderContext<Spec>, declared: reado
     const [needed, ready = 0] =
       live.kind === 'DaemonSet'
         ? [Math.min(1, live.status?.desiredNumberScheduled ?? 0), live.status?.numberReady]
-        : [specReplicas(live), live.status?.readyReplicas];
+        : [Math.max(specReplicas(live), live.kind === 'Deployment' ? 1 : 0), live.status?.readyReplicas];
     return needed === 0 ? [] : [{ resource, live, image, isHealthy: ready >= needed }];
   });
 }

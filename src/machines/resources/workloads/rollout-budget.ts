@@ -65,7 +65,12 @@ export function getSoakEnd({ live, pods, brokenBefore }: RolloutBudgetInput): nu
   const isCanary = (pod: CachedPod) => !brokenBefore.includes(nodeOfPod(pod) ?? '');
   const isBeingReplaced = [...updated, ...outdated.filter(isPodTerminating)].some(isCanary) || isPodMissing(pods);
   if (!isBeingReplaced || !outdated.some(isServing)) return undefined;
-  return Math.min(...updated.map(soakedAt));
+  return canaryPassesAt(updated, pods);
+}
+
+/** Returns the time at which the first of the updated Pods passes as the canary, or Infinity if none can. */
+export function canaryPassesAt(updated: readonly CachedPod[], { failedDependents }: DaemonSetPods): number {
+  return Math.min(...updated.filter(({ nodeName = '' }) => !failedDependents.includes(nodeName)).map(soakedAt));
 }
 
 /** Returns true if the Pod is ready and is not being deleted. */

@@ -63,6 +63,15 @@ export function badEdit(change: object, revert: object, blocker: RegExp, setUp?:
   return { start, blocker };
 }
 
+const missingImage = (section: string, image: string) =>
+  badEdit(
+    { [section]: { image: `quay.io/openstack.kolla/${image}` } },
+    { [section]: { image: null } },
+    /spec\.image/,
+    ({ world }) =>
+      world.overridePodBehavior((pod) => JSON.stringify(pod['spec']).includes(image), { imageMissing: true }),
+  );
+
 function injectFault(specOf: (run: WorkflowRun) => string, blocker: RegExp): LastingCondition {
   const start = (run: WorkflowRun) => {
     const spec = specOf(run);
@@ -104,13 +113,7 @@ export const conditions = {
     /extraConfig/,
     ({ world }) => world.overridePodBehavior(({ metadata }) => metadata.name.includes('config-check'), rejection),
   ),
-  'a held MariaDB image': badEdit(
-    { mariadb: { image: 'quay.io/openstack.kolla/mariadb-server:missing' } },
-    { mariadb: { image: null } },
-    /spec\.image/,
-    ({ world }) =>
-      world.overridePodBehavior((pod) => JSON.stringify(pod['spec']).includes(':missing'), { imageMissing: true }),
-  ),
+  'a held MariaDB image': missingImage('mariadb', 'mariadb-server:missing'),
   // The API server accepts these selectors, but the operator does not.
   'an invalid spec': badEdit(
     { nodeGroups: Array.from({ length: 8 }, (_, index) => unrelatedGroup(`g${index}`)) },
@@ -166,6 +169,8 @@ export const conditions = {
     start: () => () => undefined,
     blocker: /Glance/,
   },
+  // A restore stops this service, unlike MariaDB.
+  'a held Keystone image': missingImage('keystone', `keystone:${oldRelease}-missing`),
 } satisfies Record<string, LastingCondition>;
 
 const hasSucceeded = (run: WorkflowRun, kind: string) => () => run.cr(kind).status?.state === 'Succeeded';
@@ -329,6 +334,7 @@ const stalls: Readonly<Record<ConditionName, readonly OperationName[]>> = {
   'a held Nova selector': [...serviceChanges, 'node rollout'],
   'a rejected Keystone option': serviceChanges,
   'a held MariaDB image': ['upgrade', 'infrastructure upgrade', 'HA conversion'],
+  'a held Keystone image': serviceChanges,
   'an invalid spec': [...serviceChanges, 'edit', 'node rollout', 'infrastructure upgrade', 'cluster scale-down'],
   'a missing Secret': [...serviceChanges, 'key rotation', 'backup', 'restore', 'database CA rollover'],
   'rejected Pod creation': (Object.keys(operations) as OperationName[]).filter(

@@ -1,0 +1,77 @@
+/** Checks that the services could start again before a restore stops them. */
+
+import { findMisfit } from '../../../kube/node-fit.ts';
+import { Builtin, ofType } from '../../../kube/object.ts';
+import { Label } from '../../engine/annotations.ts';
+import type { ManagedResource } from '../../engine/managed-resource.ts';
+import { cachedPerContext } from '../../engine/render-context.ts';
+import type { StoredResource } from '../../engine/status/stored-status.ts';
+import { truncateMessage } from '../../engine/status/truncate.ts';
+import { Annotation } from '../../openstack/operator.ts';
+import type { BlockedResult } from '../../resources/jobs/job.ts';
+import { allNodes, findWorkingPod, isCheckSkipped, requestDryRun } from '../../resources/workloads/change-checks.ts';
+import { describeObject, listPodsOf, listServices, waitFor, type DataKinds } from './cloud.ts';
+import type { RestoreScope as Scope, RestoreSpec } from './restore-spec.ts';
+import { listDeploymentsToStop } from './service-pause.ts';
+
+const holdReasons = ['ChangeHeld', 'ExtraConfigInvalid', 'PolicyInvalid', 'InvalidSpec'];
+
+/** Returns a dry run for each Deployment that has a working Pod. The others cannot get worse. */
+const listDryRuns = cachedPerContext((scope: Scope, kinds: DataKinds) =>
+  listServices(scope, kinds).flatMap(({ live: service }) => {
+    const pods = listPodsOf(scope, service.kind, service.metadata.name);
+    return listDeploymentsToStop(scope, service).flatMap((deployment) => {
+      const { template, selector } = deployment.spec ?? {};
+      const component = selector?.matchLabels?.[Label.component];
+      const pod = findWorkingPod(pods.filter(({ metadata }) => metadata.labels?.[Label.component] === component));
+      if (pod === undefined || template === undefined) return [];
+      return { service, deployment, template, ...requestDryRun(scope, deployment, pod, template) };
+    });
+  }),
+);
+
+function reportUnsafe(scope: Scope, service: StoredResource, cause: string): BlockedResult {
+  const message = `${describeObject(service)} could not start again after the restore. ${cause}`;
+  return { blocked: { ...waitFor(scope, service, message, 'RestoreUnsafe').blocked, stalled: true } };
+}
+
+/** Returns why a service that has stopped could not start again, or a wait for that result. */
+export function checkServicesCanRestart(scope: Scope, kinds: DataKinds): BlockedResult | undefined {
+  // A held service without an older accepted revision keeps its Pods, but the operator could not scale it up.
+  const held = listServices(scope, kinds).find(
+    ({ live: { status } }) =>
+      holdReasons.includes(status?.cause?.reason ?? '') && status?.machine?.revision?.isOutdated !== true,
+  )?.live;
+  if (held !== undefined) return reportUnsafe(scope, held, `End its hold first: ${held.status?.waitingFor}`);
+
+  const nodes = scope.lookup.query(allNodes)?.flatMap((node) => ofType(Builtin.Node, node) ?? []) ?? [];
+  for (const { service, deployment, template, verdict } of listDryRuns(scope, kinds)) {
+    if (verdict === undefined || scope.lookup.isLoading?.(allNodes) === true)
+      return waitFor(scope, deployment, `The operator is checking that ${describeObject(deployment)} can start a Pod`);
+    const causes = [
+      ['scheduling', nodes.length === 0 ? undefined : findMisfit(template.spec ?? {}, nodes)?.message],
+      ['admission', verdict.rejection && `the API server rejects it: ${truncateMessage(verdict.rejection, 400)}`],
+    ] as const;
+    const [check, cause] = causes.find(([name, text]) => text && !isCheckSkipped(scope, name, service)) ?? [];
+    if (cause === undefined) continue;
+    const override = `To restore anyway, set the annotation ${Annotation.skipChecks}=${check} on the control plane`;
+    return reportUnsafe(
+      scope,
+      service,
+      `A new Pod of ${describeObject(deployment)} cannot run, because ${cause}. ${override}`,
+    );
+  }
+  return undefined;
+}
+
+/** Makes the task that calls `checkServicesCanRestart` request the Nodes and the dry runs. */
+export function withRestartCheck(task: ManagedResource<RestoreSpec>, kinds: DataKinds): ManagedResource<RestoreSpec> {
+  return {
+    ...task,
+    watches: () => [allNodes],
+    observe: (scope) => ({
+      ...task.observe(scope),
+      pendingDiagnosis: listDryRuns(scope, kinds).map(({ pendingDiagnosis }) => pendingDiagnosis),
+    }),
+  };
+}
