@@ -134,7 +134,7 @@ describe('the connection URL and the SQL files', () => {
       'mysql+pymysql://a__keystone:p%40ss%27%5C@mariadb.ns.svc:3306/a__keystone?ssl_ca=/etc/openstack/database.crt',
     );
     expect(renderTemplate(createDatabaseSql(database), read).trim().split('\n')).toEqual([
-      'CREATE DATABASE IF NOT EXISTS `a__keystone` CHARACTER SET utf8mb3;',
+      'CREATE DATABASE IF NOT EXISTS `a__keystone` CHARACTER SET utf8mb3 COLLATE utf8mb3_general_ci;',
       "CREATE USER IF NOT EXISTS 'a__keystone'@'%' IDENTIFIED BY 'p@ss''\\\\';",
       "ALTER USER 'a__keystone'@'%' IDENTIFIED BY 'p@ss''\\\\';",
       "GRANT ALL PRIVILEGES ON `a__keystone`.* TO 'a__keystone'@'%';",

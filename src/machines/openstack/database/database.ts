@@ -292,13 +292,19 @@ function isOnOtherServer<Spec>(scope: RenderContext<Spec>): boolean {
 }
 
 /**
+ * Since MariaDB 11.5, the default collation is another one. With it, the Galera members would get different schemas from
+ * OpenStack's migrations (findings/galera-alter-character-set.sh). The server's `init_connect` keeps this one for tables.
+ */
+const databaseOptions = 'CHARACTER SET utf8mb3 COLLATE utf8mb3_general_ci';
+
+/**
  * Returns idempotent SQL that creates the databases and the user, sets the password, and grants the user all privileges
  * on those databases.
  */
 export function createDatabaseSql(database: ServiceDatabase): SecretTemplate {
   const account = `'${database.user}'@'%'`;
   return [
-    ...database.names.map((name) => `CREATE DATABASE IF NOT EXISTS \`${name}\` CHARACTER SET utf8mb3;\n`),
+    ...database.names.map((name) => `CREATE DATABASE IF NOT EXISTS \`${name}\` ${databaseOptions};\n`),
     `CREATE USER IF NOT EXISTS ${account} IDENTIFIED BY '`,
     database.password('sql'),
     `';\nALTER USER ${account} `,
