@@ -2,6 +2,7 @@ import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import { KubernetesLabel } from '../../engine/annotations.ts';
 import type { ManagedResource, Observation } from '../../engine/managed-resource.ts';
 import type { ReconcileStep } from '../../engine/kind.ts';
+import { getControllerRef } from '../../engine/ownership.ts';
 import { cachedPerContext, type RenderContext } from '../../engine/render-context.ts';
 import { optionalResource, type DisabledReason } from '../../resources/optional-resource.ts';
 import { allNodes } from '../../resources/workloads/change-checks.ts';
@@ -25,6 +26,14 @@ export const listLabeledNodes = cachedPerContext((scope: RenderContext<unknown>,
   return nodes.filter(({ metadata }) => label.every(([key, value]) => metadata.labels?.[key] === value));
 });
 
+/** Returns the names of this custom resource's DaemonSets that select a node. */
+export function listAgentsWithNodes({ lookup, cr }: RenderContext<unknown>): string[] {
+  return lookup
+    .listLabeled(Builtin.DaemonSet)
+    .filter((each) => getControllerRef(each)?.uid === cr.metadata.uid && each.status?.desiredNumberScheduled)
+    .map(({ metadata }) => metadata.name);
+}
+
 interface NodeAgentOptions<Spec> {
   /** The agent's name as it appears at the start of a condition message. */
   readonly displayName: string;
@@ -35,8 +44,9 @@ interface NodeAgentOptions<Spec> {
  * Wraps a workload with privileged Pods, so that the workload exists only where such Pods are permitted.
  *
  * The operator must allow privileged Pods, and the namespace must enforce the Pod Security level `privileged`. If
- * either requirement is unmet, the operator deletes the workload and continues to reconcile. A condition explains how
- * to enable the workload. While the Namespace cannot be read, an existing workload is left unchanged.
+ * either requirement is unmet, the operator omits the workload and continues to reconcile. A condition explains how to
+ * enable the workload. A workload that has nodes is left unchanged and stalls, because instances may depend on it. An
+ * existing workload is also left unchanged while the Namespace cannot be read.
  */
 export function privilegedNodeAgent<Spec>(
   resource: ManagedResource<Spec>,
@@ -46,8 +56,15 @@ export function privilegedNodeAgent<Spec>(
   return {
     ...gated,
     isPrivileged: true,
-    observe: (scope) =>
-      isNamespaceUnreadable(scope) ? namespaceUnreadableObservation(scope, resource) : gated.observe(scope),
+    observe: (scope) => {
+      if (isNamespaceUnreadable(scope)) return namespaceUnreadableObservation(scope, resource);
+      const disabled = findDisabledReason(scope, resource, options);
+      const name = resource.name(scope);
+      if (disabled === undefined || !listAgentsWithNodes(scope).includes(name)) return gated.observe(scope);
+      const message = `${disabled.message}. The existing Pods keep running without updates, because instances may depend on them. To stop them, delete DaemonSet/${name}`;
+      const involvedObject = { kind: resource.type.kind, name };
+      return { health: 'blocked', completed: true, stalled: true, reason: disabled.reason, message, involvedObject };
+    },
     watches: (scope) => [
       ...(resource.watches?.(scope) ?? []),
       ...(scope.settings.allowPrivileged ? [{ type: Builtin.Namespace, ref: { name: scope.namespace } }] : []),

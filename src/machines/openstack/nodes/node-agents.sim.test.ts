@@ -66,7 +66,39 @@ function mountedSecretFiles(cloud: TestCluster, name: string): string[] {
   });
 }
 
+/** Waits until the components with agents have stalled, and checks that the Pods on node `one` keep their files. */
+async function expectAgentsToStall(cloud: TestCluster, reason: string): Promise<void> {
+  const listPods = () =>
+    cloud.world.api
+      .list(Builtin.Pod, { namespace })
+      .items.filter((pod) => recordAt(pod, 'spec')['hostNetwork'] && recordAt(pod, 'spec')['nodeName'] === 'one')
+      .map(({ metadata }) => [metadata.uid, metadata.deletionTimestamp]);
+  const listFiles = () => daemonSets.map((name) => mountedSecretFiles(cloud, name));
+  const before = [listPods(), listFiles()];
+  const listReasons = () =>
+    (['OVNNetwork', 'Neutron', 'Nova'] as const)
+      .map((kind) => conditionOf(cloud.cr(kind, resources[kind]), 'Stalled'))
+      .map((stalled) => stalled?.status === 'True' && stalled.reason);
+  await cloud.clock.advanceUntil(() => listReasons().every((each) => each === reason));
+  expect(listReasons()).toEqual([reason, reason, reason]);
+  await cloud.clock.advance(120_000);
+  expect([listPods(), listFiles()]).toEqual(before);
+}
+
 describe('node agents', () => {
+  it('keep running if the namespace loses its Pod Security label', async () => {
+    const cloud = await createCloud([{ name: 'one', labels: networkAndComputeLabels }]);
+    await setPodSecurityLevel(cloud, 'privileged');
+    const operator = await cloud.start({ settings });
+    expect(await cloud.clock.advanceUntil(() => allReady(cloud))).toBe(true);
+    await setPodSecurityLevel(cloud, null);
+    await expectAgentsToStall(cloud, 'NamespaceNotPrivileged');
+    await setPodSecurityLevel(cloud, 'privileged');
+    expect(await cloud.clock.advanceUntil(() => allReady(cloud))).toBe(true);
+    operator.kill();
+    cloud.world.stop();
+  });
+
   it('run on labeled nodes in a privileged namespace, have no database credentials, and each compute is mapped', async () => {
     const cloud = await createCloud([{ name: 'one', labels: networkAndComputeLabels }, { name: 'two' }]);
     await setPodSecurityLevel(cloud, 'privileged');
@@ -92,9 +124,11 @@ describe('node agents', () => {
     expect(await cloud.clock.advanceUntil(() => deregisterHostsJob() !== undefined)).toBe(true);
     expect(deregisterHostsJob()?.metadata.annotations?.['openstack.k8s.io/key']).toContain('"hosts":"two"');
     const { uid } = deregisterHostsJob()?.metadata ?? {};
-    // Restarting the operator without `--allow-privileged` must not deregister any compute.
+    // Restarting the operator without `--allow-privileged` must neither stop an agent nor deregister a compute.
     operator.kill();
     const unprivilegedOperator = await cloud.start({ identity: 'other' });
+    await expectAgentsToStall(cloud, 'PrivilegedDisabled');
+    for (const name of daemonSets) await cloud.admin.delete(Builtin.DaemonSet, { namespace, name });
     expect(await cloud.clock.advanceUntil(() => existingDaemonSets(cloud).length === 0 && allReady(cloud))).toBe(true);
     await cloud.clock.advance(60_000);
     expect(deregisterHostsJob()?.metadata.uid).toBe(uid);

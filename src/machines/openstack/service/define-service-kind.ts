@@ -14,6 +14,7 @@ import type { RenderContext } from '../../engine/render-context.ts';
 import type { UndeterminedState } from '../../resources/applied-resource.ts';
 import { findUnsettled } from '../../resources/unsettled.ts';
 import { lockKeyRotation, migrationResources } from '../database/database-lock.ts';
+import { listAgentsWithNodes } from '../nodes/node-agent.ts';
 import { ingressNetworkPolicy } from '../../resources/network/network-policy.ts';
 import { apiCertificateResources, certificateExpiryConditions } from '../../tls/api-certificate.ts';
 import { advertisedUrl, apiEndpointColumn, apiStatusFields, buildApiStatus } from './api.ts';
@@ -515,8 +516,10 @@ function nodeConfigSecrets(
 ): ManagedResource<BaseServiceSpec>[] {
   if (files === undefined) return [];
   return [
-    optionalResource(configSecret({ id: nodeConfigSecretId, files, blocker }), ({ settings }) =>
-      settings.allowPrivileged ? undefined : { ...unneeded, message: 'The node agents are disabled' },
+    optionalResource(configSecret({ id: nodeConfigSecretId, files, blocker }), (scope) =>
+      scope.settings.allowPrivileged || listAgentsWithNodes(scope).length > 0
+        ? undefined
+        : { ...unneeded, message: 'The node agents are disabled' },
     ),
   ];
 }
