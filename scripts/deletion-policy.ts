@@ -8,7 +8,10 @@ import { Annotation, deletionPolicyName } from '../src/machines/openstack/operat
 /** A kind whose resources stand for a cloud. The strings are CEL expressions, which can read `variables.cloud`. */
 interface CloudKind {
   readonly kind: KindDefinition;
-  readonly needsProtection: string;
+  /** Returns the `virtType` of a resource of this kind. */
+  readonly getVirtType: (cloud: string) => string;
+  /** True if another policy protects the resource. */
+  readonly isComponent?: string;
   /** The custom resources whose data is protected with the cloud. */
   readonly members: readonly { readonly kind: KindDefinition; readonly name: string; readonly exists?: string }[];
 }
@@ -23,7 +26,7 @@ export function buildDeletionAdmissionPolicies(
   return [
     ...buildDeletionPolicy(deletionPolicyName, {
       kind: controlPlane,
-      needsProtection: `${spec}.?nova.?virtType.orValue('') != 'fake'`,
+      getVirtType: (cloud) => `${cloud}.spec.?nova.?virtType.orValue('')`,
       members: components.map(({ kind, id, section, isOptional }) => ({
         kind,
         name: `variables.name + '-${id}'`,
@@ -32,7 +35,8 @@ export function buildDeletionAdmissionPolicies(
     }),
     ...buildDeletionPolicy(`nova-protection.${nova.type.group}`, {
       kind: nova,
-      needsProtection: `${spec}.virtType != 'fake' && !variables.cloud.metadata.?ownerReferences.orValue([]).exists(owner, owner.kind == '${controlPlane.type.kind}')`,
+      getVirtType: (cloud) => `${cloud}.spec.virtType`,
+      isComponent: `variables.cloud.metadata.?ownerReferences.orValue([]).exists(owner, owner.kind == '${controlPlane.type.kind}')`,
       members: components
         .filter(({ id }) => `${id}Ref` in nova.declaration.spec.shape)
         .map(({ kind, id }) => ({ kind, name: `string(${spec}.${id}Ref)`, exists: `has(${spec}.${id}Ref)` })),
@@ -41,10 +45,12 @@ export function buildDeletionAdmissionPolicies(
 }
 
 /**
- * Rejects the deletion of a cloud, and of its namespace, PVCs and irreplaceable Secrets. The API server evaluates the
- * policy once for each cloud in the namespace of the request.
+ * Rejects the deletion of a cloud, and of its namespace, PVCs and irreplaceable Secrets. Also rejects a change to the
+ * fake driver, which would remove the compute nodes and end the protection. The API server evaluates the policy
+ * once for each cloud in the namespace of the request.
  */
-function buildDeletionPolicy(name: string, { kind: { type, operator }, needsProtection, members }: CloudKind) {
+function buildDeletionPolicy(name: string, { kind: { type, operator }, getVirtType, isComponent, members }: CloudKind) {
+  const needsProtection = `${getVirtType('variables.cloud')} != 'fake'${isComponent ? ` && !${isComponent}` : ''}`;
   /** Returns a CEL list of the terms of all members that exist. */
   const listForMembers = (getTerms: (kind: KindDefinition, member: string) => readonly string[]): string =>
     members
@@ -85,7 +91,7 @@ function buildDeletionPolicy(name: string, { kind: { type, operator }, needsProt
   };
   const validations = [
     {
-      expression: `!(variables.resource in ['namespaces', '${type.plural}'] && variables.isLocked) || variables.isTerminating`,
+      expression: `!(request.operation == 'DELETE' && variables.resource in ['namespaces', '${type.plural}'] && variables.isLocked) || variables.isTerminating`,
       messageExpression: [
         cloudLabel,
         `' is protected from deletion, because its instances would lose their network. To review and delete the cloud, run: ${operator.plugin} teardown -n '`,
@@ -104,6 +110,16 @@ function buildDeletionPolicy(name: string, { kind: { type, operator }, needsProt
       ].join(' + '),
       reason: 'Forbidden',
     },
+    {
+      expression: `request.operation != 'UPDATE' || !variables.isLocked || ${getVirtType('dyn(object)')} != 'fake'`,
+      messageExpression: [
+        "'virtType must not change to fake, because that removes all compute nodes from '",
+        cloudLabel,
+        "'. If you intend this, first unlock the cloud. To do so, run: '",
+        unlockCommand(`'${type.kind.toLowerCase()}'`, 'variables.cloud'),
+      ].join(' + '),
+      reason: 'Forbidden',
+    },
   ];
   const deletionsOf = (group: string, resources: readonly string[]) => ({
     apiGroups: [group],
@@ -119,7 +135,7 @@ function buildDeletionPolicy(name: string, { kind: { type, operator }, needsProt
       paramKind: { apiVersion: `${type.group}/${type.version}`, kind: type.kind },
       matchConstraints: {
         resourceRules: [
-          deletionsOf(type.group, [type.plural]),
+          { ...deletionsOf(type.group, [type.plural]), operations: ['DELETE', 'UPDATE'] },
           deletionsOf('', ['namespaces', 'persistentvolumeclaims', 'secrets']),
         ],
       },

@@ -16,6 +16,7 @@ spec:
           - "*"
         operations:
           - DELETE
+          - UPDATE
         resources:
           - openstackcontrolplanes
       - apiGroups:
@@ -65,11 +66,14 @@ spec:
     - name: isTerminating
       expression: "variables.resource == 'namespaces' ? has(variables.target.metadata.deletionTimestamp) : namespaceObject.status.phase == 'Terminating'"
   validations:
-    - expression: "!(variables.resource in ['namespaces', 'openstackcontrolplanes'] && variables.isLocked) || variables.isTerminating"
+    - expression: "!(request.operation == 'DELETE' && variables.resource in ['namespaces', 'openstackcontrolplanes'] && variables.isLocked) || variables.isTerminating"
       messageExpression: "'OpenStackControlPlane/' + variables.name + ' is protected from deletion, because its instances would lose their network. To review and delete the cloud, run: kubectl openstack teardown -n ' + variables.cloud.metadata.namespace + '. To only unlock it, run: ' + 'kubectl annotate --overwrite -n ' + variables.cloud.metadata.namespace + ' ' + 'openstackcontrolplane' + '/' + variables.cloud.metadata.name + ' openstack.k8s.io/allow-deletion=' + variables.cloud.metadata.uid"
       reason: Forbidden
     - expression: "!(variables.isData && variables.isLocked && !has(variables.target.metadata.deletionTimestamp) && variables.target.metadata.?annotations['openstack.k8s.io/allow-deletion'].orValue('') != variables.target.metadata.uid) || variables.isTerminating"
       messageExpression: "'this object is protected from deletion, because it holds data or keys of ' + 'OpenStackControlPlane/' + variables.name + '. To allow the deletion of only this object, run: ' + 'kubectl annotate --overwrite -n ' + variables.cloud.metadata.namespace + ' ' + variables.resource + '/' + variables.target.metadata.name + ' openstack.k8s.io/allow-deletion=' + variables.target.metadata.uid"
+      reason: Forbidden
+    - expression: request.operation != 'UPDATE' || !variables.isLocked || dyn(object).spec.?nova.?virtType.orValue('') != 'fake'
+      messageExpression: "'virtType must not change to fake, because that removes all compute nodes from ' + 'OpenStackControlPlane/' + variables.name + '. If you intend this, first unlock the cloud. To do so, run: ' + 'kubectl annotate --overwrite -n ' + variables.cloud.metadata.namespace + ' ' + 'openstackcontrolplane' + '/' + variables.cloud.metadata.name + ' openstack.k8s.io/allow-deletion=' + variables.cloud.metadata.uid"
       reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1
@@ -101,6 +105,7 @@ spec:
           - "*"
         operations:
           - DELETE
+          - UPDATE
         resources:
           - novas
       - apiGroups:
@@ -146,11 +151,14 @@ spec:
     - name: isTerminating
       expression: "variables.resource == 'namespaces' ? has(variables.target.metadata.deletionTimestamp) : namespaceObject.status.phase == 'Terminating'"
   validations:
-    - expression: "!(variables.resource in ['namespaces', 'novas'] && variables.isLocked) || variables.isTerminating"
+    - expression: "!(request.operation == 'DELETE' && variables.resource in ['namespaces', 'novas'] && variables.isLocked) || variables.isTerminating"
       messageExpression: "'Nova/' + variables.name + ' is protected from deletion, because its instances would lose their network. To review and delete the cloud, run: kubectl openstack teardown -n ' + variables.cloud.metadata.namespace + '. To only unlock it, run: ' + 'kubectl annotate --overwrite -n ' + variables.cloud.metadata.namespace + ' ' + 'nova' + '/' + variables.cloud.metadata.name + ' openstack.k8s.io/allow-deletion=' + variables.cloud.metadata.uid"
       reason: Forbidden
     - expression: "!(variables.isData && variables.isLocked && !has(variables.target.metadata.deletionTimestamp) && variables.target.metadata.?annotations['openstack.k8s.io/allow-deletion'].orValue('') != variables.target.metadata.uid) || variables.isTerminating"
       messageExpression: "'this object is protected from deletion, because it holds data or keys of ' + 'Nova/' + variables.name + '. To allow the deletion of only this object, run: ' + 'kubectl annotate --overwrite -n ' + variables.cloud.metadata.namespace + ' ' + variables.resource + '/' + variables.target.metadata.name + ' openstack.k8s.io/allow-deletion=' + variables.target.metadata.uid"
+      reason: Forbidden
+    - expression: request.operation != 'UPDATE' || !variables.isLocked || dyn(object).spec.virtType != 'fake'
+      messageExpression: "'virtType must not change to fake, because that removes all compute nodes from ' + 'Nova/' + variables.name + '. If you intend this, first unlock the cloud. To do so, run: ' + 'kubectl annotate --overwrite -n ' + variables.cloud.metadata.namespace + ' ' + 'nova' + '/' + variables.cloud.metadata.name + ' openstack.k8s.io/allow-deletion=' + variables.cloud.metadata.uid"
       reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1

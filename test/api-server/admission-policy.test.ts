@@ -461,6 +461,8 @@ describe('the deletion protection', () => {
   ];
   const remove = ({ kind, metadata }: KubeObject, user: string | undefined = admin) =>
     dryRun(user, 'DELETE', `${collectionPath(kind, metadata.namespace)}/${metadata.name}`);
+  const update = ({ kind, metadata }: KubeObject, spec: object) =>
+    dryRun(admin, 'PATCH', `${collectionPath(kind, metadata.namespace)}/${metadata.name}`, { spec });
   const denial = 'is protected from deletion';
   /** Runs the last command in the error message of a deletion. */
   const unlock = async (target: KubeObject) => {
@@ -486,6 +488,12 @@ describe('the deletion protection', () => {
       expect(await remove(target), target.metadata.name).toBe('allowed');
   });
 
+  it('denies a change to the fake driver, but no other change', async () => {
+    expect(await update(cloud, { nova: { virtType: 'fake' } })).toContain('virtType must not change to fake');
+    expect(await update(cloud, { nova: { virtType: 'qemu' } })).toBe('allowed');
+    expect(await update(controlPlane('a-test'), { nova: { computeReplicas: 2 } })).toBe('allowed');
+  });
+
   it('lets the operator delete volumes and keys, but not another ServiceAccount with its name', async () => {
     for (const target of [key, database]) expect(await remove(target, operator)).toBe('allowed');
     const subject = `--serviceaccount=${namespace}:openstack-operator`;
@@ -496,6 +504,7 @@ describe('the deletion protection', () => {
   it('unlocks the whole cloud with one command, but not with the UID of another cloud', async () => {
     await unlock(cloudNamespace);
     for (const target of [cloud, key, database]) expect(await remove(target)).toBe('allowed');
+    expect(await update(cloud, { nova: { virtType: 'fake' } })).toBe('allowed');
     annotateCloud('=0c9d4f0e-6f0f-4a55-9d3c-5b2f3f6f1a77');
     for (const target of [cloud, key, cloudNamespace]) await eventually(() => remove(target)).toContain(denial);
   });
@@ -519,6 +528,7 @@ describe('the deletion protection', () => {
     applyAll(...targets, fake);
     for (const target of targets) await eventually(() => remove(target)).toContain(denial);
     expect(await remove(fake)).toBe('allowed');
+    expect(await update(nova, { virtType: 'fake' })).toContain('virtType must not change to fake');
     await unlock(nova);
     for (const target of targets) await eventually(() => remove(target)).toBe('allowed');
     kubectl('delete', 'namespace', name, '--wait=false');
