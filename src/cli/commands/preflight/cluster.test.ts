@@ -134,3 +134,19 @@ it('prints the same result of several nodes once, with its remedy', () => {
     ]),
   ).toBe('! MTU   a, b: Too low.\n        Remedy: Raise it.\n');
 });
+
+it.each([
+  { reclaimPolicy: 'Delete', virtType: 'kvm', status: 'warning' },
+  { reclaimPolicy: 'Retain', virtType: 'kvm', status: 'passed' },
+  { reclaimPolicy: 'Delete', virtType: 'fake', status: 'passed' },
+])(
+  'reports $status for the reclaim policy $reclaimPolicy with $virtType',
+  async ({ reclaimPolicy, virtType, status }) => {
+    const annotations = { 'openstack.k8s.io/owner': 'MariaDB/cloud-mariadb' };
+    const claim = build('PersistentVolumeClaim', 'data', { spec: { storageClassName: 'standard' } }, { annotations });
+    const storageClass = build('StorageClass', 'standard', { provisioner: 'csi', reclaimPolicy });
+    expect(await runCheck('StorageClass', [claim, build('Nova', 'nova', { spec: { virtType } })], [storageClass])).toBe(
+      status,
+    );
+  },
+);

@@ -11,7 +11,9 @@ import {
 } from '../../../kube/object.ts';
 import { formatBytes, parseQuantity } from '../../../kube/quantity.ts';
 import { pluralize } from '../../format.ts';
-import { failed, formatNames, passed, type Finding } from './result.ts';
+import { Annotation } from '../../../machines/openstack/operator.ts';
+import { isHypervisorRequired } from './node-requirements.ts';
+import { failed, formatNames, passed, warning, type Finding } from './result.ts';
 
 const defaultAnnotation = 'storageclass.kubernetes.io/is-default-class';
 
@@ -32,6 +34,9 @@ export const PersistentVolume: ResourceType<ApiObject<'PersistentVolume', V1Pers
 };
 
 const sizeOf = ({ spec }: PersistentVolumeClaim): number => parseQuantity(spec?.resources?.requests?.['storage']) ?? 0;
+
+const holdsDatabase = ({ metadata }: PersistentVolumeClaim): boolean =>
+  metadata.annotations?.[Annotation.owner]?.startsWith('MariaDB/') === true;
 
 export async function checkStorage(
   client: KubeClient,
@@ -59,10 +64,17 @@ export async function checkStorage(
         `The cluster has no default StorageClass for ${users}.`,
         `Set storageClassName in the manifest, or annotate a class with ${defaultAnnotation}=true. ${existing}`,
       );
-    const provisioner = classes.find(({ metadata }) => metadata.name === name)?.provisioner;
+    const { provisioner, reclaimPolicy } = classes.find(({ metadata }) => metadata.name === name) ?? {};
     const demand = `${pluralize(claims.length, 'volume')} with ${formatBytes(claims.reduce((sum, claim) => sum + sizeOf(claim), 0))} in total`;
-    if (provisioner !== undefined && provisioner !== 'kubernetes.io/no-provisioner')
-      return passed(`StorageClass/${name} exists, and must provision ${demand}.`);
+    if (provisioner !== undefined && provisioner !== 'kubernetes.io/no-provisioner') {
+      const message = `StorageClass/${name} exists, and must provision ${demand}.`;
+      if (reclaimPolicy === 'Retain' || !isHypervisorRequired(objects) || !claims.some(holdsDatabase))
+        return passed(message);
+      return warning(
+        `${message} Its reclaim policy is Delete, so the deletion of a PVC also deletes the database.`,
+        'For a production cloud, use a StorageClass with the reclaim policy Retain.',
+      );
+    }
     const unmatched = await listClaimsWithoutVolume(client, name, claims);
     if (unmatched.length === 0) return passed(`The class ${name} has available PersistentVolumes for ${demand}.`);
     if (provisioner === undefined)
