@@ -55,7 +55,7 @@ const unit: ProjectOptions[] = [
 const sim: ProjectOptions[] = [
   {
     name: 'sim',
-    include: ['{src,test}/**/*.sim.test.ts'],
+    include: ['{src,test,examples}/**/*.sim.test.ts'],
     // Each of these files changes a whole control plane many times.
     exclude: byTier({
       gate: [
@@ -86,7 +86,7 @@ const sim: ProjectOptions[] = [
         'tls/certificates',
       ]
         .map((name) => `src/machines/${name}.sim.test.ts`)
-        .concat('test/model/workflows/unattended.sim.test.ts'),
+        .concat('test/model/workflows/unattended.sim.test.ts', 'examples/redis/redis.sim.test.ts'),
       nightly: [],
     }),
     isolate: false,

@@ -52,6 +52,16 @@ function isSchemaOutdated(scope: Scope): boolean {
   return migrated === undefined ? !isServerStopped(scope) : migrated !== image(scope);
 }
 
+// Each managed resource is one Kubernetes object, named `<custom resource>-<id>`.
+const password = generatedSecret<Spec>({ id: 'password', keys: { password: passwordGenerator(32) } });
+
+// The Job runs once for each value of its inputs.
+const migrate = jobResource<Spec>({
+  id: 'migrate',
+  container: (scope) => container('migrate', scope),
+  inputs: (scope) => ({ image: image(scope) }),
+});
+
 const wait = { reason: 'Upgrading', message: 'The server must be stopped for the migration' };
 
 // A workflow is an operation on a running resource. Each reconcile starts in the first state and follows the
@@ -65,23 +75,11 @@ const upgrade = defineWorkflow({
     Idle: { description: 'The schema is current.', transitions: [{ guard: 'schema outdated', target: 'Stopping' }] },
     Stopping: {
       description: 'The server stops.',
-      // A hold postpones the actions for which its function returns a value.
-      holds: { migration: ({ managed }) => (managed.id === 'migrate' ? wait : undefined) },
       transitions: [{ guard: 'server stopped', target: 'Migrating' }],
     },
-    // The state invokes the actions of the managed resources that `runs` lists.
-    Migrating: { description: 'The migration Job runs.', runs: ['migrate'] },
+    // During an upgrade, the Job starts only in the states that run it.
+    Migrating: { description: 'The migration Job runs.', runs: [migrate] },
   },
-});
-
-// Each managed resource is one Kubernetes object, named `<custom resource>-<id>`.
-const password = generatedSecret<Spec>({ id: 'password', keys: { password: passwordGenerator(32) } });
-
-// The Job runs once for each value of its inputs.
-const migrate = jobResource<Spec>({
-  id: 'migrate',
-  container: (scope) => container('migrate', scope),
-  inputs: (scope) => ({ image: image(scope) }),
 });
 
 // The operator deletes the Deployment during an upgrade, and creates it again afterwards.

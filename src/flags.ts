@@ -1,6 +1,7 @@
 /** The operator's command line. The parser, `--help` and the reference page all use this definition. */
 import { Command, CommanderError, InvalidArgumentError, Option } from 'commander';
 import { supportedReleases, defaultRelease } from './machines/openstack/upgrade/releases.ts';
+import { integerParser, parseImageList } from './flag-parsers.ts';
 import { UsageError } from './usage-error.ts';
 import { version } from './version.ts';
 import type { OperatorConfig } from './machines/engine/operator-definition.ts';
@@ -197,27 +198,5 @@ export function parseNamespace(text: string): string {
   if (/^[a-z0-9]([-a-z0-9]*[a-z0-9])?$/.test(text)) return text;
   throw new InvalidArgumentError(
     'The value must be the name of one namespace. To manage several namespaces, omit the flag or run one operator for each.',
-  );
-}
-
-/** Returns an argument parser that accepts integers of at least `minimum`. */
-export function integerParser(minimum: number): (text: string) => number {
-  return (text) => {
-    const value = Number(text);
-    if (Number.isInteger(value) && value >= minimum) return value;
-    throw new InvalidArgumentError(`The value must be an integer of at least ${minimum}.`);
-  };
-}
-
-/**
- * Parses a comma-separated list of allowed image prefixes. Each entry must include its registry, because the admission
- * policy compares the list with fully qualified image names.
- */
-function parseImageList(text: string): string[] {
-  const list = text.split(',').flatMap((entry) => entry.trim() || []);
-  const invalid = list.find((entry) => !/^([^/.:]*[.:][^/]*|localhost)(\/[^/\s]+)*$/.test(entry));
-  if (invalid === undefined) return list;
-  throw new InvalidArgumentError(
-    `'${invalid}' must be an image or an image prefix that includes the registry, such as quay.io/openstack.kolla.`,
   );
 }

@@ -4,15 +4,27 @@
  */
 export * as z from 'zod';
 
-export { Builtin } from './kube/object.ts';
+export { Builtin, type KubeObject, type ResourceType } from './kube/object.ts';
 export { defineOperator, type OperatorConfig, type OperatorDefinition } from './machines/engine/operator-definition.ts';
-export { defineKind, type KindDefinition } from './machines/engine/kind.ts';
-export { defineWorkflow } from './machines/engine/workflow.ts';
+export { defineKind, type Dependency, type KindDefinition } from './machines/engine/kind.ts';
+export { defineWorkflow } from './library/workflow.ts';
 export { defineOperation } from './machines/resources/operation.ts';
+export type { Lock, LockUse } from './machines/engine/lock.ts';
+export type { Hold, Observation } from './library/observation.ts';
 export type { ManagedResource } from './machines/engine/managed-resource.ts';
 export type { RenderContext } from './machines/engine/render-context.ts';
 
-export { generatedSecret, passwordGenerator } from './machines/resources/data/secret.ts';
+export {
+  childResource,
+  daemonSetResource,
+  hasOutdatedImage,
+  objectResource,
+  statefulSetResources,
+  task,
+  volumeResource,
+  withHold,
+} from './library/resources.ts';
+export { generatedSecret, passwordGenerator, userSecret } from './machines/resources/data/secret.ts';
 export { jobResource } from './machines/resources/jobs/job.ts';
 export { deploymentResource } from './machines/resources/workloads/workload.ts';
 export { serviceResource } from './machines/resources/network/service.ts';
@@ -21,5 +33,6 @@ export { restrictedPodSpec } from './machines/resources/pods/pod-spec.ts';
 export { listComponentPods } from './machines/resources/pods/pods.ts';
 
 export { buildCrd } from './codegen/crd.ts';
-export { buildRbacRules, operatorNamespaceRules } from './codegen/rbac.ts';
+export { buildManifests } from './codegen/manifests.ts';
+export { runCli } from './library/cli.ts';
 export { runOperator, type RunOperatorOptions } from './runtime/main.ts';

@@ -1,6 +1,7 @@
 /** Defines the command-line flags of the sandbox, which runs the operator against a simulated cluster (`npm start`). */
 import { Command, Option } from 'commander';
-import { addFlags, integerParser, operatorFlagGroups, type FlagGroups, type OperatorConfigFlags } from './flags.ts';
+import { integerParser } from './flag-parsers.ts';
+import { addFlags, operatorFlagGroups, type FlagGroups, type OperatorConfigFlags } from './flags.ts';
 
 /** The parsed command-line flags of the sandbox. `sandboxFlagGroups` describes each flag. */
 export interface SandboxFlags extends OperatorConfigFlags {

@@ -3,7 +3,9 @@ import { delimiter, resolve } from 'node:path';
 import { requireConfirmation } from '../../src/cli/command.ts';
 import { readManifests } from '../../src/cli/commands/plan/input.ts';
 import { prompt } from '../../src/cli/desktop.ts';
-import { checkOperatorHealth, defaultOperatorNamespace } from '../../src/cli/operator-health.ts';
+import { defaultOperatorNamespace } from '../../src/cli/openstack-installation.ts';
+import { checkOperatorHealth } from '../../src/cli/operator-health.ts';
+import { openStackOperator } from '../../src/machines/openstack/operator.ts';
 import { requireCompatibleState } from '../../src/cli/resources.ts';
 import { parseOperatorFlags, reportFatalError } from '../../src/flags.ts';
 import type { KubeClient } from '../../src/kube/client.ts';
@@ -64,7 +66,9 @@ export async function deployCloud(client: KubeClient, flags: DeployFlags): Promi
     await install(session, objects);
     printStep(`Starting the operator. Its log is ${operatorLog}`);
     const started = waitUntil('the operator starts', session, async () => {
-      return (await checkOperatorHealth(client, clock, defaultOperatorNamespace)).state === 'running';
+      return (
+        (await checkOperatorHealth(openStackOperator, client, clock, defaultOperatorNamespace)).state === 'running'
+      );
     });
     operator = superviseOperator(session).catch((error: unknown) => stop.abort(error));
     await started;

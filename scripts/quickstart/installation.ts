@@ -1,12 +1,13 @@
 /** The cluster-scoped objects of the quickstart. Their label is the only record of what the quickstart created. */
 import { readManifests } from '../../src/cli/commands/plan/input.ts';
 import {
-  checkOperatorHealth,
   defaultOperatorNamespace,
   operatorName,
   operatorPodSelector,
   quickstartLabel,
-} from '../../src/cli/operator-health.ts';
+} from '../../src/cli/openstack-installation.ts';
+import { checkOperatorHealth } from '../../src/cli/operator-health.ts';
+import { openStackOperator } from '../../src/machines/openstack/operator.ts';
 import { buildCrd } from '../../src/codegen/crd.ts';
 import type { KubeClient } from '../../src/kube/client.ts';
 import { sleep } from '../../src/kube/clock.ts';
@@ -91,7 +92,10 @@ export async function requireNoOperator(client: KubeClient, guide: string): Prom
     );
   const { items: leases } = await client.list(Builtin.Lease, { fieldSelector: `metadata.name=${operatorName}` });
   for (const { metadata, spec: { holderIdentity } = {} } of leases)
-    if (holderIdentity && (await checkOperatorHealth(client, clock, metadata.namespace ?? '')).state === 'running')
+    if (
+      holderIdentity &&
+      (await checkOperatorHealth(openStackOperator, client, clock, metadata.namespace ?? '')).state === 'running'
+    )
       throw new Error(
         `An operator is running for this cluster (${sanitizeForTerminal(holderIdentity)}), so this command made no changes. If 'npm run quickstart' started it, press Ctrl+C in that terminal. If it was killed, wait 15 seconds.`,
       );

@@ -64,10 +64,7 @@ export interface CommandDefinition<Flags = never> {
   };
 }
 
-export const allNamespacesOption = new Option(
-  '-A, --all-namespaces',
-  'Include the OpenStack custom resources in all namespaces',
-);
+export const allNamespacesOption = new Option('-A, --all-namespaces', 'Include the custom resources in all namespaces');
 
 export const yesOption = new Option('-y, --yes', 'Do not prompt for confirmation').default(false, 'prompt');
 

@@ -26,7 +26,7 @@ const openersByPlatform: Readonly<Record<string, string>> = { darwin: 'open', wi
 
 /** Opens a private file that redirects to `url`, because all local users can read the command line of a browser. */
 export function openBrowser(url: string): void {
-  const folder = mkdtempSync(join(tmpdir(), 'kubectl-openstack-'));
+  const folder = mkdtempSync(join(tmpdir(), 'web-ui-sign-in-'));
   process.once('exit', () => rmSync(folder, { recursive: true, force: true }));
   const file = join(folder, 'open.html');
   writeFileSync(file, `<!doctype html><meta http-equiv="refresh" content="0; url=${url}">`, { mode: 0o600 });

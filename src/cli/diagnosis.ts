@@ -74,7 +74,7 @@ export function diagnoseResource(
   const blocker = summary.ready === 'True' ? undefined : summary.cause;
   const advice = buildSuggestedAction(kind.operator, withPodCause(rootEntry.summary, pod), {
     container: pod?.container,
-    operator: getOperatorNamespace(cr),
+    operator: getOperatorNamespace(kind.operator, cr),
   });
   const { namespace, name, health, state, activity, workflows, since, available, failures, retryAt } = summary;
   const wasReadyUntil = summary.ready === 'True' ? undefined : findReadyEndTime(rootEntry);

@@ -2,6 +2,7 @@ import type { KubeClient } from '../kube/client.ts';
 import { isApiError } from '../kube/errors.ts';
 import { Builtin } from '../kube/object.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
+import { getOperatorOf } from '../machines/engine/operator-definition.ts';
 import { CommandError, ExitCode } from './command.ts';
 
 /**
@@ -13,21 +14,27 @@ export async function explainEmptyResult(
   kinds: readonly KindDefinition[],
   namespace: string | undefined,
 ): Promise<CommandError> {
+  const { application, installation, root } = getOperatorOf(kinds);
   const countsByNamespace = await countResourcesByNamespace(client, kinds);
   if (countsByNamespace === 'crdsMissing')
     return new CommandError(
       'The CRDs are not installed in this cluster. To install the CRDs and the operator, run: ' +
-        'kubectl apply --server-side -k crds/ && kubectl apply -k config/',
+        [installation.crds ?? [], installation.operator].flat().join(' && '),
     );
   const namespaceList = [...countsByNamespace].map(([name, count]) => `${name} (${count})`).join(', ');
+  const kind = root?.kind ?? kinds[0]?.type.kind ?? '';
   const hint =
     namespaceList === ''
-      ? 'To deploy OpenStack, create an OpenStackControlPlane resource with kubectl apply.'
-      : `These namespaces contain OpenStack resources: ${namespaceList}. Select a namespace with -n NAMESPACE.`;
-  if (namespace === undefined) return new CommandError(`No OpenStack resources found. ${hint}`, ExitCode.incomplete);
+      ? `To deploy ${application}, create ${/^[AEIOU]/.test(kind) ? 'an' : 'a'} ${kind} resource with kubectl apply.`
+      : `These namespaces contain ${application} resources: ${namespaceList}. Select a namespace with -n NAMESPACE.`;
+  if (namespace === undefined)
+    return new CommandError(`No ${application} resources found. ${hint}`, ExitCode.incomplete);
   if (!(await namespaceExists(client, namespace)))
     return new CommandError(`Namespace '${namespace}' does not exist. ${hint}`);
-  return new CommandError(`No OpenStack resources found in namespace '${namespace}'. ${hint}`, ExitCode.incomplete);
+  return new CommandError(
+    `No ${application} resources found in namespace '${namespace}'. ${hint}`,
+    ExitCode.incomplete,
+  );
 }
 
 /**

@@ -63,7 +63,7 @@ function formatHeadline(entries: readonly ResourceEntry[]): string {
   const summaries = entries.map(({ summary }) => summary);
   const known = summaries.filter(({ health }) => health !== 'unknown');
   const [ready, total] = [countReadyResources(known), summaries.length];
-  if (total === 0) return 'No OpenStack resources exist yet.';
+  if (total === 0) return 'No custom resources exist yet.';
   const lastReady = countReadyResources(summaries);
   if (known.length === 0)
     return `The current status of the custom resources is unknown. At the last status update, ${lastReady} of ${total} were Ready.`;

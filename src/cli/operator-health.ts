@@ -3,14 +3,12 @@ import { ignoreApiError, isApiError } from '../kube/errors.ts';
 import { Builtin, type KubeObject, type Lease } from '../kube/object.ts';
 import { sleep, type Clock } from '../kube/clock.ts';
 import type { SuggestedAction } from '../diagnosis/advice.ts';
-import { Annotation, API_GROUP } from '../machines/openstack/operator.ts';
+import type { OperatorDefinition } from '../machines/engine/operator-definition.ts';
 
-/** The name of the operator's Deployment and its Lease. */
-export const operatorName = 'openstack-operator';
-export const operatorPodSelector = `app.kubernetes.io/name=${operatorName}`;
-export const defaultOperatorNamespace = 'openstack-operator';
-/** Marks the objects that `npm run quickstart` created. Its value is the namespace of the cloud. */
-export const quickstartLabel = `${API_GROUP}/quickstart`;
+/** Returns the label selector of the operator's Pods. */
+export const getPodSelector = ({ name }: OperatorDefinition): string => `app.kubernetes.io/name=${name}`;
+/** Returns the label of the objects that `npm run quickstart` created. Its value is the namespace of the cloud. */
+export const getQuickstartLabel = ({ group }: OperatorDefinition): string => `${group}/quickstart`;
 
 /** Whether the operator is running, according to its leader Lease. */
 export type OperatorHealth =
@@ -23,8 +21,8 @@ export type OperatorHealth =
   | { readonly state: 'forbidden' };
 
 /** Returns the namespace of the operator that manages a custom resource. The operator records it in an annotation. */
-export function getOperatorNamespace({ metadata }: KubeObject): string {
-  return metadata.annotations?.[Annotation.operator] ?? defaultOperatorNamespace;
+export function getOperatorNamespace(operator: OperatorDefinition, { metadata }: KubeObject): string {
+  return metadata.annotations?.[operator.annotations.operator] ?? operator.name;
 }
 
 /**
@@ -32,11 +30,12 @@ export function getOperatorNamespace({ metadata }: KubeObject): string {
  * appears expired, the function polls it for four seconds, because the local clock may be wrong.
  */
 export async function checkOperatorHealth(
+  operator: OperatorDefinition,
   client: KubeClient,
   clock: Clock,
   namespace: string,
 ): Promise<OperatorHealth> {
-  const readLease = () => client.get(Builtin.Lease, { namespace, name: operatorName });
+  const readLease = () => client.get(Builtin.Lease, { namespace, name: operator.name });
   try {
     const first = await readLease();
     if (isLeaseFresh(first, clock.now())) return { state: 'running', renewedAt: first.spec?.renewTime ?? '' };
@@ -65,13 +64,17 @@ function isLeaseFresh({ spec = {} }: Lease, now: number): boolean {
  * Returns advice for when the operator does not renew its Lease. The advice depends on the state of the operator's
  * Deployment.
  */
-export async function adviceForMissingLeader(client: KubeClient, namespace: string): Promise<SuggestedAction> {
-  const logsCommand = `kubectl -n ${namespace} logs deployment/${operatorName} --tail=50`;
+export async function adviceForMissingLeader(
+  operator: OperatorDefinition,
+  client: KubeClient,
+  namespace: string,
+): Promise<SuggestedAction> {
+  const logsCommand = `kubectl -n ${namespace} logs deployment/${operator.name} --tail=50`;
   const noLeaderAdvice = {
     description: 'The operator Pods are running, but none holds the leader election Lease. Check their logs.',
     commands: [logsCommand],
   };
-  return (await diagnoseOperatorDeployment(client, namespace)) ?? noLeaderAdvice;
+  return (await diagnoseOperatorDeployment(operator, client, namespace)) ?? noLeaderAdvice;
 }
 
 /**
@@ -79,16 +82,17 @@ export async function adviceForMissingLeader(client: KubeClient, namespace: stri
  * Pod is ready or the user may not read the Deployment.
  */
 export async function diagnoseOperatorDeployment(
+  operator: OperatorDefinition,
   client: KubeClient,
   namespace: string,
 ): Promise<SuggestedAction | undefined> {
   const inspectCommands = [`kubectl -n ${namespace} get deployment,pods`, `kubectl -n ${namespace} describe pods`];
   try {
-    const { spec, status } = await client.get(Builtin.Deployment, { namespace, name: operatorName });
+    const { spec, status } = await client.get(Builtin.Deployment, { namespace, name: operator.name });
     if (spec?.replicas === 0) {
-      const scaleCommand = `kubectl -n ${namespace} scale deployment/${operatorName} --replicas=2`;
+      const scaleCommand = `kubectl -n ${namespace} scale deployment/${operator.name} --replicas=2`;
       return {
-        description: `The operator is not running, because Deployment/${operatorName} is scaled to zero replicas. Scale it up.`,
+        description: `The operator is not running, because Deployment/${operator.name} is scaled to zero replicas. Scale it up.`,
         commands: [scaleCommand],
       };
     }
@@ -102,14 +106,14 @@ export async function diagnoseOperatorDeployment(
   } catch (error) {
     if (isApiError(error, 'NotFound')) {
       const live = await ignoreApiError(client.get(Builtin.Namespace, { name: namespace }), 'NotFound', 'Forbidden');
-      if (live?.metadata.labels?.[quickstartLabel] !== undefined)
+      if (live?.metadata.labels?.[getQuickstartLabel(operator)] !== undefined)
         return {
           description:
             'The operator runs outside this cluster, and only while the quickstart runs. If it has stopped, start it again.',
           commands: ['npm run quickstart'],
         };
-      const description = `Deployment/${operatorName} does not exist in namespace ${namespace}. Install the operator.`;
-      return { description, commands: ['kubectl apply -k config/'] };
+      const description = `Deployment/${operator.name} does not exist in namespace ${namespace}. Install the operator.`;
+      return { description, commands: [operator.installation.operator] };
     }
     if (isApiError(error, 'Forbidden')) return undefined;
     throw error;

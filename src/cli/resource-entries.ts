@@ -6,7 +6,7 @@ import { UsageError } from '../usage-error.ts';
 import { sortSummaries, summarizeResource, type ResourceSummary } from '../diagnosis/summary.ts';
 import { isControlledBy } from '../diagnosis/owned.ts';
 import type { CommandContext } from './command.ts';
-import { listPaginated } from './retained.ts';
+import { listPaginated } from './pagination.ts';
 import { maskIncompatibleStatus } from '../machines/engine/state-version.ts';
 
 /** A custom resource that was read from the cluster, with its kind definition and a summary of its status. */
@@ -65,8 +65,7 @@ export function selectResourceByArgs(
   args: readonly string[],
 ): ResourceEntry {
   const [kindOrName = '', name = ''] = args.length === 1 ? (args[0] ?? '').split('/') : args;
-  if (kindOrName === '' || args.length > 2)
-    throw new UsageError('Specify one custom resource as KIND/NAME, such as keystone/cloud-keystone.');
+  if (kindOrName === '' || args.length > 2) throw new UsageError('Specify one custom resource as KIND/NAME.');
   const isNameOnly = name === '' && !isKindName(kinds, kindOrName);
   const kind = isNameOnly ? undefined : resolveKindName(kinds, kindOrName);
   const candidates = entries.filter((entry) => kind === undefined || entry.kind === kind);

@@ -8,11 +8,11 @@ import { listWithStaleness } from './staleness.ts';
 import { describeIncompatibleState, hasIncompatibleState } from '../machines/engine/state-version.ts';
 
 const resourceHelp =
-  'Kind and name of a custom resource, such as keystone/cloud-keystone. A space can replace the slash. You can omit the kind if the name is unique.';
+  'A custom resource as KIND/NAME. A space can replace the slash. You can omit the kind if the name is unique.';
 export const resourceArgument = new Argument('<resource...>', resourceHelp);
 export const optionalResourceArgument = new Argument(
   '[resource...]',
-  `${resourceHelp} Defaults to all OpenStack custom resources.`,
+  `${resourceHelp} Defaults to all custom resources.`,
 );
 
 /**

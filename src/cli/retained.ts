@@ -1,8 +1,9 @@
-import type { KubeClient, ListOptions } from '../kube/client.ts';
+import type { KubeClient } from '../kube/client.ts';
 import { isApiError } from '../kube/errors.ts';
 import { Builtin, type KubeObject, type ResourceType } from '../kube/object.ts';
 import { Label } from '../machines/engine/annotations.ts';
 import { Annotation, MANAGED_BY } from '../machines/openstack/operator.ts';
+import { listPaginated } from './pagination.ts';
 
 /** The CLI searches these built-in types to find a custom resource's objects. */
 export const managedObjectTypes = [
@@ -29,20 +30,6 @@ export async function listOwnerlessManagedObjects(
   } catch (error) {
     if (isApiError(error, 'Forbidden')) return undefined;
     throw error;
-  }
-}
-
-/** Yields every object of a list and follows the continue tokens. `listOptions.limit` sets the page size. */
-export async function* listPaginated(
-  client: KubeClient,
-  type: ResourceType,
-  listOptions: ListOptions,
-): AsyncGenerator<KubeObject, void> {
-  for (let token: string | undefined, hasMore = true; hasMore;) {
-    const list = await client.list(type, { ...listOptions, ...(token === undefined ? {} : { continue: token }) });
-    yield* list.items;
-    token = list.metadata.continue;
-    hasMore = token !== undefined && token !== '';
   }
 }
 

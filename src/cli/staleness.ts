@@ -1,5 +1,6 @@
 import type { KubeClient } from '../kube/client.ts';
 import { reconcileGracePeriodMs } from '../diagnosis/summary.ts';
+import { getOperatorOf } from '../machines/engine/operator-definition.ts';
 import type { CliEnvironment } from './environment.ts';
 import { listCustomResources, type ResourceEntry } from './resource-entries.ts';
 import { getOperatorNamespace, checkOperatorHealth, adviceForMissingLeader } from './operator-health.ts';
@@ -20,17 +21,20 @@ export async function listWithStaleness(
   readonly warnings: string;
   readonly lastHeartbeat: string | undefined;
 }> {
+  const operator = getOperatorOf(kinds);
   const all = await listCustomResources(client, kinds, namespace, clock.now());
   // Find the operators to check, and skip new resources. A new resource still lacks the annotation that names its
   // operator's namespace.
   const isNew = ({ cr: { metadata } }: ResourceEntry): boolean =>
     clock.now() - Date.parse(metadata.creationTimestamp ?? '') < reconcileGracePeriodMs;
-  const operatorNamespaces = new Set(all.filter((entry) => !isNew(entry)).map(({ cr }) => getOperatorNamespace(cr)));
+  const operatorNamespaces = new Set(
+    all.filter((entry) => !isNew(entry)).map(({ cr }) => getOperatorNamespace(operator, cr)),
+  );
   const healthByNamespace = new Map(
     await Promise.all(
       [...operatorNamespaces].map(
         async (operatorNamespace) =>
-          [operatorNamespace, await checkOperatorHealth(client, clock, operatorNamespace)] as const,
+          [operatorNamespace, await checkOperatorHealth(operator, client, clock, operatorNamespace)] as const,
       ),
     ),
   );
@@ -40,13 +44,13 @@ export async function listWithStaleness(
       if (operatorHealth.state === 'forbidden') return formatLeaseForbiddenWarning(operatorNamespace);
       return formatOperatorDownWarning(
         operatorHealth,
-        await adviceForMissingLeader(client, operatorNamespace),
+        await adviceForMissingLeader(operator, client, operatorNamespace),
         clock.now(),
       );
     }),
   );
   const isOperatorDown = ({ cr }: ResourceEntry): boolean =>
-    ['unresponsive', 'notFound'].includes(healthByNamespace.get(getOperatorNamespace(cr))?.state ?? '');
+    ['unresponsive', 'notFound'].includes(healthByNamespace.get(getOperatorNamespace(operator, cr))?.state ?? '');
   return {
     all: all.map((entry) =>
       isOperatorDown(entry) ? { ...entry, summary: { ...entry.summary, health: 'unknown' } } : entry,

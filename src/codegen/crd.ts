@@ -21,6 +21,7 @@ export function buildCrd(kind: KindDefinition): KubeObject {
       ? {}
       : propertiesOf(toStructuralSchema(toSchema(declaration.status), `${name}.status`, true));
   const rules = declaration.rules ?? [];
+  const defaultSpec = declaration.minimalSpec === undefined ? declaration.spec.safeParse({}).data : undefined;
   return {
     apiVersion: 'apiextensions.k8s.io/v1',
     kind: 'CustomResourceDefinition',
@@ -69,7 +70,7 @@ export function buildCrd(kind: KindDefinition): KubeObject {
                   ...spec,
                   // Set a default for `spec` that includes all nested defaults. The API server runs the CEL rules on a
                   // default before it fills in nested defaults.
-                  ...(declaration.minimalSpec === undefined ? { default: declaration.spec.parse({}) } : {}),
+                  ...(defaultSpec && { default: defaultSpec }),
                   description: `Desired state of the ${type.kind} resource.`,
                   ...validations(rules),
                 },
@@ -78,7 +79,7 @@ export function buildCrd(kind: KindDefinition): KubeObject {
                   ...(kind.plan.scaleTarget === undefined ? {} : scaleStatus),
                 }),
               },
-              ...(declaration.minimalSpec === undefined ? {} : { required: ['spec'] }),
+              ...(defaultSpec === undefined && { required: ['spec'] }),
               'x-kubernetes-validations': [
                 { ...metadataNameRule(declaration.maxNameLength), fieldPath: '.metadata.name' },
                 ...(declaration.objectRules ?? []).map((rule) => ({ ...rule, fieldPath: '.spec' })),

@@ -1,12 +1,4 @@
-import {
-  BackendTLSPolicy,
-  Builtin,
-  Certificate,
-  HTTPRoute,
-  qualifiedResourceName,
-  type ResourceType,
-  PersistentVolume,
-} from '../kube/object.ts';
+import { Builtin, PersistentVolume, qualifiedResourceName, type ResourceType } from '../kube/object.ts';
 import type { ManagedResource } from '../machines/engine/managed-resource.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
 import { getOperatorOf, type OperatorDefinition } from '../machines/engine/operator-definition.ts';
@@ -22,37 +14,15 @@ export interface PolicyRule {
 
 /**
  * Maps each operator action, such as `generate` or `run`, to the RBAC verbs that it needs. `apply` includes `create`,
- * because a server-side apply may create the object.
+ * because a server-side apply may create the object. It includes `delete`, because any object can be optional.
  */
 const apiVerbsByEffect: Readonly<Record<ManagedResource<unknown>['verb'], readonly string[]>> = {
   generate: ['get', 'list', 'watch', 'create', 'patch', 'delete'],
   require: ['get', 'list', 'watch'],
-  apply: ['get', 'list', 'watch', 'create', 'patch'],
+  apply: ['get', 'list', 'watch', 'create', 'patch', 'delete'],
   run: ['get', 'list', 'watch', 'create', 'patch', 'delete'],
   claim: ['get', 'list', 'watch', 'create', 'patch', 'delete'],
 };
-
-/**
- * The operator needs the `delete` permission for these server-side-applied types:
- *
- * - Workloads: to recreate them with a larger volume, and before their data is removed.
- * - PodDisruptionBudgets: when fewer than two Pods remain.
- * - Routes and Services: when the exposure method changes.
- * - Certificates: when the issuer changes.
- */
-const deletable: readonly string[] = [
-  Builtin.Deployment,
-  Builtin.StatefulSet,
-  Builtin.DaemonSet,
-  Builtin.PodDisruptionBudget,
-  Builtin.Service,
-  Builtin.NetworkPolicy,
-  HTTPRoute,
-  BackendTLSPolicy,
-  Builtin.ConfigMap,
-  Certificate,
-  Builtin.Ingress,
-].map(qualifiedResourceName);
 
 const verbOrder = ['get', 'list', 'watch', 'create', 'update', 'patch', 'delete'];
 
@@ -80,8 +50,7 @@ export function buildRbacRules(kinds: readonly KindDefinition[]): RbacRules {
       if (managed.isForeign !== true) nestedPlurals.add(managed.type.plural);
       continue;
     }
-    grant(managed.type, ...apiVerbsByEffect[managed.verb]);
-    if (deletable.includes(qualifiedResourceName(managed.type))) grant(managed.type, 'delete');
+    grant(managed.type, ...(managed.isForeign ? ['get', 'list', 'watch', 'patch'] : apiVerbsByEffect[managed.verb]));
     if (managed.type === Builtin.StatefulSet) grant(Builtin.Pod, 'delete');
     if (managed.verb === 'claim') {
       grant(Builtin.StorageClass, 'list', 'watch');

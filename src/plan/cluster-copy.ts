@@ -35,6 +35,13 @@ export function listManagedTypes(kinds: readonly KindDefinition[]): ResourceType
   return [...new Map(types.map((type) => [type.kind, type])).values()];
 }
 
+/** Returns true for a required type that neither the operator nor the simulated cluster defines. It needs a stub CRD. */
+export function isThirdPartyType(kinds: readonly KindDefinition[], { group, isOptional }: ResourceType): boolean {
+  return (
+    !isOptional && [...kinds.map(({ type }) => type), ...Object.values(Builtin)].every((type) => type.group !== group)
+  );
+}
+
 /**
  * Copies a namespace, the operator's digest key, the Nodes and the StorageClasses.
  *

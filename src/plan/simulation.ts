@@ -20,7 +20,7 @@ import { unknownMetadata } from '../sandbox/schema/custom-resource.ts';
 import type { StoreEvent } from '../sandbox/store/store.ts';
 import { seededRandom } from '../sandbox/test-fixtures.ts';
 import { Assumptions, assumeStorageResult, buildStubCrd } from './assumptions.ts';
-import { listManagedTypes, type ClusterCopy } from './cluster-copy.ts';
+import { isThirdPartyType, listManagedTypes, type ClusterCopy } from './cluster-copy.ts';
 import { PodDurations } from './durations.ts';
 import {
   buildApplyPatch,
@@ -93,7 +93,7 @@ export class Simulation {
     if (!copy.unknownKinds.includes('StorageClass')) api.delete(Builtin.StorageClass, { name: 'standard' });
     api.store.remove(Builtin.Namespace, api.get(Builtin.Namespace, { name: 'default' }));
     const installed = listManagedTypes(kinds).filter(
-      (type) => type.isOptional && !copy.missingKinds.includes(type.kind),
+      (type) => (type.isOptional || isThirdPartyType(kinds, type)) && !copy.missingKinds.includes(type.kind),
     );
     for (const crd of [...kinds.map(crdOf), ...installed.map(buildStubCrd)])
       api.create(Builtin.CustomResourceDefinition, crd);

@@ -19,6 +19,7 @@ import { createPlan } from '../plan/plan.ts';
 import { mountWebUiAndApi, type WebUiExtension } from '../web/web.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
 import { getOperatorOf, type OperatorConfig } from '../machines/engine/operator-definition.ts';
+import { listStubCrds } from './test-cluster.ts';
 
 export interface SandboxOptions {
   readonly kinds: readonly KindDefinition[];
@@ -230,7 +231,8 @@ async function prepareCluster(
     if (world.api.find(Builtin.Namespace, { name }) === undefined)
       await admin.create(Builtin.Namespace, { apiVersion: 'v1', kind: 'Namespace', metadata: { name } });
   }
-  for (const kind of kinds) await admin.create(Builtin.CustomResourceDefinition, buildCrd(kind));
+  for (const crd of [...kinds.map(buildCrd), ...listStubCrds(kinds)])
+    await admin.create(Builtin.CustomResourceDefinition, crd);
   const manifests = resources.map((resource) => resolveManifestType(kinds, namespace, resource));
   faults.forEach((fault) => world.faults.inject(fault));
   return manifests;

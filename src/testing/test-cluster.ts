@@ -8,6 +8,8 @@ import { memoizeByIdentity } from '../kube/memoize.ts';
 import { VirtualClock } from '../kube/virtual-clock.ts';
 import { buildCrd } from '../codegen/crd.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
+import { buildStubCrd } from '../plan/assumptions.ts';
+import { isThirdPartyType, listManagedTypes } from '../plan/cluster-copy.ts';
 import { createOperator, type Operator, type OperatorOptions } from '../runtime/operator.ts';
 import { storageKeyFor } from '../sandbox/api/identity.ts';
 import { cloneJson, deepFreeze } from '../sandbox/json.ts';
@@ -53,7 +55,15 @@ export async function createTestCluster(options: TestClusterOptions): Promise<Te
   const { admin } = cluster;
   await admin.create(Builtin.Namespace, { apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'operator' } });
   for (const kind of kinds) await admin.create(Builtin.CustomResourceDefinition, cachedCrdFor(kind));
+  for (const crd of listStubCrds(kinds)) await admin.create(Builtin.CustomResourceDefinition, crd);
   return cluster;
+}
+
+/** Returns permissive CRDs for the managed types of other projects, such as a ServiceMonitor. */
+export function listStubCrds(kinds: readonly KindDefinition[]): KubeObject[] {
+  return listManagedTypes(kinds)
+    .filter((type) => isThirdPartyType(kinds, type))
+    .map(buildStubCrd);
 }
 
 /** Returns the CRD of a kind. It is frozen, so that all clusters share it and its compiled schema. */

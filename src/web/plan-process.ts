@@ -14,15 +14,15 @@ const heapMiB = { min: 96, max: 1024 };
  * Returns a planner that runs each plan in a child process with a lower CPU priority. The heap of that process is
  * limited to the free memory of the container, so a plan that is too large fails without harming the operator.
  *
- * @param entry The path of `plan-main`.
+ * @param entry The path of a script that calls `servePlanRequest`, and any arguments that it needs.
  */
-export function createProcessPlanner(entry: string, getFreeBytes = getFreeMemory): Planner {
+export function createProcessPlanner(entry: string | readonly string[], getFreeBytes = getFreeMemory): Planner {
   return async (_, request, signal) => {
     const input = JSON.stringify(request);
     const heap = Math.min(heapMiB.max, Math.floor(getFreeBytes() / mebibyte) - overheadMiB);
     const advice = `Raise the memory limit of the operator. ${useThePlugin}`;
     if (heap < heapMiB.min) throw new PlanError(`The operator has too little free memory for a plan. ${advice}`);
-    const args = [`--max-old-space-size=${heap}`, '--max-semi-space-size=4', entry];
+    const args = [`--max-old-space-size=${heap}`, '--max-semi-space-size=4', entry].flat();
     const run = promisify(execFile)(process.execPath, args, { signal, timeout: maxPlanMs, maxBuffer: 8 * mebibyte });
     if (run.child.pid !== undefined) setPriority(run.child.pid, Math.min(19, getPriority() + 5));
     // The exit status reports why the process did not read its input.

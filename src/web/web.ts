@@ -23,6 +23,7 @@ import { renderHtmlDocument, type NavLink, type PageQuery, type WebPage } from '
 import type { Planner } from './preview.ts';
 import { sendTextResponse } from './send.ts';
 import { ResourceChangeStream } from './stream.ts';
+import type { KindDefinition } from '../machines/engine/kind.ts';
 import { getOperatorOf } from '../machines/engine/operator-definition.ts';
 
 type PageRenderer = (authorizer: Authorizer, query: PageQuery, request: Request) => WebPage | Promise<WebPage>;
@@ -59,9 +60,12 @@ export function mountWebUiAndApi(app: Express, options: WebUiOptions): { close: 
   const limiter = new ConcurrencyLimiter();
   const context: WebContext = { view, authenticate, limiter, dryRunFor, logReaderFor, planner, stream };
   const assets = mountAssets(app);
+  const operator = getOperatorOf(view.kinds);
+  const hiddenPaths = listEmptyPages(view.kinds);
   const sendPage = (request: Request, response: Response, page: WebPage, namespaces: string[] = []): Promise<void> => {
     const document = renderHtmlDocument(page, {
-      operator: getOperatorOf(view.kinds),
+      operator,
+      hiddenPaths,
       assets,
       namespaces,
       extension,
@@ -72,9 +76,10 @@ export function mountWebUiAndApi(app: Express, options: WebUiOptions): { close: 
     if (page.reloadAfterSeconds !== undefined) response.set('Refresh', String(page.reloadAfterSeconds));
     return sendTextResponse(request, response.set('Cache-Control', 'no-store'), 'html', document);
   };
-  if (options.requiresSignIn === true) mountSignIn(app, clock, authenticate, sendPage);
+  if (options.requiresSignIn === true) mountSignIn(app, operator, clock, authenticate, sendPage);
   mountHttpApi(app, context);
   const addPage = (path: string, render: PageRenderer): void => {
+    if (hiddenPaths.includes(path)) return;
     app.get(path, async (request: Request, response: Response) => {
       const authorizer = await authenticate(request);
       const page = await limiter.run(authorizer, () => render(authorizer, getQueryParams(request), request));
@@ -95,7 +100,7 @@ export function mountWebUiAndApi(app: Express, options: WebUiOptions): { close: 
   );
   addPage('/activity', (authorizer, query) => renderActivityPage(context, authorizer, query));
   addPage('/backups', (authorizer, query) => renderBackupsPage(context, authorizer, query['namespace']));
-  addPage('/help', () => renderHelpPage());
+  addPage('/help', () => renderHelpPage(operator.command));
   if (extension !== undefined) {
     addPage(extension.link.href, (authorizer) => extension.render(context, authorizer));
     extension.mount(app, context);
@@ -110,6 +115,14 @@ export function mountWebUiAndApi(app: Express, options: WebUiOptions): { close: 
     return sendPage(request, response.status(problem.status), renderErrorPage(problem));
   });
   return { close: () => stream.close() };
+}
+
+/** Returns the paths of the pages that could never have content for these kinds. */
+function listEmptyPages(kinds: readonly KindDefinition[]): string[] {
+  return [
+    ...(kinds.some(({ type }) => type.kind === 'OpenStackBackup') ? [] : ['/backups']),
+    ...(kinds.some(({ plan }) => Object.keys(plan.dependencies ?? {}).length > 0) ? [] : ['/dependencies']),
+  ];
 }
 
 /** Returns the query parameters that have a value. An HTML form also submits its empty fields. */

@@ -73,6 +73,7 @@ export const parts = {
       ['guest/guest'],
       ['guest/tempest'],
       ['services/services'],
+      ['library/redis'],
       ['storage/control-plane'],
       ['tempest/api'],
     ],

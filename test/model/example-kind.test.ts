@@ -38,7 +38,7 @@ describe('the example kind', () => {
   it('and the library need no OpenStack module, and only packages that npm installs for a user', async () => {
     const { metafile } = await build({
       absWorkingDir: join(import.meta.dirname, '../..'),
-      entryPoints: ['examples/guestbook.ts', 'src/index.ts', 'src/testing/index.ts'],
+      entryPoints: ['examples/guestbook.ts', 'examples/redis/main.ts', 'src/index.ts', 'src/testing/index.ts'],
       bundle: true,
       format: 'esm',
       platform: 'node',
@@ -50,7 +50,7 @@ describe('the example kind', () => {
     const modules = Object.keys(metafile.inputs);
     expect(modules).toContain('src/machines/engine/machine/machine.ts');
     expect(modules.filter((path) => /^src\/machines\/(openstack|tls|kinds|index)/.test(path))).toEqual([]);
-    const installed = Object.keys({ ...manifest.dependencies, ...manifest.peerDependencies });
+    const installed = [manifest.name, ...Object.keys({ ...manifest.dependencies, ...manifest.peerDependencies })];
     const packages = Object.values(metafile.outputs).flatMap(({ imports }) => imports.map(({ path }) => path));
     expect(
       packages.filter(
@@ -61,6 +61,14 @@ describe('the example kind', () => {
 
   it.each(globSync('examples/*.ts'))('%s imports the library only through its entry points', (file) => {
     expect(readFileSync(file, 'utf8')).not.toMatch(/from '\.\.\/(?!src\/(testing\/)?index\.ts')/);
+  });
+
+  it('has a Redis operator of at most 300 lines that imports only the package', () => {
+    const source = ['main', 'redis', 'backup']
+      .map((name) => readFileSync(`examples/redis/${name}.ts`, 'utf8'))
+      .join('');
+    expect(source.match(/\n/g)?.length).toBeLessThanOrEqual(300);
+    expect(source).not.toMatch(/from '(?!openstack-operator'|\.\/(redis|backup)\.ts')/);
   });
 
   it('gets a CRD', () => {

@@ -47,7 +47,7 @@ export const historyCommand: CommandDefinition<{ output: 'text' | 'wide' | 'json
       );
       return ExitCode.success;
     }
-    if (selected.length !== 1) throw new UsageError('With --run, specify one custom resource, such as oscp/cloud.');
+    if (selected.length !== 1) throw new UsageError('With --run, specify one custom resource as KIND/NAME.');
     const entry = items.find(({ id }) => String(id) === run);
     if (entry === undefined)
       throw new UsageError(`Run ${run} is not in the history. To list the recorded runs, omit --run.`);

@@ -11,8 +11,9 @@ import { describeObject } from '../../plan/manifests.ts';
 import type { Simulation } from '../../plan/simulation.ts';
 import { UsageError } from '../../usage-error.ts';
 import { CommandError, type CommandContext, type CommandDefinition } from '../command.ts';
-import { defaultOperatorNamespace } from '../operator-health.ts';
-import { filesOption, parseOperatorConfig, readManifests, selectNamespace } from './plan/input.ts';
+import { defaultOperatorNamespace } from '../openstack-installation.ts';
+import { filesOption, readManifests, selectNamespace } from './plan/input.ts';
+import { parseOperatorConfig } from './plan/openstack.ts';
 
 interface Flags {
   readonly filename: readonly string[];

@@ -1,26 +1,26 @@
 import { isControlledBy } from '../../diagnosis/owned.ts';
 import { ExitCode, type CommandDefinition } from '../command.ts';
 import { annotateResource, resourceDisplayName, loadResource, resourceArgument } from '../resources.ts';
-import { Annotation } from '../../machines/openstack/operator.ts';
 import { isPauseRequest } from '../../machines/engine/annotations.ts';
 
 export const pauseCommand: CommandDefinition = {
   name: 'pause',
   summary: 'Pause reconciliation of a custom resource',
   description:
-    'Stop the operator from changing the Deployments, Secrets and other objects that belong to a custom resource. The Pods keep running, and the operator still reports status. Pausing an OpenStackControlPlane does not pause its components, such as the Nova resource.' +
+    'Stop the operator from changing the Deployments, Secrets and other objects that belong to a custom resource. The Pods keep running, and the operator still reports status. The custom resources that it owns are not paused.' +
     '\n\nRequires permission to list and patch the custom resources.',
   arguments: [resourceArgument],
   examples: { 'Pause Nova before you edit its Deployments manually': 'pause -n openstack nova/cloud-nova' },
   async run(context) {
     const { entry, all } = await loadResource(context, 'text');
-    await annotateResource(context, entry, { [Annotation.paused]: 'true' });
+    const { annotations, command } = entry.kind.operator;
+    await annotateResource(context, entry, { [annotations.paused]: 'true' });
     const resourceName = resourceDisplayName(entry);
     context.cli.print(
-      `${resourceName} is now paused. The operator does not change the Kubernetes objects of this custom resource until you run kubectl openstack resume.\n`,
+      `${resourceName} is now paused. The operator does not change the Kubernetes objects of this custom resource until you run ${command} resume.\n`,
     );
     const components = all.filter(
-      ({ cr }) => isControlledBy(cr, entry.cr) && !isPauseRequest(cr.metadata.annotations?.[Annotation.paused]),
+      ({ cr }) => isControlledBy(cr, entry.cr) && !isPauseRequest(cr.metadata.annotations?.[annotations.paused]),
     );
     if (components.length > 0) {
       const names = components.map((component) => `  ${resourceDisplayName(component)}\n`).join('');

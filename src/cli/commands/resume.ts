@@ -1,6 +1,5 @@
 import { ExitCode, type CommandDefinition } from '../command.ts';
 import { annotateResource, resourceDisplayName, loadResource, resourceArgument } from '../resources.ts';
-import { Annotation } from '../../machines/openstack/operator.ts';
 
 export const resumeCommand: CommandDefinition = {
   name: 'resume',
@@ -12,7 +11,7 @@ export const resumeCommand: CommandDefinition = {
   examples: { 'Resume Nova': 'resume -n openstack nova/cloud-nova' },
   async run(context) {
     const { entry } = await loadResource(context, 'text');
-    await annotateResource(context, entry, { [Annotation.paused]: null });
+    await annotateResource(context, entry, { [entry.kind.operator.annotations.paused]: null });
     context.cli.print(`${resourceDisplayName(entry)} resumed.\n`);
     return ExitCode.success;
   },

@@ -16,9 +16,9 @@ import {
 
 export const statusCommand: CommandDefinition<{ output: 'text' | 'wide' | 'json'; watch?: true }> = {
   name: 'status',
-  summary: 'Show the state and health of each OpenStack custom resource',
+  summary: 'Show the state and health of each custom resource',
   description:
-    'Show the state and health of each OpenStack custom resource. Long messages are truncated unless you use -o wide.\n\n' +
+    'Show the state and health of each custom resource. Long messages are truncated unless you use -o wide.\n\n' +
     'Requires permission to list the custom resources.',
   arguments: [optionalResourceArgument],
   options: [

@@ -9,8 +9,9 @@ import { redactSecrets } from '../../runtime/controller/redact-secrets.ts';
 import { version } from '../../version.ts';
 import { listCustomResources } from '../resource-entries.ts';
 import { ExitCode, type CommandContext, type CommandDefinition } from '../command.ts';
-import { listPaginated } from '../retained.ts';
-import { defaultOperatorNamespace, operatorPodSelector, getOperatorNamespace } from '../operator-health.ts';
+import { listPaginated } from '../pagination.ts';
+import { defaultOperatorNamespace, operatorPodSelector } from '../openstack-installation.ts';
+import { getOperatorNamespace } from '../operator-health.ts';
 import { MANAGED_BY } from '../../machines/openstack/operator.ts';
 
 export const supportBundleCommand: CommandDefinition = {
@@ -56,7 +57,7 @@ async function printBundle({ cli, client, namespace = '', kubectlFlags, capture 
   await printKubectl('get', 'nodes', '-o', 'wide');
   const crs = await listCustomResources(client, cli.kinds, namespace);
   for (const operatorNamespace of new Set(
-    crs.length === 0 ? [defaultOperatorNamespace] : crs.map(({ cr }) => getOperatorNamespace(cr)),
+    crs.length === 0 ? [defaultOperatorNamespace] : crs.map(({ kind, cr }) => getOperatorNamespace(kind.operator, cr)),
   )) {
     await printKubectl('get', 'deployments,pods,leases', '-n', operatorNamespace, '-o', 'wide');
     const request = client.list(Builtin.Pod, { namespace: operatorNamespace, labelSelector: operatorPodSelector });

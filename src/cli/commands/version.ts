@@ -2,7 +2,7 @@ import { isApiError } from '../../kube/errors.ts';
 import { Builtin } from '../../kube/object.ts';
 import { version } from '../../version.ts';
 import { ExitCode, type CommandDefinition } from '../command.ts';
-import { defaultOperatorNamespace, operatorName } from '../operator-health.ts';
+import { defaultOperatorNamespace, operatorName } from '../openstack-installation.ts';
 
 export const versionCommand: CommandDefinition = {
   name: 'version',

@@ -33,10 +33,11 @@ export function observeWithImagePolicy(
   const objectName = `${managed.type.kind}/${name}`;
   const createdOrUpdated = live === undefined ? 'created' : 'updated';
   const imageField = describeImageField(kind, scope, image);
+  const hasField = 'image' in kind.declaration.spec.shape;
   const cause =
     kind.operator.explainRejectedImage?.(image) ??
     `its image ${image} is not in the operator's list of allowed images (--allowed-images: ${listAllowedImages(scope.settings)}). ` +
-      `Set ${imageField} to an allowed image, or add the image to the operator's --allowed-images flag`;
+      `${hasField ? `Set ${imageField} to an allowed image, or add` : 'Add'} the image to the operator's --allowed-images flag`;
   const involvedObject = { kind: managed.type.kind, name };
   return withoutAction(observation, {
     health: 'blocked',

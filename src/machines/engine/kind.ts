@@ -29,7 +29,7 @@ export interface CrdDefinition<S extends z.ZodObject, Status extends z.ZodObject
   /** Rules in which `self` is the whole object, so that they can read the status. Errors are reported for `spec`. */
   readonly objectRules?: readonly CelValidationRule[];
   readonly columns?: readonly PrinterColumn[];
-  /** The smallest valid spec. Set it if an empty spec is invalid. */
+  /** The smallest valid spec, for tests. If it is set or an empty spec is invalid, the CRD requires `spec`. */
   readonly minimalSpec?: z.input<S>;
   /** The maximum length of `metadata.name`. Defaults to 32. Lower it if managed resources have long name suffixes. */
   readonly maxNameLength?: number;

@@ -64,6 +64,10 @@ export interface OperatorDeclaration<Annotations> {
   readonly conditionsInMetrics?: readonly string[];
   /** The command of a kubectl plugin with the subcommands `adopt`, `resume` and `why`. Messages recommend it. */
   readonly plugin?: string;
+  /** The commands that messages recommend if the operator is not installed. Defaults to its command `manifests`. */
+  readonly installation?: Installation;
+  /** The kind that deploys all other kinds, its name in a sentence, and a command that creates a sample of it. */
+  readonly root?: { readonly kind: string; readonly noun: string; readonly sampleCommand: string };
   /** What users notice when a workload restarts or a Job runs, by `KIND/ID` of its managed resource. A plan lists it. */
   readonly impacts?: Readonly<Record<string, Impact>>;
   /** Returns the release that an image contains, or undefined if it is unknown. The web UI shows it. */
@@ -72,6 +76,14 @@ export interface OperatorDeclaration<Annotations> {
   readonly explainRejectedImage?: (image: string) => string | undefined;
   /** Explains why a custom resource is paused. Returns undefined if a user paused it. */
   readonly explainPause?: (scope: PauseContext) => PauseCause | undefined;
+}
+
+export interface Installation {
+  /** Installs the CRDs, if `operator` does not. */
+  readonly crds?: string;
+  readonly operator: string;
+  /** How to open the web UI of an operator that runs outside the cluster. */
+  readonly localUiHints?: readonly string[];
 }
 
 export interface Impact {
@@ -117,6 +129,9 @@ export interface CertificateSecret {
 export interface OperatorDefinition<Annotations = object> extends OperatorDeclaration<object> {
   readonly stateVersion: number;
   readonly settings: OperatorConfig;
+  /** The command line tool, which is `plugin` or else the name of the operator. */
+  readonly command: string;
+  readonly installation: Installation;
   readonly annotations: ReturnType<typeof annotationKeys<Annotations>>;
   readonly labels: {
     /** On the Pod of a node agent: the name of its node group. */
@@ -139,6 +154,8 @@ export function defineOperator<Annotations extends object & Record<keyof Annotat
   const { name, group, settings, annotations = {} as Annotations, runbook, secretEncodings } = declaration;
   return {
     stateVersion: 1,
+    command: declaration.plugin ?? name,
+    installation: { operator: `${name} manifests --image IMAGE | kubectl apply --server-side -f -` },
     ...declaration,
     settings: {
       allowedImages: [],

@@ -2,7 +2,7 @@ import type { KindDefinition } from '../../machines/engine/kind.ts';
 import { deletionSteps, stepProgressValues, type StepProgress } from '../../machines/engine/machine/machine-input.ts';
 import { deletionStepBlocker, deletionFaults, explainMissingDeletionFault } from './deletion-faults.ts';
 import type { FaultCapabilities, StepChange, FaultTiming } from './graph.ts';
-import { describeManagedResource, type StepBlocker, type InjectableFault } from './faults.ts';
+import { describeManagedResource, hasPods, type StepBlocker, type InjectableFault } from './faults.ts';
 import { faultsAfterCompletion, faultsBeforeCompletion, listStepFaultTargets, blockerForStep } from './step-faults.ts';
 
 /** All faults that the model tests can inject into a kind, derived from its definition. */
@@ -18,7 +18,8 @@ export interface FaultCatalog extends FaultCapabilities {
  * include all dependencies of `kind`.
  */
 export function buildFaultCatalog(kind: KindDefinition, kinds: readonly KindDefinition[]): FaultCatalog {
-  const steps = listStepFaultTargets(kind, kinds);
+  // An operation never repeats a step, so these faults do not apply to it. See `scenarios.ts`.
+  const steps = kind.plan.operation ? [] : listStepFaultTargets(kind, kinds);
   const blockers = new Map<string, StepBlocker | undefined>([
     ...steps.map((info) => [info.step, blockerForStep(info)] as const),
     ...deletionSteps.map((step) => [step, deletionStepBlocker(kind, step)] as const),
@@ -37,6 +38,7 @@ export function buildFaultCatalog(kind: KindDefinition, kinds: readonly KindDefi
       : explainUnsupported(kind, change, timing);
   return {
     faults,
+    hasPods: hasPods(kind),
     blockerFor: (step) => blockers.get(step),
     initialProgress,
     isPrerequisite: (name) => steps.some(({ step, isPrerequisite }) => step === name && isPrerequisite),

@@ -67,7 +67,12 @@ export function findFirstWorkload(kind: KindDefinition): ManagedResource<unknown
 
 /** Returns true if the managed resource is itself a custom resource of this operator. */
 export function isCustomResource(kind: KindDefinition, resource: ManagedResource<unknown>): boolean {
-  return resource.type.group === kind.operator.group;
+  return resource.type.group === kind.operator.group && resource.isForeign !== true;
+}
+
+/** Returns true if the test can make the kind unhealthy or start a rollout in it. */
+export function hasPods(kind: KindDefinition): boolean {
+  return kind.managedResources.some((resource) => isWorkload(resource) || isCustomResource(kind, resource));
 }
 
 /**

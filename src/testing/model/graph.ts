@@ -61,6 +61,8 @@ export interface ModelPath {
 
 /** Describes how injected faults can change the progress of a step. */
 export interface FaultCapabilities {
+  /** True if the kind has a workload, without which no fault changes its health. */
+  readonly hasPods: boolean;
   /**
    * Returns a step's progress at the start of a test, when a fault blocks the step. Returns `done` if the step cannot
    * be blocked.
@@ -99,6 +101,13 @@ export interface PathModel {
 /** Explores the state machine of `kind` and selects the paths to replay. */
 export function buildPathModel(kind: KindDefinition, capabilities: FaultCapabilities): PathModel {
   const transitions = listTransitions(getCompiledMachine(kind));
+  if (kind.plan.operation !== undefined) {
+    const uncovered = transitions.map((transition) => ({
+      transition,
+      reason: 'no scenario of the operation takes it',
+    }));
+    return { transitions, paths: [], restorePaths: [], uncovered, pathTo: () => undefined };
+  }
   const reachable = findReachableStates(kind, capabilities);
   const edges = reachable.flatMap((origin) => edgesFrom(kind, capabilities, origin));
   const paths = selectCoveringPaths(edges);
@@ -123,6 +132,12 @@ export function buildPathModel(kind: KindDefinition, capabilities: FaultCapabili
       );
     },
   };
+}
+
+/** Returns the path that makes no change. */
+export function emptyPath(kind: KindDefinition, capabilities: FaultCapabilities): ModelPath {
+  const input = initialInput(kind, capabilities);
+  return { start: { state: nextState(kind, undefined, input).state, input }, segments: [] };
 }
 
 export function transitionName(transition: { readonly from: string; readonly to: string }): string {
@@ -297,7 +312,7 @@ function eventsFrom(kind: KindDefinition, capabilities: FaultCapabilities, input
           ...lifecycleChanges(input).map((to) => toEvent(to)),
         ];
       return [
-        ...(allStepsDone
+        ...(allStepsDone && capabilities.hasPods
           ? (['unhealthy', 'changing'] as const).map((value) => toEvent({ field: 'health', value }))
           : []),
         ...stepEvents(kind.stepNames, kind.stepNames.length, (step, progress) => ({

@@ -3,9 +3,10 @@ import type { KindDefinition } from '../../machines/engine/kind.ts';
 import type { ReplayPlan, ReplayResult } from './replay.ts';
 
 /** Returns an ID that depends only on the actions of the plan, such as `Guestbook:1f0c9a42`. */
-export function planId(kind: KindDefinition, { path, preferredFault, specChange }: ReplayPlan): string {
+export function planId(kind: KindDefinition, { path, preferredFault, specChange, scenario }: ReplayPlan): string {
   const changes = path.segments.map(({ change, timing }) => [change, timing]);
-  return `${kind.declaration.kind}:${unkeyedHash(JSON.stringify([changes, preferredFault?.description, specChange]))}`;
+  const actions = scenario?.title ?? [changes, preferredFault?.description, specChange];
+  return `${kind.declaration.kind}:${unkeyedHash(JSON.stringify(actions))}`;
 }
 
 /** Returns the plans and all plans that stop earlier on the same paths, without duplicates. Shorter ones come first. */

@@ -1,4 +1,4 @@
-import { type KubeObject, Builtin, ofType } from '../../kube/object.ts';
+import { type KubeObject, type ResourceType, Builtin, ofType } from '../../kube/object.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
 import { nextState } from '../../machines/engine/machine/next-state.ts';
 import {
@@ -50,7 +50,9 @@ import {
   testResourceName,
   defaultDependenciesOf,
   type ModelKind,
+  type ModelObject,
 } from './specs.ts';
+import type { Scenario } from './scenarios.ts';
 import { isReady } from '../test-cluster.ts';
 
 /** One run of a model test. */
@@ -60,6 +62,8 @@ export interface ReplayPlan {
   readonly preferredFault?: InjectableFault;
   /** A merge patch for the spec. It is applied after the path, while the path's faults are still active. */
   readonly specChange?: object;
+  /** Runs instead of the path, which has no segments. */
+  readonly scenario?: Scenario;
 }
 
 /** Returns true if the objects in the cluster are in an allowed state. */
@@ -82,6 +86,8 @@ export interface ReplaySubject {
   /** Additional spec fields for the custom resource under test. */
   readonly spec: object;
   readonly invariants: Readonly<Record<string, Invariant>>;
+  /** The objects that exist before the custom resource under test. */
+  readonly objects: readonly ModelObject[];
 }
 
 /** The time for which the operator can act on a changed spec before the test removes the faults. */
@@ -98,14 +104,16 @@ export async function replayPath(
   plan: ReplayPlan,
   cluster: ModelCluster,
 ): Promise<ReplayResult> {
-  const { path, preferredFault, specChange } = plan;
+  const { path, preferredFault, specChange, scenario } = plan;
   const replayer = new PathReplayer(subject, cluster, preferredFault);
   let failure: string | undefined;
   try {
-    await replayer.setUp(path);
-    for (const segment of path.segments) await replayer.replaySegment(segment);
-    if (specChange !== undefined) await replayer.changeSpec(specChange);
-    await replayer.removeFaultsAndConverge();
+    if (scenario === undefined) {
+      await replayer.setUp(path);
+      for (const segment of path.segments) await replayer.replaySegment(segment);
+      if (specChange !== undefined) await replayer.changeSpec(specChange);
+      await replayer.removeFaultsAndConverge();
+    } else await replayer.runScenario(scenario);
   } catch (error) {
     failure = error instanceof Error ? error.message : String(error);
   }
@@ -157,8 +165,7 @@ class PathReplayer {
     const { cluster, kind, name } = this.#target;
     const { faultCatalog } = this.#subject;
     this.log.push('the custom resource is created, with a fault that blocks each step');
-    await cluster.startOperator();
-    await this.#createDependencies(kind);
+    await this.#prepareCluster();
     for (const step of kind.stepNames) await this.#blockStep(step);
     const hasDeletionSteps = path.segments.some((segment) => segment.change.field === 'deletion');
     const policy = hasDeletionSteps && hasDeletionPolicy(kind) ? { deletionPolicy: 'Delete' } : {};
@@ -175,6 +182,37 @@ class PathReplayer {
       firstBlocked === undefined ||
       observedState.machineInput.steps[firstBlocked]?.progress === faultCatalog.initialProgress(firstBlocked);
     await this.#waitFor(`settled in ${state}`, () => this.#isSettledIn(state, isBlocked));
+  }
+
+  async runScenario({ run }: Scenario): Promise<void> {
+    const { cluster, kind, name } = this.#target;
+    this.log.push('the operator starts');
+    await this.#prepareCluster();
+    await run({
+      target: this.#target,
+      log: (action) => void this.log.push(action),
+      create: () =>
+        cluster.client.create(kind.type, buildCustomResource(kind, cluster.namespace, name, { ...this.#subject.spec })),
+      runUntil: (predicate) => this.#runUntil(predicate),
+      waitFor: (expectation, predicate) => this.#waitFor(expectation, predicate),
+    });
+  }
+
+  /** Starts the operator, and creates the objects and the dependencies. All custom resources are Ready afterwards. */
+  async #prepareCluster(): Promise<void> {
+    const { cluster, kind } = this.#target;
+    await cluster.startOperator();
+    const types = [...cluster.kinds.map(({ type }) => type), ...Object.values<ResourceType>(Builtin)];
+    for (const object of this.#subject.objects) {
+      const { name } = object.metadata;
+      const type = types.find((each) => each.kind === object.kind);
+      if (type === undefined)
+        throw new Error(`the kind of ${object.kind}/${name} is unknown. Add it to the option kinds`);
+      await cluster.client.apply(type, { ...object, metadata: { ...object.metadata, namespace: cluster.namespace } });
+      if (type.group === kind.operator.group)
+        await this.#waitFor(`found ${object.kind}/${name} Ready`, () => isReady(cluster.get(type, name)));
+    }
+    await this.#createDependencies(kind);
   }
 
   async replaySegment(segment: PathSegment): Promise<void> {
@@ -358,6 +396,7 @@ class PathReplayer {
         metadata: { ...secret.metadata, namespace: cluster.namespace },
       });
     for (const dependency of defaultDependenciesOf(kind, cluster.kinds)) {
+      if (cluster.get(dependency.kind.type, dependency.name) !== undefined) continue;
       await this.#createDependencies(dependency.kind);
       await ignoreNotFound(
         cluster.client.apply(

@@ -2,9 +2,18 @@ import type { KindDefinition } from '../../machines/engine/kind.ts';
 import type { MachineTransition } from '../../machines/engine/machine/machine.ts';
 import { type ModelCluster, openSandboxCluster } from './cluster.ts';
 import { buildFaultCatalog } from './fault-catalog.ts';
-import { transitionName, describeModelTransition, buildPathModel, type ModelPath } from './graph.ts';
+import { transitionName, describeModelTransition, buildPathModel, emptyPath, type ModelPath } from './graph.ts';
 import { replayPath, type ReplayResult, type Invariant, type ReplayPlan } from './replay.ts';
-import { kindOfManagedResource, defaultDependenciesOf, defineReferrerKind, type ModelKind } from './specs.ts';
+import {
+  kindOfManagedResource,
+  defaultDependenciesOf,
+  defineReferrerKind,
+  withFixtures,
+  type ModelKind,
+  type ModelObject,
+} from './specs.ts';
+import { hasPods } from './faults.ts';
+import { listScenarios, type LastingCondition } from './scenarios.ts';
 import { findShortestFailure, formatFailure, planId, withPrefixes } from './plans.ts';
 
 /** The coverage and the failures of one kind's model test. */
@@ -49,8 +58,15 @@ export interface ModelOptions {
    * input change. Use it for kinds with many dependencies.
    */
   readonly transitionsOnly?: boolean;
-  /** Additional spec fields for the custom resource under test. */
+  /** Additional spec fields for the custom resource under test. It must contain the required fields. */
   readonly spec?: object;
+  /**
+   * The manifests that the test applies first, in this order, such as a Secret or a dependency with required fields.
+   * The test waits until each custom resource is Ready. It creates all other dependencies with their default spec.
+   */
+  readonly objects?: readonly ModelObject[];
+  /** Faults that last, by name. The test applies each of `specChanges`, or starts the operation, during each fault. */
+  readonly conditions?: Readonly<Record<string, LastingCondition>>;
   /**
    * Selects the test paths to replay. Defaults to all. The coverage check ignores transitions that occur only on
    * skipped paths.
@@ -58,7 +74,8 @@ export interface ModelOptions {
   readonly sample?: <Path>(paths: readonly Path[]) => readonly Path[];
   /**
    * The transitions that are expected to be unreachable, as `from → to`. Defaults to the transitions between deletion
-   * steps that no path takes, for example because the kind has no clean-up Jobs.
+   * steps that no path takes, for example because the kind has no clean-up Jobs. For a kind without a workload,
+   * it defaults to all transitions that no path takes.
    */
   readonly unreachable?: readonly string[];
   /** Conditions that must always be true, by name. The test checks them while it waits for the result of an action. */
@@ -78,12 +95,14 @@ export interface ModelOptions {
  * Tests a kind's state machine against a cluster. Covers every transition, input change and fault at least once. The
  * test is derived entirely from the kind's definition.
  */
-export async function runModelTest(kind: ModelKind, options: ModelOptions = {}): Promise<ModelReport> {
-  const { kinds = [kind], open = openSandboxCluster, concurrency = 1, transitionsOnly = false, spec = {} } = options;
-  const involved = [...requiredKinds(kind, kinds), defineReferrerKind(kind)];
+export async function runModelTest(definition: ModelKind, options: ModelOptions = {}): Promise<ModelReport> {
+  const { open = openSandboxCluster, concurrency = 1, transitionsOnly = false, spec = {}, objects = [] } = options;
+  const { kind, kinds } = withFixtures(definition, options.kinds ?? [definition], spec, objects);
+  const roots = [...kinds.filter(({ type }) => objects.some((object) => object.kind === type.kind)), kind];
+  const involved = [...new Set(roots.flatMap((root) => requiredKinds(root, kinds))), defineReferrerKind(kind)];
   const faultCatalog = buildFaultCatalog(kind, kinds);
   const model = buildPathModel(kind, faultCatalog);
-  const subject = { kind, faultCatalog, spec, invariants: options.invariants ?? {} };
+  const subject = { kind, faultCatalog, spec, objects, invariants: options.invariants ?? {} };
   const replay = async (plan: ReplayPlan) => await replayPath(subject, plan, await open(involved));
   const pathPlans = model.paths.map((path) => ({ path }));
   const restorePlans = model.restorePaths.map((path) => ({ path }));
@@ -94,7 +113,15 @@ export async function runModelTest(kind: ModelKind, options: ModelOptions = {}):
   const changePlans = withPrefixes(kind, pathPlans)
     .filter(({ path }) => path.segments.every(({ change }) => change.value !== 'deleting'))
     .flatMap((plan) => (options.specChanges ?? []).map((specChange) => ({ ...plan, specChange })));
-  const only = findSelectedPlan(kind, [...pathPlans, ...faultPlans, ...changePlans, ...restorePlans], options);
+  const scenarioPlans = listScenarios(kind, options).map((scenario) => ({
+    path: emptyPath(kind, faultCatalog),
+    scenario,
+  }));
+  const only = findSelectedPlan(
+    kind,
+    [...pathPlans, ...faultPlans, ...changePlans, ...scenarioPlans, ...restorePlans],
+    options,
+  );
   const replays: ReplayResult[] = only === undefined ? [] : [await replay(only)];
   const skipped: ModelPath[] = [];
   const replayAll = async (plans: readonly ReplayPlan[]): Promise<void> => {
@@ -107,6 +134,7 @@ export async function runModelTest(kind: ModelKind, options: ModelOptions = {}):
     await Promise.all(Array.from({ length: concurrency }, runWorker));
   };
   await replayAll(pathPlans);
+  await replayAll(scenarioPlans);
   const covered = transitionsTakenIn(replays);
   const used = new Set(replays.flatMap((item) => item.injectedFaults));
   await replayAll(transitionsOnly ? [] : faultPlans.filter(({ preferredFault }) => !used.has(preferredFault)));
@@ -127,7 +155,7 @@ export async function runModelTest(kind: ModelKind, options: ModelOptions = {}):
   const unreachable =
     options.unreachable ??
     model.transitions
-      .filter(({ from }) => from.startsWith('Deleting.'))
+      .filter(({ from }) => from.startsWith('Deleting.') || !hasPods(kind))
       .map(transitionName)
       .filter((name) => !reachable.has(name));
   const accountedFor = new Set([...taken, ...transitionsOn(skipped), ...unreachable]);
@@ -204,7 +232,9 @@ function transitionsTakenIn(replays: readonly ReplayResult[]): Set<string> {
 
 /** Returns `kind` and every kind that it needs or creates, directly or indirectly. */
 function requiredKinds(kind: KindDefinition, kinds: readonly KindDefinition[]): KindDefinition[] {
-  const nestedKinds = kind.managedResources.flatMap((resource) => kindOfManagedResource(resource, kinds) ?? []);
+  const nestedKinds = kind.managedResources
+    .flatMap((resource) => kindOfManagedResource(resource, kinds) ?? [])
+    .filter((nested) => nested !== kind);
   const dependencies = [
     ...defaultDependenciesOf(kind, kinds).map((dependency) => dependency.kind),
     ...nestedKinds,

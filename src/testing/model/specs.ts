@@ -28,6 +28,40 @@ export function buildCustomResource(kind: ModelKind, namespace: string, name: st
   };
 }
 
+/** A manifest that a model test applies. The test sets the namespace. */
+export interface ModelObject extends KubeObject {
+  readonly spec?: object;
+}
+
+/**
+ * Returns `kind` and `others` with a fixture for each kind that lacks one. The spec of another kind is that of its
+ * first manifest in `objects`, or else the one that its parent gives it.
+ *
+ * @throws Error if the spec of `kind` is invalid.
+ */
+export function withFixtures(
+  kind: ModelKind,
+  others: readonly ModelKind[],
+  spec: object,
+  objects: readonly ModelObject[],
+): { kind: ModelKind; kinds: readonly ModelKind[] } {
+  if (kind.fixture !== undefined) return { kind, kinds: others };
+  const subject = { ...kind, fixture: { spec: mergeSpecs(kind.declaration.minimalSpec ?? {}, spec) } };
+  const cr = buildCustomResource(subject, 'default', testResourceName(kind));
+  const parsed = parseCustomResource(kind, cr);
+  if (typeof parsed === 'string')
+    throw new Error(`The spec of ${cr.kind} is invalid: ${parsed}. Pass a valid one in the option spec`);
+  const children = kind.managedResources.flatMap((resource): ModelObject[] => {
+    const action = kindOfManagedResource(resource, others) && resource.observe(emptyRenderContext(kind, cr)).action;
+    return action?.verb === 'create' ? [action.object] : [];
+  });
+  const withFixture = (other: ModelKind): ModelKind => {
+    const found = [...objects, ...children].find((object) => object.kind === other.type.kind)?.spec;
+    return other.fixture === undefined && found !== undefined ? { ...other, fixture: { spec: found } } : other;
+  };
+  return { kind: subject, kinds: [subject, ...others.filter(({ type }) => type !== kind.type).map(withFixture)] };
+}
+
 /** Returns the custom resources that a kind depends on with its default spec. */
 export function defaultDependenciesOf(
   kind: KindDefinition,
@@ -40,7 +74,7 @@ export function defaultDependenciesOf(
       const dependency = scope.dependency(id);
       const found = kinds.find((candidate) => candidate.declaration.kind === dependency.kind);
       if (found === undefined)
-        throw new Error(`${kind.declaration.kind} uses ${dependency.kind}, which is not registered`);
+        throw new Error(`${kind.declaration.kind} depends on ${dependency.kind}. Add that kind to the option kinds`);
       return { id, kind: found, name: dependency.name };
     });
 }

@@ -51,7 +51,7 @@ export function listStepFaultTargets(kind: KindDefinition, kinds: readonly KindD
   // Returns true if the step waits for this managed resource under the default spec. If a resource is already complete
   // in an empty cluster, it is unnecessary or disabled.
   const isRequired = (resource: ManagedResource<unknown>) =>
-    resource.verb === 'require' || !resource.observe(scope).completed;
+    resource.verb === 'require' || (resource.isForeign !== true && !resource.observe(scope).completed);
   // A rotation workflow orders its own Jobs around the workloads. The workflow tests inject their faults.
   const rotated = (kind.plan.workflows ?? [])
     .filter(({ runType }) => runType === 'Rotation')

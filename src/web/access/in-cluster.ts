@@ -49,7 +49,7 @@ export function mountInClusterWebUi(
   app: Express,
   view: OperatorView,
   client: HttpKubeClient,
-  planEntry: string,
+  planEntry: string | readonly string[],
   createLogReader: LogReaderFactory,
 ): { close: () => void } {
   return mountWebUiAndApi(app, {

@@ -1,5 +1,6 @@
 import { urlencoded, type Express, type NextFunction, type Request, type Response } from 'express';
 import type { Clock } from '../../kube/clock.ts';
+import type { OperatorDefinition } from '../../machines/engine/operator-definition.ts';
 import { HttpProblemError } from '../api/problem.ts';
 import { html } from '../../markup/html.ts';
 import { renderCommands } from '../pages/components.ts';
@@ -14,9 +15,17 @@ type SendPage = (request: Request, response: Response, page: WebPage) => Promise
  * a URL. The browser receives an HttpOnly, SameSite session cookie. The middleware converts that cookie to an
  * Authorization header.
  */
-export function mountSignIn(app: Express, clock: Clock, authenticate: RequestAuthenticator, send: SendPage): void {
+export function mountSignIn(
+  app: Express,
+  { name, command }: OperatorDefinition,
+  clock: Clock,
+  authenticate: RequestAuthenticator,
+  send: SendPage,
+): void {
   // Behind a proxy that terminates TLS, X-Forwarded-Proto makes the cookie Secure. No access decision uses such headers.
   app.set('trust proxy', true);
+  const sessionCookieName = (request: Request): string => getCookieName(name, request);
+  const renderSignInPage = (errorMessage?: string): WebPage => renderSignInForm(command, errorMessage);
   const sessions = new SessionStore(clock);
   app.use((request: Request, response: Response, next: NextFunction) => {
     const token = sessions.getToken(readCookie(request, sessionCookieName(request)));
@@ -85,9 +94,9 @@ async function isUnauthorized(authenticate: RequestAuthenticator, request: Reque
  * Returns the name of the session cookie. The name includes the port, because browsers share cookies across ports.
  * Without the port, two web UIs on one host would overwrite each other's session.
  */
-function sessionCookieName(request: Request): string {
+function getCookieName(operatorName: string, request: Request): string {
   const [, port = ''] = /:([0-9]+)$/.exec(request.get('Host') ?? '') ?? [];
-  return `${request.secure ? '__Host-' : ''}openstack-operator-session${port}`;
+  return `${request.secure ? '__Host-' : ''}${operatorName}-session${port}`;
 }
 
 function readCookie(request: Request, name: string): string | undefined {
@@ -110,7 +119,7 @@ export function requireSameOrigin(request: Request, _response: Response, next: N
   );
 }
 
-function renderSignInPage(errorMessage?: string): WebPage {
+function renderSignInForm(command: string, errorMessage: string | undefined): WebPage {
   const body = html`<div class="card sign-in">
     <h1>Sign in</h1>
     <p class="note">The web UI shows only the resources that your Kubernetes token has permission to list.</p>
@@ -120,7 +129,7 @@ function renderSignInPage(errorMessage?: string): WebPage {
       <p><button class="button primary">Sign in</button></p>
     </form>
     <p class="note">To sign in without pasting a token, run:</p>
-    ${renderCommands(['kubectl openstack ui -n NAMESPACE'])}
+    ${renderCommands([`${command} ui -n NAMESPACE`])}
     <p class="note">To create a token for a ServiceAccount, run:</p>
     ${renderCommands(['kubectl create token SERVICEACCOUNT -n NAMESPACE'])}
   </div>`;

@@ -2,7 +2,7 @@ import * as z from 'zod';
 import type { ApiRoute } from './route.ts';
 
 /** Generates the OpenAPI 3.1 document from the route definitions. */
-export function buildOpenApiDocument(prefix: string, routes: readonly ApiRoute[]): object {
+export function buildOpenApiDocument(title: string, prefix: string, routes: readonly ApiRoute[]): object {
   const paths: Record<string, Record<string, object>> = {};
   for (const { method, path, description, query, body, responseSchema } of routes) {
     const pathParams = [...path.matchAll(/\{(\w+)\}/g)].map(([, name = '']) => name);
@@ -32,7 +32,7 @@ export function buildOpenApiDocument(prefix: string, routes: readonly ApiRoute[]
       },
     };
   }
-  return { openapi: '3.1.0', info: { title: 'openstack-operator', version: 'v1' }, paths };
+  return { openapi: '3.1.0', info: { title, version: 'v1' }, paths };
 }
 
 function isMediaTypes(responseSchema: ApiRoute['responseSchema']): responseSchema is readonly string[] {

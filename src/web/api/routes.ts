@@ -30,6 +30,7 @@ import { sendTextResponse } from '../send.ts';
 import { Plan, PlanError } from '../../plan/schema.ts';
 import { previewChange, PreviewRequest } from '../preview.ts';
 import { ResourceDiagnosis, diagnoseResource } from '../diagnosis.ts';
+import { getOperatorOf } from '../../machines/engine/operator-definition.ts';
 import { buildOpenApiDocument } from './openapi.ts';
 import { HttpProblemError, sendProblemDetails } from './problem.ts';
 import type { ApiRequest, ApiRoute } from './route.ts';
@@ -318,7 +319,7 @@ const prefix = '/api/v1';
 
 /** Mounts the HTTP API. All input is validated, and all errors are returned as RFC 9457 problem details. */
 export function mountHttpApi(app: Express, context: WebContext): void {
-  const document = buildOpenApiDocument(prefix, apiRoutes);
+  const document = buildOpenApiDocument(getOperatorOf(context.view.kinds).name, prefix, apiRoutes);
   app.get(`${prefix}/openapi.json`, (_request, response) => void response.json(document));
   for (const route of apiRoutes) {
     const path = `${prefix}${route.path.replaceAll(/\{(\w+)\}/g, ':$1')}`;

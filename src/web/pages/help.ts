@@ -26,7 +26,7 @@ const shortcuts = {
   '← ↑ → ↓': 'Move between the states of a diagram',
 };
 
-export function renderHelpPage(): WebPage {
+export function renderHelpPage(command: string): WebPage {
   const statuses = healthValues.map(
     (health) =>
       html`<dt>${renderHealthBadge(health)}</dt>
@@ -70,9 +70,9 @@ export function renderHelpPage(): WebPage {
           html`<p>
               The HTTP API provides resource status as JSON, diagrams as SVG and Mermaid, and a stream of changes. See
               the
-              <a href="/api/v1/openapi.json">OpenAPI document</a>. The kubectl plugin shows the same status:
+              <a href="/api/v1/openapi.json">OpenAPI document</a>. This command shows the same status:
             </p>
-            ${renderCommands(['kubectl openstack status -A'])}`,
+            ${renderCommands([`${command} status -A`])}`,
         )}
       </div>
     </div>`;

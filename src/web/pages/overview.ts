@@ -1,4 +1,6 @@
 import type { KubeObject } from '../../kube/object.ts';
+import type { KindDefinition } from '../../machines/engine/kind.ts';
+import { getOperatorOf } from '../../machines/engine/operator-definition.ts';
 import { readStoredStatus } from '../../machines/engine/status/stored-status.ts';
 import type { Authorizer } from '../access/access.ts';
 import { listVisibleSummaries, type WebContext } from '../context.ts';
@@ -8,7 +10,6 @@ import { buildAvailabilitySpans } from '../../diagnosis/history/availability.ts'
 import { html, type Html } from '../../markup/html.ts';
 import { groupIntoIncidents, healthBySeverity, type Incident } from '../../diagnosis/incidents.ts';
 import { formatResourceKey, getResourceIdentity } from '../../diagnosis/keys.ts';
-import { isControlPlaneKind } from '../../diagnosis/owned.ts';
 import { countReadyResources, getStatusMessage, type ResourceSummary } from '../../diagnosis/summary.ts';
 import { collectUniqueWarnings } from '../../diagnosis/warnings.ts';
 import { countOutages, isActiveSince } from '../../diagnosis/history/activity.ts';
@@ -54,15 +55,17 @@ export function renderOverviewPage(
   const page = { title: 'Overview', path: '/', streamQuery: withQuery('', { namespace }) };
   const all = listVisibleSummaries(context, authorizer, { namespace });
   if (all.length === 0 && !view.isSynced()) return { ...page, reloadAfterSeconds: 2, body: renderLoading() };
-  if (all.length === 0) return { ...page, body: renderNoResources(authorizer, namespace) };
+  if (all.length === 0) return { ...page, body: renderNoResources(view.kinds, authorizer, namespace) };
+  const { noun = 'resource' } = getOperatorOf(view.kinds).root ?? {};
+  const title = `${noun.charAt(0).toUpperCase()}${noun.slice(1)}s`;
   const controlPlanes = listControlPlanes(context, all);
   const incidents = listIncidents(all);
   const changes = all.filter(({ health }) => isExpected(health));
   const byStatus = withQuery('/resources', { namespace, sort: 'Status' });
   const activity = listActivity(context, authorizer, namespace);
   const outageCount = countOutages(activity.filter((entry) => isActiveSince(entry, now - 86_400_000)));
-  const body = html`${renderPageHeader(headline(controlPlanes, all, now))}
-  ${renderHealthSummary(controlPlanes, all, incidents, outageCount, namespace)}
+  const body = html`${renderPageHeader(headline(title, controlPlanes, all, now))}
+  ${renderHealthSummary(title, controlPlanes, all, incidents, outageCount, namespace)}
   ${renderSection(
     'Incidents by root cause',
     incidents,
@@ -71,7 +74,7 @@ export function renderOverviewPage(
     (shown) => html`${shown.map((incident, index) => renderIncidentCard(view, authorizer, incident, index === 0))}`,
   )}
   ${renderSection(
-    'Control planes',
+    title,
     controlPlanes,
     maxShown.controlPlanes,
     byStatus,
@@ -137,21 +140,35 @@ function renderLoading(): Html {
     <div class="card">${renderEmptyState('refresh-cw', 'The operator is starting', description)}</div>`;
 }
 
-function renderNoResources({ name }: Authorizer, namespace: string | undefined): Html {
+function renderNoResources(
+  kinds: readonly KindDefinition[],
+  { name }: Authorizer,
+  namespace: string | undefined,
+): Html {
+  const { application, root } = getOperatorOf(kinds);
+  const { plural } = (kinds.find(({ type }) => type.kind === root?.kind) ?? kinds[0]!).type;
+  const flag = `-n ${namespace ?? (root ? application.toLowerCase() : 'NAMESPACE')}`;
+  const [noun, advice, command] = root
+    ? [root.noun, `To create the sample ${root.noun}, run this command in the repository`, root.sampleCommand]
+    : [
+        'resource',
+        `To list the fields, run kubectl explain ${plural}.spec. Then apply a manifest`,
+        'kubectl apply -f FILE',
+      ];
   const scope = namespace === undefined ? '' : ` in namespace ${namespace}`;
   const create = renderEmptyState(
     'cloud',
-    'Deploy your first control plane',
-    `No OpenStack resources were found${scope}. To create the sample control plane, run this command in the repository. This page then updates automatically.`,
-    renderCommands([`kubectl apply -k samples/ -n ${namespace ?? 'openstack'}`]),
+    `Deploy your first ${noun}`,
+    `No ${application} resources were found${scope}. ${advice}. This page then updates automatically.`,
+    renderCommands([`${command} ${flag}`]),
   );
   const check = renderEmptyState(
     'lock',
     'Expected to see resources?',
     `The web UI shows only the resources that ${name} has permission to list. To check that permission, run this command as that user.`,
-    renderCommands([`kubectl auth can-i list openstackcontrolplanes -n ${namespace ?? 'openstack'}`]),
+    renderCommands([`kubectl auth can-i list ${plural} ${flag}`]),
   );
-  return html`${renderPageHeader('No control planes')}
+  return html`${renderPageHeader(`No ${noun}s`)}
     <div class="card">${create}</div>
     ${name !== undefined && html`<div class="card">${check}</div>`}`;
 }
@@ -174,14 +191,15 @@ function renderSection<T>(
   </section>`;
 }
 
-/** Returns the control planes among `all`, with the least healthy first. */
+/** Returns the control planes among `all`, or else the lasting resources without an owner. The least healthy is first. */
 function listControlPlanes({ view }: WebContext, all: readonly ResourceSummary[]): ControlPlane[] {
   const byOwner = Map.groupBy(all, ({ owner, namespace }) => owner && formatResourceKey({ ...owner, namespace }));
+  const { root } = getOperatorOf(view.kinds);
   return view.kinds
-    .filter(isControlPlaneKind)
+    .filter(({ type, plan }) => (root ? type.kind === root.kind : plan.operation === undefined))
     .flatMap((kind) =>
       all
-        .filter((summary) => summary.kind === kind.declaration.kind)
+        .filter((summary) => summary.kind === kind.declaration.kind && summary.owner === undefined)
         .flatMap((summary) => {
           const cr = view.find(kind, summary);
           return cr === undefined ? [] : [{ cr, summary, members: byOwner.get(formatResourceKey(summary)) ?? [] }];
@@ -190,7 +208,12 @@ function listControlPlanes({ view }: WebContext, all: readonly ResourceSummary[]
     .sort((a, b) => healthBySeverity.indexOf(a.summary.health) - healthBySeverity.indexOf(b.summary.health));
 }
 
-function headline(controlPlanes: readonly ControlPlane[], all: readonly ResourceSummary[], now: number): string {
+function headline(
+  title: string,
+  controlPlanes: readonly ControlPlane[],
+  all: readonly ResourceSummary[],
+  now: number,
+): string {
   const [first, second] = controlPlanes;
   if (first === undefined) {
     const ready = countReadyResources(all);
@@ -202,8 +225,8 @@ function headline(controlPlanes: readonly ControlPlane[], all: readonly Resource
     return `${first.summary.namespace}/${first.summary.name} is ${describeAvailability(first, now)}`;
   const available = countAvailable(controlPlanes);
   return available === controlPlanes.length
-    ? 'All control planes are available'
-    : `${available} of ${controlPlanes.length} control planes are available`;
+    ? `All ${title.toLowerCase()} are available`
+    : `${available} of ${controlPlanes.length} ${title.toLowerCase()} are available`;
 }
 
 function countAvailable(controlPlanes: readonly ControlPlane[]): number {
@@ -218,6 +241,7 @@ function describeAvailability({ cr, summary }: ControlPlane, now: number): strin
 }
 
 function renderHealthSummary(
+  title: string,
   controlPlanes: readonly ControlPlane[],
   all: readonly ResourceSummary[],
   incidents: readonly Incident[],
@@ -232,7 +256,7 @@ function renderHealthSummary(
   const affected = incidents.reduce((sum, incident) => sum + 1 + incident.affected.length, 0);
   return html`<div class="stats">
     <div class="card stat">
-      <span class="note">${renderIcon('cloud')} Control planes</span>
+      <span class="note">${renderIcon('cloud')} ${title}</span>
       <span><b>${countAvailable(controlPlanes)}</b> of ${controlPlanes.length} available</span>
     </div>
     <div class="card stat ${incidents.length > 0 ? 'failed' : ''}">

@@ -41,6 +41,8 @@ export interface NavLink {
 interface Shell {
   readonly operator: OperatorDefinition;
   readonly assets: AssetPaths;
+  /** The paths of the pages that this operator does not have. */
+  readonly hiddenPaths: readonly string[];
   /** The namespaces that the user can select in the namespace filter. */
   readonly namespaces: readonly string[];
   readonly query: PageQuery;
@@ -70,7 +72,11 @@ const maxNamespaceOptions = 200;
 export function renderHtmlDocument(page: WebPage, shell: Shell): string {
   const { title, path, streamQuery, body } = page;
   const { operator, assets, theme, extension } = shell;
-  const links = [...navLinks, ...(extension === undefined ? [] : [extension.link]), helpLink];
+  const links = [
+    ...navLinks.filter(({ href }) => !shell.hiddenPaths.includes(href)),
+    ...(extension === undefined ? [] : [extension.link]),
+    helpLink,
+  ];
   const section = links.find(({ href }) => href === path);
   const isSignIn = path === '/sign-in';
   const brand = html`<a class="brand" href="/">${unescapedHtml(logoSvg)}${operator.application} Operator</a>`;

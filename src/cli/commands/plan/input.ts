@@ -2,31 +2,18 @@
 import { readFileSync } from 'node:fs';
 import { Option } from 'commander';
 import { ignoreApiError } from '../../../kube/errors.ts';
-import { operatorConfigFromFlags, parseOperatorFlags } from '../../../flags.ts';
 import type { KubeClient } from '../../../kube/client.ts';
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
-import type { OperatorConfig } from '../../../machines/engine/operator-definition.ts';
-import { Annotation, defaultOperatorConfig, openStackOperator } from '../../../machines/openstack/operator.ts';
+import { getOperatorOf, type OperatorConfig } from '../../../machines/engine/operator-definition.ts';
 import { parseManifests } from '../../../plan/manifests.ts';
 import { readLeaderInfo } from '../../../runtime/leader-info.ts';
 import { UsageError } from '../../../usage-error.ts';
 import { version } from '../../../version.ts';
 import type { CommandContext } from '../../command.ts';
-import { defaultOperatorNamespace, operatorName } from '../../operator-health.ts';
 
 /** Returns an option that can be repeated. Its parsed value is a list of file names. */
 export function filesOption(flags: string, description: string): Option {
   return new Option(flags, description).argParser((file, earlier: string[] | undefined) => [...(earlier ?? []), file]);
-}
-
-export const operatorFlagsOption = new Option(
-  '--operator-flags <flags>',
-  "Flags of the operator, such as '--allow-privileged --allowed-images=example.org/kolla'. Defaults to the flags of the running operator.",
-).argParser(parseOperatorConfig);
-
-/** Parses the value of `--operator-flags`. */
-export function parseOperatorConfig(text: string): OperatorConfig {
-  return operatorConfigFromFlags(parseOperatorFlags(text.split(/\s+/).filter(Boolean)));
 }
 
 /** Reads the objects in the files. The name `-` is standard input. */
@@ -47,10 +34,10 @@ function readFile(file: string): string {
 /** Returns the one namespace of the manifests. As in kubectl, `--namespace` must not contradict them. */
 export function selectNamespace(
   manifests: readonly KubeObject[],
-  { namespace = 'default', hasNamespaceFlag }: Pick<CommandContext, 'namespace' | 'hasNamespaceFlag'>,
+  { cli, namespace = 'default', hasNamespaceFlag }: Pick<CommandContext, 'cli' | 'namespace' | 'hasNamespaceFlag'>,
 ): string {
   const relevant = manifests.filter(
-    ({ apiVersion, kind }) => apiVersion.startsWith(openStackOperator.group) || kind === 'Secret',
+    ({ apiVersion, kind }) => apiVersion.startsWith(getOperatorOf(cli.kinds).group) || kind === 'Secret',
   );
   const names = new Set(relevant.map(({ metadata }) => metadata.namespace ?? namespace));
   if (relevant.length === 0)
@@ -69,26 +56,29 @@ export async function findOperator(
   namespace: string,
   override: OperatorConfig | undefined,
 ): Promise<{ operatorNamespace: string; settings: OperatorConfig; warnings: string[] }> {
+  const operator = getOperatorOf(cli.kinds);
   const lists = await Promise.all(
     cli.kinds.map(({ type }) => ignoreApiError(client.list(type, { namespace, limit: 1 }), 'NotFound', 'Forbidden')),
   );
-  const [recorded] = lists.flatMap((list) => list?.items[0]?.metadata.annotations?.[Annotation.operator] ?? []);
-  const operatorNamespace = recorded ?? (await findLeaseNamespace(client)) ?? defaultOperatorNamespace;
+  const [recorded] = lists.flatMap(
+    (list) => list?.items[0]?.metadata.annotations?.[operator.annotations.operator] ?? [],
+  );
+  const operatorNamespace = recorded ?? (await findLeaseNamespace(client, operator.name)) ?? operator.name;
   const lease = await ignoreApiError(
-    client.get(Builtin.Lease, { namespace: operatorNamespace, name: operatorName }),
+    client.get(Builtin.Lease, { namespace: operatorNamespace, name: operator.name }),
     'NotFound',
     'Forbidden',
   );
-  const leader = readLeaderInfo(openStackOperator, lease);
+  const leader = readLeaderInfo(operator, lease);
   const warning =
     leader === undefined
-      ? `The version of the operator is unknown, because Lease/${operatorName} in the namespace ${operatorNamespace} is unreadable or does not name it. The plan assumes version ${version}${override ? '' : ' with the default flags. To set others, use --operator-flags'}.`
+      ? `The version of the operator is unknown, because Lease/${operator.name} in the namespace ${operatorNamespace} is unreadable or does not name it. The plan assumes version ${version}${override ? '' : ` with the default flags${operator.plugin === undefined ? '' : '. To set others, use --operator-flags'}`}.`
       : `The operator has version ${leader.version}, but this plugin simulates version ${version}. For an exact plan, use the plugin of version ${leader.version}.`;
-  const settings = override ?? { ...defaultOperatorConfig, ...leader?.settings };
+  const settings = override ?? { ...operator.settings, ...leader?.settings };
   return { operatorNamespace, settings, warnings: leader?.version === version ? [] : [warning] };
 }
 
-async function findLeaseNamespace(client: KubeClient): Promise<string | undefined> {
+async function findLeaseNamespace(client: KubeClient, operatorName: string): Promise<string | undefined> {
   const { items = [] } =
     (await ignoreApiError(
       client.list(Builtin.Lease, { fieldSelector: `metadata.name=${operatorName}` }),

@@ -1,20 +1,15 @@
 import { Option } from 'commander';
 import type { KubeClient } from '../../../kube/client.ts';
-import { asWorkload, type KubeObject } from '../../../kube/object.ts';
-import type { OperatorConfig } from '../../../machines/engine/operator-definition.ts';
-import { defaultOperatorConfig } from '../../../machines/openstack/operator.ts';
+import type { KubeObject } from '../../../kube/object.ts';
+import { getOperatorOf, type OperatorConfig } from '../../../machines/engine/operator-definition.ts';
 import { createEmptyCopy, readClusterCopy } from '../../../plan/cluster-copy.ts';
 import { describeObject, type Change } from '../../../plan/manifests.ts';
 import type { Plan } from '../../../plan/schema.ts';
 import { UsageError } from '../../../usage-error.ts';
 import { outputOption, toJson, type CommandDefinition } from '../../command.ts';
 import type { CliEnvironment } from '../../environment.ts';
-import { defaultOperatorNamespace } from '../../operator-health.ts';
-import { checkAdmission } from '../preflight/admission.ts';
-import { checkGateways, checkIngressClasses } from '../preflight/exposure.ts';
-import { runChecks } from '../preflight/result.ts';
 import { formatPlanAsMarkdown, formatPlanAsText } from './format.ts';
-import { filesOption, findOperator, operatorFlagsOption, readManifests, selectNamespace } from './input.ts';
+import { filesOption, findOperator, readManifests, selectNamespace } from './input.ts';
 
 const formats = { text: formatPlanAsText, json: toJson, markdown: formatPlanAsMarkdown };
 const exitCodes: Readonly<Record<Plan['result'], number>> = { NoChange: 0, Change: 1, Disruptive: 2, Held: 4 };
@@ -33,7 +28,19 @@ interface Flags {
 /** The simulation is loaded on demand, so that it does not delay the start of other commands. */
 const loadPlanner = () => import('../../../plan/plan.ts');
 
-export const planCommand: CommandDefinition<Flags> = {
+/** The parts of the command that depend on the operator. */
+interface PlanExtensions {
+  /** The option `--operator-flags`. Its parsed value is an `OperatorConfig`. */
+  readonly operatorFlagsOption?: Option;
+  /** Checks the objects of the simulation against the real cluster. */
+  readonly verify?: (
+    client: KubeClient,
+    namespace: string,
+    objects: readonly KubeObject[],
+  ) => Promise<Pick<Plan, 'holds' | 'warnings'>>;
+}
+
+export const createPlanCommand = ({ operatorFlagsOption, verify }: PlanExtensions = {}): CommandDefinition<Flags> => ({
   name: 'plan',
   summary: 'Show what applying a manifest would do',
   description:
@@ -56,7 +63,7 @@ export const planCommand: CommandDefinition<Flags> = {
       new Option('--field-manager <name>', 'Field manager of the server-side apply. Defaults to kubectl.'),
       new Option('--force-conflicts', 'Let the server-side apply change fields that other field managers own'),
     ].map((option) => option.conflicts(['from', 'delete'])),
-    operatorFlagsOption,
+    ...(operatorFlagsOption ? [operatorFlagsOption] : []),
     outputOption(...Object.keys(formats)),
   ],
   examples: {
@@ -69,13 +76,14 @@ export const planCommand: CommandDefinition<Flags> = {
     isRequested: ({ from }) => from !== undefined,
     async run(context, flags) {
       const { cli } = context;
+      const operator = getOperatorOf(cli.kinds);
       const [baseline, manifests] = [readManifests(flags.from ?? []), readManifests(flags.filename)];
       const kept = new Set(manifests.map(describeObject));
       const removed = flags.delete ? [] : baseline.filter((object) => !kept.has(describeObject(object)));
       const copy = createEmptyCopy({
         namespace: selectNamespace([...baseline, ...manifests], context),
-        operatorNamespace: defaultOperatorNamespace,
-        settings: flags.operatorFlags ?? { ...defaultOperatorConfig, allowPrivileged: true },
+        operatorNamespace: operator.name,
+        settings: flags.operatorFlags ?? { ...operator.settings, allowPrivileged: true },
         // A fixed time gives the same plan in every run. Schedules are unlikely to be due soon after this one.
         time: Date.UTC(2026, 0, 6, 14, 1),
       });
@@ -99,12 +107,12 @@ export const planCommand: CommandDefinition<Flags> = {
       copy,
       changes: toChanges(manifests, flags.delete),
       target: { client, serverSide: serverSide && { fieldManager, force } },
-      verify: (objects: readonly KubeObject[]) => verify(client, namespace, objects),
+      ...(verify && { verify: (objects: readonly KubeObject[]) => verify(client, namespace, objects) }),
     };
     const plan = await (await loadPlanner()).createPlan(cli.kinds, request);
     return report(cli, { ...plan, warnings: [...warnings, ...plan.warnings] }, flags);
   },
-};
+});
 
 function toChanges(objects: readonly KubeObject[], isDeletion = false): Change[] {
   return objects.map((object) => ({ verb: isDeletion ? 'delete' : 'apply', object }));
@@ -113,22 +121,4 @@ function toChanges(objects: readonly KubeObject[], isDeletion = false): Change[]
 function report(cli: CliEnvironment, plan: Plan, { output }: Flags): number {
   cli.print(formats[output](plan));
   return exitCodes[plan.result];
-}
-
-/** Runs the preflight checks of what the simulation can only assume. A check that lacks a permission is skipped. */
-async function verify(client: KubeClient, namespace: string, objects: readonly KubeObject[]) {
-  const results = await runChecks({
-    ...(objects.some(asWorkload) && { Admission: () => checkAdmission(client, namespace, objects) }),
-    Gateway: () => checkGateways(client, namespace, objects),
-    IngressClass: () => checkIngressClasses(client, objects),
-  });
-  const { holds, warnings }: Pick<Plan, 'holds' | 'warnings'> = { holds: [], warnings: [] };
-  const resource = `Namespace/${namespace}`;
-  for (const result of results) {
-    if (result.status === 'passed' || result.status === 'unknown') continue;
-    const message = `${result.message} ${result.remedy}`;
-    if (result.status === 'warning') warnings.push(message);
-    else holds.push({ resource, object: resource, reason: `${result.check}CheckFailed`, message });
-  }
-  return { holds, warnings };
 }

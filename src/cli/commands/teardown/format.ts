@@ -66,11 +66,11 @@ function formatDatabaseLossWarning(entries: readonly ResourceEntry[]): string {
 }
 
 /** Explains why a resource still exists after the timeout. */
-export function formatBlockedDeletion({ summary, cr }: ResourceEntry): string {
+export function formatBlockedDeletion({ kind, summary, cr }: ResourceEntry): string {
   const { finalizers = [], deletionTimestamp } = cr.metadata;
   const foreignFinalizers = finalizers.filter((name) => name !== FINALIZER);
   const finalizerName = foreignFinalizers.join(', ');
-  const operatorNamespace = getOperatorNamespace(cr);
+  const operatorNamespace = getOperatorNamespace(kind.operator, cr);
   const isDeletionObserved = summary.state.startsWith('Deleting');
   const reason =
     deletionTimestamp === undefined

@@ -43,6 +43,7 @@ export async function requestUpstream(
 export async function startSignInProxy(
   upstream: Upstream,
   requestedPort: number,
+  command: string,
 ): Promise<{ signInUrl: string; close: () => void }> {
   const server = createServer().listen(requestedPort, '127.0.0.1');
   await once(server, 'listening').catch(({ code }: NodeJS.ErrnoException) => {
@@ -51,7 +52,7 @@ export async function startSignInProxy(
   const { port } = server.address() as AddressInfo;
   const signInPath = `/open/${randomBytes(16).toString('hex')}`;
   // Browsers share cookies between the ports of a host.
-  const session = `kubectl-openstack-${port}=${randomBytes(32).toString('hex')}`;
+  const session = `web-ui-proxy-${port}=${randomBytes(32).toString('hex')}`;
   let isLinkUsed = false;
   server.on('request', (request, response) => {
     const { url = '', headers } = request;
@@ -67,8 +68,8 @@ export async function startSignInProxy(
         .setHeader('Refresh', '0; url=/');
       return sendText(response, 200, 'Signing in');
     }
-    if (!hasSession) return sendText(response, 401, "This browser is not signed in. Run 'kubectl openstack ui' again.");
-    headers.cookie = cookies.filter((cookie) => !cookie.startsWith('kubectl-openstack-')).join('; ');
+    if (!hasSession) return sendText(response, 401, `This browser is not signed in. Run '${command} ui' again.`);
+    headers.cookie = cookies.filter((cookie) => !cookie.startsWith('web-ui-proxy-')).join('; ');
     forward(upstream, request, response).catch(({ message }: Error) => {
       if (response.headersSent) response.destroy();
       else sendText(response, 502, `The operator is unreachable. Reload the page to try again.\n${message}`);

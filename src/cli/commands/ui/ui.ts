@@ -3,16 +3,17 @@ import { createConnection } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { InvalidArgumentError, Option } from 'commander';
 import { Builtin } from '../../../kube/object.ts';
+import { getOperatorOf } from '../../../machines/engine/operator-definition.ts';
 import { isPodReady } from '../../../machines/resources/pods/pods.ts';
 import { CommandError, ExitCode, yesOption, type CommandContext, type CommandDefinition } from '../../command.ts';
-import { defaultOperatorNamespace, diagnoseOperatorDeployment, operatorPodSelector } from '../../operator-health.ts';
+import { diagnoseOperatorDeployment, getPodSelector } from '../../operator-health.ts';
 import { requestUpstream, startSignInProxy, type Upstream } from './proxy.ts';
 import { selectIdentity, viewerAccount, type SignInFlags } from './token.ts';
 
 interface Flags extends SignInFlags {
   readonly port: number;
   readonly browser: boolean;
-  readonly operatorNamespace: string;
+  readonly operatorNamespace?: string;
   readonly operatorPort?: number;
 }
 
@@ -35,7 +36,7 @@ export const uiCommand: CommandDefinition<Flags> = {
       'Sign in as yourself, which sends the token of your kubeconfig to the operator',
     ).conflicts('serviceAccount'),
     // This namespace receives the user's token, so it must not come from an annotation that other users can write.
-    new Option('--operator-namespace <name>', 'Namespace of the operator').default(defaultOperatorNamespace),
+    new Option('--operator-namespace <name>', 'Namespace of the operator. Defaults to the name of the operator.'),
     new Option('--operator-port <number>', 'Web UI port of an operator that runs on this computer instead of in a Pod')
       .argParser(parsePort)
       .conflicts('operatorNamespace'),
@@ -44,14 +45,14 @@ export const uiCommand: CommandDefinition<Flags> = {
   examples: { 'Open the web UI': 'ui -n openstack' },
   async run(context, flags) {
     const { cli, client } = context;
-    const { operatorNamespace, operatorPort } = flags;
+    const operator = getOperatorOf(cli.kinds);
+    const { operatorNamespace = operator.name, operatorPort } = flags;
     const problem =
-      operatorPort === undefined ? await diagnoseOperatorDeployment(client, operatorNamespace) : undefined;
+      operatorPort === undefined ? await diagnoseOperatorDeployment(operator, client, operatorNamespace) : undefined;
     if (problem !== undefined) {
       const hints = [
         'If the operator runs in another namespace, use --operator-namespace.',
-        "With 'npm run quickstart', use the --operator-port value that it printed.",
-        "If you are trying the operator locally with 'npm start', you do not need to forward a port. Open the web UI at the URL that 'npm start' printed.",
+        ...(operator.installation.localUiHints ?? []),
       ];
       throw new CommandError(
         [problem.description, ...problem.commands.map((line) => `  ${line}`), ...hints].join('\n'),
@@ -62,7 +63,7 @@ export const uiCommand: CommandDefinition<Flags> = {
       operatorPort === undefined ? connectToOperator(context, operatorNamespace) : connectToLocalOperator(operatorPort);
     const upstream = { getToken, connect };
     await checkSignIn(upstream);
-    const { signInUrl, close } = await startSignInProxy(upstream, flags.port);
+    const { signInUrl, close } = await startSignInProxy(upstream, flags.port, operator.command);
     try {
       const interrupted = once(cli.trapSignals(), 'abort');
       cli.print(
@@ -79,7 +80,10 @@ export const uiCommand: CommandDefinition<Flags> = {
 
 /** Selects the Pod for each connection, so that the session survives a restart of the operator. */
 async function connectToOperator({ cli, client }: CommandContext, namespace: string): Promise<Duplex> {
-  const { items } = await client.list(Builtin.Pod, { namespace, labelSelector: operatorPodSelector });
+  const { items } = await client.list(Builtin.Pod, {
+    namespace,
+    labelSelector: getPodSelector(getOperatorOf(cli.kinds)),
+  });
   const pod = items.find(isPodReady);
   if (pod === undefined) throw new CommandError(`No operator Pod is ready in namespace ${namespace}.`);
   return cli.connectToPod({ namespace, pod: pod.metadata.name }, uiPort);

@@ -55,13 +55,11 @@ export function jobPodMetadata(spec: PodScheduling, own: PodMetadata): PodMetada
   });
 }
 
-/**
- * A container from a Kolla image that runs an explicit command as a non-root user, bypassing the image's entry point.
- */
+/** A container that runs an explicit command as a non-root user, bypassing the image's entry point. */
 export interface ContainerOptions {
   readonly name: string;
   readonly image: string;
-  /** The UID that Kolla assigns to the service. It is also used as the GID. */
+  /** The UID of the process. It is also used as the GID. */
   readonly user: number;
   readonly command: readonly string[];
   /** Shell source that runs before the command, in the process that the command replaces. */
@@ -132,6 +130,8 @@ export type ContainerMount =
   | { readonly path: string; readonly secret: string }
   /** One key of a Secret as a single file, so that the other files in the directory stay visible. */
   | { readonly path: string; readonly secret: string; readonly file: string }
+  /** A whole ConfigMap as a directory. */
+  | { readonly path: string; readonly configMap: string }
   /** A PersistentVolumeClaim that the operator manages. */
   | { readonly path: string; readonly claim: string }
   /** A volume that is declared elsewhere, such as a claim template. */
@@ -352,6 +352,10 @@ function declareVolumes(
     if ('claim' in mount) {
       const name = declare('claim', mount.claim, index, { persistentVolumeClaim: { claimName: mount.claim } });
       return { name, mountPath: mount.path };
+    }
+    if ('configMap' in mount) {
+      const name = declare('config', mount.configMap, index, { configMap: { name: mount.configMap } });
+      return { name, mountPath: mount.path, readOnly: true };
     }
     if ('empty' in mount)
       return {

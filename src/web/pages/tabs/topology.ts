@@ -31,7 +31,7 @@ export function renderTopologyTab({
     }));
   if (nodes.length === 0)
     return html`<div class="card">
-      ${renderEmptyState('network', 'No services to show', 'The control plane has not created any services yet, or you do not have permission to list them.')}
+      ${renderEmptyState('network', 'No services to show', 'This resource has not created any services yet, or you do not have permission to list them.')}
     </div>`;
   // A service that does not exist yet has no spec to read dependencies from. Use the dependencies that its kind
   // declares instead.

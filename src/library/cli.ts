@@ -1,0 +1,117 @@
+/** The command line of an operator that is built with the library. */
+import { Option, type Command } from 'commander';
+import { stringify } from 'yaml';
+import type { CommandDefinition } from '../cli/command.ts';
+import { graphCommand } from '../cli/commands/graph.ts';
+import { historyCommand } from '../cli/commands/history.ts';
+import { pauseCommand } from '../cli/commands/pause.ts';
+import { createPlanCommand } from '../cli/commands/plan/plan.ts';
+import { resumeCommand } from '../cli/commands/resume.ts';
+import { retryCommand } from '../cli/commands/retry.ts';
+import { statusCommand } from '../cli/commands/status.ts';
+import { traceCommand } from '../cli/commands/trace.ts';
+import { uiCommand } from '../cli/commands/ui/ui.ts';
+import { whyCommand } from '../cli/commands/why.ts';
+import type { CliEnvironment } from '../cli/environment.ts';
+import { runInProcess } from '../cli/process.ts';
+import { runProgram, type GlobalFlags, type Program } from '../cli/program.ts';
+import { buildManifests } from '../codegen/manifests.ts';
+import { integerParser, parseImageList } from '../flag-parsers.ts';
+import type { KindDefinition } from '../machines/engine/kind.ts';
+import { getOperatorOf } from '../machines/engine/operator-definition.ts';
+import { createLogReader } from '../runtime/client/pod-log.ts';
+import { runOperator, type WebUiOptions } from '../runtime/main.ts';
+
+/** The web UI computes each plan in a child process, which runs the same script with this command. */
+const planServerCommand = 'serve-plan';
+
+/**
+ * Runs the command that the arguments of this process name: `run` starts the operator, `manifests` prints its
+ * installation, and the others inspect its resources. Prints errors instead of throwing them.
+ *
+ * @returns The exit code of the process.
+ */
+export function runCli({ kinds }: { readonly kinds: readonly KindDefinition[] }): Promise<number> {
+  const userAgent = `${getOperatorOf(kinds).name}-cli`;
+  return runInProcess(kinds, userAgent, (cli) => runProgram(createProgram(kinds), process.argv.slice(2), cli));
+}
+
+export function createProgram(kinds: readonly KindDefinition[]): Program {
+  const { command, application } = getOperatorOf(kinds);
+  // The examples name OpenStack resources.
+  const withoutExamples = (...commands: CommandDefinition[]) => commands.map((each) => ({ ...each, examples: {} }));
+  return {
+    name: command,
+    description: `Run the ${application} operator, and inspect its custom resources.`,
+    commandGroups: {
+      'Inspect and troubleshoot:': withoutExamples(
+        statusCommand,
+        whyCommand,
+        traceCommand,
+        historyCommand,
+        graphCommand,
+        uiCommand,
+      ),
+      'Operate:': withoutExamples(createPlanCommand(), retryCommand, pauseCommand, resumeCommand),
+    },
+    extend: addOperatorCommands,
+  };
+}
+
+interface RunFlags extends GlobalFlags {
+  readonly imagePrefix: string;
+  readonly allowedImages?: string[];
+  readonly httpHost: string;
+  readonly httpPort: number;
+  readonly webPort: number;
+}
+
+function addOperatorCommands(
+  root: Command,
+  { kinds, print }: CliEnvironment,
+  setExitCode: (code: number) => void,
+): void {
+  const { settings } = getOperatorOf(kinds);
+  const port = (flags: string, description: string, value: number) =>
+    new Option(flags, description).argParser(integerParser(0)).default(value);
+  root.commandsGroup('Install:');
+  root
+    .command('manifests')
+    .summary('Print the manifests that install the operator')
+    .description('Print the CRDs, the RBAC objects and the Deployment. With --namespace, the operator runs there.')
+    .option('--image <image>', 'Image whose entry point is this program. Without it, the Deployment is omitted.')
+    .action((_, command: Command) => {
+      const objects = buildManifests(kinds, command.optsWithGlobals());
+      print(objects.map((object) => stringify(object, { aliasDuplicateObjects: false, version: '1.1' })).join('---\n'));
+    });
+  root
+    .command('run')
+    .summary('Run the operator')
+    .description('Run the operator until SIGTERM. It manages all namespaces, unless you set --namespace.')
+    .option('--image-prefix <prefix>', 'Registry and repository path of the default images', settings.imagePrefix)
+    .option('--allowed-images <list>', 'Comma-separated images or image prefixes that may also run', parseImageList)
+    .option('--http-host <address>', 'Listen address for /healthz, /readyz and /metrics', '127.0.0.1')
+    .addOption(port('--http-port <port>', 'Port for /healthz, /readyz and /metrics', 8080))
+    .addOption(port('--web-port <port>', 'Loopback port of the web UI. 0 disables the web UI.', 8081))
+    .action(async (_, command: Command) => {
+      const { imagePrefix, allowedImages = [], webPort, ...options } = command.optsWithGlobals<RunFlags>();
+      const planEntry = [process.argv[1] ?? '', planServerCommand];
+      const webUi: WebUiOptions = {
+        address: { host: '127.0.0.1', port: webPort },
+        mount: async (...args) =>
+          (await import('../web/access/in-cluster.ts')).mountInClusterWebUi(...args, planEntry, createLogReader),
+      };
+      const overrides = { imagePrefix, allowedImages: [...settings.allowedImages, ...allowedImages] };
+      setExitCode(
+        await runOperator({
+          ...options,
+          kinds,
+          settings: { ...settings, ...overrides },
+          ...(webPort > 0 && { webUi }),
+        }),
+      );
+    });
+  root
+    .command(planServerCommand, { hidden: true })
+    .action(async () => (await import('../plan/plan-server.ts')).servePlanRequest(kinds));
+}

@@ -1,0 +1,168 @@
+import { describe, expect, it, onTestFinished } from 'vitest';
+import {
+  Builtin,
+  childResource,
+  daemonSetResource,
+  defineKind,
+  defineOperator,
+  defineWorkflow,
+  deploymentResource,
+  hasOutdatedImage,
+  objectResource,
+  restrictedPodSpec,
+  task,
+  z,
+  type KindDefinition,
+  type ManagedResource,
+  type RenderContext,
+  type ResourceType,
+} from '../index.ts';
+import { assertModel, conditionOf, createTestCluster, isReady, runModelTest } from '../testing/index.ts';
+
+const settings = { imagePrefix: 'example.com' };
+const operator = defineOperator({ name: 'shop-operator', application: 'Shop', group: 'example.com', version: 'v1', settings });
+const spec = z.strictObject({ tag: z.string().max(8) });
+type Spec = z.output<typeof spec>;
+type Scope = RenderContext<Spec>;
+type Plan = Parameters<typeof defineKind<typeof spec, string>>[1];
+
+const declare = (kind: string, resources: ManagedResource<Spec>[], plan: Partial<Plan> = {}, dependsOn: string[] = []) =>
+  defineKind<typeof spec, string>(
+    { operator, kind, plural: `${kind.toLowerCase()}s`, description: 'A test kind.', spec },
+    { version: 1, steps: { Deployed: { description: 'The objects exist.', dependsOn, resources } }, ...plan },
+  );
+
+const image = ({ cr }: Scope) => `example.com/app:${cr.spec.tag}`;
+const pod = (scope: Scope) => restrictedPodSpec(scope, { name: 'app', image: image(scope), user: 1, command: ['app'], mounts: [] });
+const server = (id: string) => deploymentResource<Spec>({ id, replicas: () => 1, image, pod });
+const config = objectResource({ id: 'config', type: Builtin.ConfigMap, desired: ({ cr }: Scope) => ({ data: { tag: cr.spec.tag } }) });
+const database = declare('Database', [server('server')]);
+const ref = (name: string) => ({ namespace: 'default', name });
+
+/** Creates the resource `a` of the first kind. */
+async function deploy(...kinds: [KindDefinition, ...KindDefinition[]]) {
+  const cluster = await createTestCluster({ kinds });
+  const running = await cluster.start();
+  onTestFinished(() => (running.kill(), cluster.world.stop()));
+  const setTag = (tag: string) => cluster.apply(kinds[0].type.kind, 'a', { tag });
+  await setTag('1');
+  const cr = () => cluster.cr(kinds[0].type.kind, 'a');
+  const until = async (predicate = () => isReady(cr())) =>
+    expect(await cluster.clock.advanceUntil(predicate, 600_000), cr()?.status?.waitingFor).toBe(true);
+  return { ...cluster, cr, until, setTag };
+}
+
+describe('objectResource', () => {
+  it('reverts a change of its fields', async () => {
+    const { admin, get, until } = await deploy(declare('Shop', [config]));
+    await until();
+    await admin.mergePatch(Builtin.ConfigMap, ref('a-config'), { data: { tag: 'changed' } });
+    await until(() => get(Builtin.ConfigMap, 'a-config')?.data?.['tag'] === '1');
+  });
+
+  it('waits for the health of an object of another project', async () => {
+    const type: ResourceType = { group: 'other.org', version: 'v1', kind: 'Topic', plural: 'topics', namespaced: true };
+    const topic = objectResource<Spec>({
+      id: 'topic',
+      type,
+      desired: () => ({ spec: { partitions: 3 } }),
+      metadata: () => ({ labels: { team: 'a' } }),
+      observe: ({ status }) => ({ health: status ? 'ready' : 'progressing', reason: 'Creating', message: 'The topic' }),
+    });
+    const { admin, get, cr, until } = await deploy(declare('Shop', [topic]));
+    await until(() => conditionOf(cr(), 'Deployed')?.reason === 'Creating');
+    expect([isReady(cr()), get(type, 'a-topic')?.metadata.labels?.['team']]).toEqual([false, 'a']);
+    await admin.replace(type, { ...get(type, 'a-topic')!, status: { id: 1 } }, { subresource: 'status' });
+    await until();
+  });
+
+  it.each<ResourceType>([Builtin.Secret, Builtin.Job, Builtin.Namespace])('rejects a $kind', (type) => {
+    expect(() => objectResource({ id: 'x', type, desired: () => ({}) })).toThrow(type.kind);
+  });
+});
+
+it('a DaemonSet follows the spec', async () => {
+  const { get, until, setTag } = await deploy(declare('Shop', [daemonSetResource({ id: 'agent', image, pod })]));
+  await until();
+  await setTag('2');
+  await until(() => get(Builtin.DaemonSet, 'a-agent')?.status?.observedGeneration === 2);
+  await until();
+});
+
+it('a task waits for an object of a user, and patches it', async () => {
+  const mark = task({
+    id: 'mark',
+    type: Builtin.ConfigMap,
+    name: () => 'mine',
+    done: 'The ConfigMap is marked',
+    next: (live, _: Scope) => (live?.data?.['mark'] ? undefined : { patch: { data: { mark: 'x' } }, why: 'marking it' }),
+  });
+  const { admin, get, cr, until } = await deploy(declare('Shop', [mark]));
+  await until(() => cr()?.status?.cause?.name === 'mine');
+  await admin.create(Builtin.ConfigMap, { apiVersion: 'v1', kind: 'ConfigMap', metadata: ref('mine'), data: { a: 'b' } });
+  await until();
+  expect(get(Builtin.ConfigMap, 'mine')?.data).toEqual({ a: 'b', mark: 'x' });
+});
+
+it('a workflow changes a resource only in the state that runs it', async () => {
+  const [first, second] = [server('first'), server('second')];
+  const upgrade = defineWorkflow({
+    name: 'Upgrade',
+    description: 'Upgrades one server after the other.',
+    activity: 'Upgrading',
+    guards: {
+      outdated: (scope: Scope) => hasOutdatedImage(scope, second),
+      'first upgraded': (scope: Scope) => first.observe(scope).completed,
+    },
+    states: {
+      Idle: { description: 'Idle.', transitions: [{ guard: 'outdated', target: 'First' }] },
+      First: { description: 'First.', runs: [first], transitions: [{ guard: 'first upgraded', target: 'Second' }] },
+      Second: { description: 'Second.', runs: [second] },
+    },
+  });
+  const { clock, world, get, until, setTag } = await deploy(declare('Shop', [first, second], { workflows: [upgrade] }));
+  const generations = () => ['a-first', 'a-second'].map((name) => get(Builtin.Deployment, name)?.metadata.generation);
+  await until();
+  const release = world.overridePodBehavior(({ metadata }) => metadata.name.startsWith('a-first'), { neverReady: true });
+  await setTag('2');
+  await clock.advance(120_000);
+  expect(generations()).toEqual([2, 1]);
+  release();
+  await until(() => generations()[1] === 2);
+});
+
+describe('the model test', () => {
+  const options = { spec: { tag: '1' }, transitionsOnly: true };
+
+  it('names the option for a required field', async () => {
+    await expect(assertModel(database)).rejects.toThrow(/spec\.tag.*option spec/);
+  });
+
+  it('covers a kind without a workload', () => assertModel(declare('Shop', [config]), options));
+
+  it('covers a child resource with a required field', () => {
+    const child = childResource({ id: 'db', kind: database, spec: ({ cr }: Scope) => cr.spec });
+    return assertModel(declare('Shop', [child]), { ...options, kinds: [database] });
+  });
+
+  it('injects the outage of a dependency with a required field', async () => {
+    const dependencies = { database: { kind: 'Database', ref: () => 'db' } };
+    const report = await runModelTest(declare('Shop', [server('web')], { dependencies }, ['database']), {
+      ...options,
+      kinds: [database],
+      objects: [{ apiVersion: 'example.com/v1', kind: 'Database', metadata: { name: 'db' }, spec: { tag: '5' } }],
+    });
+    expect([...report.failures, ...report.coverageErrors]).toEqual([]);
+    expect(report.unsupportedFaults).not.toContainEqual(expect.stringContaining('cannot be blocked'));
+  });
+
+  it('fails if a change does not have the expected outcome during a lasting condition', async () => {
+    const { failures } = await runModelTest(database, {
+      ...options,
+      sample: (plans) => plans.slice(0, 1),
+      specChanges: [{ tag: '2' }],
+      conditions: { outage: { start: (cluster) => cluster.injectPodFault({}, 'neverReady'), outcome: 'completes' } },
+    });
+    expect(failures).toEqual([expect.stringMatching(/'outage' starts.*the work stalls/)]);
+  });
+});
