@@ -26,7 +26,7 @@ export const operator = defineOperator({
 
 export const sizeField = z.int().min(1).max(1024).default(1).describe('Size of each volume in GiB.');
 const spec = z.strictObject({
-  version: z.enum(['7.0', '7.2', '7.4', '8.0']).describe('Version of Redis.'),
+  version: z.enum(['7.0', '8.0']).describe('Version of Redis.'),
   replicas: z.int().min(1).max(5).default(2).describe('Number of read-only replicas.'),
   maxMemoryMiB: z.int().min(16).max(65_536).default(256).describe('Memory for data. Above it, writes fail.'),
   sizeGiB: sizeField,
@@ -145,7 +145,7 @@ export const redis = defineKind(
     plural: 'redises',
     description: 'A Redis primary with read-only replicas.',
     spec,
-    rules: [{ rule: 'self.version >= oldSelf.version', message: 'version must not decrease' }],
+    rules: [{ rule: "oldSelf.version == '7.0' || self.version == '8.0'", message: 'version must not decrease' }],
   },
   {
     version: 1,

@@ -32,7 +32,12 @@ async function run(...args: string[]): Promise<{ code: number; output: string }>
 
 function writeManifest(version: string): string {
   const file = join(folder, `${version}.json`);
-  const manifest = { apiVersion: 'redis.example.com/v1', kind: 'Redis', metadata: { name: 'cache' }, spec: { version } };
+  const manifest = {
+    apiVersion: 'redis.example.com/v1',
+    kind: 'Redis',
+    metadata: { name: 'cache' },
+    spec: { version },
+  };
   writeFileSync(file, JSON.stringify(manifest));
   return file;
 }
@@ -44,7 +49,8 @@ beforeAll(async () => {
   await cluster.apply('Redis', 'cache', { version: '7.0' });
   await cluster.apply('RedisBackup', 'good', { redis: 'cache' });
   await cluster.apply('RedisBackup', 'orphan', { redis: 'missing' });
-  const isDone = () => isReady(cluster.cr('Redis', 'cache')) && cluster.cr('RedisBackup', 'good')?.status?.state === 'Succeeded';
+  const isDone = () =>
+    isReady(cluster.cr('Redis', 'cache')) && cluster.cr('RedisBackup', 'good')?.status?.state === 'Succeeded';
   expect(await cluster.clock.advanceUntil(isDone, 600_000)).toBe(true);
   const spec = { holderIdentity: 'test', renewTime: new Date(cluster.clock.now()).toISOString().replace('Z', '000Z') };
   const metadata = { namespace: 'operator', name: 'redis-operator' };
@@ -103,12 +109,16 @@ describe('the web UI of another operator', () => {
     const paths = new Set(['/', '/api/v1/openapi.json']);
     for (const path of paths) {
       const { status, text } = await web.request(path);
-      expect({ path, status, terms: visibleText(text).match(openStackTerms) }).toEqual({ path, status: 200, terms: null });
+      expect({ path, status, terms: visibleText(text).match(openStackTerms) }).toEqual({
+        path,
+        status: 200,
+        terms: null,
+      });
       // The tabs of a resource can be empty for a good reason, such as a backup that has not started.
       if (!/^\/resources\/[^/]*backup/i.test(path)) expect(text, path).not.toContain('class="empty');
       for (const [, link = ''] of text.matchAll(/<a [^>]*href="(\/(?!api\/)[^"?#]*)/g)) paths.add(link);
     }
-    expect([...paths]).toEqual(expect.arrayContaining(['/help', expect.stringMatching(/default\/cache\/preview$/)]));
+    expect([...paths]).toEqual(expect.arrayContaining(['/help', expect.stringMatching(/default\/cache\/whatif$/)]));
     expect((await web.request('/backups')).status).toBe(404);
   });
 

@@ -1,4 +1,6 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { redisBackup } from '../../examples/redis/backup.ts';
+import { redis } from '../../examples/redis/redis.ts';
 import {
   Builtin,
   childResource,
@@ -13,6 +15,7 @@ import {
   task,
   z,
   type KindDefinition,
+  type KubeObject,
   type ManagedResource,
   type RenderContext,
   type ResourceType,
@@ -20,22 +23,38 @@ import {
 import { assertModel, conditionOf, createTestCluster, isReady, runModelTest } from '../testing/index.ts';
 
 const settings = { imagePrefix: 'example.com' };
-const operator = defineOperator({ name: 'shop-operator', application: 'Shop', group: 'example.com', version: 'v1', settings });
+const operator = defineOperator({
+  name: 'shop-operator',
+  application: 'Shop',
+  group: 'example.com',
+  version: 'v1',
+  settings,
+});
 const spec = z.strictObject({ tag: z.string().max(8) });
 type Spec = z.output<typeof spec>;
 type Scope = RenderContext<Spec>;
 type Plan = Parameters<typeof defineKind<typeof spec, string>>[1];
 
-const declare = (kind: string, resources: ManagedResource<Spec>[], plan: Partial<Plan> = {}, dependsOn: string[] = []) =>
+const declare = (
+  kind: string,
+  resources: ManagedResource<Spec>[],
+  plan: Partial<Plan> = {},
+  dependsOn: string[] = [],
+) =>
   defineKind<typeof spec, string>(
     { operator, kind, plural: `${kind.toLowerCase()}s`, description: 'A test kind.', spec },
     { version: 1, steps: { Deployed: { description: 'The objects exist.', dependsOn, resources } }, ...plan },
   );
 
 const image = ({ cr }: Scope) => `example.com/app:${cr.spec.tag}`;
-const pod = (scope: Scope) => restrictedPodSpec(scope, { name: 'app', image: image(scope), user: 1, command: ['app'], mounts: [] });
+const pod = (scope: Scope) =>
+  restrictedPodSpec(scope, { name: 'app', image: image(scope), user: 1, command: ['app'], mounts: [] });
 const server = (id: string) => deploymentResource<Spec>({ id, replicas: () => 1, image, pod });
-const config = objectResource({ id: 'config', type: Builtin.ConfigMap, desired: ({ cr }: Scope) => ({ data: { tag: cr.spec.tag } }) });
+const config = objectResource({
+  id: 'config',
+  type: Builtin.ConfigMap,
+  desired: ({ cr }: Scope) => ({ data: { tag: cr.spec.tag } }),
+});
 const database = declare('Database', [server('server')]);
 const ref = (name: string) => ({ namespace: 'default', name });
 
@@ -95,11 +114,17 @@ it('a task waits for an object of a user, and patches it', async () => {
     type: Builtin.ConfigMap,
     name: () => 'mine',
     done: 'The ConfigMap is marked',
-    next: (live, _: Scope) => (live?.data?.['mark'] ? undefined : { patch: { data: { mark: 'x' } }, why: 'marking it' }),
+    next: (live, _: Scope) =>
+      live?.data?.['mark'] ? undefined : { patch: { data: { mark: 'x' } }, why: 'marking it' },
   });
   const { admin, get, cr, until } = await deploy(declare('Shop', [mark]));
   await until(() => cr()?.status?.cause?.name === 'mine');
-  await admin.create(Builtin.ConfigMap, { apiVersion: 'v1', kind: 'ConfigMap', metadata: ref('mine'), data: { a: 'b' } });
+  await admin.create(Builtin.ConfigMap, {
+    apiVersion: 'v1',
+    kind: 'ConfigMap',
+    metadata: ref('mine'),
+    data: { a: 'b' },
+  });
   await until();
   expect(get(Builtin.ConfigMap, 'mine')?.data).toEqual({ a: 'b', mark: 'x' });
 });
@@ -123,7 +148,9 @@ it('a workflow changes a resource only in the state that runs it', async () => {
   const { clock, world, get, until, setTag } = await deploy(declare('Shop', [first, second], { workflows: [upgrade] }));
   const generations = () => ['a-first', 'a-second'].map((name) => get(Builtin.Deployment, name)?.metadata.generation);
   await until();
-  const release = world.overridePodBehavior(({ metadata }) => metadata.name.startsWith('a-first'), { neverReady: true });
+  const release = world.overridePodBehavior(({ metadata }) => metadata.name.startsWith('a-first'), {
+    neverReady: true,
+  });
   await setTag('2');
   await clock.advance(120_000);
   expect(generations()).toEqual([2, 1]);
@@ -154,6 +181,23 @@ describe('the model test', () => {
     });
     expect([...report.failures, ...report.coverageErrors]).toEqual([]);
     expect(report.unsupportedFaults).not.toContainEqual(expect.stringContaining('cannot be blocked'));
+  });
+
+  it('fails if an operation does not succeed', async () => {
+    const sample = <Plan>(plans: readonly Plan[]) => plans.slice(0, 1);
+    const run = (objects: KubeObject[]) =>
+      runModelTest(redisBackup, { kinds: [redis], spec: { redis: 'a' }, objects, sample });
+    const cache = {
+      apiVersion: 'redis.example.com/v1',
+      kind: 'Redis',
+      metadata: { name: 'a' },
+      spec: { version: '7.0' },
+    };
+    expect(await run([cache])).toMatchObject({
+      failures: [],
+      coverage: { byClusterChange: expect.arrayContaining(['Dumped>Succeeded']) },
+    });
+    expect((await run([])).failures).toEqual([expect.stringContaining('never ended in Succeeded')]);
   });
 
   it('fails if a change does not have the expected outcome during a lasting condition', async () => {

@@ -20,6 +20,7 @@ import {
 } from '../../machines/engine/machine/machine.ts';
 import { notBeingDeleted } from '../../machines/engine/machine/guards.ts';
 import { toMachineValue } from '../../machines/engine/machine/state-value.ts';
+import { isOutageTransition } from '../../machines/engine/status/status.ts';
 
 /**
  * One change that a model test makes. Most variants change one field of the state machine's input. The `stored` variant
@@ -119,7 +120,9 @@ export function buildPathModel(kind: KindDefinition, capabilities: FaultCapabili
     transitions,
     paths,
     restorePaths: selectCoveringPaths(
-      uncovered.flatMap((transition) => findRestorePath(kind, transition, reachable) ?? []),
+      uncovered
+        .filter((transition) => !needsPods(capabilities, transition))
+        .flatMap((transition) => findRestorePath(kind, transition, reachable) ?? []),
     ),
     uncovered: uncovered.map((transition) => ({
       transition,
@@ -132,6 +135,11 @@ export function buildPathModel(kind: KindDefinition, capabilities: FaultCapabili
       );
     },
   };
+}
+
+/** The operator reports the start and the end of an outage only if it lasts. Without Pods, the test cannot ensure that. */
+export function needsPods({ hasPods }: FaultCapabilities, transition: MachineTransition): boolean {
+  return !hasPods && isOutageTransition(transition);
 }
 
 /** Returns the path that makes no change. */

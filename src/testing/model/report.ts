@@ -2,7 +2,14 @@ import type { KindDefinition } from '../../machines/engine/kind.ts';
 import type { MachineTransition } from '../../machines/engine/machine/machine.ts';
 import { type ModelCluster, openSandboxCluster } from './cluster.ts';
 import { buildFaultCatalog } from './fault-catalog.ts';
-import { transitionName, describeModelTransition, buildPathModel, emptyPath, type ModelPath } from './graph.ts';
+import {
+  transitionName,
+  describeModelTransition,
+  buildPathModel,
+  emptyPath,
+  needsPods,
+  type ModelPath,
+} from './graph.ts';
 import { replayPath, type ReplayResult, type Invariant, type ReplayPlan } from './replay.ts';
 import {
   kindOfManagedResource,
@@ -12,7 +19,6 @@ import {
   type ModelKind,
   type ModelObject,
 } from './specs.ts';
-import { hasPods } from './faults.ts';
 import { listScenarios, type LastingCondition } from './scenarios.ts';
 import { findShortestFailure, formatFailure, planId, withPrefixes } from './plans.ts';
 
@@ -155,7 +161,7 @@ export async function runModelTest(definition: ModelKind, options: ModelOptions 
   const unreachable =
     options.unreachable ??
     model.transitions
-      .filter(({ from }) => from.startsWith('Deleting.') || !hasPods(kind))
+      .filter(({ from }) => from.startsWith('Deleting.') || !faultCatalog.hasPods)
       .map(transitionName)
       .filter((name) => !reachable.has(name));
   const accountedFor = new Set([...taken, ...transitionsOn(skipped), ...unreachable]);
@@ -170,7 +176,7 @@ export async function runModelTest(definition: ModelKind, options: ModelOptions 
     unreachable: describeUncovered(false),
     coverageErrors: [
       ...model.transitions
-        .filter((transition) => !accountedFor.has(transitionName(transition)))
+        .filter((transition) => !accountedFor.has(transitionName(transition)) && !needsPods(faultCatalog, transition))
         .map((transition) => `${describeModelTransition(transition)} was not taken and is not listed as unreachable`),
       ...unreachable
         .filter((name) => reachable.has(name) || !existing.has(name))
