@@ -16,7 +16,8 @@ import { loopbackAuthenticator } from '../web/access/access.ts';
 import { createProgram } from './cli.ts';
 
 const kinds = [redis, redisBackup];
-const openStackTerms = /.{0,40}(openstack|oscp|kolla|keystone|\bnova\b|mariadb|control plane|\bcloud\b).{0,40}/gi;
+const openStackTerms =
+  /.{0,40}(openstack|oscp|kolla|keystone|\bnova\b|mariadb|instance traffic|control plane|\bcloud\b).{0,40}/gi;
 const folder = mkdtempSync(join(tmpdir(), 'library-cli-'));
 let cluster: TestCluster;
 let web: TestWebServer;
@@ -87,7 +88,7 @@ describe('the command line of another operator', () => {
   ])('plans an upgrade from $source, with the replicas first', async ({ flags }) => {
     const { code, output } = await run('plan', '-f', writeManifest('8.0'), ...flags());
     expect(code).toBe(2);
-    expect(output).toMatch(/cache-replica[^]*cache-primary/);
+    expect(output).toMatch(/API downtime: +Redis\n[^]*Workloads:\n.*\n.*cache-replica.*\n.*cache-primary/);
   });
 
   it('prints manifests whose RBAC rules cover the managed objects', async () => {

@@ -32,7 +32,7 @@ interface ObjectOptions<Spec, T extends KubeObject> {
   readonly type: ResourceType<T>;
   /** Returns the desired fields, such as `data` or `spec`. The operator reverts changes to them. */
   readonly desired: (scope: RenderContext<Spec>) => {
-    readonly [Field in keyof T as Exclude<Field, keyof KubeObject & ('metadata' | 'status')>]?: T[Field];
+    readonly [Field in keyof T as Field extends 'metadata' | 'status' ? never : Field]?: T[Field];
   };
   /** Returns labels and annotations for other controllers. They are applied, but not checked for drift. */
   readonly metadata?: (scope: RenderContext<Spec>) => Pick<KubeObject['metadata'], 'labels' | 'annotations'>;

@@ -60,7 +60,9 @@ export class Recorder {
     // The status omits the states that a workflow skips, such as the upgrade of a service that is not installed.
     for (const { name, state } of cr.status?.workflows ?? []) this.#visit(cr, state, name);
     const name = describeObject(cr);
-    if (kind.plan.api === undefined || getAvailability(this.#initial.get(name))?.status !== 'True') return;
+    // If no kind declares an API, clients use every kind directly.
+    const hasClients = kind.plan.api !== undefined || this.#kinds.every(({ plan }) => plan.api === undefined);
+    if (!hasClients || kind.plan.operation || getAvailability(this.#initial.get(name))?.status !== 'True') return;
     const { status, message = '' } = getAvailability(cr) ?? {};
     if (isDeleted) this.#downtime.set(name, 'The service is deleted');
     else if (status === 'False' && !this.#downtime.has(name)) this.#downtime.set(name, message);

@@ -1,6 +1,7 @@
 /** The wording and the order of a plan. The terminal, Markdown and the web UI all render these sections. */
 import { formatDuration } from '../diagnosis/duration.ts';
 import { withoutNodeName } from '../diagnosis/children.ts';
+import type { OperatorDefinition } from '../machines/engine/operator-definition.ts';
 import type { Finding, Plan } from './schema.ts';
 
 export type PlanSection = { readonly title: string } & (
@@ -19,7 +20,10 @@ const headlines: Readonly<Record<Plan['result'], string>> = {
 const count = (number: number, noun: string): string => `${number} ${noun}${number === 1 ? '' : 's'}`;
 
 /** Returns a headline, and the most important facts as pairs of a label and a value. */
-export function summarizePlan(plan: Plan): { headline: string; facts: [string, string][] } {
+export function summarizePlan(
+  plan: Plan,
+  { impacts = {} }: OperatorDefinition,
+): { headline: string; facts: [string, string][] } {
   const headline = headlines[plan.result];
   if (plan.result === 'NoChange') return { headline, facts: [] };
   const workloads = Array.from(
@@ -32,7 +36,9 @@ export function summarizePlan(plan: Plan): { headline: string; facts: [string, s
     Workloads: workloads.join(', ') || 'unchanged',
     Jobs: `${plan.jobs.length} to run`,
     'API downtime': [...apis].join(', ') || 'none',
-    'Instance traffic': plan.traffic.length > 0 ? 'affected' : 'not affected',
+    ...(Object.values(impacts).some(({ on }) => on === 'traffic') && {
+      'Instance traffic': plan.traffic.length > 0 ? 'affected' : 'not affected',
+    }),
     'Deleted data': plan.deletedData.length > 0 ? count(plan.deletedData.length, 'item') : 'none',
     Reversible: isFinal ? 'no' : 'yes',
     ...(plan.estimatedSeconds !== undefined && { Duration: `about ${formatDuration(plan.estimatedSeconds * 1000)}` }),

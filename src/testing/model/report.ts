@@ -238,9 +238,9 @@ function transitionsTakenIn(replays: readonly ReplayResult[]): Set<string> {
 
 /** Returns `kind` and every kind that it needs or creates, directly or indirectly. */
 function requiredKinds(kind: KindDefinition, kinds: readonly KindDefinition[]): KindDefinition[] {
-  const nestedKinds = kind.managedResources
-    .flatMap((resource) => kindOfManagedResource(resource, kinds) ?? [])
-    .filter((nested) => nested !== kind);
+  const nestedKinds = kind.managedResources.flatMap((resource) =>
+    resource.isForeign ? [] : (kindOfManagedResource(resource, kinds) ?? []),
+  );
   const dependencies = [
     ...defaultDependenciesOf(kind, kinds).map((dependency) => dependency.kind),
     ...nestedKinds,

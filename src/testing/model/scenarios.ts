@@ -68,7 +68,7 @@ export function listScenarios(
       await run.create();
       return ['Succeeded'];
     }),
-    ...jobs.flatMap((job) => [failJob(job), ...Object.keys(disturbances).map((name) => disturbJob(job, name))]),
+    ...jobs.flatMap((job) => [failJob(job), ...Object.keys(disruptions).map((name) => disruptJob(job, name))]),
     ...conditions.map(([name, condition]) => operateDuring(name, condition)),
   ];
 }
@@ -179,7 +179,7 @@ function setPaused(target: FaultTarget, value: 'true' | null): Promise<unknown> 
 }
 
 /** The events that can occur while a Job of an operation is running. */
-const disturbances: Readonly<
+const disruptions: Readonly<
   Record<string, (driver: ScenarioDriver, job: ManagedResource<unknown>) => Promise<unknown>>
 > = {
   'the operator restarts': ({ target: { cluster } }) => cluster.stopOperator().then(() => cluster.startOperator()),
@@ -194,7 +194,7 @@ const disturbances: Readonly<
     target.cluster.client.delete(target.kind.type, refOf(getCustomResource(target))),
 };
 
-function disturbJob(job: ManagedResource<unknown>, name: string): Scenario {
+function disruptJob(job: ManagedResource<unknown>, name: string): Scenario {
   const title = `${name} while ${describeManagedResource(job)} is running`;
   return operationScenario(title, async (driver) => {
     const { target, log } = driver;
@@ -206,7 +206,7 @@ function disturbJob(job: ManagedResource<unknown>, name: string): Scenario {
     // The spec can disable a Job.
     if (!isRunning()) return ['Succeeded'];
     log(title);
-    await disturbances[name]?.(driver, job);
+    await disruptions[name]?.(driver, job);
     const cr = findResource(target);
     const isDeleted = cr === undefined || cr.metadata.deletionTimestamp !== undefined;
     await runFor(driver, minuteMs);

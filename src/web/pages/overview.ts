@@ -199,7 +199,9 @@ function listControlPlanes({ view }: WebContext, all: readonly ResourceSummary[]
     .filter(({ type, plan }) => (root ? type.kind === root.kind : plan.operation === undefined))
     .flatMap((kind) =>
       all
-        .filter((summary) => summary.kind === kind.declaration.kind && summary.owner === undefined)
+        .filter(
+          (summary) => summary.kind === kind.declaration.kind && (root !== undefined || summary.owner === undefined),
+        )
         .flatMap((summary) => {
           const cr = view.find(kind, summary);
           return cr === undefined ? [] : [{ cr, summary, members: byOwner.get(formatResourceKey(summary)) ?? [] }];

@@ -88,7 +88,7 @@ describe('the generated tests of the example kind', () => {
       states: {
         ...states,
         Migrating: { ...Migrating!, transitions: [{ guard: 'schema outdated', target: 'Reporting' }] },
-        Reporting: { description: '' },
+        Reporting: Migrating!,
       },
     };
     const mutants = [

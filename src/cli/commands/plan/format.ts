@@ -1,10 +1,11 @@
 import { sanitizeForTerminal } from '../../../kube/sanitize.ts';
+import type { OperatorDefinition } from '../../../machines/engine/operator-definition.ts';
 import type { Plan } from '../../../plan/schema.ts';
 import { listPlanSections, summarizePlan, type PlanSection } from '../../../plan/sections.ts';
 import { formatTable } from '../../format.ts';
 
-export function formatPlanAsText(plan: Plan): string {
-  const { headline, facts } = summarizePlan(plan);
+export function formatPlanAsText(plan: Plan, operator: OperatorDefinition): string {
+  const { headline, facts } = summarizePlan(plan, operator);
   const indent = (text: string): string => text.trimEnd().replaceAll(/^(?=.)/gm, '  ');
   const formatBody = (section: PlanSection): string =>
     section.format === 'table'
@@ -19,8 +20,8 @@ export function formatPlanAsText(plan: Plan): string {
 }
 
 /** Returns GitHub Flavored Markdown. Values from the manifests cannot add markup. */
-export function formatPlanAsMarkdown(plan: Plan): string {
-  const { headline, facts } = summarizePlan(plan);
+export function formatPlanAsMarkdown(plan: Plan, operator: OperatorDefinition): string {
+  const { headline, facts } = summarizePlan(plan, operator);
   const escape = (text: string): string => text.replaceAll(/[\\`*_[\]<>|~&@$]/g, '\\$&').replaceAll('\n', ' ');
   const formatBody = (section: PlanSection): string[] => {
     if (section.format === 'table') {

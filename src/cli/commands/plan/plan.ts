@@ -119,6 +119,6 @@ function toChanges(objects: readonly KubeObject[], isDeletion = false): Change[]
 }
 
 function report(cli: CliEnvironment, plan: Plan, { output }: Flags): number {
-  cli.print(formats[output](plan));
+  cli.print(formats[output](plan, getOperatorOf(cli.kinds)));
   return exitCodes[plan.result];
 }

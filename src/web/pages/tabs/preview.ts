@@ -99,7 +99,7 @@ function imagesOf(children: readonly WithPodTemplate[]): string[] {
 const messageClasses = { NoChange: 'done', Change: 'active', Disruptive: 'waiting', Held: 'failed' };
 
 function renderPlan(tab: ResourceTabContext, plan: Plan, input: Html): Html {
-  const { headline, facts } = summarizePlan(plan);
+  const { headline, facts } = summarizePlan(plan, tab.kind.operator);
   const summary = html`<p class="message ${messageClasses[plan.result]}">${headline}</p>
     ${
       facts.length > 0 &&
