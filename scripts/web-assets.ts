@@ -41,6 +41,8 @@ export async function buildWebAssets(): Promise<Map<string, string>> {
     entryPoints: [
       { in: 'src/web/client/main.ts', out: 'client' },
       { in: 'src/web/styles/index.css', out: 'client' },
+      { in: 'src/web/client/workbench.ts', out: 'workbench' },
+      { in: 'src/web/styles/workbench.css', out: 'workbench' },
     ],
     outdir: 'src/web/generated',
     bundle: true,

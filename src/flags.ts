@@ -17,7 +17,7 @@ export interface OperatorFlags {
   readonly leaderElect: boolean;
   readonly release?: string;
   readonly jobDeadline: number;
-  readonly allowPrivileged?: true;
+  readonly allowPrivileged?: boolean;
   readonly imagePrefix: string;
   readonly distro: string;
   readonly allowedImages?: string[];

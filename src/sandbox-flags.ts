@@ -28,6 +28,10 @@ export const sandboxFlagGroups: FlagGroups = {
       .default(1),
     new Option('--nodes <count>', 'Number of simulated nodes.').argParser(integerParser(1)).default(1),
     new Option(
+      '--no-allow-privileged',
+      'Run the operator without --allow-privileged, which the sandbox sets by default.',
+    ),
+    new Option(
       '--fault <name[:target]>',
       'Inject this simulated fault when the sandbox starts. Can be repeated. Use --fault help to list the faults.',
     ).argParser(collectRepeated),

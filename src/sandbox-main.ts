@@ -7,7 +7,7 @@ import { kinds } from './machines/index.ts';
 import { operatorConfigFromFlags, reportFatalError } from './flags.ts';
 import { parseSandboxFlags, type SandboxFlags } from './sandbox-flags.ts';
 import { faultDescriptions } from './sandbox/faults/fault-spec.ts';
-import { createPlayground } from './playground/playground.ts';
+import { createWorkbench } from './playground/workbench.ts';
 import { tuneForShortRun } from './runtime/system.ts';
 import { runSandbox } from './testing/run-sandbox.ts';
 
@@ -33,7 +33,7 @@ function runInSandbox(flags: SandboxFlags): Promise<number> {
     manifests: readManifests((flags.file ?? [samplesDir]).flatMap(listManifestFiles)),
     settings: operatorConfigFromFlags(flags),
     commands: hasPlugin ? [`export PATH="${bin}:$PATH"`, `kubectl openstack status -n ${namespace}`] : [],
-    createExtension: createPlayground,
+    createExtension: createWorkbench,
   });
 }
 

@@ -1,4 +1,4 @@
-/** The backup and the restore that the playground starts. */
+/** The backup and the restore that the workbench starts. */
 
 import { generateKeyPairSync } from 'node:crypto';
 import type { KubeClient } from '../kube/client.ts';
@@ -7,7 +7,7 @@ import type { StoredResource } from '../machines/engine/status/stored-status.ts'
 import { Annotation } from '../machines/openstack/operator.ts';
 
 /** The name of the Secret with the key pair, and of the PVC. */
-const name = 'playground-backups';
+const name = 'workbench-backups';
 
 interface Target {
   readonly client: KubeClient;
@@ -57,7 +57,7 @@ export async function startBackup(target: Target): Promise<KubeObject> {
   return createOperation(target, 'backup', { storage: { claimName: name }, publicKeySecretName: name });
 }
 
-/** Returns the newest verified backup that the playground has created, if there is one. */
+/** Returns the newest verified backup that the workbench has created, if there is one. */
 export function findNewestBackup(backups: readonly StoredResource<{ publicKeySecretName: string }>[]) {
   return backups
     .filter(({ spec, status }) => spec?.publicKeySecretName === name && status?.state === 'Succeeded')

@@ -1,5 +1,6 @@
 import { hostname } from 'node:os';
 import type { Express } from 'express';
+import type { Clock } from '../kube/clock.ts';
 import { Builtin } from '../kube/object.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
 import { HttpKubeClient } from './client/client.ts';
@@ -45,6 +46,8 @@ export interface RunOperatorOptions {
   /** Called for every state transition of a custom resource. By default, the transition is logged. */
   readonly onTransition?: OperatorOptions['onTransition'];
   readonly webUi?: WebUiOptions;
+  /** Defaults to the clock of the host. Request timeouts and the event loop check always use real time. */
+  readonly clock?: Clock;
   /** Called with the base URL that serves /healthz, /readyz and /metrics. */
   readonly onListening?: (url: string) => void;
   /** Aborting this signal triggers the same graceful shutdown as SIGTERM. */
@@ -85,14 +88,14 @@ export function runOperator(
 async function runProcess(options: RunOperatorOptions): Promise<number> {
   const definition = getOperatorOf(options.kinds);
   const { name } = definition;
-  const clock = systemClock;
+  const { clock = systemClock } = options;
   const log = createLogger({ clock, level: options.logLevel, format: options.logFormat });
   const access = await loadKubeConfig({ clock, kubeconfig: options.kubeconfig, context: options.context });
   const ownNamespace =
     options.ownNamespace ?? (process.env['KUBERNETES_SERVICE_HOST'] === undefined ? name : (access.namespace ?? name));
   const metrics = createMetrics({ operator: definition, clock });
   const client = new HttpKubeClient(access, {
-    clock,
+    clock: systemClock,
     fieldManager: name,
     userAgent: `${name}/${options.identity}`,
     onRequest: metrics.onRequest,
@@ -157,7 +160,7 @@ async function runProcess(options: RunOperatorOptions): Promise<number> {
   metrics.watchQueue('operator', operator.queue);
   operator.caches.reflectors.forEach((reflector) => metrics.watchReflector(reflector));
   metrics.watchLeader(name, isLeader);
-  const eventLoopMonitor = startEventLoopMonitor(clock);
+  const eventLoopMonitor = startEventLoopMonitor(systemClock);
   metrics.watchEventLoop(() => eventLoopMonitor.lagMs());
   const reflectors = () => operator.caches.reflectors;
   let mountedUi: MountedWebUi | undefined;

@@ -14,6 +14,7 @@ import { systemClock, systemRandom } from '../runtime/system.ts';
 import { startSandboxHttpServer } from '../sandbox/http/server.ts';
 import { DEMO_DELAYS } from '../sandbox/nodes/delays.ts';
 import { startSimulatedCluster, type SimulatedCluster } from '../sandbox/cluster.ts';
+import { SkippableClock } from '../sandbox/skippable-clock.ts';
 import { createDryRunPatch, loopbackAuthenticator } from '../web/access/access.ts';
 import { createPlan } from '../plan/plan.ts';
 import { mountWebUiAndApi, type WebUiExtension } from '../web/web.ts';
@@ -45,8 +46,8 @@ export interface SandboxOptions {
   readonly quiet?: boolean;
   /** Additional example commands to print with the URL of the web UI. */
   readonly commands?: readonly string[];
-  /** Creates an additional page of the web UI. */
-  readonly createExtension?: (world: SimulatedCluster) => WebUiExtension;
+  /** Creates an additional page of the web UI. The printed URL opens that page. */
+  readonly createExtension?: (world: SimulatedCluster, clock: SkippableClock) => WebUiExtension;
 }
 
 /**
@@ -59,7 +60,7 @@ export async function runSandbox(options: SandboxOptions): Promise<number> {
   const { kinds, namespace = 'default', nodes: nodeCount = 1, speed = 1, commands = [] } = options;
   const operator = getOperatorOf(kinds);
   const category = operator.application.toLowerCase();
-  const clock = systemClock;
+  const clock = new SkippableClock(systemClock);
   const startTime = clock.monotonic();
   const printLine = (line: string): void =>
     void process.stdout.write(`${formatSeconds(clock.monotonic() - startTime)}  ${line}\n`);
@@ -88,8 +89,10 @@ export async function runSandbox(options: SandboxOptions): Promise<number> {
       const settings = options.settings ?? operator.settings;
       const annotations = leaderInfoAnnotation(operator, { identity: 'sandbox', settings });
       const heartbeat = renewOperatorLease(world, operator.name, annotations, shutdown.signal);
+      const extension = options.createExtension?.(world, clock);
       const code = await runOperator({
         kinds,
+        clock,
         settings,
         ...(options.workers !== undefined && { workers: options.workers }),
         httpPort: options.httpPort ?? 0,
@@ -113,11 +116,12 @@ export async function runSandbox(options: SandboxOptions): Promise<number> {
               logReaderFor: () => createLogReader(client.access),
               dryRunFor: () => createDryRunPatch(client),
               epoch: createEpoch(clock),
-              extension: options.createExtension?.(world),
+              extension,
             }),
         },
         onListening: (url) => {
-          const printUsage = (): void => void process.stdout.write(formatUsage(url, nextCommands));
+          const printUsage = (): void =>
+            void process.stdout.write(formatUsage(url + (extension?.link.href ?? ''), nextCommands));
           printUsage();
           printStateChanges(world, kinds, printProgress);
           applyAll(world, manifests, printProgress).then(

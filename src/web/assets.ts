@@ -14,27 +14,32 @@ interface WebAsset {
   readonly text: string;
 }
 
-/** Returns every static file that a page loads. */
-export function loadWebAssets(): Record<keyof AssetPaths, WebAsset> {
+/** Reads a file that `npm run generate` has bundled. */
+export function readGeneratedFile(name: string): string {
   // In the built operator, `import.meta.dirname` is the directory of the bundle.
-  const read = (name: string): string => readFileSync(join(import.meta.dirname, 'generated', name), 'utf8');
+  return readFileSync(join(import.meta.dirname, 'generated', name), 'utf8');
+}
+
+/** Returns every static file that all pages load. */
+export function loadWebAssets(): Record<keyof AssetPaths, WebAsset> {
   return {
-    style: { name: 'style.css', type: 'text/css', text: themeCss + diagramCss + read('client.css') },
-    script: { name: 'client.js', type: 'text/javascript', text: read('client.js') },
+    style: { name: 'style.css', type: 'text/css', text: themeCss + diagramCss + readGeneratedFile('client.css') },
+    script: { name: 'client.js', type: 'text/javascript', text: readGeneratedFile('client.js') },
     logo: { name: 'logo.svg', type: 'image/svg+xml', text: logoSvg },
   };
 }
 
-/** Serves the static files under content-hashed paths, so that browsers can cache them indefinitely. */
+/** Serves a static file under a content-hashed path, so that browsers can cache it indefinitely. Returns that path. */
+export function mountAsset(app: Express, { name, type, text }: WebAsset): string {
+  const path = `/assets/${createHash('sha256').update(text).digest('hex').slice(0, 12)}/${name}`;
+  app.get(path, (request: Request, response: Response) => {
+    response.set('Cache-Control', 'public, max-age=31536000, immutable');
+    return sendTextResponse(request, response, type, text);
+  });
+  return path;
+}
+
 export function mountAssets(app: Express): AssetPaths {
-  const serve = ({ name, type, text }: WebAsset): string => {
-    const path = `/assets/${createHash('sha256').update(text).digest('hex').slice(0, 12)}/${name}`;
-    app.get(path, (request: Request, response: Response) => {
-      response.set('Cache-Control', 'public, max-age=31536000, immutable');
-      return sendTextResponse(request, response, type, text);
-    });
-    return path;
-  };
   const { style, script, logo } = loadWebAssets();
-  return { style: serve(style), script: serve(script), logo: serve(logo) };
+  return { style: mountAsset(app, style), script: mountAsset(app, script), logo: mountAsset(app, logo) };
 }

@@ -28,13 +28,17 @@ import { getOperatorOf } from '../machines/engine/operator-definition.ts';
 
 type PageRenderer = (authorizer: Authorizer, query: PageQuery, request: Request) => WebPage | Promise<WebPage>;
 
-/** An additional page with its own navigation link and routes. The sandbox uses this to add its playground. */
+/** An additional page with its own navigation link and routes. The sandbox uses this to add its workbench. */
 export interface WebUiExtension {
   readonly link: NavLink;
   /** Text that the navigation bar shows on every page. */
   readonly notice: string;
-  readonly render: (context: WebContext, authorizer: Authorizer) => WebPage;
+  /** Returns the number of milliseconds by which the clock of the operator is ahead of real time. */
+  readonly getClockOffsetMs: () => number;
+  readonly render: (context: WebContext, ...request: Parameters<PageRenderer>) => Promise<WebPage>;
   readonly mount: (app: Express, context: WebContext) => void;
+  /** Stops the background work of the extension. */
+  readonly close: () => void;
 }
 
 export interface WebUiOptions {
@@ -102,7 +106,7 @@ export function mountWebUiAndApi(app: Express, options: WebUiOptions): { close: 
   addPage('/backups', (authorizer, query) => renderBackupsPage(context, authorizer, query['namespace']));
   addPage('/help', () => renderHelpPage(operator.command));
   if (extension !== undefined) {
-    addPage(extension.link.href, (authorizer) => extension.render(context, authorizer));
+    addPage(extension.link.href, (...request) => extension.render(context, ...request));
     extension.mount(app, context);
   }
   app.use((request: Request, _response: Response, next: NextFunction) => {
@@ -114,7 +118,7 @@ export function mountWebUiAndApi(app: Express, options: WebUiOptions): { close: 
     if (problem.status === 401) return response.redirect(303, '/sign-in');
     return sendPage(request, response.status(problem.status), renderErrorPage(problem));
   });
-  return { close: () => stream.close() };
+  return { close: () => [stream, extension].forEach((part) => part?.close()) };
 }
 
 /** Returns the paths of the pages that could never have content for these kinds. */

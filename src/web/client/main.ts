@@ -17,6 +17,7 @@ startTimeUpdates();
 setUpShell();
 setUpTables();
 setUpDiagrams(refreshNow);
+document.addEventListener('page:refresh', refreshNow);
 setUpKeyboardShortcuts();
 setUpPngDownload();
 
@@ -159,12 +160,14 @@ function formatClock(date: Date): string {
 }
 
 function updateTimeElements(): void {
+  // The clock of the sandbox is ahead of real time after a user has skipped ahead.
+  const now = Date.now() + Number(document.querySelector('main')?.dataset['clockOffset'] ?? 0);
   for (const time of document.querySelectorAll<HTMLTimeElement>('time[data-clock]'))
     setText(time, formatClock(new Date(time.dateTime)));
   for (const time of document.querySelectorAll<HTMLTimeElement>('time[data-elapsed]'))
-    setText(time, formatDuration(Date.now() - Date.parse(time.dateTime)));
+    setText(time, formatDuration(now - Date.parse(time.dateTime)));
   for (const time of document.querySelectorAll<HTMLTimeElement>('time[data-until]')) {
-    const remainingMs = Date.parse(time.dateTime) - Date.now();
+    const remainingMs = Date.parse(time.dateTime) - now;
     setText(time, remainingMs > 0 ? `in ${formatDuration(remainingMs)}` : 'now');
   }
 }

@@ -17,6 +17,8 @@ export interface WebPage {
   readonly parents?: readonly { readonly label: string; readonly href: string }[];
   /** If set, the browser reloads the page after this many seconds. */
   readonly reloadAfterSeconds?: number;
+  /** The URLs of a script and a style sheet that only this page loads. */
+  readonly assets?: Omit<AssetPaths, 'logo'>;
   readonly body: Html;
 }
 
@@ -49,7 +51,7 @@ interface Shell {
   readonly hasSession: boolean;
   /** The theme that the user selected. If undefined, the page follows the system theme. */
   readonly theme: string | undefined;
-  readonly extension: { readonly link: NavLink; readonly notice: string } | undefined;
+  readonly extension: { readonly link: NavLink; readonly notice: string; getClockOffsetMs(): number } | undefined;
 }
 
 const navLinks: readonly NavLink[] = [
@@ -73,8 +75,8 @@ export function renderHtmlDocument(page: WebPage, shell: Shell): string {
   const { title, path, streamQuery, body } = page;
   const { operator, assets, theme, extension } = shell;
   const links = [
-    ...navLinks.filter(({ href }) => !shell.hiddenPaths.includes(href)),
     ...(extension === undefined ? [] : [extension.link]),
+    ...navLinks.filter(({ href }) => !shell.hiddenPaths.includes(href)),
     helpLink,
   ];
   const section = links.find(({ href }) => href === path);
@@ -89,6 +91,11 @@ export function renderHtmlDocument(page: WebPage, shell: Shell): string {
         <link rel="icon" href="${assets.logo}" />
         <link rel="stylesheet" href="${assets.style}" />
         <script type="module" src="${assets.script}"></script>
+        ${
+          page.assets &&
+          html`<link rel="stylesheet" href="${page.assets.style}" />
+            <script type="module" src="${page.assets.script}"></script>`
+        }
         ${streamQuery !== undefined && html`<noscript><meta http-equiv="refresh" content="10" /></noscript>`}
       </head>
       <body
@@ -98,7 +105,9 @@ export function renderHtmlDocument(page: WebPage, shell: Shell): string {
         <a class="skip" href="#main">Skip to main content</a>
         ${isSignIn ? html`<header>${brand}</header>` : html`${renderSidebar(brand, links, section, section?.label === title ? shell : { ...shell, query: {} })}${renderTopBar(page, section, shell)}`}
         <div id="stale" role="alert"></div>
-        <main id="main" tabindex="-1">${body}</main>
+        <main id="main" tabindex="-1" ${extension && html`data-clock-offset="${extension.getClockOffsetMs()}"`}>
+          ${body}
+        </main>
         <div id="announcer" class="visually-hidden" role="status"></div>
       </body>
     </html> `.text;

@@ -69,7 +69,7 @@ export async function renderResourcePage(
 ): Promise<WebPage> {
   const params = request.params as { kind: string; namespace: string; name: string; tab?: string };
   const found = requireVisibleResource(context, authorizer, params);
-  const { kind, cr, summary } = found;
+  const { kind, summary } = found;
   const isControlPlane = isControlPlaneKind(kind);
   const tabs = isControlPlane ? [topologyTab, ...commonTabs] : commonTabs;
   const current = params.tab === undefined ? tabs[0] : tabs.find(({ id }) => id === params.tab);
@@ -80,15 +80,8 @@ export async function renderResourcePage(
       `Unknown tab '${params.tab}'. Valid tabs: ${tabs.map(({ id }) => id).join(', ')}.`,
     );
   const hrefOf = (tab: ResourceTab): string => resourcePagePath(summary) + (tab === tabs[0] ? '' : `/${tab.id}`);
-  // `evaluate` can send requests to the API server. If one fails, keep the error as a message, so that the page still
-  // shows the stored status.
-  const evaluation = await context.view.evaluate(kind, cr, abortSignalForRequest(request)).catch((error: unknown) => {
-    if (isApiError(error)) return `A request to the Kubernetes API server failed (${error.reason})`;
-    throw error;
-  });
-  const diagnosis = diagnoseResource(context.view, authorizer, kind, cr, evaluation);
-  const children = await listVisibleChildren(context, authorizer, kind, cr);
-  const tab = { ...found, context, authorizer, request, evaluation, diagnosis, children, query, href: hrefOf(current) };
+  const tab = await loadResourceTab({ ...found, context, authorizer, request, query, href: hrefOf(current) });
+  const { evaluation } = tab;
   const body = html`${renderHeader(tab)}
     <nav class="tabs" id="tabs" aria-label="Resource views">
       ${tabs.map((each) => html`<a href="${hrefOf(each)}" ${each === current && html`aria-current="page"`}>${renderIcon(each.icon)}${each.label}</a>`)}
@@ -105,6 +98,22 @@ export async function renderResourcePage(
     body,
     ...(current.queriesApiServer === true ? {} : { streamQuery }),
   };
+}
+
+/** Evaluates a resource and lists its objects, which completes the input of a tab. */
+export async function loadResourceTab(
+  input: Omit<ResourceTabContext, 'evaluation' | 'diagnosis' | 'children'>,
+): Promise<ResourceTabContext> {
+  const { context, authorizer, request, kind, cr } = input;
+  // `evaluate` can send requests to the API server. If one fails, keep the error as a message, so that the page still
+  // shows the stored status.
+  const evaluation = await context.view.evaluate(kind, cr, abortSignalForRequest(request)).catch((error: unknown) => {
+    if (isApiError(error)) return `A request to the Kubernetes API server failed (${error.reason})`;
+    throw error;
+  });
+  const diagnosis = diagnoseResource(context.view, authorizer, kind, cr, evaluation);
+  const children = await listVisibleChildren(context, authorizer, kind, cr);
+  return { ...input, evaluation, diagnosis, children };
 }
 
 function renderHeader({ context, authorizer, kind, cr, summary, diagnosis, children, href }: ResourceTabContext): Html {

@@ -40,10 +40,10 @@ const pulseWindowMs = 5_000;
  *
  * @throws A 400 `HttpProblemError` if `at` is not a time.
  */
-export function renderMachineTab(tab: ResourceTabContext): Html {
+export function renderMachineTab(tab: ResourceTabContext, width = inspectedCanvasWidth): Html {
   const { context, kind, cr, summary, request, query, href } = tab;
   const { at, select, show } = query;
-  const link: LinkBuilder = (changes) => withQuery(href, { at, select, show, ...changes });
+  const link: LinkBuilder = (changes) => withQuery(href, { ...query, ...changes });
   const now = currentMoment(cr, summary);
   const { requested, index, moment, frame } = selectMoment(now, at);
   const skipped = listSkippedStates(tab, now, moment);
@@ -60,7 +60,7 @@ export function renderMachineTab(tab: ResourceTabContext): Html {
   const edges = visible.edges.map((edge) =>
     overlay.edges?.[edge.id]?.mark === 'blocked' && edge.text !== '' ? { ...edge, text: `until ${edge.text}` } : edge,
   );
-  const layout = layoutStateMachine(geometry, { ...visible, edges }, hasNarrowScreen(request), inspectedCanvasWidth);
+  const layout = layoutStateMachine(geometry, { ...visible, edges }, hasNarrowScreen(request), width);
   const recent = frame
     ? [frame]
     : now.frames.filter((each) => context.view.now() - Date.parse(each.at) < pulseWindowMs);

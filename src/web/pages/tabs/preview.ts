@@ -4,6 +4,7 @@ import { getResourceDiagram, layoutStateMachine } from '../../../diagram/layout.
 import { buildPathOverlay } from '../../../diagram/overlay.ts';
 import { renderSvg } from '../../../diagram/svg.ts';
 import { selectVisibleNodes } from '../../../diagram/visible-nodes.ts';
+import type { OperatorDefinition } from '../../../machines/engine/operator-definition.ts';
 import { html, unescapedHtml, type Html } from '../../../markup/html.ts';
 import { PlanError, type Plan } from '../../../plan/schema.ts';
 import { listPlanSections, summarizePlan, type PlanSection } from '../../../plan/sections.ts';
@@ -98,9 +99,10 @@ function imagesOf(children: readonly WithPodTemplate[]): string[] {
 
 const messageClasses = { NoChange: 'done', Change: 'active', Disruptive: 'waiting', Held: 'failed' };
 
-function renderPlan(tab: ResourceTabContext, plan: Plan, input: Html): Html {
-  const { headline, facts } = summarizePlan(plan, tab.kind.operator);
-  const summary = html`<p class="message ${messageClasses[plan.result]}">${headline}</p>
+/** Renders the verdict of a plan and its most important facts. */
+export function renderPlanSummary(plan: Plan, operator: OperatorDefinition): Html {
+  const { headline, facts } = summarizePlan(plan, operator);
+  return html`<p class="message ${messageClasses[plan.result]}">${headline}</p>
     ${
       facts.length > 0 &&
       html`<dl class="facts">
@@ -111,22 +113,25 @@ function renderPlan(tab: ResourceTabContext, plan: Plan, input: Html): Html {
         )}
       </dl>`
     }`;
+}
+
+function renderPlan(tab: ResourceTabContext, plan: Plan, input: Html): Html {
   const sections = listPlanSections(plan);
-  const cards = sections.map((section) => renderCard(section.title, renderSection(section)));
+  const cards = sections.map((section) => renderCard(section.title, renderPlanSection(section)));
   // The diagram follows the lists of risks, and precedes the details.
   const position = Math.max(
     0,
     sections.findIndex(({ format }) => format !== 'list'),
   );
   return html`<div id="preview">
-    <div class="columns">${input} ${renderCard('Plan', summary)}</div>
+    <div class="columns">${input} ${renderCard('Plan', renderPlanSummary(plan, tab.kind.operator))}</div>
     ${cards.slice(0, position)} ${renderPredictedPath(tab, plan)} ${cards.slice(position)}
   </div>`;
 }
 
 const diffClasses: Readonly<Record<string, string>> = { '+': 'added', '-': 'removed', '#': 'key' };
 
-function renderSection(section: PlanSection): Html {
+export function renderPlanSection(section: PlanSection): Html {
   if (section.format === 'table') return renderHtmlTable(section.columns, section.rows);
   if (section.format === 'list')
     return html`<ul>
