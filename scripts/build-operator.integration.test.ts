@@ -15,7 +15,7 @@ describe('the operator bundle', () => {
   });
   afterAll(() => rmSync(outdir, { recursive: true }));
 
-  it('contains no sandbox, playground or test code', () => {
+  it('contains no sandbox, workbench or test code', () => {
     const inputs = Object.keys(metafile.inputs);
     expect(inputs).toContain('src/runtime/main.ts');
     expect(inputs.filter((path) => /^(src\/(sandbox|playground)|test\/)/.test(path))).toEqual([]);

@@ -4,6 +4,8 @@ import { compileCacheDir } from './compile-cache.ts';
 import { kubernetesClientSubset } from './library-subsets.ts';
 
 enableCompileCache(compileCacheDir);
+// The child processes that compute the plans of the workbench inherit this variable.
+process.env['NODE_COMPILE_CACHE'] ??= compileCacheDir;
 const hooks = registerHooks({
   load(url, context, nextLoad) {
     const source = kubernetesClientSubset[url.replace(/.*\/node_modules\//, '')];

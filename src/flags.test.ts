@@ -19,6 +19,11 @@ it('accepts the image flags of the operator in the sandbox', () => {
   expect(parseSandboxFlags(['--distro', 'rocky-9'])).toMatchObject({ distro: 'rocky-9', workers: 16, httpPort: 0 });
 });
 
+it('allows privileged Pods in the sandbox by default, but not in the operator', () => {
+  const sandbox = [[], ['--no-allow-privileged']].map((args) => parseSandboxFlags(args).allowPrivileged);
+  expect([...sandbox, parseOperatorFlags([]).allowPrivileged]).toEqual([true, false, undefined]);
+});
+
 it('collects repeated flags', () => {
   expect(parseSandboxFlags(['--file', 'a.yaml', '--file', 'b.yaml']).file).toEqual(['a.yaml', 'b.yaml']);
 });

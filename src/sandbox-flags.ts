@@ -66,6 +66,7 @@ export function parseSandboxFlags(args: readonly string[]): SandboxFlags {
     .flat()
     .filter((option) => sharedFlags.has(option.attributeName()));
   return addFlags(program, { ...sandboxFlagGroups, Operator: shared })
+    .setOptionValue('allowPrivileged', true)
     .parse(args, { from: 'user' })
     .opts<SandboxFlags>();
 }

@@ -4,6 +4,7 @@ import { isMap, isNode, isScalar, isSeq, parseDocument, stringify } from 'yaml';
 import { isObject } from '../kube/difference.ts';
 import { isApiError } from '../kube/errors.ts';
 import { Builtin, qualifiedResourceName, refOf, type KubeObject, type ResourceType } from '../kube/object.ts';
+import { Annotation } from '../machines/openstack/operator.ts';
 import { buildPatchBetween, parseManifests, withoutServerFields } from '../plan/manifests.ts';
 import { PlanError } from '../plan/schema.ts';
 import type { SandboxApi } from '../sandbox/api/api.ts';
@@ -36,7 +37,7 @@ interface WriteResult {
 export function formatManifest({ api, type, live }: EditedResource, specPatch: object = {}): string {
   const crd = api.get(Builtin.CustomResourceDefinition, { name: qualifiedResourceName(type) });
   const schema = recordAt(recordsAt(crd, 'spec', 'versions')[0], 'schema', 'openAPIV3Schema', 'properties', 'spec');
-  const { apiVersion, kind, metadata, spec = {} } = withoutServerFields(live);
+  const { apiVersion, kind, metadata, spec = {} } = getEditableFields(live);
   const { name, namespace, ...maps } = metadata;
   const filled = Object.entries(maps).filter(([, map]) => isObject(map) && Object.keys(map).length > 0);
   return stringify(
@@ -48,6 +49,11 @@ export function formatManifest({ api, type, live }: EditedResource, specPatch: o
     },
     { version: '1.1', lineWidth: 0, aliasDuplicateObjects: false },
   );
+}
+
+function getEditableFields(live: KubeObject): KubeObject {
+  const { [Annotation.operator]: _, ...annotations } = live.metadata.annotations ?? {};
+  return withoutServerFields({ ...live, metadata: { ...live.metadata, annotations } });
 }
 
 function withoutDefaults(value: unknown, schema: Readonly<Record<string, unknown>>): unknown {
@@ -82,7 +88,10 @@ export function writeManifest({ api, type, live }: EditedResource, text: string,
     if (manifest === undefined) throw new PlanError('The manifest must not be empty');
     checkIdentity(live, manifest, report);
     if (problems.length > 0) return { problems };
-    const patch = buildPatchBetween(live, { ...manifest, metadata: { ...manifest.metadata, ...refOf(live) } });
+    const patch = buildPatchBetween(getEditableFields(live), {
+      ...manifest,
+      metadata: { ...manifest.metadata, ...refOf(live) },
+    });
     const checked = api.mergePatch(type, refOf(live), patch, { manager, dryRun: true, warn });
     if (problems.length === 0)
       return { problems, result: dryRun ? checked : api.mergePatch(type, refOf(live), patch, { manager }) };

@@ -1,4 +1,5 @@
 /** The sample site, and the node operations of the workbench. */
+import { isApiError } from '../kube/errors.ts';
 import { apiVersionOf, Builtin, type KubeObject, type ResourceType } from '../kube/object.ts';
 import { KubernetesLabel } from '../machines/engine/annotations.ts';
 import { API_GROUP } from '../machines/openstack/operator.ts';
@@ -6,7 +7,6 @@ import type { SandboxApi } from '../sandbox/api/api.ts';
 import { evictPod } from '../sandbox/http/eviction.ts';
 import { recordAt } from '../sandbox/json.ts';
 import { unfinishedPodsOnNode } from '../sandbox/nodes/node-faults.ts';
-import { isApiError } from '../kube/errors.ts';
 import { manager } from './manifest.ts';
 
 /** The control plane of the sample site. */

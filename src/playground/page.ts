@@ -1,8 +1,10 @@
 /** Renders the workbench. `web/client/workbench.ts` adds the editor, and sends the action of each `data-action` button. */
 import { formatDuration } from '../diagnosis/duration.ts';
 import { isFailure, type ResourceHealth } from '../diagnosis/health.ts';
-import { isControlledBy } from '../diagnosis/owned.ts';
+import { listReplayFrames } from '../diagnosis/history/replay.ts';
+import { isControlledBy, type ResourceWithSummary } from '../diagnosis/owned.ts';
 import { summarizeResource, type ResourceSummary } from '../diagnosis/summary.ts';
+import { shortStateName } from '../diagram/geometry.ts';
 import { Builtin, type KubeObject } from '../kube/object.ts';
 import { html, type Html } from '../markup/html.ts';
 import type { SimulatedCluster } from '../sandbox/cluster.ts';
@@ -27,6 +29,7 @@ import {
   renderOutageBadge,
   renderResourceBadge,
   renderResourceLink,
+  renderTimestamp,
   withQuery,
 } from '../web/pages/components.ts';
 import { linkifyResourceNames } from '../web/pages/linkify.ts';
@@ -50,9 +53,13 @@ export const controlPlaneKind = 'OpenStackControlPlane';
 /** The label of each time span that a user can skip, by its length in minutes. */
 export const skipMinutes: Readonly<Record<string, string>> = { 1: '1 min', 5: '5 min', 1440: '1 day' };
 /** The width for which the diagram is laid out, in pixels. */
-const diagramWidth = 780;
+const diagramWidth = 730;
 
 const keyOf = ({ metadata }: Pick<KubeObject, 'metadata'>): string => `${metadata.namespace}/${metadata.name}`;
+const idOf = ({ kind, name }: ResourceSummary): string => `${kind}/${name}`;
+const labelOf = (kind: string): string => (kind === controlPlaneKind ? 'Control plane' : kind.replace('OpenStack', ''));
+const linkTo = ({ query }: PageRequest, resource?: string, at?: string): string =>
+  withQuery(path, { cloud: query['cloud'], resource, at });
 
 /** Returns the control plane with the key `namespace/name`. Without a key, it returns the first one. */
 export function findControlPlane(all: readonly KubeObject[], key: string | undefined): ControlPlane | undefined {
@@ -74,13 +81,16 @@ export async function renderWorkbench(workbench: Workbench, page: PageRequest): 
       <div class="card">
         ${renderEmptyState('cloud', 'No control plane', 'Select a control plane or deploy the site above, or apply an OpenStackControlPlane with kubectl.')}
       </div>`;
+  const machines = listMachines(page.context, cloud);
   return html`${header}
     <div class="workbench" id="workbench" data-cloud="${keyOf(cloud)}">
-      <div id="wb-live">${await renderLiveDiagram(page, cloud)}</div>
+      <div id="wb-live">${await renderLiveDiagram(page, machines)}</div>
       <div id="wb-edit">${renderEditor({ api: world.api, type, live: cloud })}</div>
       <div id="wb-disturb">
-        ${renderFaults(world, cloud)} ${renderNodes(workbench, cloud)} ${renderOperations(world, page.context, cloud)}
+        ${renderFaults(world, page.context, cloud)} ${renderNodes(workbench, cloud)}
+        ${renderOperations(world, page.context, cloud)}
       </div>
+      <div id="wb-log">${renderTransitions(page, machines)}</div>
     </div>`;
 }
 
@@ -174,11 +184,9 @@ function rankActivity(
   return isControlPlane ? 1 : 0;
 }
 
-async function renderLiveDiagram(page: PageRequest, cloud: KubeObject): Promise<Html> {
+async function renderLiveDiagram(page: PageRequest, machines: ReturnType<typeof listMachines>): Promise<Html> {
   const { context, authorizer, query } = page;
-  const machines = listMachines(context, cloud);
   const summaries = machines.map(({ summary }) => summary);
-  const idOf = ({ kind, name }: ResourceSummary): string => `${kind}/${name}`;
   const pinned = machines.find(({ summary }) => idOf(summary) === query['resource']);
   const shown =
     pinned ??
@@ -186,16 +194,15 @@ async function renderLiveDiagram(page: PageRequest, cloud: KubeObject): Promise<
       rankActivity(each.summary, summaries) > rankActivity(best.summary, summaries) ? each : best,
     );
   const tab = await loadResourceTab({ ...page, ...shown, href: path });
-  const linkTo = (resource?: string): string => withQuery(path, { cloud: query['cloud'], resource });
   const chips = summaries.map(
     (summary) =>
       html`<a
         class="resource-chip ${summary.health}"
         id="machine-${summary.kind}-${summary.name}"
-        href="${linkTo(idOf(summary))}"
+        href="${linkTo(page, idOf(summary))}"
         title="${idOf(summary)}: ${getStatusLabel(summary)}"
         ${summary === shown.summary && html`aria-current="true"`}
-        >${renderHealthIcon(summary.health)}${summary.kind === controlPlaneKind ? 'Control plane' : summary.kind.replace('OpenStack', '')}</a
+        >${renderHealthIcon(summary.health)}${labelOf(summary.kind)}</a
       >`,
   );
   const isIdle = summaries.every(({ health, workflows = [] }) => health === 'done' && workflows.length === 0);
@@ -210,14 +217,37 @@ async function renderLiveDiagram(page: PageRequest, cloud: KubeObject): Promise<
       <div class="toolbar">
         <h2>${renderResourceLink(shown.summary)}</h2>
         <span id="health">${renderResourceBadge(shown.summary)}</span> ${renderOutageBadge(shown.summary)}
-        ${pinned ? html`<a class="follow" href="${linkTo()}">Follow the activity</a>` : html`<span class="note follow">Following the activity</span>`}
+        ${shown.summary.health !== 'done' && shown.summary.available === 'True' && renderHealthBadge('done', 'available')}
+        ${pinned ? html`<a class="follow" href="${linkTo(page)}">Follow the activity</a>` : html`<span class="note follow">Following the activity</span>`}
       </div>
       <p id="message">${linkifyResourceNames(context, authorizer, shown.cr, tab.diagnosis.message)}</p>
     </section>
     ${renderMachineTab(tab, diagramWidth)}`;
 }
 
-function renderFaults(world: SimulatedCluster, cloud: ControlPlane): Html {
+/** Renders the latest transitions of all state machines, newest first. Each links to its position in the replay. */
+function renderTransitions(page: PageRequest, machines: readonly ResourceWithSummary[]): Html {
+  const rows = machines
+    .flatMap(({ cr, summary }) => listReplayFrames(cr).map((frame) => ({ ...frame, summary })))
+    .sort((a, b) => Date.parse(a.at) - Date.parse(b.at))
+    .slice(-8)
+    .reverse()
+    .map(
+      ({ at, key, from, to, summary }) =>
+        html`<li>
+          <span class="note">${renderTimestamp(at)}</span> <strong>${labelOf(summary.kind)}</strong>
+          <a href="${linkTo(page, idOf(summary), key)}" title="${from} → ${to}">→ ${shortStateName(to)}</a>
+        </li>`,
+    );
+  return renderCard(
+    'Latest transitions',
+    html`<ol class="transitions" data-in-place>
+      ${rows}
+    </ol>`,
+  );
+}
+
+function renderFaults(world: SimulatedCluster, context: WebContext, cloud: ControlPlane): Html {
   const { list: active, warnings } = world.faults;
   const scenarios = listFaultScenarios(cloud);
   const others = active
@@ -239,13 +269,13 @@ function renderFaults(world: SimulatedCluster, cloud: ControlPlane): Html {
   return renderCard(
     'Faults',
     html`${switches} ${warnings.map((warning) => html`<p class="warning">${warning.split('. ')[0]}.</p>`)}
-    ${renderFaultForm(world, cloud)}`,
+    ${renderFaultForm(world, context, cloud)}`,
     active.length > 0 ? renderAction('clear-faults', 'clear', '', 'Clear all', 'Clear all faults') : undefined,
   );
 }
 
 /** Renders a form for every fault of the sandbox, with the existing targets as suggestions. */
-function renderFaultForm({ api }: SimulatedCluster, { metadata }: KubeObject): Html {
+function renderFaultForm({ api }: SimulatedCluster, { view: { kinds } }: WebContext, { metadata }: KubeObject): Html {
   const namesOf = (objects: readonly KubeObject[]): string[] => objects.map((object) => object.metadata.name);
   const targets = {
     COMPONENT: listComponentNames(api)
@@ -254,6 +284,7 @@ function renderFaultForm({ api }: SimulatedCluster, { metadata }: KubeObject): H
     NODE: namesOf(api.store.list(Builtin.Node)),
     PVC: namesOf(api.store.list(Builtin.PersistentVolumeClaim, metadata.namespace)),
     CAUSE: Object.keys(cephExitCodes),
+    SERVICE: kinds.filter(({ plan }) => plan.api).map(({ type }) => type.kind.toLowerCase()),
   };
   return html`<details id="all-faults">
     <summary>All faults</summary>

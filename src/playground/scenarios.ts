@@ -27,12 +27,12 @@ export function listFaultScenarios({ metadata: { name } }: ControlPlane): (Scena
   return [
     {
       title: 'Crash Keystone',
-      description: 'Every service that depends on it is affected.',
+      description: 'All other APIs depend on it.',
       fault: `pod-crash:${name}-keystone-api`,
     },
     {
       title: 'Exhaust database memory',
-      description: 'MariaDB is OOM-killed after each start.',
+      description: 'MariaDB is OOM-killed.',
       fault: `pod-oom:${name}-mariadb-server`,
     },
     {
@@ -40,7 +40,7 @@ export function listFaultScenarios({ metadata: { name } }: ControlPlane): (Scena
       description: 'The next upgrade stops at Glance.',
       fault: `job-fail:${name}-glance-db-sync`,
     },
-    { title: 'Slow down the nodes', description: 'Pods and Jobs take five times as long.', fault: 'slow:5' },
+    { title: 'Slow down the nodes', description: 'Each step takes 5 times as long.', fault: 'slow:5' },
   ];
 }
 

@@ -73,13 +73,14 @@ function listActions({ world, clock, drainer }: Workbench, context: WebContext):
       const copy = await readClusterCopy(world.client(), view.kinds, options);
       const changes = [{ verb: 'patch', object: withoutServerFields(result), result }] as const;
       const plan = await planner(view.kinds, { copy, changes }, signal);
-      const sections = listPlanSections(plan).map(
-        (section) =>
-          html`<details>
-            <summary>${section.title}</summary>
-            ${renderPlanSection(section)}
-          </details>`,
-      );
+      const sections = listPlanSections(plan).map((section, index) => {
+        // The first sections give the reason for a hold.
+        const isOpen = plan.result === 'Held' && index <= Math.min(1, plan.warnings.length);
+        return html`<details ${isOpen && html`open`}>
+          <summary>${section.title}</summary>
+          ${renderPlanSection(section)}
+        </details>`;
+      });
       return { problems, plan: html`${renderPlanSummary(plan, openStackOperator)}${sections}`.text };
     },
     inject: (fault) => world.faults.inject(fault),

@@ -518,11 +518,11 @@ describe('the web UI', () => {
     expect([text.includes('kubectl apply'), headers.get('refresh')]).toEqual([false, '2']);
   });
 
-  it('has no playground unless the sandbox adds it', async () => {
-    expect((await requestPath('/')).text).not.toContain('playground');
-    expect((await requestPath('/playground')).status).toBe(404);
+  it('has no workbench unless the sandbox adds it', async () => {
+    expect((await requestPath('/')).text).not.toContain('workbench');
+    expect((await requestPath('/workbench')).status).toBe(404);
     const init = { method: 'POST', headers: { Origin: pages.url } };
-    expect((await requestPath('/playground/clear-faults', init)).status).toBe(404);
+    expect((await requestPath('/workbench/apply', init)).status).toBe(404);
   });
 
   it('returns 404 for an unknown resource, kind or page', async () => {

@@ -41,7 +41,7 @@ it.each(['light', 'dark'] as const)(
     expect(await page.locator('#services .card').count()).toBe(9);
     expect(await page.locator('#services .card.failed').innerText()).toMatch(/^Neutron\/cloud-neutron/);
     expect(await findAccessibilityViolations(page)).toEqual([]);
-    for (const each of ['/', '/playground', path]) {
+    for (const each of ['/', '/workbench', path]) {
       await page.goto(harness.url + each);
       expect(await findAccessibilityViolations(page), each).toEqual([]);
     }
@@ -55,7 +55,7 @@ it.each([
   ['200 %', { viewport: { width: 640, height: 450 }, deviceScaleFactor: 2 }],
 ])('needs no horizontal scrolling at %s', async (_, options) => {
   const { page, context } = await openMonitoredPage(browser, options);
-  for (const each of ['/', '/playground', path, `${path}/summary`, `${path}/resources`]) {
+  for (const each of ['/', '/workbench', path, `${path}/summary`, `${path}/resources`]) {
     await page.goto(harness.url + each);
     const { contentWidth, viewportWidth } = await page.evaluate(() => ({
       contentWidth: document.documentElement.scrollWidth,

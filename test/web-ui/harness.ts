@@ -22,7 +22,8 @@ import {
 } from '../../src/web/access/access.ts';
 import { createPlan } from '../../src/plan/plan.ts';
 import { mountWebUiAndApi, type WebUiExtension } from '../../src/web/web.ts';
-import { createPlayground } from '../../src/playground/playground.ts';
+import { createWorkbench } from '../../src/playground/workbench.ts';
+import { SkippableClock } from '../../src/sandbox/skippable-clock.ts';
 import { silentLogger } from '../support/test-cluster.ts';
 import { API_GROUP, API_VERSION, defaultOperatorConfig } from '../../src/machines/openstack/operator.ts';
 
@@ -106,8 +107,9 @@ export class WebUiHarness {
   }
 
   static async open(nodeCount = 1): Promise<WebUiHarness> {
+    const clock = new SkippableClock(systemClock);
     const world = startSimulatedCluster({
-      clock: systemClock,
+      clock,
       random: systemRandom,
       delays: 'realistic',
       nodes: Array.from({ length: nodeCount }, (_, index) => ({
@@ -121,7 +123,7 @@ export class WebUiHarness {
     for (const kind of kinds) await admin.create(Builtin.CustomResourceDefinition, buildCrd(kind));
     const operator = await createOperator({
       client: world.client(),
-      clock: systemClock,
+      clock,
       random: systemRandom,
       kinds,
       settings: defaultOperatorConfig,
@@ -137,7 +139,7 @@ export class WebUiHarness {
       (request) => harness.access(request),
       createDryRunPatch(admin),
       false,
-      createPlayground(world),
+      createWorkbench(world, clock),
     );
     const harness: WebUiHarness = new WebUiHarness(world, operator, served.http, served.pages);
     return harness;

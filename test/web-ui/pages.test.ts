@@ -31,7 +31,7 @@ const paths = [
   ...['summary', 'timeline', 'resources', 'logs', 'events', 'yaml'].map((tab) => `${keystone}/${tab}`),
   '/activity',
   '/backups',
-  '/playground',
+  '/workbench',
   '/?namespace=empty',
   '/dependencies',
   '/help',

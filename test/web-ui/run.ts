@@ -29,9 +29,8 @@ const docsPictures: Readonly<Record<string, 'light' | 'dark'>> = {
   diagram: 'light',
   upgrade: 'dark',
   waterfall: 'light',
-  playground: 'light',
 };
-const shortPictures = ['topology', 'playground'];
+const shortPictures = ['topology'];
 
 const harness = await WebUiHarness.open(3);
 const browser = await openBrowser();
@@ -91,8 +90,7 @@ async function captureOutage(): Promise<void> {
   for (const tab of ['summary', 'resources', 'logs', 'events', 'yaml']) await capture(tab, `${keystone}/${tab}`);
   await capture('preview', `${keystone}/whatif?spec=replicas:%202`);
   await capture('list', '/resources?sort=Status');
-  for (const name of ['dependencies', 'activity', 'statemachines', 'playground', 'help'])
-    await capture(name, `/${name}`);
+  for (const name of ['dependencies', 'activity', 'statemachines', 'help']) await capture(name, `/${name}`);
   await capture('machine', '/statemachines/Keystone');
   harness.world.faults.clear(fault);
   await waitUntilReady('cloud');

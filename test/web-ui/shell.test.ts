@@ -1,8 +1,16 @@
 import { gzipSync } from 'node:zlib';
 import type { Browser, Page } from 'playwright-core';
-import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { loadWebAssets } from '../../src/web/assets.ts';
-import { getMachineState, openBrowser, openMonitoredPage, waitUntil, waitUntilLive, WebUiHarness } from './harness.ts';
+import {
+  findAccessibilityViolations,
+  getMachineState,
+  openBrowser,
+  openMonitoredPage,
+  waitUntil,
+  waitUntilLive,
+  WebUiHarness,
+} from './harness.ts';
 
 let browser: Browser;
 let harness: WebUiHarness;
@@ -88,11 +96,72 @@ it('sorts and filters a table, and keeps the result after a live update and in a
   expect(await page.locator('.no-match').isVisible()).toBe(true);
 });
 
-it('injects a fault from the playground, shows its root cause and recovers after the fault is cleared', async () => {
-  const page = await open('/playground');
-  await page.getByRole('button', { name: 'Inject: Crash Keystone' }).click();
-  await page.locator('#cause', { hasText: 'Keystone/cloud-keystone' }).waitFor();
-  await page.getByRole('link', { name: 'Playground' }).click();
-  await page.getByRole('button', { name: 'Clear all faults' }).click();
-  await page.locator('main .toolbar .pill.done').waitFor();
+describe('workbench', () => {
+  const controlPlane = () => harness.cr('OpenStackControlPlane', 'cloud');
+  const read = async (path: string) => (await fetch(harness.url + path)).text();
+  const click = (page: Page, name: string) => page.getByRole('button', { name, exact: true }).click();
+
+  it('shows an error at its line, plans the corrected manifest, and applies it', async () => {
+    const page = await open('/workbench', { reducedMotion: 'reduce' });
+    await page.getByRole('textbox', { name: 'Manifest' }).press('Control+End');
+    await page.keyboard.insertText('  placement:\n    replicas: ');
+    // Outside of a text field, these keys are shortcuts.
+    await page.keyboard.type('a/?');
+    const problem = page.locator('.cm-line:has-text("replicas: a/?") + .problem');
+    expect(await problem.innerText()).toContain('spec.placement.replicas');
+    expect(await page.locator('#apply').isDisabled()).toBe(true);
+    expect(await findAccessibilityViolations(page)).toEqual([]);
+
+    for (const key of ['Backspace', 'Backspace', 'Backspace', '3']) await page.keyboard.press(key);
+    await page.locator('#plan summary', { hasText: 'Workloads' }).click();
+    expect(await page.locator('#plan details[open]').innerText()).toContain('Deployment/cloud-placement-api');
+    expect(await page.locator('.problem').count()).toBe(0);
+    expect(controlPlane()).not.toHaveProperty('spec.placement.replicas', 3);
+    await page.emulateMedia({ colorScheme: 'dark' });
+    expect(await findAccessibilityViolations(page)).toEqual([]);
+
+    await click(page, 'Apply');
+    await page.locator('.transitions li', { hasText: /Placement\s+→ Progressing/ }).waitFor();
+    await page.locator('#machines[data-idle]').waitFor();
+    expect(harness.cr('Placement', 'cloud-placement')).toHaveProperty('spec.replicas', 3);
+    expect(await page.locator('#apply').isDisabled()).toBe(true);
+  });
+
+  it('replays the deployment, follows a fault to its root cause, and keeps an edit meanwhile', async () => {
+    await waitUntil('the cloud is idle', async () => (await read('/workbench')).includes('data-idle'));
+    const page = await open('/');
+    await Promise.all([page.waitForURL(/at=/, { waitUntil: 'commit' }), page.goto(`${harness.url}/workbench`)]);
+    await click(page, 'Add Heat');
+    // An invalid manifest is not planned, which saves time.
+    await page.getByRole('textbox', { name: 'Manifest' }).press('x');
+    await page.locator('.changed', { hasText: 'heat' }).waitFor();
+    await page.getByRole('switch', { name: 'Crash Keystone' }).click();
+    await page.locator('#machines h2', { hasText: 'Keystone/cloud-keystone' }).waitFor();
+    await page.locator('.diagram .here[data-state="Degraded"]').waitFor();
+    expect(await page.locator('.cm-content').innerText()).toContain('heat');
+    await click(page, 'Reset');
+    await click(page, 'Skip +5 min');
+    await page.locator('main[data-clock-offset="300000"] #health .actionRequired').waitFor();
+    await click(page, 'Clear all faults');
+    await page.locator('#machines[data-idle]').waitFor();
+  });
+
+  it('switches to the site, and injects a fault from the full list', async () => {
+    const page = await open('/workbench', { reducedMotion: 'reduce' });
+    // The simulation tests check the deployment of the site.
+    harness.world.pause();
+    await click(page, 'Site with HA and hypervisors');
+    await page.locator('.cm-line', { hasText: 'availability: HA' }).waitFor();
+    await page.getByText('All faults', { exact: true }).click();
+    await page.locator('#fault-form select').selectOption('node-lost');
+    await page.getByLabel('Argument').fill('compute-2');
+    await click(page, 'Inject');
+    await page.getByRole('button', { name: 'Recover compute-2' }).waitFor();
+    expect(harness.world.faults.list).toEqual(['node-lost:compute-2']);
+  });
+
+  it('loads the editor on no other page', async () => {
+    expect(await read('/workbench')).toContain('workbench.js');
+    expect(await read('/')).not.toContain('workbench.js');
+  });
 });

@@ -93,6 +93,8 @@ export class SandboxFaultInjector {
       case 'ceph-fail':
         return this.#failCephChecks(target);
       case 'slow':
+        if (target !== '' && !(Number(target) > 0))
+          throw badRequestError(`FACTOR must be a positive number, but is '${target}'`);
         this.#delayFactor = Number(target === '' ? 10 : target);
         return () => (this.#delayFactor = 1);
       case 'volume-lost':

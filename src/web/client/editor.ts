@@ -43,15 +43,14 @@ const decorations = StateField.define<DecorationSet>({
 });
 
 const theme = EditorView.theme({
-  '&': { maxHeight: '44vh', fontSize: '12.5px' },
+  '&': { maxHeight: '46vh', fontSize: '12.5px' },
   '&.cm-focused': { outline: 'none' },
   '.cm-scroller': { fontFamily: 'var(--mono)', lineHeight: '1.6', fontVariantLigatures: 'none' },
   '.cm-content': { padding: '8px 0', caretColor: 'var(--text)' },
   '.cm-gutters': { color: 'var(--muted)', background: 'none', border: 'none', paddingLeft: '4px' },
   '.cm-tooltip': { background: 'var(--paper)', border: '1px solid var(--border)' },
-  '.changed': { background: 'var(--accent-tint)' },
+  '.changed': { background: 'var(--accent-tint)', boxShadow: 'inset 2px 0 var(--accent)' },
   '.problem': {
-    margin: '2px 8px 4px 6px',
     padding: '4px 8px',
     font: '12px/1.4 var(--font)',
     color: 'var(--failed)',

@@ -103,6 +103,8 @@ function setUpEditor(host: HTMLElement): void {
   /** The text without the unapplied edits of the user. */
   let original = getLiveText();
   let review = new AbortController();
+  /** The summary of the last applied plan. It stays visible, so that the user can compare it with the diagram. */
+  let appliedPlan: Element[] = [];
   const editor: Editor = createEditor(host, original, () => void reviewEdit());
 
   /** Shows the problems of the current text. Returns true if it has none. */
@@ -123,11 +125,11 @@ function setUpEditor(host: HTMLElement): void {
     enableButton('#apply', text !== original);
     if (text === original) {
       editor.annotate([], original);
-      return showPlanMessage(
-        'note',
-        'Edit the manifest or select an example. The plan shows the effect before you apply it.',
-      );
+      const hint = 'Edit the manifest or select an example. The plan shows the effect before you apply it.';
+      showPlanMessage('note', appliedPlan.length === 0 ? hint : 'You applied this plan:');
+      return find('#plan')?.append(...appliedPlan);
     }
+    appliedPlan = [];
     showPlanMessage('note planning', 'Running the operator on a copy of the cluster…');
     try {
       await wait(checkDelayMs);
@@ -148,6 +150,7 @@ function setUpEditor(host: HTMLElement): void {
     const result = await act('apply', text);
     if (result === undefined || text !== editor.getText() || !showProblems(result)) return;
     original = text;
+    appliedPlan = [...document.querySelectorAll('#plan:has(.facts) > :is(.message, .facts)')];
     await reviewEdit();
   };
   find('#apply')?.addEventListener('click', () => void apply());
