@@ -173,15 +173,17 @@ function listMachines(context: WebContext, cloud: KubeObject) {
 
 /** Returns how much a state machine explains of the current activity. The diagram follows the highest rank. */
 function rankActivity(
-  { kind, health, workflows = [], cause, owner }: ResourceSummary,
+  { kind, health, activity, workflows = [], cause, owner }: ResourceSummary,
   all: readonly ResourceSummary[],
 ): number {
   const isControlPlane = kind === controlPlaneKind;
   const isRootCause = !all.some((other) => other.kind === cause?.kind && other.kind !== kind);
   if (!isControlPlane && isFailure(health) && isRootCause) return 5;
+  // A backup or a restore is running.
   if (!isControlPlane && owner === undefined && health === 'active') return 4;
-  if (workflows.length > 0) return isControlPlane ? 3 : 2;
-  return isControlPlane ? 1 : 0;
+  if (!isControlPlane) return workflows.length > 0 ? 2 : 0;
+  const isFirstDeployment = health === 'active' && activity === undefined;
+  return isFirstDeployment || workflows.length > 0 ? 3 : 1;
 }
 
 async function renderLiveDiagram(page: PageRequest, machines: ReturnType<typeof listMachines>): Promise<Html> {

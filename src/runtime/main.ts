@@ -47,7 +47,7 @@ export interface RunOperatorOptions {
   readonly onTransition?: OperatorOptions['onTransition'];
   readonly webUi?: WebUiOptions;
   /** Defaults to the clock of the host. Request timeouts and the event loop check always use real time. */
-  readonly clock?: Clock;
+  readonly clock: Clock;
   /** Called with the base URL that serves /healthz, /readyz and /metrics. */
   readonly onListening?: (url: string) => void;
   /** Aborting this signal triggers the same graceful shutdown as SIGTERM. */
@@ -75,6 +75,7 @@ export function runOperator(
   return runProcess({
     settings: getOperatorOf(overrides.kinds).settings,
     identity: `${hostname()}_${process.pid}_${systemClock.now().toString(36)}`,
+    clock: systemClock,
     workers: 16,
     leaderElect: true,
     httpHost: '127.0.0.1',
@@ -88,7 +89,7 @@ export function runOperator(
 async function runProcess(options: RunOperatorOptions): Promise<number> {
   const definition = getOperatorOf(options.kinds);
   const { name } = definition;
-  const { clock = systemClock } = options;
+  const { clock } = options;
   const log = createLogger({ clock, level: options.logLevel, format: options.logFormat });
   const access = await loadKubeConfig({ clock, kubeconfig: options.kubeconfig, context: options.context });
   const ownNamespace =

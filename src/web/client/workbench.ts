@@ -13,7 +13,7 @@ interface ActionResult {
 const checkDelayMs = 250;
 const planDelayMs = 500;
 
-const find = <T extends HTMLElement>(selector: string) => document.querySelector<T>(selector);
+const find = (selector: string) => document.querySelector<HTMLElement>(selector);
 const refresh = (): void => void document.dispatchEvent(new Event('page:refresh'));
 const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 const wait = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
@@ -73,7 +73,8 @@ function setUpActions(): void {
 }
 
 function setUpFaultForm(): void {
-  const [select, input] = [find<HTMLSelectElement>('#fault-form select'), find<HTMLInputElement>('#fault-form input')];
+  const select = document.querySelector<HTMLSelectElement>('#fault-form select');
+  const input = document.querySelector<HTMLInputElement>('#fault-form input');
   if (select === null || input === null) return;
   const describe = (): void => {
     const { description = '', target = '' } = select.selectedOptions[0]?.dataset ?? {};
