@@ -43,6 +43,8 @@ export async function buildWebAssets(): Promise<Map<string, string>> {
       { in: 'src/web/styles/index.css', out: 'client' },
       { in: 'src/web/client/workbench.ts', out: 'workbench' },
       { in: 'src/web/styles/workbench.css', out: 'workbench' },
+      { in: 'src/web/client/report.ts', out: 'client.report' },
+      { in: 'src/web/styles/report.css', out: 'client.report' },
     ],
     outdir: 'src/web/generated',
     bundle: true,

@@ -30,6 +30,11 @@ export function openBrowser(url: string): void {
   process.once('exit', () => rmSync(folder, { recursive: true, force: true }));
   const file = join(folder, 'open.html');
   writeFileSync(file, `<!doctype html><meta http-equiv="refresh" content="0; url=${url}">`, { mode: 0o600 });
+  openFile(file);
+}
+
+/** Opens an HTML file with the command in `BROWSER`, or else with the default browser. */
+export function openFile(file: string): void {
   const opener = process.env['BROWSER'] || (openersByPlatform[process.platform] ?? 'xdg-open');
   spawn(opener, [file], { stdio: 'ignore', detached: true })
     .on('error', ({ message }) =>

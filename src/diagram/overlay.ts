@@ -78,6 +78,13 @@ export function findEdge(
   return edges.find(({ transitions }) => transitions.some((other) => other.from === from && other.to === to));
 }
 
+/** Prefixes the label of each blocked edge with `until`. A label such as `all healthy` would suggest a true guard. */
+export function labelBlockedEdges(edges: readonly GraphEdge[], overlay: DiagramOverlay): GraphEdge[] {
+  return edges.map((edge) =>
+    overlay.edges?.[edge.id]?.mark === 'blocked' && edge.text !== '' ? { ...edge, text: `until ${edge.text}` } : edge,
+  );
+}
+
 /** The diagram annotations of one state machine region. `states` and `edges` are keyed by ID. */
 interface RegionOverlay {
   readonly states: Record<string, StateAnnotation>;

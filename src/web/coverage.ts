@@ -1,9 +1,8 @@
 import { createHash } from 'node:crypto';
-import type { DiagramLayout } from '../diagram/geometry.ts';
 import { buildStateMachineGraph } from '../diagram/graph.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
-import type { DiagramOverlay, EdgeAnnotation } from '../diagram/svg.ts';
 import coverageByKind from './generated/coverage.json' with { type: 'json' };
+import workflowCoverageByKind from './generated/workflow-coverage.json' with { type: 'json' };
 
 /**
  * Records which transitions of one state machine the model-based tests cover. The tests write this record to
@@ -52,21 +51,12 @@ export function findTransitionCoverage(kind: KindDefinition): TransitionCoverage
 const coverages = new WeakMap<KindDefinition, TransitionCoverage | undefined>();
 
 /**
- * Builds an overlay that marks the edges covered by the model-based tests. An edge that bundles several transitions is
- * covered only if all of them are.
+ * Returns the transitions that the model tests and the workflow tests cover, as `from>to`. Returns undefined if the kind
+ * has no recorded model test.
  */
-export function buildCoverageOverlay(
-  { edges }: DiagramLayout,
-  { byClusterChange, byStatusRestore }: TransitionCoverage,
-): DiagramOverlay {
-  const covered = new Set([...byClusterChange, ...byStatusRestore]);
-  const marks = edges
-    .filter(({ to }) => isProvisioning(to))
-    .map(({ id, transitions }): [string, EdgeAnnotation] => [
-      id,
-      transitions.every(({ from, to }) => covered.has(`${from}>${to}`))
-        ? { mark: 'taken' }
-        : { mark: 'blocked', health: 'waiting' },
-    ]);
-  return { edges: Object.fromEntries(marks) };
+export function findCoveredTransitions(kind: KindDefinition): ReadonlySet<string> | undefined {
+  const coverage = findTransitionCoverage(kind);
+  const workflows: Readonly<Record<string, readonly string[]>> = workflowCoverageByKind;
+  const inWorkflows = workflows[kind.type.kind] ?? [];
+  return coverage && new Set([...coverage.byClusterChange, ...coverage.byStatusRestore, ...inWorkflows]);
 }

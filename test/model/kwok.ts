@@ -186,6 +186,16 @@ class NamespacedCluster implements ModelCluster {
     };
   }
 
+  /** A watch does not report who made a change. */
+  onChange(listener: Parameters<ModelCluster['onChange']>[0]): void {
+    for (const { store } of this.#stores.values())
+      store.onChange(({ old, new: current }) => {
+        const [object, type] = [current ?? old, old === undefined ? 'ADDED' : 'MODIFIED'] as const;
+        if (object !== undefined)
+          listener({ type: current ? type : 'DELETED', object, actor: 'cluster', at: clock.now() });
+      });
+  }
+
   async waitFor(predicate: () => boolean): Promise<boolean> {
     const { promise, resolve } = Promise.withResolvers<boolean>();
     const check = (): void => {

@@ -69,6 +69,7 @@ for (const kind of selected) {
   printList('NOT COVERED', report.coverageErrors);
   printList('FAILED', report.failures);
   if (report.shortestFailure !== undefined) console.log(report.shortestFailure);
+  if (report.reportFile !== undefined) console.log(`Report: ${report.reportFile}`);
   const graph = buildStateMachineGraph(kind);
   coverage[report.kind] = {
     hash: graph.hash,

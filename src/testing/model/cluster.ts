@@ -6,6 +6,8 @@ import type { Operator } from '../../runtime/operator.ts';
 import type { PodBehavior } from '../../sandbox/nodes/behavior.ts';
 import { type OperatorConfig, getOperatorOf } from '../../machines/engine/operator-definition.ts';
 import { namespace, createTestCluster } from '../test-cluster.ts';
+import type { ObjectChange } from '../report/trace.ts';
+import { observeChanges } from './recording.ts';
 
 /** A failure mode that a test can inject into Pods. */
 export type PodFault = 'hang' | 'fail' | 'neverReady';
@@ -38,6 +40,8 @@ export interface ModelCluster {
    * several faults match a Pod, the most recent one applies.
    */
   injectPodFault(component: ComponentSelector, fault: PodFault): Promise<() => Promise<void>>;
+  /** Calls `listener` for each later change of an object. The report of a failed path shows these changes. */
+  onChange(listener: (change: ObjectChange) => void): void;
   /** Runs the cluster until `predicate` is true. Resolves to false on timeout. */
   waitFor(predicate: () => boolean): Promise<boolean>;
   startOperator(): Promise<void>;
@@ -59,6 +63,7 @@ export async function openSandboxCluster(kinds: readonly KindDefinition[]): Prom
   const cluster = await createTestCluster({ kinds });
   const { clock, world, admin, random } = cluster;
   const transitions: { kind: string; from: string; to: string }[] = [];
+  const { onChange, attribute } = observeChanges(world, () => clock.now());
   let operator: Operator | undefined;
   let digest: ((text: string) => string) | undefined;
   const advanceUntilSettled = async <T>(promise: Promise<T>): Promise<T> => {
@@ -73,7 +78,8 @@ export async function openSandboxCluster(kinds: readonly KindDefinition[]): Prom
     kinds,
     namespace,
     settings: getOperatorOf(kinds).settings,
-    client: admin,
+    client: attribute('test', admin),
+    onChange,
     transitions,
     now: () => clock.now(),
     digest: (text) => {
@@ -94,7 +100,8 @@ export async function openSandboxCluster(kinds: readonly KindDefinition[]): Prom
       const hooks = {
         onTransition: (kind: string, from: string, to: string) => void transitions.push({ kind, from, to }),
       };
-      operator = await advanceUntilSettled(cluster.start({ hooks }));
+      const client = attribute('operator', world.client({ manager: getOperatorOf(kinds).name }));
+      operator = await advanceUntilSettled(cluster.start({ hooks, client }));
       digest ??= await loadDigestFunction(
         getOperatorOf(kinds),
         admin,

@@ -54,6 +54,8 @@ import {
 } from './specs.ts';
 import type { Scenario } from './scenarios.ts';
 import { isReady } from '../test-cluster.ts';
+import type { Trace } from '../report/trace.ts';
+import { recordTrace } from './recording.ts';
 
 /** One run of a model test. */
 export interface ReplayPlan {
@@ -78,6 +80,8 @@ export interface ReplayResult {
   readonly actions: readonly string[];
   /** The failure message, or undefined if the operator behaved as the model predicts. */
   readonly failure: string | undefined;
+  /** The recording of a failed replay. */
+  readonly trace: Trace | undefined;
 }
 
 export interface ReplaySubject {
@@ -106,6 +110,7 @@ export async function replayPath(
 ): Promise<ReplayResult> {
   const { path, preferredFault, specChange, scenario } = plan;
   const replayer = new PathReplayer(subject, cluster, preferredFault);
+  const getTrace = recordTrace(cluster, replayer.log);
   let failure: string | undefined;
   try {
     if (scenario === undefined) {
@@ -117,6 +122,7 @@ export async function replayPath(
   } catch (error) {
     failure = error instanceof Error ? error.message : String(error);
   }
+  const trace = failure === undefined ? undefined : getTrace();
   await cluster.close();
   return {
     plan,
@@ -124,6 +130,7 @@ export async function replayPath(
     takenTransitions: new Set(replayer.transitionsSince(0)),
     injectedFaults: replayer.injectedFaults,
     failure,
+    trace,
   };
 }
 

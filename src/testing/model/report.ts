@@ -1,3 +1,4 @@
+import { toCoverageKey } from '../../diagram/coverage.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
 import type { MachineTransition } from '../../machines/engine/machine/machine.ts';
 import { type ModelCluster, openSandboxCluster } from './cluster.ts';
@@ -21,6 +22,7 @@ import {
 } from './specs.ts';
 import { listScenarios, type LastingCondition } from './scenarios.ts';
 import { findShortestFailure, formatFailure, planId, withPrefixes } from './plans.ts';
+import { writeModelReport } from './report-file.ts';
 
 /** The coverage and the failures of one kind's model test. */
 export interface ModelReport {
@@ -41,6 +43,8 @@ export interface ModelReport {
   readonly failures: readonly string[];
   /** Describes the shortest failing path, with the command that replays it. Undefined if no path failed. */
   readonly shortestFailure: string | undefined;
+  /** The absolute path of the HTML report. Undefined unless `reportDir` or `MODEL_REPORT_DIR` is set. */
+  readonly reportFile: string | undefined;
   /**
    * The covered transitions, as `from>to`. Those in `byClusterChange` were triggered by a change in the cluster. Those
    * in `byStatusRestore` were triggered only by restoring an old status.
@@ -95,6 +99,11 @@ export interface ModelOptions {
   readonly command?: string;
   /** The ID of the only path to replay, as a failure prints it. Defaults to the environment variable `MODEL_PATH`. */
   readonly only?: string | undefined;
+  /**
+   * The directory for an HTML report with the shortest failing path and the transition coverage. Defaults to the
+   * environment variable `MODEL_REPORT_DIR`. If neither is set, the test writes no file.
+   */
+  readonly reportDir?: string;
 }
 
 /**
@@ -165,6 +174,7 @@ export async function runModelTest(definition: ModelKind, options: ModelOptions 
       .map(transitionName)
       .filter((name) => !reachable.has(name));
   const accountedFor = new Set([...taken, ...transitionsOn(skipped), ...unreachable]);
+  const { command = 'npx vitest run', reportDir } = options;
   const existing = new Set(model.transitions.map(transitionName));
   return {
     kind: kind.declaration.kind,
@@ -185,7 +195,8 @@ export async function runModelTest(definition: ModelKind, options: ModelOptions 
     failures: replays.flatMap(({ actions, failure }) =>
       failure === undefined ? [] : `${actions.join(', then ')}: ${failure}`,
     ),
-    shortestFailure: shortest && formatFailure(kind, shortest, options.command ?? 'npx vitest run'),
+    shortestFailure: shortest && formatFailure(kind, shortest, command),
+    reportFile: writeModelReport(kind, replays, shortest, { command, reportDir }),
     faults: { used: new Set(replays.flatMap((item) => item.injectedFaults)).size, all: faultPlans.length },
     unsupportedFaults: faultCatalog.unsupportedFaults,
     coverage: {
@@ -207,9 +218,11 @@ export async function runModelTest(definition: ModelKind, options: ModelOptions 
  * @throws Error that shows the shortest failing path, or else the coverage errors.
  */
 export async function assertModel(kind: ModelKind, options: ModelOptions = {}): Promise<void> {
-  const { paths, failures, shortestFailure, coverageErrors } = await runModelTest(kind, options);
-  if (shortestFailure !== undefined) throw new Error(`${failures.length} of ${paths} paths failed. ${shortestFailure}`);
-  if (coverageErrors.length > 0) throw new Error(coverageErrors.join('\n'));
+  const { paths, failures, shortestFailure, coverageErrors, reportFile } = await runModelTest(kind, options);
+  const link = reportFile === undefined ? '' : `\nReport: ${reportFile}`;
+  if (shortestFailure !== undefined)
+    throw new Error(`${failures.length} of ${paths} paths failed. ${shortestFailure}${link}`);
+  if (coverageErrors.length > 0) throw new Error(coverageErrors.join('\n') + link);
 }
 
 /** Returns the plan that the option `only` selects. Returns undefined if the option does not name this kind. */
@@ -229,7 +242,7 @@ function transitionsOn(paths: readonly ModelPath[]): string[] {
 }
 
 function toCoverageKeys(transitions: readonly MachineTransition[]): string[] {
-  return transitions.map(({ from, to }) => `${from}>${to}`).sort();
+  return transitions.map(toCoverageKey).sort();
 }
 
 function transitionsTakenIn(replays: readonly ReplayResult[]): Set<string> {

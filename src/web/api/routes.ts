@@ -12,7 +12,8 @@ import {
   listVisibleSummaries,
   type WebContext,
 } from '../context.ts';
-import { buildCoverageOverlay, findTransitionCoverage } from '../coverage.ts';
+import { buildCoverageOverlay } from '../../diagram/coverage.ts';
+import { findCoveredTransitions, findTransitionCoverage } from '../coverage.ts';
 import { DependencyGraph, buildDependencyGraph } from '../dependencies.ts';
 import { getResourceDiagram } from '../../diagram/layout.ts';
 import { renderMermaid } from '../../diagram/mermaid.ts';
@@ -102,7 +103,7 @@ export const apiRoutes: readonly ApiRoute[] = [
     handle: ({ context, authorizer, params, query, response }) => {
       const { kind, geometry } = requireStateMachine(context, params['kind'] ?? '');
       const { overlay: overlayName } = query as z.infer<typeof OverlayQuery>;
-      const testCoverage = findTransitionCoverage(kind);
+      const testCoverage = findCoveredTransitions(kind);
       const covered = testCoverage === undefined ? {} : buildCoverageOverlay(geometry, testCoverage);
       const counts = () =>
         buildStateCountOverlay(geometry, listVisibleSummaries(context, authorizer, { kind: geometry.id }));

@@ -1,6 +1,7 @@
 import type { Authorizer } from '../access/access.ts';
 import { requireStateMachine, listVisibleSummaries, type WebContext } from '../context.ts';
-import { buildCoverageOverlay, findTransitionCoverage } from '../coverage.ts';
+import { findCoveredTransitions, findTransitionCoverage } from '../coverage.ts';
+import { buildCoverageOverlay, coverageLegend } from '../../diagram/coverage.ts';
 import { getDiagram, layoutStateMachine } from '../../diagram/layout.ts';
 import { inspectedCanvasWidth } from '../../diagram/geometry.ts';
 import { renderSvg } from '../../diagram/svg.ts';
@@ -54,10 +55,11 @@ export function renderStateMachinePage(
   name: string,
   query: PageQuery,
 ): WebPage {
-  const withCoverage = query['overlay'] === 'coverage';
   const { kind, geometry } = requireStateMachine(context, name);
   const summaries = listVisibleSummaries(context, authorizer, { kind: geometry.id });
   const coverage = findTransitionCoverage(kind);
+  const covered = query['walk'] === undefined ? findCoveredTransitions(kind) : undefined;
+  const withCoverage = covered !== undefined && query['overlay'] === 'coverage';
   const states = geometry.nodes.filter(({ type, isOutcome }) => type === 'state' && !isOutcome);
   const link = (state: string): string => withQuery('/resources', { kind: geometry.id, state });
   const { items, remaining } = paginateSummaries(context.view.kinds, summaries, 50, undefined);
@@ -68,7 +70,7 @@ export function renderStateMachinePage(
       layoutStateMachine(geometry, geometry, false, inspectedCanvasWidth),
       {
         ...buildStateCountOverlay(geometry, summaries),
-        ...(withCoverage && coverage !== undefined ? buildCoverageOverlay(geometry, coverage) : {}),
+        ...(withCoverage ? buildCoverageOverlay(geometry, covered) : {}),
       },
       { href: (id) => (states.some((state) => state.id === id) ? link(id) : undefined) },
     );
@@ -84,21 +86,22 @@ export function renderStateMachinePage(
           <p class="note">
             ${walk ? 'Select a blue transition to take it.' : 'The regions run in parallel. Select a state to list the resources in it.'}
           </p>
+          ${covered && html`<a class="button small" id="coverage-toggle" href="/statemachines/${geometry.id}${withCoverage ? '' : '?overlay=coverage'}">${renderIcon('flask-conical')}${withCoverage ? 'Hide' : 'Show'} test coverage</a>`}
           ${renderZoomControls()} ${renderDownloadLinks(`/api/v1/statemachines/${geometry.id}/diagram`, geometry.id)}
         </div>
         ${renderCanvas('diagram', unescapedHtml(svg))}
         <div class="chart-footer">
-          ${renderLegend(withCoverage ? { taken: 'Covered by model tests', blocked: 'Not covered' } : { back: 'Step runs again', final: 'Final state' })}
+          ${renderLegend(withCoverage ? coverageLegend : { back: 'Step runs again', final: 'Final state' })}
         </div>
       </section>
       ${walk?.inspector ?? renderWalkStart(geometry)}
     </div>
     ${renderCard('Resources', html`${items.length === 0 ? html`<p class="note">No resources of this kind.</p>` : renderResourceTable(items)}${remaining > 0 && html`<p><a href="/resources?kind=${geometry.id}">and ${remaining} more</a></p>`}`)}
-    <details class="card" id="definition" ${withCoverage && html`open`}>
+    <details class="card" id="definition">
       <summary>Definition</summary>
       <p class="note">
         Version ${geometry.version}, hash <code>${geometry.hash}</code>.
-        ${coverage && html`Model-based tests cover ${coverage.byClusterChange.length} of ${coverage.transitions} transitions by changing cluster objects, and ${coverage.byStatusRestore.length} more by restoring an earlier status. <a href="/statemachines/${geometry.id}${withCoverage ? '' : '?overlay=coverage'}">${withCoverage ? 'Hide test coverage' : 'Show test coverage'}</a>`}
+        ${coverage && html`Model-based tests cover ${coverage.byClusterChange.length} of ${coverage.transitions} provisioning and deletion transitions by changing cluster objects, and ${coverage.byStatusRestore.length} more by restoring an earlier status.`}
       </p>
       ${renderHtmlTable(['State', 'Description', 'Operator actions'], stateRows)}
     </details>`;

@@ -50,7 +50,8 @@ export async function prepareCloud(
   preparedClouds.set(cloud.title, replays);
   if (!replays.has(condition)) {
     const run = await runReplay(deployed, condition.prepare);
-    if (run.problems.length > 0) throw new Error(`cannot prepare the condition: ${run.problems.join('\n')}`);
+    const problems = run.report(cloud.title);
+    if (problems.length > 0) throw new Error(`cannot prepare the condition: ${problems.join('\n')}`);
     replays.set(condition, { ...deployed, from: run.snapshot() });
   }
   return replays.get(condition)!;
@@ -89,5 +90,5 @@ export async function replayDuringCondition(
     await run.finish();
     if (!isDone()) problems.push('the operation is incomplete after the fault');
   });
-  return { outcome, problems: [...problems, ...finished.problems] };
+  return { outcome, problems: finished.report(cloud.title, [...finished.problems, ...problems]) };
 }

@@ -28,6 +28,22 @@ export function readCoverageRows(workflows: readonly WorkflowUnderTest[]): Cover
   });
 }
 
+/**
+ * Returns the covered transitions of each kind, as `from>to`. A passing run covers all transitions of its workflow that
+ * are not listed as unreachable. A workflow whose recorded count differs from that number is omitted.
+ */
+export function listCoveredTransitions(rows: readonly CoverageRow[]): Record<string, string[]> {
+  const byKind: Record<string, string[]> = {};
+  for (const { subject, covered } of rows) {
+    const { kind, workflow, scenarios } = subject;
+    const keys = generatePaths(workflow)
+      .filter(({ transition }) => scenarios.every(({ unreachable = {} }) => !(transition in unreachable)))
+      .map(({ transition }) => `${workflow.name}.${transition.replace(' → ', `>${workflow.name}.`)}`);
+    if (keys.length === covered) (byKind[kind.type.kind] ??= []).push(...keys);
+  }
+  return byKind;
+}
+
 /** Renders the documentation page that reports the transition coverage of the workflows. */
 export async function renderCoveragePage(rows: readonly CoverageRow[]): Promise<string> {
   const coverage = rows.map(({ subject: { kind, workflow }, covered, stopped, detected }) => [

@@ -38,9 +38,9 @@ function findStops(replay: Replay) {
   if (!stopsByReplay.has(key))
     stopsByReplay.set(
       key,
-      stopInNewStates(replay, { onSnapshot }).then(({ problems }) => ({
+      stopInNewStates(replay, { onSnapshot }).then((run) => ({
         stops,
-        problems: stops.size === 0 ? [`${replay.title} does not start`] : problems,
+        problems: stops.size === 0 ? [`${replay.title} does not start`] : run.report(replay.title),
       })),
     );
   return stopsByReplay.get(key)!;
@@ -130,6 +130,9 @@ async function execute(
   check: (run: WorkflowRun) => string[],
 ): Promise<OperationReport> {
   const problems = [...earlier];
-  for (const { title, run } of runs) problems.push(...check(await run()).map((problem) => `${title}: ${problem}`));
+  for (const { title, run } of runs) {
+    const finished = await run();
+    problems.push(...finished.report(title, check(finished)).map((problem) => `${title}: ${problem}`));
+  }
   return { runs: runs.length, problems };
 }

@@ -43,7 +43,7 @@ export async function replayPair(
       if (stateCategory(first.workflow, state) !== 'idle') snapshots.set(state, snapshot);
     },
   });
-  const problems = [...firstRun.problems];
+  const problems = firstRun.report(first.title);
   if (snapshots.size === 0) problems.push(`${first.title} does not start`);
   const activeStates = Object.keys(second.workflow.states).filter(
     (state) => stateCategory(second.workflow, state) !== 'idle',
@@ -51,7 +51,9 @@ export async function replayPair(
   let hasSecondStarted = false;
   for (const state of selectStates([...snapshots.keys()])) {
     const run = await runReplay({ ...replay, from: snapshots.get(state)!, action: inner.start });
-    problems.push(...run.problems.map((problem) => `in ${state}: ${problem}`));
+    problems.push(
+      ...run.report(`${second.title} during ${first.title}, in ${state}`).map((problem) => `in ${state}: ${problem}`),
+    );
     hasSecondStarted ||= activeStates.some((active) => run.states.has(`${second.title}.${active}`));
   }
   if (!hasSecondStarted) problems.push(`${second.title} never starts. Correct its scenario, or set neverDuring`);

@@ -107,7 +107,8 @@ export async function startReplay(scenario: WorkflowScenario, allKinds: readonly
     await run.deploy(resources);
     await run.finish();
     run.close();
-    if (run.problems.length > 0) throw new Error(`cannot deploy the scenario '${title}': ${run.problems.join('\n')}`);
+    const problems = run.report(title);
+    if (problems.length > 0) throw new Error(`cannot deploy the scenario '${title}': ${problems.join('\n')}`);
     return run.snapshot();
   };
   const key = JSON.stringify([resources, nodes, settings, hasBackups, scenario.namespaceLabels]);
@@ -115,7 +116,8 @@ export async function startReplay(scenario: WorkflowScenario, allKinds: readonly
   const ready = await readyClusters.get(key)!;
   const cr = ready.world.api.store.objects.find(({ object }) => object.kind === kind);
   const state = String(getPath(cr?.object, 'status', 'machine', 'value', scenario.workflow));
-  return { title, options, from: { ...ready, state }, action: start };
+  const actions = [{ text: `the scenario '${title}' starts`, position: ready.changes.length }];
+  return { title, options, from: { ...ready, state, actions }, action: start };
 }
 
 /** The result of replaying the generated paths of one workflow. */
@@ -156,7 +158,7 @@ export async function replayWorkflow(subject: WorkflowUnderTest, isExhaustive: b
   const replays: Replay[] = [];
   const untried: { readonly stop: Stop; readonly replay: Replay; readonly isRetry?: true }[] = [];
   const collect = (title: string, run: WorkflowRun): void =>
-    void problems.push(...run.problems.map((problem) => `${title}: ${problem}`));
+    void problems.push(...run.report(title).map((problem) => `${title}: ${problem}`));
 
   /** Runs a replay and stops in each state that is new to the scenario. Returns false if the run ended early. */
   async function explore(scenario: WorkflowScenario, replay: Replay, goals: readonly string[] = []): Promise<boolean> {

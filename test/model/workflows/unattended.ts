@@ -168,5 +168,9 @@ export async function replayUnattended(cloud: WorkflowScenario, condition: Lasti
       if (expiresAt - run.now() < warningMs)
         problems.add(`Pod/${pod.metadata.name} keeps its certificate after the fault`);
   });
-  return { expired: [...expired].sort(), hasBackups, problems: [...problems, ...finished.problems] };
+  return {
+    expired: [...expired].sort(),
+    hasBackups,
+    problems: finished.report(cloud.title, [...finished.problems, ...problems]),
+  };
 }

@@ -29,6 +29,9 @@ import { defaultOperatorConfig } from '../../../src/machines/openstack/operator.
 import { compareWithUncached } from '../../support/cache-comparison.ts';
 import { nextWorkflowState } from '../../../src/machines/engine/machine/next-state.ts';
 import type { ObservedState } from '../../../src/machines/engine/observe.ts';
+import { unkeyedHash } from '../../../src/machines/engine/digest.ts';
+import type { Actor, TestAction } from '../../../src/testing/report/trace.ts';
+import { writeTestReport } from '../../../src/testing/report/write.ts';
 
 /** The workflow that a run observes, and the cluster in which it runs. */
 export interface RunOptions
@@ -49,6 +52,8 @@ export interface RunSnapshot {
   readonly podFaults: readonly PodFault[];
   readonly lostNodes: readonly string[];
   readonly scheduled: readonly ScheduledAction[];
+  /** The faults and interruptions so far, for the report of a failure. */
+  readonly actions: readonly TestAction[];
 }
 
 interface PodFault {
@@ -109,6 +114,9 @@ export class WorkflowRun implements ScenarioCluster {
   readonly #monitor: InvariantMonitor;
   readonly #podFaults = new Map<PodFault, () => void>();
   readonly #lostNodes = new Set<string>();
+  readonly #actions: TestAction[];
+  /** The number of recorded changes up to the first violation of an invariant. */
+  #changesUntilViolation = 0;
   #scheduled: ScheduledAction[];
   #process: SimulatedProcess | undefined;
   #state: string | undefined;
@@ -131,6 +139,8 @@ export class WorkflowRun implements ScenarioCluster {
     this.#monitor = monitor;
     this.#state = snapshot?.state;
     this.#scheduled = [...(snapshot?.scheduled ?? [])];
+    this.#actions = [...(snapshot?.actions ?? [])];
+    this.#changesUntilViolation = monitor.changes.length;
     this.#network = this.#createNetwork();
     this.admin = this.#createAdminClient();
     for (const fault of snapshot?.podFaults ?? []) this.#injectPodFault(fault);
@@ -142,7 +152,9 @@ export class WorkflowRun implements ScenarioCluster {
       // The operator retries failed Jobs.
       if (this.#podFaults.size > 0) monitor.jobRuns.clear();
       const request = this.#network.currentRequest;
+      const hasPassed = monitor.violations.size === 0;
       monitor.record({ event, request, isUserWrite: this.#isUserWriting, at: clock.now() });
+      if (hasPassed) this.#changesUntilViolation = monitor.changes.length;
     });
     if (snapshot !== undefined) this.#startOperator();
   }
@@ -156,6 +168,7 @@ export class WorkflowRun implements ScenarioCluster {
     if (this.#options.hasBackups) await createBackupObjects(this.admin);
     const labels = this.#options.namespaceLabels;
     if (labels) await this.admin.mergePatch(Builtin.Namespace, { name: namespace }, { metadata: { labels } });
+    this.#note('the custom resources are created');
     this.#startOperator();
     for (const resource of resources) await this.admin.create(this.#typeOf(resource.kind), resource);
   }
@@ -163,6 +176,28 @@ export class WorkflowRun implements ScenarioCluster {
   /** The invariant violations and failed checks so far. */
   get problems(): readonly string[] {
     return [...this.#monitor.violations];
+  }
+
+  /**
+   * Returns the problems of the finished run. If there are any and `MODEL_REPORT_DIR` is set, it writes an HTML report,
+   * and appends the path of that file to the first problem.
+   */
+  report(title: string, problems = this.problems): string[] {
+    const [first, ...others] = problems;
+    const kind = this.#options.kinds.find(({ type }) => type.kind === this.#options.kind);
+    if (first === undefined || kind === undefined) return [...problems];
+    const changes = this.#monitor.changes.slice(0, this.#changesUntilViolation).map((change) => {
+      const actor: Actor = change.isUserWrite ? 'test' : change.request === undefined ? 'cluster' : 'operator';
+      return { type: change.event.type, object: change.event.object, actor, at: change.at };
+    });
+    const trace = { actions: this.#actions, changes };
+    const name = `${kind.type.kind}-${this.#options.workflow}-${unkeyedHash(JSON.stringify([title, problems]))}`;
+    const file = writeTestReport(name, {
+      kind,
+      description: `Workflow test: ${title}`,
+      failure: { messages: problems, trace },
+    });
+    return [file === undefined ? first : `${first} (report: ${file})`, ...others];
   }
 
   now(): number {
@@ -197,8 +232,10 @@ export class WorkflowRun implements ScenarioCluster {
 
   failPods(names: RegExp, behavior: PodBehavior): void {
     const fault = { names, behavior };
+    this.#note(`the Pods that match ${names} get the fault ${JSON.stringify(behavior)}`);
     this.#injectPodFault(fault);
     this.#schedule(10 * minuteMs, (run) => {
+      run.#note(`the fault of the Pods that match ${names} ends`);
       run.#podFaults.get(fault)?.();
       run.#podFaults.delete(fault);
     });
@@ -206,8 +243,10 @@ export class WorkflowRun implements ScenarioCluster {
 
   loseNode(name: string): void {
     if (this.#lostNodes.has(name)) return;
+    this.#note(`the node ${name} becomes unreachable`);
     this.#disconnect(name);
     this.#schedule(10 * minuteMs, (run) => {
+      run.#note(`the node ${name} returns`);
       run.world.faults.clear(`node-lost:${name}`);
       run.#lostNodes.delete(name);
     });
@@ -255,6 +294,7 @@ export class WorkflowRun implements ScenarioCluster {
   async interrupt(interruption: Interruption): Promise<void> {
     const { kind } = this.#options;
     const [before, evaluations] = [this.#storedStates(), this.#evaluations];
+    this.#note(interruption);
     // Without a status, the operator reports all transitions from the initial state. They do not count as covered.
     this.#isInterrupted = true;
     if (interruption !== 'status deletion') this.#process?.kill();
@@ -281,6 +321,7 @@ export class WorkflowRun implements ScenarioCluster {
       podFaults: [...this.#podFaults.keys()],
       lostNodes: [...this.#lostNodes],
       scheduled: [...this.#scheduled],
+      actions: [...this.#actions],
     };
   }
 
@@ -417,6 +458,10 @@ export class WorkflowRun implements ScenarioCluster {
   #injectPodFault(fault: PodFault): void {
     const matches = ({ metadata }: KubeObject) => fault.names.test(metadata.name);
     this.#podFaults.set(fault, this.world.overridePodBehavior(matches, fault.behavior));
+  }
+
+  #note(text: string): void {
+    this.#actions.push({ text, position: this.#monitor.changes.length });
   }
 
   #disconnect(name: string): void {

@@ -9,6 +9,7 @@ import {
   buildResourceOverlay,
   currentMoment,
   findEdge,
+  labelBlockedEdges,
   pastMoment,
   type MachineMoment,
 } from '../../../diagram/overlay.ts';
@@ -55,11 +56,7 @@ export function renderMachineTab(tab: ResourceTabContext, width = inspectedCanva
   const expanded = show?.split(',') ?? [];
   const current = [moment.state, ...(overlay.hasFailedStep ? [] : moment.workflowStates)];
   const visible = selectVisibleNodes(geometry, current, subject, expanded);
-  // Prefix the label of a blocked edge with `until`. Otherwise, a label such as `all healthy` would suggest that the
-  // guard is already true.
-  const edges = visible.edges.map((edge) =>
-    overlay.edges?.[edge.id]?.mark === 'blocked' && edge.text !== '' ? { ...edge, text: `until ${edge.text}` } : edge,
-  );
+  const edges = labelBlockedEdges(visible.edges, overlay);
   const layout = layoutStateMachine(geometry, { ...visible, edges }, hasNarrowScreen(request), width);
   const recent = frame
     ? [frame]
