@@ -1,9 +1,8 @@
-import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
+import { defaultExclude, defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 import { compileCacheDir } from './scripts/compile-cache.ts';
 import { plannedFiles, selectEndToEndFiles, toPlannedName } from './test/e2e/plan.ts';
-import { isNightlyFile } from './test/support/nightly-files.ts';
-import { byTier } from './test/support/tier.ts';
+import { isNightlyFile, listOmittedFiles, tags } from './test/support/test-tags.ts';
 
 // The workers inherit this variable.
 process.env['NODE_COMPILE_CACHE'] ??= compileCacheDir;
@@ -15,10 +14,12 @@ const minutes = (count: number): number => count * 60_000;
 /** Tests wait on conditions. A timeout only stops a test whose condition never becomes true. */
 const timeout = (count: number): ProjectOptions => ({ testTimeout: minutes(count), hookTimeout: minutes(count) });
 
-/** Selects the test files in a folder under `test/`. The gate omits the files named in `nightlyOnly`. */
-const testFiles = (folder: string, { nightlyOnly }: { nightlyOnly: readonly string[] }): ProjectOptions => ({
+/** Returns the integration project for a folder under `test/`. */
+const integrationProject = (folder: string, options: ProjectOptions = {}): ProjectOptions => ({
+  name: `integration:${folder}`,
   include: [`test/${folder}/**/*.test.ts`],
-  exclude: byTier({ gate: nightlyOnly.map((name) => `test/${folder}/${name}.test.ts`), nightly: [] }),
+  ...timeout(15),
+  ...options,
 });
 
 /**
@@ -56,39 +57,6 @@ const sim: ProjectOptions[] = [
   {
     name: 'sim',
     include: ['{src,test,examples}/**/*.sim.test.ts'],
-    // Each of these files changes a whole control plane many times.
-    exclude: byTier({
-      gate: [
-        'kinds/backup/run-once',
-        'kinds/barbican/control-plane',
-        'kinds/cinder/control-plane',
-        'kinds/control-plane/exposure-changes',
-        'kinds/control-plane/first-start',
-        'kinds/control-plane/pod-settings',
-        'kinds/control-plane/public-endpoints',
-        'kinds/control-plane/security-settings',
-        'kinds/control-plane/tls-migration',
-        'kinds/control-plane/tls-workflows',
-        'kinds/horizon/control-plane',
-        'kinds/keystone/credential-keys',
-        'kinds/nova/drain-guard',
-        'kinds/nova/maintenance',
-        'kinds/nova/migration-credentials',
-        'kinds/nova/scale',
-        'kinds/nova/site-settings',
-        'kinds/ovn/upgrade',
-        'kinds/rabbitmq/upgrade',
-        'openstack/nodes/node-groups',
-        'openstack/nodes/node-rollout',
-        'openstack/pods/image-pins',
-        'openstack/service/policy',
-        'resources/clustering/cluster-sequences',
-        'tls/certificates',
-      ]
-        .map((name) => `src/machines/${name}.sim.test.ts`)
-        .concat('test/model/workflows/unattended.sim.test.ts', 'examples/redis/redis.sim.test.ts'),
-      nightly: [],
-    }),
     isolate: false,
     execArgv,
     ...timeout(30),
@@ -97,97 +65,22 @@ const sim: ProjectOptions[] = [
 
 /** `npm run test:integration`: a real kube-apiserver, kubectl, Helm, MariaDB and OpenStack's libraries. */
 const integration: ProjectOptions[] = [
-  {
-    name: 'integration:config-escaping',
-    // These files need a Python environment with all OpenStack services for each release, or take minutes.
-    ...testFiles('config-escaping', {
-      nightlyOnly: [
-        'certificate-reload',
-        'account-rights',
-        'bind',
-        'clouds-yaml',
-        'compute-host-jobs',
-        'config-check',
-        'create-cell',
-        'documented-commands',
-        'galera-proxy',
-        'hash-ring',
-        'housekeeping',
-        'http-proxy',
-        'mariadb-collation',
-        'memcached',
-        'identity',
-        'migrated-port',
-        'options',
-        'patched-services',
-        'policy',
-        'rabbitmq',
-        'releases',
-        's3-check',
-        'service-clients',
-        'service-records',
-        'upgrade-programs',
-        'uwsgi-shutdown',
-      ],
-    }),
-    globalSetup: ['test/config-escaping/setup.ts'],
-    ...timeout(15),
-  },
-  {
-    name: 'integration:kubectl',
-    ...testFiles('kubectl', { nightlyOnly: ['drain', 'housekeeping', 'how-to-configure', 'quickstart'] }),
-    maxConcurrency: 2,
-    ...timeout(15),
-  },
-  // The gate checks that the chart renders the same objects as kustomize, which the api-server project installs.
-  // `upgrade` makes an API server compile all CRDs repeatedly, which takes minutes.
-  {
-    name: 'integration:helm-chart',
-    ...testFiles('helm-chart', { nightlyOnly: ['release', 'upgrade'] }),
-    ...timeout(15),
-  },
-  {
-    name: 'integration:manifest-scans',
-    // These files need the Python environment with checkov.
-    ...testFiles('manifest-scans', { nightlyOnly: ['health', 'scan'] }),
-    ...timeout(15),
-  },
-  // These tests wait for the real timeouts of Ceph clients.
-  { name: 'integration:ceph-check', ...testFiles('ceph-check', { nightlyOnly: ['check'] }), ...timeout(15) },
-  // These tests need Prometheus.
-  {
-    name: 'integration:monitoring',
-    ...testFiles('monitoring', { nightlyOnly: ['alerts', 'scrape'] }),
-    ...timeout(15),
-  },
+  integrationProject('config-escaping', { globalSetup: ['test/config-escaping/setup.ts'] }),
+  integrationProject('kubectl', { maxConcurrency: 2 }),
+  integrationProject('helm-chart'),
+  integrationProject('manifest-scans'),
+  integrationProject('ceph-check'),
+  integrationProject('monitoring'),
   { name: 'integration:build', include: ['scripts/*.integration.test.ts'], ...timeout(15) },
   { name: 'integration:model', include: ['test/model/**/*.integration.test.ts'], ...timeout(30) },
-  { name: 'integration:operator-upgrade', include: ['test/operator-upgrade/**/*.test.ts'], ...timeout(15) },
+  integrationProject('operator-upgrade'),
   // This project is last because its clusters keep running until Vitest exits.
-  {
-    name: 'integration:api-server',
-    // These files wait for real back-off timers and leases, store 120 MB of Secrets, restore etcd, or check only
-    // Kubernetes itself (`contract`). `preflight` and `server-defaults` take minutes.
-    ...testFiles('api-server', {
-      nightlyOnly: [
-        'contract',
-        'etcd-restore',
-        'lost-node',
-        'memory-limit',
-        'mutating-policy',
-        'node-access',
-        'outage-reporting',
-        'pod-admission',
-        'preflight',
-        'server-defaults',
-      ],
-    }),
+  integrationProject('api-server', {
     globalSetup: ['test/api-server/setup.ts'],
     setupFiles: ['test/api-server/cluster.ts'],
     // Each worker starts a cluster.
     maxWorkers: 2,
-    ...timeout(15),
-  },
+  }),
 ];
 
 /** `npm run test:ui`: the web UI in Chromium. */
@@ -245,12 +138,18 @@ export default defineConfig({
     // Vitest leaves one core unused by default, which is half of a two-core CI runner.
     maxWorkers: '100%',
     sequence: { sequencer: PlanSequencer },
+    tags: [...tags],
     // Node runs the TypeScript files directly, which is faster than Vite's module runner. `vi.mock` is not available.
     experimental: { viteModuleRunner: false, nodeLoader: false },
     // Projects run one after the other, because each of them can use every core.
     projects: [...unit, ...sim, ...integration, ...ui, ...e2e, ...vm, ...mutation].map((test, index) => ({
       extends: true,
-      test: { ...test, sequence: { ...test.sequence, groupOrder: index } },
+      test: {
+        ...test,
+        // A filter by tag would import each file before it skips the tests.
+        exclude: [...(test.exclude ?? defaultExclude), ...listOmittedFiles(test.include ?? [])],
+        sequence: { ...test.sequence, groupOrder: index },
+      },
     })),
   },
 });

@@ -1,3 +1,4 @@
+// @module-tag data-safety
 import { registerDeletionScenarios } from '../scenarios/deletion-scenarios.ts';
 import { startApiServerHarness, scenarioSelection } from './harness.ts';
 

@@ -1,3 +1,5 @@
+// @module-tag nightly
+// @module-tag data-safety
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { isApiError } from '../../src/kube/errors.ts';
 import { Builtin } from '../../src/kube/object.ts';

@@ -1,3 +1,4 @@
+// @module-tag nightly
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, it } from 'vitest';
 import { Builtin } from '../../src/kube/object.ts';

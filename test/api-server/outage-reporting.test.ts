@@ -1,3 +1,4 @@
+// @module-tag nightly
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Builtin } from '../../src/kube/object.ts';
 import { Label } from '../../src/machines/engine/annotations.ts';

@@ -1,3 +1,4 @@
+// @module-tag nightly
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { isApiError } from '../../src/kube/errors.ts';
 import { Builtin } from '../../src/kube/object.ts';

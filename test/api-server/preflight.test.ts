@@ -1,3 +1,4 @@
+// @module-tag nightly
 /** Runs `kubectl openstack preflight` on a cluster without the operator and its CRDs. */
 import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';

@@ -1,3 +1,4 @@
+// @module-tag data-safety
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { keystoneJobNames, ScenarioContext } from '../scenarios/harness.ts';
 import { conditionOf } from '../support/test-cluster.ts';

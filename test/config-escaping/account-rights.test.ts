@@ -1,3 +1,4 @@
+// @module-tag nightly
 /** Checks the rights of RGW and the compute nodes with a real Keystone and the real policy of each service. */
 import { createHmac } from 'node:crypto';
 import { join } from 'node:path';

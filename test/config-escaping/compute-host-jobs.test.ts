@@ -1,3 +1,5 @@
+// @module-tag nightly
+// @module-tag data-safety
 /** The Jobs that call Nova and Placement. Placement is real. Nova is a fake that never updates Placement. */
 import { randomUUID } from 'node:crypto';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

@@ -1,3 +1,4 @@
+// @module-tag nightly
 /** Runs the `extraConfig` check with the real option definitions of each service. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,3 +1,5 @@
+// @module-tag nightly
+// @module-tag data-safety
 /** Runs the housekeeping Jobs with the real programs of each release, on databases that contain deleted rows. */
 import { dirname } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';

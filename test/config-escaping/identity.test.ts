@@ -1,3 +1,5 @@
+// @module-tag nightly
+// @module-tag data-safety
 /** Account policies, TOTP, audit events, LDAP, single sign-on and key rotation with the real Keystone. */
 import { createHmac } from 'node:crypto';
 import { request } from 'playwright-core';

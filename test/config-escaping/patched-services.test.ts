@@ -1,3 +1,4 @@
+// @module-tag nightly
 /** Checks the runtime patches against the real packages of each release. */
 import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,3 +1,5 @@
+// @module-tag nightly
+// @module-tag data-safety
 /** Runs the programs that prepare a broker against a real RabbitMQ on loopback. */
 import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';

@@ -1,3 +1,4 @@
+// @module-tag nightly
 import { beforeAll, describe, expect, it } from 'vitest';
 import { supportedReleases } from '../../src/machines/openstack/upgrade/releases.ts';
 import { listWsgiApplications, renderSamples, type RenderedSamples } from '../support/rendered-samples.ts';

@@ -1,3 +1,5 @@
+// @module-tag nightly
+// @module-tag data-safety
 /** Runs the program of Glance's S3 check against SeaweedFS on loopback. */
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';

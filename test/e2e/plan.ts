@@ -1,5 +1,6 @@
-/** Defines which end-to-end test files share a cluster, and when they run (ADR 27). */
+/** Defines which end-to-end test files share a cluster. The tags of a file determine its tier (ADR 27). */
 import { relative } from 'node:path';
+import { hasTag } from '../support/test-tags.ts';
 import { drawIndex, isGate, isInNightlySample, isOnDemand } from '../support/tier.ts';
 
 /**
@@ -8,82 +9,59 @@ import { drawIndex, isGate, isInNightlySample, isOnDemand } from '../support/tie
  */
 type ClusterFiles = readonly string[];
 
-interface Part {
-  /** Runs every night, except for `optionalFiles`. Every scenario that checks for data loss belongs here. */
-  readonly always: readonly ClusterFiles[];
-  /** The nightly tier runs one of these entries, and the on-demand tier runs all of them. */
-  readonly sampled: readonly ClusterFiles[];
-}
-
-const gateFiles: readonly ClusterFiles[] = [['smoke/reference-cloud'], ['smoke/galera']];
-
-/** Files that share the cluster of a data-safety scenario, and run only on some nights. */
-const optionalFiles = ['verify/verify', 'ha/rabbitmq', 'guest/network'];
-
 /** The parts of the nightly tier. They are independent, so they can run on different hosts. */
 export const parts = {
-  reference: {
-    always: [
-      ['smoke/reference-cloud'],
-      ['day2/outages', 'day2/disruptions', 'day2/data'],
-      ['verify/verify', 'day2/compute-nodes', 'storage/change-location'],
-      ['install/operator-upgrade'],
-      ['site/site'],
-      ['site/external-services'],
+  reference: [
+    ['smoke/reference-cloud'],
+    ['day2/outages', 'day2/disruptions', 'day2/data'],
+    ['verify/verify', 'day2/compute-nodes', 'storage/change-location'],
+    ['install/operator-upgrade'],
+    ['site/site'],
+    ['site/external-services'],
+    ['day2/other-releases'],
+    ['day2/release-upgrade'],
+    ['day2/slow-requests'],
+    ['install/install'],
+    ['keystone/keystone'],
+    ['schema-compatibility/schemas'],
+    ['verify/tutorials'],
+  ],
+  ha: [
+    [
+      'ha/ovn',
+      'ha/rabbitmq',
+      'day2/reverted-changes',
+      'day2/root-password',
+      'day2/mariadb-upgrade',
+      'day2/backup',
+      'ha/galera-scaling',
+      'ha/galera',
     ],
-    sampled: [
-      ['day2/other-releases'],
-      ['day2/release-upgrade'],
-      ['day2/slow-requests'],
-      ['install/install'],
-      ['keystone/keystone'],
-      ['schema-compatibility/schemas'],
-      ['verify/tutorials'],
-    ],
-  },
-  ha: {
-    always: [
-      [
-        'ha/ovn',
-        'ha/rabbitmq',
-        'day2/reverted-changes',
-        'day2/root-password',
-        'day2/mariadb-upgrade',
-        'day2/backup',
-        'ha/galera-scaling',
-        'ha/galera',
-      ],
-      ['ha/scaling', 'ha/nodes'],
-      ['ha/server-upgrades'],
-    ],
-    sampled: [
-      ['ha/certificate-expiry'],
-      ['ha/certificates'],
-      ['ha/cluster-certificates'],
-      ['ha/credentials'],
-      ['ha/ovn-recovery'],
-      ['smoke/galera'],
-    ],
-  },
-  instances: {
-    always: [['guest/network', 'guest/migration'], ['storage/guest', 'storage/restore'], ['operations/operations']],
-    sampled: [
-      ['day2/tls'],
-      ['gateway/external-access'],
-      ['guest/guest'],
-      ['guest/tempest'],
-      ['services/services'],
-      ['library/redis'],
-      ['storage/control-plane'],
-      ['tempest/api'],
-    ],
-  },
-} as const satisfies Record<string, Part>;
+    ['ha/scaling', 'ha/nodes'],
+    ['ha/server-upgrades'],
+    ['ha/certificate-expiry'],
+    ['ha/certificates'],
+    ['ha/cluster-certificates'],
+    ['ha/credentials'],
+    ['ha/ovn-recovery'],
+    ['smoke/galera'],
+  ],
+  instances: [
+    ['guest/network', 'guest/migration'],
+    ['storage/guest', 'storage/restore'],
+    ['operations/operations'],
+    ['day2/tls'],
+    ['gateway/external-access'],
+    ['guest/guest'],
+    ['guest/tempest'],
+    ['services/services'],
+    ['library/redis'],
+    ['storage/control-plane'],
+    ['tempest/api'],
+  ],
+} as const satisfies Record<string, readonly ClusterFiles[]>;
 
-const clusters: readonly ClusterFiles[] = [
-  ...gateFiles,
-  ...Object.values<Part>(parts).flatMap(({ always, sampled }) => [...always, ...sampled]),
-];
+const clusters: readonly ClusterFiles[] = Object.values(parts).flat();
 
 /** The names of all planned files, in the order in which they run. */
 export const plannedFiles: readonly string[] = [...new Set(clusters.flat())];
@@ -99,20 +77,28 @@ export const toPlannedName = (path: string): string => relative(import.meta.dirn
  * `TEST_PART` names, or all files if it is not set. Throws if the part does not exist.
  */
 export function selectEndToEndFiles(name = process.env['TEST_PART']): string[] {
-  if (isGate) return gateFiles.flat().map(toTestPath);
+  if (isGate) return plannedFiles.map(toTestPath).filter((path) => hasTag(path, 'gate'));
   if (name === undefined) return plannedFiles.map(toTestPath);
   return selectClusters(name).flat().map(toTestPath);
 }
 
-/** Returns the files of a part that the tier and the seed select, by cluster. Throws if the part does not exist. */
+/**
+ * Returns the files of a part that the tier and the seed select, by cluster. Throws if the part does not exist.
+ *
+ * A cluster with a data-safety file runs every night, but its other files run only on some nights. The nightly tier
+ * adds one of the remaining clusters, and the on-demand tier adds all of them.
+ */
 export function selectClusters(name: string): ClusterFiles[] {
-  const part = (parts as Record<string, Part | undefined>)[name];
+  const part = (parts as Record<string, readonly ClusterFiles[] | undefined>)[name];
   if (part === undefined) throw new Error(`TEST_PART must be one of ${Object.keys(parts).join(', ')}`);
-  const index = drawIndex(name, part.sampled.length);
-  const sampled = isOnDemand ? part.sampled : part.sampled.slice(index, index + 1);
-  return [...part.always, ...sampled].map((files) =>
-    files.filter((file) => !optionalFiles.includes(file) || isInNightlySample(file)),
-  );
+  const isDataSafety = (file: string): boolean => hasTag(toTestPath(file), 'data-safety');
+  const always = part.filter((files) => files.some(isDataSafety));
+  const others = part.filter((files) => !always.includes(files));
+  const index = drawIndex(name, others.length);
+  return [
+    ...always.map((files) => files.filter((file) => isDataSafety(file) || isInNightlySample(file))),
+    ...(isOnDemand ? others : others.slice(index, index + 1)),
+  ];
 }
 
 /** Returns true if the file `next` can use the cluster that the file `previous` left behind. */

@@ -1,3 +1,6 @@
+// @module-tag nightly
+// The gate only checks that the chart renders the same objects as kustomize.
+// @module-tag data-safety
 import { spawnSync } from 'node:child_process';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { startBareCluster, type BareCluster } from '../support/real-cluster.ts';

@@ -1,3 +1,6 @@
+// @module-tag nightly
+// An API server compiles all CRDs repeatedly, which takes minutes.
+// @module-tag data-safety
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

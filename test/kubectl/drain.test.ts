@@ -1,3 +1,5 @@
+// @module-tag nightly
+// @module-tag data-safety
 import { expect, it } from 'vitest';
 import { SandboxProcess, kubectlTimeoutFlag } from './sandbox.ts';
 

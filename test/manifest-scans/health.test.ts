@@ -1,3 +1,5 @@
+// @module-tag nightly
+// The tests need the Python environment with checkov.
 import { execFileSync } from 'node:child_process';
 import { expect, it } from 'vitest';
 import type { KubeObject } from '../../src/kube/object.ts';

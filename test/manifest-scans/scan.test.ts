@@ -1,3 +1,5 @@
+// @module-tag nightly
+// The tests need the Python environment with checkov.
 import { mkdtempSync, readdirSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

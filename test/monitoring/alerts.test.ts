@@ -1,3 +1,5 @@
+// @module-tag nightly
+// The tests need Prometheus.
 /** Records the operator's metrics during each fault on virtual time, and evaluates the chart's rules with promtool. */
 
 import { spawnSync } from 'node:child_process';

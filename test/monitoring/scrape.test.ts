@@ -1,3 +1,5 @@
+// @module-tag nightly
+// The tests need Prometheus.
 /** Runs a real Prometheus with the chart's rules against a sandbox process. */
 
 import { spawn } from 'node:child_process';

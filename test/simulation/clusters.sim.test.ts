@@ -1,3 +1,4 @@
+// @module-tag data-safety
 import { it } from 'vitest';
 import { simulationCampaigns } from './campaigns.ts';
 import { assertTrialsPass, describeCampaign } from './suite.ts';

@@ -1,3 +1,4 @@
+// @module-tag data-safety
 import { describe, expect, it } from 'vitest';
 import { etcdRestoreWorkloads, etcdRestoreBaselineWorkloads } from './etcd-restore-workloads.ts';
 import { runSimulation } from './simulation.ts';

@@ -1,3 +1,4 @@
+// @module-tag data-safety
 import { expect, it } from 'vitest';
 import { spawnKubectlPlugin } from '../../support/plugin.ts';
 import { runSqlAsRoot } from '../support/cluster.ts';

@@ -1,3 +1,4 @@
+// @module-tag data-safety
 import { expect, it } from 'vitest';
 import { waitForCondition } from '../support/cluster.ts';
 import { createInstance, deployControlPlane, getInstance, patchControlPlaneSpec } from '../support/control-plane.ts';

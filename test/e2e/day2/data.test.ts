@@ -1,3 +1,4 @@
+// @module-tag data-safety
 import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { listStartedJobNames, listManagedResources, waitForCondition, readSecretData } from '../support/cluster.ts';

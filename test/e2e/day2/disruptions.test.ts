@@ -1,3 +1,4 @@
+// @module-tag data-safety
 import { afterAll, describe, expect, it } from 'vitest';
 import { everyNthInNightly, isInNightlySample } from '../../support/tier.ts';
 import { waitForCondition, crashOperatorPod, waitForLeaderPod, readSecretData } from '../support/cluster.ts';

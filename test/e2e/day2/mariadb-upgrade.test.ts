@@ -1,3 +1,4 @@
+// @module-tag data-safety
 import { execFileSync } from 'node:child_process';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
 import { runContainerdCli, runSqlAsRoot } from '../support/cluster.ts';

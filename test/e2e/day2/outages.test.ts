@@ -1,3 +1,4 @@
+// @module-tag data-safety
 import { expect, it } from 'vitest';
 import { runKubectlPlugin } from '../../support/plugin.ts';
 import { waitForCondition, getRunningContainerId } from '../support/cluster.ts';

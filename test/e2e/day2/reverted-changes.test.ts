@@ -1,3 +1,4 @@
+// @module-tag data-safety
 import { randomUUID } from 'node:crypto';
 import { afterAll, describe, expect, it } from 'vitest';
 import type { KubeObject } from '../../../src/kube/object.ts';

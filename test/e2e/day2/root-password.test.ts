@@ -1,3 +1,4 @@
+// @module-tag data-safety
 import { afterAll, expect, it } from 'vitest';
 import { runSqlAsRoot, readSecretData } from '../support/cluster.ts';
 import { useDeploymentFixture } from '../support/fixture.ts';

@@ -1,3 +1,4 @@
+// @module-tag data-safety
 import { execFileSync, spawn } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
 import { createInterface } from 'node:readline';

@@ -1,3 +1,4 @@
+// @module-tag data-safety
 import { expect, it } from 'vitest';
 import { runSqlAsRoot } from '../support/cluster.ts';
 import { useDeploymentFixture } from '../support/fixture.ts';

@@ -1,3 +1,4 @@
+// @module-tag data-safety
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { installOperator, createRestrictedNamespace } from '../support/cluster.ts';
 import { applyObject, getObject, kubectl, waitFor, kubectlTimeoutFlag } from '../support/kubectl.ts';

@@ -1,3 +1,4 @@
+// @module-tag data-safety
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { installOperator } from '../support/cluster.ts';
 import { listObjects } from '../support/kubectl.ts';

@@ -1,3 +1,4 @@
+// @module-tag data-safety
 /** Upgrades RabbitMQ and OVN clusters between the versions that Kolla ships. */
 import { readFileSync } from 'node:fs';
 import { beforeAll, beforeEach, expect, it } from 'vitest';

@@ -1,3 +1,4 @@
+// @module-tag data-safety
 /** Upgrades the operator with Helm, in a reference cloud that the baseline version has deployed. */
 import { afterAll, expect, it } from 'vitest';
 import { checkOutBaselineVersion } from '../../operator-upgrade/version.ts';

@@ -1,3 +1,4 @@
+// @module-tag data-safety
 /** Tuning, housekeeping, key rotation, backups and disaster recovery. They share one cloud, because its deployment is slow. */
 import { beforeAll, beforeEach } from 'vitest';
 import { namespace } from '../guest/cloud.ts';

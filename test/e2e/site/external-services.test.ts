@@ -1,3 +1,4 @@
+// @module-tag data-safety
 /** A minimal control plane that keeps its data on servers outside the cluster. The tests run in order. */
 import { beforeAll, describe, expect, it } from 'vitest';
 import { recordAt } from '../../../src/sandbox/json.ts';

@@ -1,3 +1,4 @@
+// @module-tag data-safety
 import { useDeploymentFixture } from '../support/fixture.ts';
 import { controlPlaneNamespace as namespace } from '../support/minimal-control-plane.ts';
 import { describe, expect, it } from 'vitest';

@@ -1,3 +1,4 @@
+// @module-tag gate
 import { expect, it } from 'vitest';
 import { useDeploymentFixture } from '../support/fixture.ts';
 import {

@@ -1,3 +1,5 @@
+// @module-tag gate
+// @module-tag data-safety
 import { randomUUID } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { allowedUpgradeTargets, defaultRelease } from '../../../src/machines/openstack/upgrade/releases.ts';

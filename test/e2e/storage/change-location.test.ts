@@ -1,3 +1,4 @@
+// @module-tag data-safety
 /** Follows the steps of docs/operate/change-storage.md for Glance and Cinder. */
 import { expect, it } from 'vitest';
 import type { RealCeph } from '../../support/real-ceph.ts';

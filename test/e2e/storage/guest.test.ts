@@ -1,3 +1,4 @@
+// @module-tag data-safety
 /** Instances in QEMU whose disks and volumes are in a real Ceph cluster. */
 import { beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { isInNightlySample } from '../../support/tier.ts';

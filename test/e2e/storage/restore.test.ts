@@ -1,3 +1,4 @@
+// @module-tag data-safety
 /** Restores a cloud in place after its instances, volumes, images, ports and keys have changed, and undoes the restore. */
 import { execFileSync } from 'node:child_process';
 import { beforeAll, beforeEach, describe, expect, it } from 'vitest';

@@ -1,3 +1,4 @@
+// @module-tag data-safety
 import { describe, expect, it } from 'vitest';
 import { firstSeed, isOnDemand } from '../../support/tier.ts';
 import { listPairs, replayPair } from './overlaps.ts';

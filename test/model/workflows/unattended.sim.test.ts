@@ -1,3 +1,5 @@
+// @module-tag nightly
+// @module-tag data-safety
 import { describe, expect, it } from 'vitest';
 import { byTier } from '../../support/tier.ts';
 import type { LastingCondition } from './conditions.ts';

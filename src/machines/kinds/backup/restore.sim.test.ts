@@ -1,3 +1,4 @@
+// @module-tag data-safety
 /** Restores backups that the simulated Jobs have stored, so that the keys, times and writers are those of the cloud. */
 
 import { describe, expect, it } from 'vitest';

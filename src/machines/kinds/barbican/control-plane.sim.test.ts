@@ -1,3 +1,5 @@
+// @module-tag nightly
+// @module-tag data-safety
 import { describe, expect, it } from 'vitest';
 import { startControlPlaneFixture } from '../../../../test/support/optional-service.ts';
 import { conditionOf, isReady } from '../../../../test/support/test-cluster.ts';

@@ -1,3 +1,5 @@
+// @module-tag nightly
+// @module-tag data-safety
 import { expect, it } from 'vitest';
 import { launchedCommand } from '../../../../test/support/launched-command.ts';
 import { createCephKeySecrets, testCeph } from '../../../../test/support/ceph.ts';

@@ -1,3 +1,4 @@
+// @module-tag nightly
 import { expect, it } from 'vitest';
 import { createCephKeySecrets, testCeph } from '../../../../test/support/ceph.ts';
 import { installStubCrd } from '../../../../test/support/install-crd.ts';

@@ -1,3 +1,4 @@
+// @module-tag nightly
 import type { V1PodSpec } from '@kubernetes/client-node';
 import { expect, it, onTestFinished } from 'vitest';
 import { computeNodeNames, pinToNode, startComputeCluster } from '../../../../test/support/compute-cluster.ts';

@@ -1,3 +1,4 @@
+// @module-tag nightly
 import { expect, it, onTestFinished } from 'vitest';
 import {
   conditionOf,

@@ -1,3 +1,4 @@
+// @module-tag nightly
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { createTestCa, issueTestTlsSecretData } from '../../../../test/support/certificates.ts';
 import {

@@ -1,3 +1,4 @@
+// @module-tag nightly
 import { expect, it } from 'vitest';
 import { startHeldWorkflow } from '../../../../test/support/held-workflow.ts';
 import { mergePemBundles } from '../../tls/ca-bundle.ts';

@@ -1,3 +1,5 @@
+// @module-tag nightly
+// @module-tag data-safety
 import { describe, expect, it } from 'vitest';
 import { backupSpec, readKeys, startCloud } from '../../../../test/support/backup-cloud.ts';
 import { isReady, namespace } from '../../../../test/support/test-cluster.ts';

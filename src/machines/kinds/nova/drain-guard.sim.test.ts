@@ -1,3 +1,5 @@
+// @module-tag nightly
+// @module-tag data-safety
 import { describe, expect, it, onTestFinished } from 'vitest';
 import {
   checkOutput,

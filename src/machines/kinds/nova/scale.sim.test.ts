@@ -1,3 +1,5 @@
+// @module-tag nightly
+// @module-tag data-safety
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { nodeOf, startComputeCluster, type ComputeCluster } from '../../../../test/support/compute-cluster.ts';
 import { isReady, namespace } from '../../../../test/support/test-cluster.ts';

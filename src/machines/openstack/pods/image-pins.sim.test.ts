@@ -1,3 +1,4 @@
+// @module-tag nightly
 import { expect, it, onTestFinished } from 'vitest';
 import { startComputeCluster } from '../../../../test/support/compute-cluster.ts';
 import { conditionOf, isReady, namespace } from '../../../../test/support/test-cluster.ts';

@@ -1,3 +1,4 @@
+// @module-tag nightly
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { startComputeCluster } from '../../../../test/support/compute-cluster.ts';
 import { endpointsWithConsoles } from '../../../../test/support/console-endpoints.ts';

@@ -1,3 +1,5 @@
+// @module-tag nightly
+// @module-tag data-safety
 import { describe, expect, it } from 'vitest';
 import { ReplicationModel } from '../../../../test/support/replication-model.ts';
 import { conditionOf, isReady, namespace, createTestCluster } from '../../../../test/support/test-cluster.ts';

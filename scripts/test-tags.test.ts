@@ -1,0 +1,14 @@
+import { globSync, readFileSync } from 'node:fs';
+import { expect, it } from 'vitest';
+import { hasTag, tags } from '../test/support/test-tags.ts';
+
+const files = globSync('{src,test,scripts,examples}/**/*.test.ts');
+
+it('finds only known tags, also in the files that the gate does not run', () => {
+  const used = files.flatMap((file) => readFileSync(file, 'utf8').match(/(?<=@module-tag\s)\S+/g) ?? []);
+  expect(new Set(used)).toEqual(new Set(tags.map(({ name }) => name)));
+});
+
+it('finds the tag gate only in end-to-end files, and the tag nightly only in other files', () => {
+  expect(files.filter((file) => hasTag(file, file.startsWith('test/e2e/') ? 'nightly' : 'gate'))).toEqual([]);
+});
