@@ -220,7 +220,7 @@ export default defineConfig({
         text: 'Contributing',
         collapsed: true,
         items: [
-          page('Architecture', '/contributing/architecture'),
+          page('Engine internals', '/contributing/architecture'),
           page('Add an OpenStack service', '/contributing/add-a-service'),
           page('Run the tests', '/contributing/testing'),
           page('Kinds and workflows', '/contributing/workflows'),

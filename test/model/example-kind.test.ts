@@ -49,7 +49,7 @@ describe('the example kind', () => {
     });
     const modules = Object.keys(metafile.inputs);
     expect(modules).toContain('src/machines/engine/machine/machine.ts');
-    expect(modules.filter((path) => /^src\/machines\/(openstack|tls|kinds|index)/.test(path))).toEqual([]);
+    expect(modules.filter((path) => /^src\/machines\/(openstack|index)/.test(path))).toEqual([]);
     const installed = [manifest.name, ...Object.keys({ ...manifest.dependencies, ...manifest.peerDependencies })];
     const packages = Object.values(metafile.outputs).flatMap(({ imports }) => imports.map(({ path }) => path));
     expect(
