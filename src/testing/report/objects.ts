@@ -6,7 +6,7 @@ import type { OperatorDefinition } from '../../machines/engine/operator-definiti
 import { readStoredStatus } from '../../machines/engine/status/stored-status.ts';
 import { listSecretValues } from '../../plan/differences.ts';
 import { redactSecrets } from '../../runtime/controller/redact-secrets.ts';
-import { conditionOf } from '../test-cluster.ts';
+import { conditionOf, isReady } from '../test-cluster.ts';
 
 /** Returns the text without Secret values. */
 export type Redact = (text: string) => string;
@@ -39,15 +39,17 @@ export function describeObject(object: KubeObject): string {
   return [...listFacts(object), ...lifecycle].filter(Boolean).join(', ');
 }
 
+function listPodFacts(object: KubeObject): (string | undefined)[] {
+  const { spec, status } = ofType(Builtin.Pod, object) ?? {};
+  const readiness = isReady(object) ? 'ready' : 'not ready';
+  const phase = status?.phase ?? 'Pending';
+  return [phase, phase === 'Running' ? readiness : undefined, spec?.containers[0]?.image?.split('/').at(-1)];
+}
+
 function listFacts(object: KubeObject): (string | undefined)[] {
-  const isTrue = (type: string): boolean => conditionOf(object, type)?.status === 'True';
-  const pod = ofType(Builtin.Pod, object);
-  if (pod !== undefined) {
-    const readiness = isTrue('Ready') ? 'ready' : 'not ready';
-    const phase = pod.status?.phase ?? 'Pending';
-    return [phase, phase === 'Running' ? readiness : undefined, pod.spec?.containers[0]?.image?.split('/').at(-1)];
-  }
-  if (object.kind === 'Job') return [['Complete', 'Failed'].find(isTrue) ?? 'Active'];
+  if (object.kind === 'Pod') return listPodFacts(object);
+  if (object.kind === 'Job')
+    return [['Complete', 'Failed'].find((type) => conditionOf(object, type)?.status === 'True') ?? 'Active'];
   const workload = ofType(Builtin.Deployment, object) ?? ofType(Builtin.StatefulSet, object);
   if (workload !== undefined) return [`${workload.status?.readyReplicas ?? 0} of ${workload.spec?.replicas} ready`];
   const keys = Object.keys(ofType(Builtin.Secret, object)?.data ?? {});
