@@ -15,14 +15,20 @@ import { reservePort } from './reserve-port.ts';
 
 const waitOptions = { timeout: 60_000 };
 
-/** Serves the state of a writer, which resigns on SIGUSR1. Prints a dot when it listens, and for each request. */
+/**
+ * Serves the state of a writer, which resigns on SIGUSR1 and is elected on SIGUSR2. Prints a dot when it listens, and for
+ * each request.
+ */
 const agentProgram = `import os, signal, sys
 import galera_agent as agent
 agent.StateServer.tls_directory = "."
-agent.state["writer"] = True
+agent.publish_role(writer=True)
 server = agent.StateServer(("127.0.0.1", int(sys.argv[1])), agent.StateHandler)
-agent.StateHandler.log_message = lambda *_: os.write(1, b".")
-signal.signal(signal.SIGUSR1, lambda *_: agent.state.update(writer=False))
+respond = agent.StateHandler.do_GET
+agent.StateHandler.do_GET = lambda self: (os.write(1, b"."), respond(self))
+agent.HEALTH_CHECK_HOLD_SECONDS = 600
+signal.signal(signal.SIGUSR1, lambda *_: agent.publish_role(writer=False))
+signal.signal(signal.SIGUSR2, lambda *_: agent.publish_role(writer=True))
 os.write(1, b".")
 server.serve_forever()`;
 
@@ -94,6 +100,17 @@ it.each([
   agent.kill(signal);
   await expect.poll(() => session.closed, waitOptions).toBe(true);
   await expect.poll(readLog, waitOptions).toMatch(reason);
+});
+
+it('holds the check of a member that is down, and passes it when the member is elected', async () => {
+  const { agent, isReady, openSession, readLog } = await startProxy();
+  await openSession();
+  agent.kill('SIGUSR1');
+  await expect.poll(isReady, waitOptions).toBe(false);
+  await once(agent.stdout, 'data');
+  await sleep(500);
+  agent.kill('SIGUSR2');
+  await expect.poll(readLog, waitOptions).toMatch(/is UP.*check duration: ([5-9]\d\d|\d{4})ms/);
 });
 
 it('sends no client to a member whose certificate is from another CA', async () => {

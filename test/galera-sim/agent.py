@@ -3,6 +3,7 @@
 import builtins
 import io
 import pathlib
+import threading
 from types import SimpleNamespace as Namespace
 
 AGENT_PATH = pathlib.Path(__file__).parents[2] / "src/machines/kinds/mariadb/scripts/galera_agent.py"
@@ -67,7 +68,8 @@ class SqlClient:
             self.output = b""
             return
         rows = self.server.status() if b"wsrep_ready" in statements else {}
-        self.output = "".join(f"{name}\t{value}\n" for name, value in [*rows.items(), ("Uptime", 1)]).encode()
+        rows["read_only"] = int(self.server.is_read_only)
+        self.output = "".join(f"{name}\t{value}\n" for name, value in rows.items()).encode()
 
     def is_readable(self):
         return not self.server.is_hung() or not self.server.is_listening()
@@ -81,10 +83,10 @@ class RequestHandler:
     """Replaces BaseHTTPRequestHandler. The constructor handles one GET request and keeps the response."""
 
     def __init__(self, path):
-        self.path, self.wfile = path, io.BytesIO()
+        self.path, self.headers, self.wfile = path, {}, io.BytesIO()
         self.do_GET()
 
-    def send_response(self, code):
+    def send_response_only(self, code):
         self.code = code
 
     def send_header(self, *_):
@@ -123,9 +125,10 @@ def run_agent(world, pod):
 
     class Connection:
         def __init__(self, address, *_, **__):
-            self.response = clock.running.responses.get(address)
+            self.address = address
 
         def request(self, *_):
+            self.response = clock.running.responses.get(self.address)
             if self.response is None:
                 raise OSError
 
@@ -192,7 +195,10 @@ def run_agent(world, pod):
         ),
         "ssl": Namespace(create_default_context=lambda **_: Namespace()),
         "subprocess": Namespace(PIPE=1, DEVNULL=2, run=run, Popen=popen),
-        "threading": Namespace(Thread=lambda target, daemon: Namespace(start=lambda: clock.start(process, target))),
+        "threading": Namespace(
+            Event=threading.Event,
+            Thread=lambda target, daemon: Namespace(start=lambda: clock.start(process, target)),
+        ),
         "time": Namespace(sleep=clock.sleep, monotonic=lambda: clock.now),
     }
 

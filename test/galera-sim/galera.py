@@ -74,6 +74,8 @@ class View:
 class Server:
     """One mariadbd process."""
 
+    is_read_only = False
+
     def __init__(self, cluster, pod, command):
         self.cluster, self.pod, self.volume, self.clock = cluster, pod, pod.volume, cluster.clock
         options = dict(each.split("=", 1) for each in command if "=" in each)

@@ -9,6 +9,7 @@ import sys
 import time
 
 import faults
+from galera import InvariantViolation
 from world import World
 
 # The time that the cluster has to recover after the last fault, in seconds. The restart backoff alone can take 300.
@@ -54,6 +55,8 @@ def run_scenario(world, only_faults):
         resize(world, 0)
         faults.block_last_member(world)
         expect_recovery(world)
+    if only_faults is None and random.random() < 0.3:
+        enable_read_only(world)
 
 
 def inject(world, fault, pod):
@@ -99,6 +102,22 @@ def restore_snapshot(world):
     world.log("--- restore a snapshot", world.pods[index].name)
     world.pods[index].volume = snapshots[index]
     resize(world, size)
+
+
+def enable_read_only(world):
+    """Makes the writer and some other members read-only. One member must be the writer, and a writable one if any."""
+    members = world.members()
+    for pod in members:
+        pod.server.is_read_only = pod.is_writer() or world.random.random() < 0.6
+    world.clock.sleep(30)
+    writers = [pod.server for pod in members if pod.is_writer()]
+    if len(writers) != 1 or writers[0].is_read_only != all(pod.server.is_read_only for pod in members):
+        raise InvariantViolation(f"the writers are {writers} after members have become read-only")
+    for pod in members:
+        if pod.server.is_read_only == (pod.status_message() == "Ready"):
+            raise InvariantViolation(f"{pod.name} misreports whether it is read-only: {pod.status_message()}")
+        pod.server.is_read_only = False
+    world.wait_until_healthy(30)
 
 
 def expect_recovery(world):

@@ -216,7 +216,7 @@ class World:
         writable = [pod for pod in writers if pod.server and pod.server.can_write()]
         for pod, process, since in self.previous_writers:
             state = pod.agent_state()
-            is_unchanged = state and pod.process is process and state["since"] == since
+            is_unchanged = state and pod.process is process and state["since"] == since and not state.get("read_only")
             if is_unchanged and not writable and state["synced"] and not state["writer"] and not state["leaving"]:
                 raise InvariantViolation(f"{pod.name} is healthy, but resigns as the writer without a successor")
         self.previous_writers = [(pod, pod.process, pod.agent_state()["since"]) for pod in writable]

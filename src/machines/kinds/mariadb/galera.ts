@@ -262,6 +262,11 @@ function proxyHttpProbe(path: string): V1Probe {
  * - `fall` and `fastinter` mark a member as down almost immediately if it rejects the check, but only after six seconds
  * if it does not respond. By then, Galera has replaced a writer that was not merely slow. A longer timeout is not an
  * alternative, because HAProxy limits the TLS handshake of a check to `inter`.
+ * - With `send-state`, a member that HAProxy has marked as down delays its response until it becomes the writer, for up
+ * to eight seconds. `timeout check` allows that delay.
+ *
+ * `timeout resolve` and `resolve-prefer` reduce the DNS queries. Only a new Pod has a new address, and its MariaDB needs
+ * several seconds to start.
  */
 function proxyFiles(scope: GaleraScope): FileTemplates {
   const members = managedResourceName(scope, 'members');
@@ -284,6 +289,7 @@ resolvers cluster
     parse-resolv-conf
     accepted_payload_size 8192
     hold valid 1s
+    timeout resolve 4s
 frontend health
     mode http
     timeout client 5s
@@ -297,10 +303,11 @@ listen mariadb
     tcp-request content accept if { nbsrv(mariadb) gt 0 } || WAIT_END
     option clitcpka
     option srvtcpka
-    timeout check 2s
+    timeout check 10s
     option httpchk GET /writer
+    http-check send-state
     http-check expect status 200
-    default-server resolvers cluster init-addr none check port ${agentPort} check-ssl verify required ca-file /etc/members.crt inter 1s fastinter 50ms fall 6 rise 1 on-marked-down shutdown-sessions
+    default-server resolvers cluster resolve-prefer ipv4 init-addr none check port ${agentPort} check-ssl verify required ca-file /etc/members.crt inter 1s fastinter 50ms fall 6 rise 1 on-marked-down shutdown-sessions
 ${servers.join('\n')}
 `,
     ],

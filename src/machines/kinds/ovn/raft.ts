@@ -1,7 +1,7 @@
 import { type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { podDisruptionBudget } from '../../resources/workloads/pdb.ts';
-import { minimalResourceRequests } from '../../resources/pods/pod-spec.ts';
+import { infrequentReadiness, minimalResourceRequests } from '../../resources/pods/pod-spec.ts';
 import { memberCountSecret } from '../../openstack/clustering/member-count.ts';
 import { asset } from '../../engine/asset.ts';
 import { type ServerContainer } from '../../openstack/clustering/clusterable-server.ts';
@@ -29,7 +29,7 @@ export function raftMemberContainer<Spec extends OvnTuningSpec>(
   scope: RenderContext<Spec>,
   id: string,
 ): ServerContainer {
-  const probe = { exec: { command: ['bash', '-c', membershipProbeScript] }, timeoutSeconds: 5 };
+  const probe = { exec: { command: ['sh', '-c', membershipProbeScript] }, timeoutSeconds: 5 };
   const memberCountMount = { path: '/etc/ovn-members', secret: managedResourceName(scope, `${id}-members`) };
   return {
     ...standalone,
@@ -39,7 +39,8 @@ export function raftMemberContainer<Spec extends OvnTuningSpec>(
     mounts: [...standalone.mounts, memberCountMount],
     // Allow a long startup, because a member may have to wait for the other members.
     startup: { ...probe, periodSeconds: 3, failureThreshold: 86_400 },
-    readiness: { ...probe, periodSeconds: 5, failureThreshold: 2 },
+    // Failover does not depend on this probe, because clients connect to all members.
+    readiness: { ...probe, ...infrequentReadiness },
     // The status quotes the output of this probe.
     servesReadiness: false,
     // Stop the server with `ovs-appctl exit`, which makes a Raft leader transfer its leadership first. On SIGTERM it

@@ -8,7 +8,7 @@ afterEach(() => shell.dispose());
 
 describe('The probe of an OVN Raft member', () => {
   const script = asset(import.meta.url, '../../kinds/ovn/scripts/raft_probe.sh');
-  const runProbe = () => shell.runCommand(['bash', '-c', script], {}, { DB_NAME: 'N', DB_FILE_PREFIX: 'ovnnb' });
+  const runProbe = () => shell.runCommand(['sh', '-c', script], {}, { DB_NAME: 'N', DB_FILE_PREFIX: 'ovnnb' });
 
   it.each([
     { lines: ['Status: cluster member', 'Leader: self'], status: 0 },

@@ -135,6 +135,24 @@ ${raftMemberScript}`;
   expect(runScript(script, { ordinal: 0, hasData: true, count: 1, memberStates: ['member'] })).toEqual(expected);
 });
 
+it('A settled OVN member does not query its server until the member count changes', () => {
+  const script = `ELECTION_TIMER_MS=5000
+sleep() { case $((sleeps += 1)) in 3) echo 2 >etc/ovn-members/count;; 5) exit 0;; esac; }
+ovsdb-tool() { false; }
+ovsdb-client() { echo 1234,N; }
+ovs-appctl() {
+  record "$3 after $sleeps"
+  cat <<<$'Status: cluster member\\nElection timer: 5000\\n a0 (a0 at ssl:x-0.x)\\n a1 (a1 at ssl:x-1.x)\\n a2 (a2 at ssl:x-2.x) (self)'
+}
+${raftMemberScript}`;
+  expect(runScript(script, { ordinal: 2, hasData: true, count: 3, memberStates: [] })).toEqual([
+    'cluster/leave after 3',
+    'cluster/status after 0',
+    'cluster/status after 3',
+    'exit after 3',
+  ]);
+});
+
 // Like a network policy, the stubs reject the connections of a member without data until it has waited.
 const brokerScript = `has_waited=false; wait_for_servers() { has_waited=true; }
 connect() { [[ $1 = *127.0.0.1* ]] || { [[ -d $data || $has_waited = true ]] && has_state "$1" member; }; }

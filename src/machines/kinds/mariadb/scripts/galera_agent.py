@@ -48,6 +48,10 @@ NO_QUORUM = "No quorum: this member cannot reach a majority of the Galera cluste
 RECEIVING_SST = "Receiving a full copy of the data (SST) from another member"
 OTHER_CLUSTER = "This member has the data of a different Galera cluster"
 NO_COMPLETE_COPY = "No Galera member has a complete copy of the data"
+READ_ONLY = "This member rejects writes, because read_only is enabled. Run SET GLOBAL read_only = OFF or delete the Pod"
+
+# The longest delay of a response to HAProxy. It must be shorter than `timeout check` in haproxy.cfg.
+HEALTH_CHECK_HOLD_SECONDS = 8
 
 # Matches a session that has been idle for 30 s while another session waits for one of its row locks. Its client is
 # probably on a lost node. TCP keepalive does not close such a connection if the client has not acknowledged the last
@@ -75,6 +79,7 @@ Position = dict[str, Any]
 #   writer    This member is the elected writer.
 #   leaving   The agent has received SIGTERM.
 #   uuid      The cluster UUID. Present once the member has been synced.
+#   read_only The server variable read_only is enabled. Present once MariaDB has been started.
 #   size      The number of members in the current cluster view. Present once MariaDB has been started.
 MemberState = dict[str, Any]
 
@@ -88,6 +93,10 @@ peers_polled_at = 0.0
 current_view: str | None = None
 current_status: str | None = None
 pool = concurrent.futures.ThreadPoolExecutor(8)
+# The open connections that no poll is using, by address. A TLS handshake costs several times more than a request.
+idle_connections: dict[str, http.client.HTTPSConnection] = {}
+# Set while this member is the writer.
+elected = threading.Event()
 
 
 def report_status(message: str) -> None:
@@ -107,10 +116,16 @@ class StateHandler(http.server.BaseHTTPRequestHandler):
 
     protocol_version = "HTTP/1.1"
     timeout = 30
+    # Send each response in one packet. A second packet would wait for a delayed acknowledgment.
+    wbufsize = -1
 
     def do_GET(self) -> None:
+        # HAProxy before 3.2 needs a new connection for each check. Delaying a response that would change nothing makes
+        # the checks rare, and HAProxy learns of an election immediately.
+        if self.headers.get("X-Haproxy-Server-State", "").startswith("DOWN"):
+            elected.wait(HEALTH_CHECK_HOLD_SECONDS)
         body = json.dumps(state).encode()
-        self.send_response(200 if self.path == "/" or state["writer"] else 503)
+        self.send_response_only(200 if self.path == "/" or state["writer"] else 503)
         self.send_header("Content-Length", str(len(body)))
         self.end_headers()
         self.wfile.write(body)
@@ -151,21 +166,25 @@ class StateServer(http.server.ThreadingHTTPServer):
 
 def fetch_state(address: str) -> MemberState | None:
     """Returns the state of the agent at an IP address, or None if the request fails."""
-    connection = http.client.HTTPSConnection(address, AGENT_PORT, timeout=1.5, context=client_tls)
+    reused = idle_connections.pop(address, None)
+    connection = reused or http.client.HTTPSConnection(address, AGENT_PORT, timeout=1.5, context=client_tls)
     try:
         connection.request("GET", "/")
-        return {**json.loads(connection.getresponse().read()), "address": address}
-    except (OSError, ValueError, http.client.HTTPException):
-        return None
-    finally:
+        peer = {**json.loads(connection.getresponse().read()), "address": address}
+    except (OSError, ValueError, http.client.HTTPException) as error:
         connection.close()
+        # An agent that has restarted has closed the old connection, but can accept a new one.
+        return fetch_state(address) if reused and not isinstance(error, TimeoutError) else None
+    if idle_connections.setdefault(address, connection) is not connection:
+        connection.close()
+    return peer
 
 
 def resolve_members() -> list[str]:
-    """Returns the IP addresses of all member Pods, including this one. Returns no address if the DNS lookup fails."""
+    """Returns the IP addresses of the other member Pods. Returns no address if the DNS lookup fails."""
     try:
         entries = socket.getaddrinfo(os.environ["MEMBERS"], AGENT_PORT, type=socket.SOCK_STREAM)
-        return sorted({str(entry[4][0]) for entry in entries})
+        return sorted({str(entry[4][0]) for entry in entries} - {own_address})
     except OSError:
         return []
 
@@ -174,7 +193,11 @@ def poll_peers() -> None:
     """Updates `peers`. Two threads call this function, and the poll that started last wins."""
     global peers, peers_polled_at
     started_at = time.monotonic()
-    responses = pool.map(fetch_state, resolve_members())
+    addresses = resolve_members()
+    for address in set(idle_connections).difference(addresses):
+        if connection := idle_connections.pop(address, None):
+            connection.close()
+    responses = pool.map(fetch_state, addresses)
     found = {peer["name"]: peer for peer in responses if peer is not None and peer["name"] != own_name}
     if started_at >= peers_polled_at:
         peers, peers_polled_at = found, started_at
@@ -330,7 +353,7 @@ def install_database() -> None:
 def prepare_start(mode: str, position: Position) -> Iterator[str]:
     """Prepares the data directory for the mode 'bootstrap' or 'join', and yields the wsrep options of mariadbd."""
     yield f"--wsrep-node-name={own_name}"
-    yield f"--wsrep-node-address={socket.gethostbyname(own_name)}"
+    yield f"--wsrep-node-address={own_address}"
     if position.get("uuid", NIL_UUID) != NIL_UUID:
         yield f"--wsrep-start-position={position['uuid']}:{position['seqno']}"
     if mode == "bootstrap":
@@ -361,7 +384,7 @@ class SqlSession:
         self.server = server
 
     def query(self, statements: str) -> list[list[str]] | None:
-        """Returns the result rows and a final `Uptime` row. Returns None if the server does not respond within 5 s."""
+        """Returns the result rows and a final `read_only` row. Returns None if there is no response within 5 s."""
         if self.client is None or self.client.poll() is not None:
             options = ["--batch", "--skip-column-names", "--unbuffered", "--force"]
             command = ["mariadb", f"--defaults-file={CONFIG_DIR}/local.cnf", *options]
@@ -369,10 +392,10 @@ class SqlSession:
             self.client = subprocess.Popen(command, stdin=pipe, stdout=pipe, stderr=subprocess.DEVNULL)
         output, deadline = b"", time.monotonic() + 5
         try:
-            # The Uptime row marks the end of the output.
-            self.client.stdin.write(f"{statements};SHOW GLOBAL STATUS LIKE 'Uptime';\n".encode())
+            # The last row marks the end of the output. A member without quorum also accepts this statement.
+            self.client.stdin.write(f"{statements};SELECT 'read_only', @@read_only;\n".encode())
             self.client.stdin.flush()
-            while b"Uptime\t" not in output:
+            while b"read_only\t" not in output:
                 if not select.select([self.client.stdout], [], [], 0.2)[0]:
                     if self.server.poll() is None and time.monotonic() < deadline:
                         continue
@@ -392,7 +415,8 @@ class SqlSession:
 def elect_writer(rows: list[list[str]] | None) -> bool:
     """Updates `state` from the wsrep status variables. Returns True if this member is in the primary component.
 
-    The writer keeps its role while it is synced. Its successor is the member that has been synced the longest.
+    The writer keeps its role while it is synced. Its successor is the member that has been synced the longest. A
+    read-only member is the writer only if all members are read-only, so that clients can still read.
     """
     global current_view
     status = dict(row for row in rows or [] if len(row) == 2)
@@ -409,7 +433,11 @@ def elect_writer(rows: list[list[str]] | None) -> bool:
         current_view = status.get("wsrep_cluster_conf_id")
         poll_peers()
     others = [peer for peer in peers.values() if peer["phase"] == "running"]
-    rivals = [(p["since"], p["name"], p["writer"]) for p in others if p["synced"] and not p["leaving"]]
+    # MariaDB 12 returns a word instead of a number.
+    read_only = status.get("read_only", "0") not in ("0", "OFF")
+    candidates = [peer for peer in others if peer["synced"] and not peer["leaving"]]
+    writable = [peer for peer in candidates if not peer.get("read_only")]
+    rivals = [(p["since"], p["name"], p["writer"]) for p in candidates if p["writer"] or read_only or p in writable]
     own_rank = (state["since"], own_name)
     # Of two writers, the one that became synced later wins, because it took over while the other one was absent.
     remains_writer = state["writer"] and not any(writer and (since, name) > own_rank for since, name, writer in rivals)
@@ -417,9 +445,19 @@ def elect_writer(rows: list[list[str]] | None) -> bool:
     # A takeover requires a response from every member of the view, because any of them could be the current writer.
     all_reachable = len(others) + 1 >= int(status.get("wsrep_cluster_size", 0))
     state["size"] = int(status.get("wsrep_cluster_size", 0))
-    is_writer = synced and not state["leaving"] and (remains_writer or (is_first and all_reachable))
-    state.update(synced=synced, writer=is_writer)
+    is_eligible = synced and not state["leaving"] and not (read_only and writable)
+    is_writer = is_eligible and (remains_writer or (is_first and all_reachable))
+    publish_role(synced=synced, writer=is_writer, read_only=read_only)
     return is_primary
+
+
+def publish_role(**changes: Any) -> None:
+    """Updates `state`. If this member is the writer, also releases the delayed health checks."""
+    state.update(changes)
+    if state["writer"]:
+        elected.set()
+    else:
+        elected.clear()
 
 
 def is_dropped() -> bool:
@@ -451,20 +489,20 @@ def run_server(mode: str, position: Position) -> tuple[bool, int]:
         rows = session.query(
             "SHOW GLOBAL STATUS WHERE Variable_name IN ('wsrep_ready', 'wsrep_cluster_status', 'wsrep_local_state', "
             "'wsrep_cluster_size', 'wsrep_cluster_conf_id', 'wsrep_cluster_state_uuid', "
-            "'Innodb_row_lock_current_waits')"
+            "'Innodb_row_lock_current_waits', 'Threads_connected')"
         )
         is_primary = elect_writer(rows)
         was_synced |= state["synced"]
         if state["synced"]:
-            report_status("Ready")
+            report_status(READ_ONLY if state["read_only"] else "Ready")
         elif rows is None:
             starting = RECEIVING_SST if mode == "join" and position["seqno"] is None else "MariaDB is starting"
             report_status("MariaDB is not responding" if was_synced else starting)
         else:
             is_syncing = is_primary or ["wsrep_local_state", "1"] in rows
             report_status("Synchronizing with the other Galera members" if is_syncing else NO_QUORUM)
-        if not state["writer"] and rows is not None:
-            # No client may keep writing to a member that is not the writer.
+        if not state["writer"] and rows is not None and ["Threads_connected", "1"] not in rows:
+            # No client may keep writing to a member that is not the writer. One connection belongs to the agent.
             kill_client_sessions(session)
         elif rows is not None and ["Innodb_row_lock_current_waits", "0"] not in rows:
             kill_client_sessions(session, IS_IDLE_LOCK_HOLDER)
@@ -492,7 +530,7 @@ def run_server(mode: str, position: Position) -> tuple[bool, int]:
         if stop_at is not None and time.monotonic() >= stop_at:
             server.terminate()
             server.wait()
-    state.update(phase="starting", synced=False, writer=False)
+    publish_role(phase="starting", synced=False, writer=False)
     return was_synced, server.returncode
 
 
@@ -506,6 +544,7 @@ if __name__ == "__main__":
     # path when the Secret changes, and the member could no longer be a donor.
     defaults_option = "--defaults-file=" + shutil.copyfile(f"{CONFIG_DIR}/my.cnf", "/run/mysqld/my.cnf")
     mariadbd = ["mariadbd", defaults_option, f"--wsrep-provider={providers[0]}"]
+    own_address = socket.gethostbyname(own_name)
     # All members share one certificate, which does not contain their addresses.
     client_tls = ssl.create_default_context(cafile=f"{CONFIG_DIR}-transport/ca.crt")
     client_tls.check_hostname = False

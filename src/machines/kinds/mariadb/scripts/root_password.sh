@@ -4,7 +4,12 @@
 #
 # The statements are not replicated, because members receive a changed Secret at different times and would revert each
 # other. The client's output is discarded, because an error message would quote the statement with the password.
+checked='' next_check=0
 while sleep 5; do
+  # A login costs CPU time, so an unchanged password is checked only every 30 s.
+  IFS= read -rd '' options </etc/mariadb/admin.cnf
+  [ "$options" != "$checked" ] || ((SECONDS >= next_check)) || continue
+  checked=$options next_check=$((SECONDS + 30))
   # The server can require TLS, but its certificate does not name the loopback address.
   # Errors 1045 and 1698 mean access denied, 1130 host not allowed, and 4151 account locked.
   mariadb --defaults-file=/etc/mariadb/admin.cnf --host=127.0.0.1 --ssl --skip-ssl-verify-server-cert --execute 'DO 0' 2>&1 |

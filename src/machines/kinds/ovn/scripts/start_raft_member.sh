@@ -77,6 +77,21 @@ convert_schema() {
   fi
   is_schema_checked=true
 }
+# Succeeds if none of the functions above has work to do in a cluster of $1 members.
+is_settled() {
+  local status servers=0
+  [ -n "${is_schema_checked:-}" ] && [ "$ordinal" -lt "$1" ] && status=$(ctl cluster/status "$DB_NAME") || return 1
+  while read -r line; do [[ $line != *' at ssl:'* ]] || ((servers += 1)); done <<<"$status"
+  [ "$servers" = "$1" ] && [[ $status = *"Election timer: $ELECTION_TIMER_MS"$'\n'* ]]
+}
+# Waits for five seconds. A settled member waits for up to two minutes, or until the member count changes, because each
+# round of checks starts a dozen processes.
+wait_for_next_round() {
+  local count current next_round=$((SECONDS + 120))
+  count=$(member_count)
+  is_settled "$count" || next_round=0
+  while sleep 5; ((SECONDS < next_round)) && read -r current </etc/ovn-members/count && [ "$current" = "$count" ]; do :; done
+}
 
 until [ -f "$file" ] || [ "$ordinal" -lt "$(member_count)" ]; do sleep 2; done
 rm -f "$file.new"
@@ -95,7 +110,7 @@ done
 (
   set +e -o pipefail
   until ctl cluster/status "$DB_NAME" 2>/dev/null | grep -q 'Status: cluster member'; do sleep 1; done
-  until convert_schema; kick_stale_servers; adjust_election_timer; can_leave; do sleep 5; done
+  until convert_schema; kick_stale_servers; adjust_election_timer; can_leave; do wait_for_next_round; done
   until ctl cluster/leave "$DB_NAME"; ovsdb-client --timeout=60 wait "unix:$run.sock" "$DB_NAME" removed; do sleep 1; done
   # Delete the data, because a server that has left cannot rejoin with it.
   rm -f "$file"; ctl exit
