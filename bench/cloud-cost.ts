@@ -4,7 +4,7 @@
  *
  * `--checkout DIR` measures another version, with the sample of that version.
  */
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { kubectl, listObjects } from '../test/e2e/support/kubectl.ts';
@@ -12,18 +12,14 @@ import { controlPlaneNamespace as namespace } from '../test/e2e/support/minimal-
 import { buildOperatorImage, startNode, stopNode } from '../test/e2e/support/node.ts';
 import { deployReferenceCloud } from '../test/e2e/support/reference-cloud.ts';
 import { parseScriptArgs } from '../test/support/script-args.ts';
-import { readCpuSeconds } from './cpu.ts';
+import { readCgroupCpuSeconds, readCpuSeconds } from './cpu.ts';
 
 const { values } = parseScriptArgs({ options: { checkout: { type: 'string', default: '.' } } });
 const checkout = resolve(values.checkout);
 const sum = (numbers: readonly number[]): number => numbers.reduce((a, b) => a + b, 0);
 
 /** Returns the CPU seconds of all Pods, including the operator and the Pods that have exited. */
-function readPodCpuSeconds(): number {
-  const v1 = '/sys/fs/cgroup/cpuacct/kubepods/cpuacct.usage';
-  if (existsSync(v1)) return Number(readFileSync(v1, 'utf8')) / 1e9;
-  return Number(/usage_usec (\d+)/.exec(readFileSync('/sys/fs/cgroup/kubepods/cpu.stat', 'utf8'))?.[1]) / 1e6;
-}
+const readPodCpuSeconds = (): number => readCgroupCpuSeconds('kubepods');
 
 /**
  * Returns the CPU seconds of the processes with this name, and of their exited children. The children of a shim include

@@ -6,7 +6,8 @@
  * Options: `--rounds 3`, `--clouds 20` and `--on`, which is `api` (a real API server with simulated nodes), `sandbox`
  * (as in `npm start`), `node` (a real node, which requires root), `nodes` (300 simulated compute nodes),
  * `simulation` (a deployment and an upgrade on virtual time),
- * `cost` (the reference cloud on a real node), `web` (the web UI in Chromium), `startup` (the start of the operator
+ * `cost` (the reference cloud on a real node), `supervision` (idle Galera, HAProxy and OVN database Pods),
+ * `web` (the web UI in Chromium), `startup` (the start of the operator
  * and of the kubectl plugin) or `commands` (the CPU time of `npm start`, `status` and `plan`).
  */
 import { execFileSync } from 'node:child_process';
@@ -71,6 +72,16 @@ const benchmarks: Readonly<Record<string, Benchmark>> = {
       'deployment: CPU-s of the Pods': /^deployment: .* (\d+) CPU-s/m,
       'exec probes per minute': /^idle: (\d+) exec/m,
       'idle: millicores with the runtime': /^idle: .* (\d+) millicores/m,
+    },
+  },
+  supervision: {
+    args: (folder) => ['bench/supervision.ts', '--checkout', folder],
+    metrics: {
+      'idle Galera: millicores': /^idle Galera: ([\d.]+)/m,
+      'idle HAProxy: millicores': /^idle HAProxy: ([\d.]+)/m,
+      'idle OVN databases: millicores': /^idle OVN: ([\d.]+)/m,
+      'idle total: millicores': /^idle total: ([\d.]+)/m,
+      's until a lost writer is replaced': /^lost writer: ([\d.]+)/m,
     },
   },
   sandbox: {
