@@ -33,11 +33,22 @@ groups:
           summary: "{{ $labels.kind }}/{{ $labels.name }} in {{ $labels.namespace }} is unavailable"
           description: A service does not handle requests because of a fault. The services that require it are also unavailable, but have no alert of their own. The alert does not fire during the first deployment, or if a planned change restarts the only Pod of a service.
           runbook_url: docs/troubleshooting/alerts.md#openstackunavailable
+      - alert: OpenStackGatewayUnavailable
+        expr: |-
+          max by (kind, namespace, name) (openstack_operator_resource_condition{job="openstack-operator/openstack-operator", condition="GatewayAvailable", kind="OVNNetwork"}) == 0
+          unless on (kind, namespace, name) ALERTS{alertname=~"OpenStack(QuorumLost|Unavailable)", alertstate=~"pending|firing"}
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.kind }}/{{ $labels.name }} in {{ $labels.namespace }} has no ready gateway node"
+          description: Routers and floating IPs carry no external traffic, because ovn-controller or Open vSwitch is down on every gateway node. The alert does not cover the uplinks of the nodes, and does not fire in a cloud without gateway nodes.
+          runbook_url: docs/troubleshooting/alerts.md#openstackgatewayunavailable
       - alert: OpenStackStalled
         expr: |-
           max by (kind, namespace, name) (openstack_operator_resource_condition{job="openstack-operator/openstack-operator", condition=~"Stalled"}) == 1
           unless max by (kind, namespace, name) (openstack_operator_resource_condition_inherited{job="openstack-operator/openstack-operator", condition="Stalled"})
-          unless on (kind, namespace, name) ALERTS{alertname=~"OpenStack(QuorumLost|ClusterMemberDown|Unavailable)", alertstate=~"pending|firing"}
+          unless on (kind, namespace, name) ALERTS{alertname=~"OpenStack(QuorumLost|ClusterMemberDown|Unavailable|GatewayUnavailable)", alertstate=~"pending|firing"}
         for: 5m
         labels:
           severity: warning
@@ -49,7 +60,7 @@ groups:
         expr: |-
           max by (kind, namespace, name) (openstack_operator_resource_condition{job="openstack-operator/openstack-operator", condition=~"Degraded"}) == 1
           unless max by (kind, namespace, name) (openstack_operator_resource_condition_inherited{job="openstack-operator/openstack-operator", condition="Degraded"})
-          unless on (kind, namespace, name) ALERTS{alertname=~"OpenStack(QuorumLost|ClusterMemberDown|Unavailable|Stalled)", alertstate=~"firing"}
+          unless on (kind, namespace, name) ALERTS{alertname=~"OpenStack(QuorumLost|ClusterMemberDown|Unavailable|GatewayUnavailable|Stalled)", alertstate=~"firing"}
         for: 15m
         labels:
           severity: warning

@@ -86,9 +86,20 @@ const alerts: readonly AlertDefinition[] = [
     steps: [findCause, 'Follow [Troubleshoot a control plane](index.md).'],
   },
   {
+    name: 'OpenStackGatewayUnavailable',
+    severity: 'critical',
+    // A control plane repeats the condition of its OVNNetwork.
+    expr: `${perResource('resource_condition', 'condition="GatewayAvailable", kind="OVNNetwork"')} == 0\n${unlessAlert('QuorumLost|Unavailable', 'pending|firing')}`,
+    for: '5m',
+    summary: `${resource} has no ready gateway node`,
+    meaning:
+      'Routers and floating IPs carry no external traffic, because ovn-controller or Open vSwitch is down on every gateway node. The alert does not cover the uplinks of the nodes, and does not fire in a cloud without gateway nodes.',
+    steps: [findCause, 'Check the nodes of the [gateway group](../configure/provider-networks.md).'],
+  },
+  {
     name: 'OpenStackStalled',
     severity: 'warning',
-    expr: `${ownCondition('Stalled', 1)}\n${unlessAlert('QuorumLost|ClusterMemberDown|Unavailable', 'pending|firing')}`,
+    expr: `${ownCondition('Stalled', 1)}\n${unlessAlert('QuorumLost|ClusterMemberDown|Unavailable|GatewayUnavailable', 'pending|firing')}`,
     for: '5m',
     summary: `${resource} requires manual intervention`,
     meaning: 'The operator cannot continue to reconcile a custom resource until an administrator fixes the cause.',
@@ -97,7 +108,7 @@ const alerts: readonly AlertDefinition[] = [
   {
     name: 'OpenStackDegraded',
     severity: 'warning',
-    expr: `${ownCondition('Degraded', 1)}\n${unlessAlert('QuorumLost|ClusterMemberDown|Unavailable|Stalled')}`,
+    expr: `${ownCondition('Degraded', 1)}\n${unlessAlert('QuorumLost|ClusterMemberDown|Unavailable|GatewayUnavailable|Stalled')}`,
     // A Pod failure is Stalled after five minutes, and OpenStackStalled fires five minutes later.
     for: '15m',
     summary: `${resource} has a fault`,

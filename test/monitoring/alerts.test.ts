@@ -7,7 +7,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
-import { Builtin } from '../../src/kube/object.ts';
+import { Builtin, type KubeObject } from '../../src/kube/object.ts';
 import { Label } from '../../src/machines/engine/annotations.ts';
 import { createTestCa } from '../support/certificates.ts';
 import { computeNodeTaint, networkNodeLabel, nodeOf } from '../support/compute-cluster.ts';
@@ -170,6 +170,25 @@ const scenarios: readonly Scenario[] = [
       return recording.record(40);
     },
     alerts: forKinds('OpenStackDegraded', ['Nova']),
+  },
+  {
+    title: 'a failed ovn-controller on the only gateway node',
+    spec: {
+      nodeGroups: [
+        {
+          name: 'gateway',
+          selector: { matchLabels: { 'kubernetes.io/hostname': 'compute-1' } },
+          roles: ['gateway'],
+          networkMappings: [{ providerNetwork: 'physnet1', bridge: 'br-ex' }],
+        },
+      ],
+    },
+    run: ({ world, recording }) => {
+      const isGateway = ({ metadata }: KubeObject) => metadata.name.startsWith('c-ovn-controller-gateway');
+      world.overridePodBehavior(isGateway, { neverReady: true });
+      return recording.record(20);
+    },
+    alerts: forKinds('OpenStackGatewayUnavailable', ['OVNNetwork']),
   },
   {
     title: 'one failed Galera member',

@@ -62,6 +62,8 @@ export interface OperatorDeclaration<Annotations> {
   readonly avoidedNodeLabel?: string;
   /** The types of kind-specific conditions that are exported as metrics. */
   readonly conditionsInMetrics?: readonly string[];
+  /** A condition with one of these reasons has no metric, because it describes a feature that is not in use. */
+  readonly reasonsWithoutMetric?: readonly string[];
   /** The command of a kubectl plugin with the subcommands `adopt`, `resume` and `why`. Messages recommend it. */
   readonly plugin?: string;
   /** The commands that messages recommend if the operator is not installed. Defaults to its command `manifests`. */

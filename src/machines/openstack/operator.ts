@@ -98,6 +98,7 @@ export const openStackOperator = defineOperator({
     'DataConsistent',
     'HousekeepingSucceeded',
   ],
+  reasonsWithoutMetric: ['NoGatewayNodes'],
   plugin: 'kubectl openstack',
   installation: {
     crds: 'kubectl apply --server-side -k crds/',

@@ -81,6 +81,8 @@ export function renderResourceMetrics(
 ): string {
   const operator = getOperatorOf(kinds);
   const conditionTypesInMetrics = new Set(listConditionsInMetrics(operator));
+  const hasMetric = ({ type, reason }: { type: string; reason: string }): boolean =>
+    conditionTypesInMetrics.has(type) && operator.reasonsWithoutMetric?.includes(reason) !== true;
   const lines: Record<keyof typeof resourceMetricDefinitions, string[]> = {
     resources: [],
     resource_condition: [],
@@ -108,10 +110,8 @@ export function renderResourceMetrics(
       const outage = conditions.find((condition) => condition.type === 'Available' && condition.status === 'False');
       const unavailableSince =
         outage !== undefined && state === 'Degraded' ? Date.parse(outage.lastTransitionTime) : now;
-      for (const { type, status: conditionStatus } of conditions) {
-        if (!conditionTypesInMetrics.has(type)) continue;
+      for (const { type, status: conditionStatus } of conditions.filter(hasMetric))
         lines.resource_condition.push(`{${resource},condition="${type}"} ${conditionStatus === 'True' ? 1 : 0}`);
-      }
       lines.resource_unavailable_seconds.push(`{${resource}} ${Math.max(0, now - unavailableSince) / 1000}`);
       for (const [job, { failures }] of Object.entries(status?.machine.attempts ?? {}))
         lines.resource_job_failures.push(`{${resource},job_name="${sanitizeLabelValue(job)}"} ${failures}`);
