@@ -143,7 +143,14 @@ const recoveryMessages = {
     'This custom resource is waiting for another custom resource that it depends on. The operator continues automatically after that dependency recovers.',
   Retry: 'The operator retries automatically. If the error persists, you must fix its cause.',
   UserAction: 'Manual action is required.',
+  UnreadyPod:
+    'The operator does not restart an unready Pod. Kubernetes restarts it only if it exits or fails a liveness probe. If the Pod does not recover, fix the cause or delete the Pod.',
 } as const;
+
+function describeRecovery({ root, health }: ResourceDiagnosis): string | undefined {
+  if (root?.needs !== 'Wait' || health !== 'failed') return root && recoveryMessages[root.needs];
+  return recoveryMessages[root.reason === 'Degraded' ? 'UnreadyPod' : 'Retry'];
+}
 
 /** Formats the root cause, the blocked resources and the suggested action. */
 function formatDiagnosisDetails(diagnosis: ResourceDiagnosis, now: number): string {
@@ -156,12 +163,7 @@ function formatDiagnosisDetails(diagnosis: ResourceDiagnosis, now: number): stri
     ['Since:', root && formatTimeWithAge(root.since, now)],
     ...(pod === undefined ? [] : podDetailRows(pod, now)),
     ['Last change:', formatRecentChange(diagnosis, now)],
-    [
-      'Recovery:',
-      root === undefined
-        ? undefined
-        : recoveryMessages[root.needs === 'Wait' && diagnosis.health === 'failed' ? 'Retry' : root.needs],
-    ],
+    ['Recovery:', describeRecovery(diagnosis)],
     ['Rollback:', diagnosis.rollback],
     ['Same cause:', sameCause.length === 0 ? undefined : sameCause.join(', ')],
     ['Blocks:', blocks.length === 0 ? undefined : blocks.join(', ')],

@@ -139,6 +139,15 @@ describe('kubectl openstack', () => {
     expect(await runJson('why')).toEqual({ items: [] });
   });
 
+  it('why promises no retry for a Pod that hangs', async () => {
+    await startCliFixtureWithKeystone();
+    cliTestCluster.world.faults.inject('pod-not-ready:keystone-api');
+    await cliTestCluster.clock.advance(120_000);
+    expect(await runCliCommand('why')).toBe(2);
+    expect(capturedStdout).toMatch(/Recovery: .*does not restart/);
+    expect(capturedStdout).not.toContain('retries');
+  });
+
   it('distinguishes an outage from a change, and history shows its start and end', async () => {
     await startCliFixtureWithKeystone();
     await cliTestCluster.clock.advance(3_600_000);

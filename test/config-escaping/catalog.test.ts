@@ -302,6 +302,11 @@ urllib.request.urlopen(urllib.request.Request("http://${keystone.address}/bootst
     expect(keystone.users[0]?.['password']).toBe(adminPassword);
   });
 
+  it('ends its log with the error of keystone-manage', async () => {
+    writeFileSync(join(folder, 'keystone-manage'), `#!${python}\nraise SystemExit("cache unreachable")\n`);
+    expect(await runJob(fixture, 'bootstrap')).toMatchObject({ code: 1, stderr: 'cache unreachable\n' });
+  });
+
   it('updates the endpoint URLs, which keystone-manage leaves unchanged', async () => {
     keystone.bootstrap(adminPassword, 'http://old/v3', 'RegionOne');
     expect(await runJob(fixture, 'bootstrap')).toMatchObject({ code: 0 });

@@ -364,3 +364,24 @@ describe('readStoredStatus', () => {
     expect(readStoredStatus(cr(status))?.machine).toEqual(status.machine);
   });
 });
+
+describe('the Ready condition', () => {
+  const readyOf = (observed: ObservedState) => statusOf(observed).conditions.find(({ type }) => type === 'Ready');
+  const rollout = { ...createStepStatus('working'), reason: 'RollingOut' };
+  const failedJob = { ...createStepStatus('failed'), reason: 'JobFailed', involvedObject: { kind: 'Job', name: 'a' } };
+
+  it.each([
+    { Deployed: { ...rollout, isPlanned: true }, reason: 'JobFailed' },
+    { Deployed: { ...rollout, reason: 'CrashLoopBackOff' }, reason: 'CrashLoopBackOff' },
+  ])('reports $reason if a Job fails in a first deployment with $Deployed.reason', ({ Deployed, reason }) => {
+    expect(readyOf(observedState({ Deployed, Bootstrapped: failedJob }))?.reason).toBe(reason);
+  });
+
+  it('does not call a resource healthy while its workload is scaled to zero', () => {
+    const availability = { available: false, reason: 'Stopped', message: 'StatefulSet/a is scaled to zero replicas' };
+    expect(readyOf(observedState({}, { availability }))).toMatchObject({
+      status: 'True',
+      message: availability.message,
+    });
+  });
+});

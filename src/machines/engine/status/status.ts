@@ -8,6 +8,7 @@ import {
   findUnhealthyStep,
   isStepSettled,
   type MachineInput,
+  type NamedStatus,
   type StepStatus,
 } from '../machine/machine-input.ts';
 import { findLeadingWorkflow } from '../workflow.ts';
@@ -310,7 +311,7 @@ type Blocker = Pick<StepStatus, 'reason' | 'message'> & Partial<StepStatus>;
 
 /**
  * Returns the first problem that prevents the resource from being Ready, or from being deleted. After the first
- * deployment, a fault is reported in preference to an intended change, such as a rollout.
+ * deployment, a fault is reported in preference to an intended change, such as a rollout. Before, only a failed Job is.
  */
 export function findReadinessBlocker(observed: ObservedState, failure?: ActionFailure): Blocker | undefined {
   if (observed.machineInput.lifecycle === 'deleting') {
@@ -319,11 +320,18 @@ export function findReadinessBlocker(observed: ObservedState, failure?: ActionFa
   }
   const { steps, isProvisioned } = observed.machineInput;
   const fault = isProvisioned === true ? findFault({ ...observed.machineInput, failure: undefined }) : undefined;
-  const [, incomplete] = fault ?? findUnhealthyStep(steps) ?? [];
+  const [, incomplete] = fault ?? findFirstProblem(steps) ?? [];
   if (observed.machineInput.lifecycle === 'paused' && incomplete !== undefined) {
     return observed.pauseCause ?? { reason: 'Paused', message: `Reconciliation is paused; ${incomplete.message}` };
   }
   return failure === undefined ? incomplete : failureToStepStatus(failure);
+}
+
+/** Returns the first unhealthy step. If that step is merely in progress, a later step with a failed Job has priority. */
+function findFirstProblem(steps: MachineInput['steps']): NamedStatus | undefined {
+  const first = findUnhealthyStep(steps);
+  if (first?.[1].progress !== 'working' || first[1].isPlanned !== true) return first;
+  return findUnhealthyStep(steps, (step) => step.progress === 'failed' && step.involvedObject?.kind === 'Job') ?? first;
 }
 
 function stalledCondition(
@@ -343,6 +351,10 @@ function stalledCondition(
 
 const goalMessages = { Ready: 'All components are up to date and healthy', Succeeded: 'The operation has succeeded' };
 
+function describeGoal(kind: KindDefinition, { availability }: ObservedState): string {
+  return availability.reason === 'Stopped' ? availability.message : goalMessages[goalState(kind)];
+}
+
 function buildConditions(
   kind: KindDefinition,
   observed: ObservedState,
@@ -360,7 +372,7 @@ function buildConditions(
           message: blocker?.message ?? 'This custom resource is being deleted',
         }
       : blocker === undefined
-        ? { type: 'Ready', status: 'True', reason: goalState(kind), message: goalMessages[goalState(kind)] }
+        ? { type: 'Ready', status: 'True', reason: goalState(kind), message: describeGoal(kind, observed) }
         : { type: 'Ready', status: 'False', reason: blocker.reason, message: blocker.message };
   // Following the kstatus convention, the Reconciling condition is present only while it is true. It is also true while
   // a workflow runs on a Ready resource, so that GitOps tools wait for the workflow.

@@ -112,6 +112,19 @@ it('the final undo backup runs after the services have stopped, and its failure 
   expect(cr(kind, 'r')?.status?.['undoBackupID']).toMatch(/^r-undo-final-/);
 });
 
+it('the services report no fault of their own while they start after a restore', async () => {
+  const cloud = await startCloud();
+  const degraded = new Set<string | undefined>();
+  await backUp(cloud);
+  for (const each of ['Keystone', 'Glance', 'Placement', 'Neutron', 'Nova'])
+    cloud.world.api.store.subscribe(cloud.typeOf(each), ({ object }) => {
+      const condition = conditionOf(object, 'Degraded');
+      if (condition && condition.reason !== 'DependencyNotReady') degraded.add(`${each}: ${condition.message}`);
+    });
+  await restore(cloud, 'r', { backupRef: 'b', backupCurrentState: false });
+  expect([...degraded]).toEqual([]);
+});
+
 it('a broker upgrade that is requested during the import waits for it', async () => {
   const cloud = await startCloud();
   const { clock, cr, job, patch, until } = cloud;

@@ -81,14 +81,17 @@ describe('Designate', () => {
     expect(deployment('worker')?.metadata.generation).toBe(generation);
   });
 
-  it('is not Ready while the check fails, and Neutron stays available', async () => {
+  it('is not Ready or Available while the check fails, and Neutron stays available', async () => {
     const { cloud, designate, until } = await startCloud();
     const isCheck = ({ metadata }: { metadata: { name: string } }) => metadata.name.startsWith('c-designate-check-');
     cloud.world.overridePodBehavior(isCheck, { neverReady: true });
     const pod = (await cloud.admin.list(Builtin.Pod)).items.find(isCheck)!;
     await cloud.admin.delete(Builtin.Pod, { namespace, name: pod.metadata.name });
     await until(() => !isReady(designate()));
-    await cloud.clock.advance(300_000);
+    await cloud.clock.advance(60_000);
+    expect(conditionOf(designate(), 'Available')?.status).toBe('True');
+    await cloud.clock.advance(240_000);
+    expect(conditionOf(designate(), 'Available')?.status).toBe('False');
     expect(conditionOf(designate(), 'Ready')?.message).toContain('Deployment/c-designate-check');
     expect(conditionOf(cloud.cr('Neutron', 'c-neutron'), 'Available')?.status).toBe('True');
   });

@@ -136,6 +136,7 @@ export const designate = defineOpenStackService({
     check: {
       command: ['python3'],
       scaling: 'exclusive',
+      isCheck: true,
       container: (scope) => {
         const servers = `${readyServersService.name(scope)}.${scope.namespace}.svc`;
         return {

@@ -111,6 +111,7 @@ describe('A MariaDB with an external server', () => {
     { exitCode: 11, reason: 'DatabaseTLSFailed', mentions: 'spec.external.caSecretName' },
     { exitCode: 12, reason: 'DatabaseLoginRejected', mentions: 'spec.external.secretName' },
     { exitCode: 14, reason: 'DatabasePermissionDenied', mentions: 'spec.external.user' },
+    { exitCode: 20, reason: 'DatabaseUnsuitable', mentions: 'read_only' },
     { exitCode: 21, reason: 'DatabaseUnsuitable', mentions: 'sql_require_primary_key' },
   ])('reports the exit code $exitCode as $reason, and starts no Job', async ({ exitCode, reason, mentions }) => {
     const { apply, clock, cr, get, failCheck, setSecret, untilReason, until } = await start(externalStack);
@@ -120,7 +121,7 @@ describe('A MariaDB with an external server', () => {
     await apply('Placement', 'placement');
     await clock.advance(120_000);
     expect(get(Builtin.Job, 'placement-db-create')).toBeUndefined();
-    const available = reason === 'DatabaseUnreachable' ? 'False' : 'True';
+    const available = [10, 11, 20].includes(exitCode) ? 'False' : 'True';
     expect(conditionOf(cr('Keystone', 'keystone'), 'Available')?.status).toBe(available);
     repair();
     await until(() => isReady(cr('Placement', 'placement')));
@@ -135,12 +136,13 @@ describe('A MariaDB with an external server', () => {
   });
 
   it('gives the services a new CA only after it has passed the check', async () => {
-    const { clock, failCheck, setSecret, untilReason, until, readFile, apiGeneration } = await start(externalStack);
+    const { clock, cr, failCheck, setSecret, untilReason, until, readFile, apiGeneration } = await start(externalStack);
     const [generation = 0, repair] = [apiGeneration(), failCheck(11)];
     await setSecret({ 'ca.crt': secondCA });
     await untilReason('MariaDB', 'mariadb', 'DatabaseTLSFailed');
     await clock.advance(120_000);
     expect([readFile('database.crt').trim(), apiGeneration()]).toEqual([firstCA.trim(), generation]);
+    expect(conditionOf(cr('MariaDB', 'mariadb'), 'Available')?.status).toBe('True');
     repair();
     await until(() => apiGeneration() === generation + 1);
     expect(readFile('database.crt').trim()).toBe(secondCA.trim());

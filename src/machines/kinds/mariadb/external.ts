@@ -101,6 +101,10 @@ const forbiddenSettings = Object.entries({
   innodb_snapshot_isolation: 'concurrent updates would fail with an error that OpenStack does not retry',
 });
 
+/** Exit codes of the check. The codes of `forbiddenSettings` start with that of `read_only`. */
+const exitCodes = { unreachable: 10, tls: 11, readOnly: 20 };
+const outageExitCodes = [exitCodes.unreachable, exitCodes.readOnly];
+
 /** Returns the command that checks the server of the MariaDB `name`. Its test user and database are unique to `owner`. */
 export function checkCommand(name: string, owner: string): string[] {
   const user = `check_${owner}`;
@@ -112,12 +116,12 @@ export function checkCommand(name: string, owner: string): string[] {
 export function checkFailures({ host, port, user, secretName, caSecretName }: ExternalServer) {
   const server = `database server at ${host}:${port}`;
   const failures: Record<number, CheckFailure> = {
-    10: {
+    [exitCodes.unreachable]: {
       reason: 'DatabaseUnreachable',
       message: `No ${server} responds. Check spec.external.host, spec.external.port and the network path from the Pods`,
       isTransient: true,
     },
-    11: {
+    [exitCodes.tls]: {
       reason: 'DatabaseTLSFailed',
       message: `The ${server} does not offer TLS with a trusted certificate. The certificate must contain spec.external.host, and its CA must be in Secret/${caSecretName} (spec.external.caSecretName)`,
     },
@@ -135,7 +139,7 @@ export function checkFailures({ host, port, user, secretName, caSecretName }: Ex
     },
   };
   for (const [index, [setting, cause]] of forbiddenSettings.entries())
-    failures[20 + index] = {
+    failures[exitCodes.readOnly + index] = {
       reason: 'DatabaseUnsuitable',
       message: `The ${server} (spec.external.host) has the setting ${setting} enabled. Set it to OFF, because ${cause}`,
     };
@@ -192,13 +196,23 @@ export function defineExternalServer<Spec extends ExternalSpec>(config: ManagedR
     if (external === undefined) return observation;
     if (hasPassed(scope)) return verifyAddress(scope, external, observation);
     if (observation.health === 'ready') return observation;
-    const describe = (code: number) => checkFailures(external)[code];
-    const failure = observation.health === 'progressing' ? diagnoseExitCode(scope, checkId, describe) : undefined;
-    // The services use neither the administrative account nor an unconfirmed address, so other failures are no outage.
     const { dataID } = scope.checkpoint;
-    const isDown =
-      dataID === undefined || (failure?.reason === 'DatabaseUnreachable' && isDataIDOfServer(dataID, external));
-    return { ...observation, ...failure, ...(isDown && { available: false }) };
+    const describe = (code: number): CheckFailure | undefined => {
+      const failure = checkFailures(external)[code];
+      // The services use neither the administrative account nor an address or CA that has not passed the check.
+      const affectsServices = code === exitCodes.tls ? isCAInUse(scope) : outageExitCodes.includes(code);
+      const isDown = affectsServices && dataID !== undefined && isDataIDOfServer(dataID, external);
+      return failure && { ...failure, ...(isDown && { available: false }) };
+    };
+    const failure = observation.health === 'progressing' ? diagnoseExitCode(scope, checkId, describe) : undefined;
+    return { ...observation, ...failure, ...(dataID === undefined && { available: false }) };
+  };
+
+  /** Returns true if the services have the CA bundle that the check uses. */
+  const isCAInUse = (scope: RenderContext<Spec>): boolean => {
+    const [secret, key] = [managedResourceName(scope, CertificateSecretID.server), 'ca.crt'];
+    const checked = scope.lookup.get(Builtin.Secret, { namespace: scope.namespace, name: config.name(scope) });
+    return checked?.digests[key] === secretDigest(scope, { secret, key });
   };
 
   /** Observes the Secret `-tls`, from which the services read the CA bundle of their database server. */
@@ -213,7 +227,7 @@ export function defineExternalServer<Spec extends ExternalSpec>(config: ManagedR
       const involvedObject = { kind: 'Secret', name: secret };
       return { health: 'absent', completed: false, reason: 'Waiting', message, involvedObject };
     }
-    const isOutdated = source?.digests[key] !== secretDigest(scope, { secret, key }) && hasPassed(scope);
+    const isOutdated = !isCAInUse(scope) && hasPassed(scope);
     const privateKey = { name, resourceVersion: source?.metadata.resourceVersion };
     return generatedSecret<Spec>({
       id,

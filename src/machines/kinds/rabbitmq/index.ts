@@ -43,6 +43,7 @@ import {
 } from '../../openstack/clustering/clusterable-server.ts';
 import { withImageCheck } from '../../resources/workloads/image-check.ts';
 import { openStackOperator } from '../../openstack/operator.ts';
+import { withAlarmCheck } from './alarm.ts';
 import { brokerNotificationsField, notificationSecrets, notificationsJob } from './notifications.ts';
 
 const livenessProbeScript = asset(import.meta.url, 'scripts/liveness_probe.sh');
@@ -79,7 +80,7 @@ const server = clusterableServer<Spec, 'clusterEnabled'>({
 const serverCertificate = defineServerCertificate<Spec>();
 
 const checked = withImageCheck(
-  withUpgradePath(server.workload),
+  withAlarmCheck(withUpgradePath(server.workload)),
   configSecret<Spec>({ id: 'config', files: renderConfigFiles }),
 );
 

@@ -88,7 +88,11 @@ function countNodesOf<Spec>(
   const ref = { namespace: scope.namespace, name: workload.name(scope) };
   const live = asWorkload(scope.lookup.get(workload.type, ref));
   if (live === undefined) return { ready: 0, total: 0 };
-  if (live.kind !== 'DaemonSet') return { ready: live.status?.readyReplicas ?? 0, total: live.spec?.replicas ?? 0 };
+  if (live.kind !== 'DaemonSet') {
+    // The status of a StatefulSet also counts a terminating Pod as ready.
+    const readyPods = listComponentPods(scope, workload.id).filter(isPodReady).length;
+    return { ready: Math.min(live.status?.readyReplicas ?? 0, readyPods), total: live.spec?.replicas ?? 0 };
+  }
   const { reachable, unreachableNodes, total } = getDaemonSetPods(scope, workload.id, live);
   const ready = nodeNamesOf(reachable.filter(isPodReady)).filter((node) => !unusable.has(node)).length;
   return { ready, total, unreachable: [...unreachableNodes] };

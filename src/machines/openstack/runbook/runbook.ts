@@ -32,6 +32,13 @@ export const runbook: Runbook = {
     commands: ['kubectl get nodes'],
     docsPage: 'operate/node-maintenance.md',
   },
+  ResourceAlarm: {
+    requiresUserAction: true,
+    description:
+      'A RabbitMQ member is short of memory or disk space. All members block their publishers, so the services cannot send messages. Raise the memory limit or `storage.size` of RabbitMQ, or purge the queues that have no consumers.',
+    commands: ['kubectl -n $NS exec $OBJECT -- rabbitmq-diagnostics status', editSpecCommand],
+    docsPage: 'configure/tuning.md',
+  },
   ExtraConfigInvalid: {
     requiresUserAction: true,
     description:

@@ -8,6 +8,7 @@ import { optionalResource, optionalWorkload } from '../../resources/optional-res
 import { podDisruptionBudget } from '../../resources/workloads/pdb.ts';
 import { restrictedPodSpec, type ContainerOptions } from '../../resources/pods/pod-spec.ts';
 import { deploymentVolume, type VolumeOptions } from '../../resources/data/volume.ts';
+import { asServiceCheck } from '../../resources/workloads/check-failure.ts';
 import { deploymentResource } from '../../resources/workloads/workload.ts';
 import type { WorkerProfile } from './api-workers.ts';
 import { apiService } from './api.ts';
@@ -138,6 +139,8 @@ interface WorkerOptions<Spec> extends WorkloadContainerOptions<Spec> {
    * worker is down.
    */
   readonly isEssential?: true;
+  /** Set if the worker is ready only while the service works. The service is unavailable if the check keeps failing. */
+  readonly isCheck?: true;
   /**
    * The worker is ready while it has a connection to one of these ports. `database` stands for the port of the database
    * server. If omitted, `container` must set probes.
@@ -428,9 +431,10 @@ function workerResources(options: Options, files: (scope: Scope) => FileTemplate
         });
       },
     });
+    const workload = worker.isCheck ? asServiceCheck(deployment) : deployment;
     return [
       ...(scaling === 'replicated' ? [podDisruptionBudget({ workloadId: id, replicas })] : []),
-      isEnabled === undefined ? deployment : optionalWorkload(deployment, isEnabled),
+      isEnabled === undefined ? workload : optionalWorkload(workload, isEnabled),
     ];
   });
 }

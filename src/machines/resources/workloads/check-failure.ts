@@ -1,9 +1,16 @@
-import type { Observation } from '../../engine/managed-resource.ts';
+import type { ManagedResource, Observation } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
-import { escalatePodFailure, findPodFailure, findRecentlyCrashedPod, listWorkloadPods } from '../pods/pods.ts';
+import {
+  escalatePodFailure,
+  findPodFailure,
+  findRecentlyCrashedPod,
+  findUnreadyPod,
+  listWorkloadPods,
+  podReadinessTimes,
+} from '../pods/pods.ts';
 
 /** A problem that a check has found. Set `isTransient` if it can clear without user action. */
-export interface CheckFailure extends Pick<Observation, 'reason' | 'message'> {
+export interface CheckFailure extends Pick<Observation, 'reason' | 'message' | 'available'> {
   readonly isTransient?: true;
 }
 
@@ -29,4 +36,27 @@ export function diagnoseExitCode<Spec>(
       ? escalatePodFailure({ ...problem, involvedObject, since }, scope.now)
       : { warning: true, stalled: true };
   return { ...problem, involvedObject, ...severity };
+}
+
+/** A new check Pod has this long to pass for the first time. */
+const checkGraceMs = 120_000;
+
+/**
+ * Wraps the auxiliary workload of a check whose Pod is ready while the service works. The service is unavailable if
+ * that Pod keeps running without being ready. A Pod that crashes or is missing proves nothing about the service.
+ */
+export function asServiceCheck<Spec>(workload: ManagedResource<Spec>): ManagedResource<Spec> {
+  return {
+    ...workload,
+    observe: (scope) => {
+      const observation = workload.observe(scope);
+      if (observation.reason !== 'Degraded') return observation;
+      const pods = listWorkloadPods(scope, workload.id);
+      const uid = findUnreadyPod(pods)?.uid;
+      const pod = pods.find(({ metadata }) => uid !== undefined && metadata.uid === uid);
+      const downAt = ((pod && podReadinessTimes(pod).since) ?? Infinity) + checkGraceMs;
+      if (downAt <= scope.now) return { ...observation, available: false };
+      return downAt < (observation.requeueAt ?? Infinity) ? { ...observation, requeueAt: downAt } : observation;
+    },
+  };
 }

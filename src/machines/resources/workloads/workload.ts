@@ -9,6 +9,7 @@ import {
   type Workload,
 } from '../../../kube/object.ts';
 import { KubernetesLabel, Label } from '../../engine/annotations.ts';
+import { lifecycleOf } from '../../engine/machine/machine-input.ts';
 import type { ManagedResource, Observation } from '../../engine/managed-resource.ts';
 import { isProvisioned, isSameInputValue } from '../../engine/checkpoint.ts';
 import { buildManagedObject, selectorLabels } from '../../engine/ownership.ts';
@@ -328,14 +329,18 @@ function assessWorkloadHealth<Spec, T extends Workload>(
 /** Returns the fields that mark a rollout as completed, or undefined if it is unfinished. */
 function recordCompletion<Spec>(
   scope: RenderContext<Spec>,
-  { id, image }: WorkloadOptions<Spec>,
-  live: KubeObject,
+  { id, image, replicas }: WorkloadOptions<Spec> & Partial<ReplicatedWorkloadOptions<Spec>>,
+  live: Workload,
   { complete, isTolerated, digests, entries }: RolloutStatus,
 ): Partial<HealthResult> | undefined {
   if (!complete && isTolerated !== true) return undefined;
+  const isStopped = specReplicas(live) === 0 && (replicas?.(scope.cr.spec) ?? 0) > 0;
+  const isPaused = lifecycleOf(scope.operator, scope.cr) === 'paused';
+  // A workload that is stopped during a pause, as in a restore, has no rollout. Its next start is therefore no fault.
+  const rollout = isStopped ? isPaused && 'stopped' : appliedDigest(scope, live);
   const checkpointPatch = {
     completed: { [id]: image(scope) },
-    digests: { ...digests, [rolloutKey(id)]: appliedDigest(scope, live) },
+    digests: { ...digests, ...(rollout !== false && { [rolloutKey(id)]: rollout }) },
     ...omitUndefined({ entries }),
   };
   return { completed: true, checkpointPatch, ...(isTolerated && { isTolerated }) };

@@ -14,7 +14,9 @@ from keystone_client import POLICY_EXEMPTIONS, WITHOUT_POLICIES_ENV, Keystone
 os.environ.update(WITHOUT_POLICIES_ENV)
 url, region = os.environ["OS_BOOTSTRAP_INTERNAL_URL"], os.environ["OS_BOOTSTRAP_REGION_ID"]
 admin = ["--bootstrap-username", "admin", "--bootstrap-project-name", "admin", "--bootstrap-role-name", "admin"]
-subprocess.run([*sys.argv[1:], "bootstrap", *admin, "--bootstrap-service-name", "keystone"], check=True)
+# The status quotes the end of the log, where a traceback of this script would replace the error of keystone-manage.
+if exit_code := subprocess.call([*sys.argv[1:], "bootstrap", *admin, "--bootstrap-service-name", "keystone"]):
+    sys.exit(exit_code if exit_code > 0 else f"keystone-manage was killed by signal {-exit_code}")
 
 keystone = Keystone(url, os.environ["OS_BOOTSTRAP_PASSWORD"])
 keystone.ensure("user", "name=admin&domain_id=default", {"options": POLICY_EXEMPTIONS})
