@@ -90,7 +90,7 @@ wait_for_next_round() {
   local count current next_round=$((SECONDS + 120))
   count=$(member_count)
   is_settled "$count" || next_round=0
-  while sleep 5; ((SECONDS < next_round)) && read -r current </etc/ovn-members/count && [ "$current" = "$count" ]; do :; done
+  while sleep 5; read -r current </etc/ovn-members/count; ((SECONDS < next_round)) && [ "$current" = "$count" ]; do :; done
 }
 
 until [ -f "$file" ] || [ "$ordinal" -lt "$(member_count)" ]; do sleep 2; done
