@@ -421,6 +421,46 @@ spec:
                           message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                   required:
                     - url
+                monitor:
+                  description: Settings of the monitor, which uses each service as a project member and exports metrics of the cloud.
+                  type: object
+                  properties:
+                    enabled:
+                      default: true
+                      description: Whether the monitor runs. Defaults to true.
+                      type: boolean
+                    interval:
+                      type: string
+                      maxLength: 16
+                      x-kubernetes-validations:
+                        - rule: self.matches('^([0-9]{1,6}[hms]){1,3}$') && [duration(self).getSeconds()].all(s, s >= 10 && s <= 600)
+                          message: the value must be a duration from 10s to 10m. Use whole numbers with the units h, m and s
+                      description: Time between two reads of each API. Writes run less often. Defaults to 1m. Must be a duration from 10s to 10m.
+                    instance:
+                      description: If set, the monitor also boots and deletes an instance periodically. Requires spec.housekeeping.
+                      type: object
+                      properties:
+                        image:
+                          type: string
+                          minLength: 1
+                          maxLength: 255
+                          description: Name of a public image.
+                        flavor:
+                          type: string
+                          minLength: 1
+                          maxLength: 255
+                          description: Name of a public flavor.
+                        interval:
+                          default: 1h
+                          type: string
+                          maxLength: 16
+                          x-kubernetes-validations:
+                            - rule: self.matches('^([0-9]{1,6}[hms]){1,3}$') && [duration(self).getSeconds()].all(s, s >= 300 && s <= 86400)
+                              message: the value must be a duration from 5m to 24h. Use whole numbers with the units h, m and s
+                          description: Time between two instances. Defaults to 1h. Must be a duration from 5m to 24h.
+                      required:
+                        - image
+                        - flavor
                 notifications:
                   description: If set, the services send notifications, such as compute.instance.create.end. An empty object ({}) selects the RabbitMQ of the control plane. A change of the broker restarts the Pods of the services.
                   type: object
@@ -7149,6 +7189,8 @@ spec:
                   message: mariadb.replicas and rabbitmq.replicas must be 0, 1, 3 or 5, because an even number of members does not improve fault tolerance
                 - rule: (has(self.availability) && self.availability == 'HA') || self.mariadb.galeraEnabled || !has(self.mariadb.extraConfig) || !self.mariadb.extraConfig.exists(o, o.key in ['gcache.size', 'gcs.fc_limit', 'wsrep_slave_threads', 'wsrep_retry_autocommit'])
                   message: availability must be HA to set Galera options in mariadb.extraConfig, such as gcache.size or wsrep_slave_threads
+                - rule: "!has(self.monitor) || !has(self.monitor.instance) || has(self.housekeeping) || has(self.nova.housekeeping)"
+                  message: housekeeping must be set to use monitor.instance, because Nova keeps the rows of each deleted instance
                 - rule: "!has(self.mariadb.external) || !self.mariadb.galeraEnabled"
                   message: mariadb.galeraEnabled must be false if mariadb.external is set
                 - rule: "!has(self.mariadb.external) || !has(self.backupBeforeUpgrade) || !has(self.backupBeforeUpgrade.scheduleRef)"
@@ -7642,6 +7684,33 @@ spec:
                   description: Number of ready compute nodes and total number of compute nodes, such as 2/3.
                   type: string
                   maxLength: 16
+                checks:
+                  description: Results of the checks of the monitor. Omitted if it has no current result.
+                  maxItems: 64
+                  type: array
+                  items:
+                    type: object
+                    properties:
+                      service:
+                        type: string
+                        maxLength: 16
+                        description: Service that the check uses.
+                      name:
+                        type: string
+                        maxLength: 24
+                        description: Name of the check, such as read or write.
+                      status:
+                        type: string
+                        enum:
+                          - Passed
+                          - Failing
+                          - Failed
+                          - Unknown
+                        description: Result of the check. A check is Failing for one minute, and then Failed.
+                    required:
+                      - service
+                      - name
+                      - status
                 services:
                   description: Status of each component of the control plane.
                   maxItems: 16

@@ -95,6 +95,12 @@ const annotations: Readonly<Record<keyof typeof Annotation, Entry>> = {
     value: newValue,
     description: 'Runs the [audit](../operate/after-restore.md) of the service. `kubectl openstack audit` sets it.',
   },
+  repair: {
+    on: 'Services',
+    value: newValue,
+    description:
+      'Reruns the Job that registers the service in Keystone. The control plane sets it to [repair drift](../operate/monitoring.md#drift-in-keystone). On Keystone, the Job also enables a disabled `admin` user.',
+  },
   restore: {
     on: 'MariaDB, its root password Secret and its first PVC',
     description:

@@ -112,6 +112,8 @@ monitoring:
   serviceMonitor: false
   # Whether to create a ServiceMonitor for the metrics of every RabbitMQ server that the operator manages.
   rabbitmqServiceMonitor: false
+  # Whether to create a PodMonitor for the metrics of the clouds, which the monitor of each control plane exports.
+  podMonitor: false
   # Whether to create a PrometheusRule with the alerts. Requires `monitoring.serviceMonitor`.
   prometheusRule: false
   # Whether to create a ConfigMap with the Grafana dashboard. The ConfigMap has the label `grafana_dashboard: "1"`.

@@ -51,6 +51,7 @@ spec:
           'spec.keystone.image': it.?spec.?keystone.?image.orValue(''),
           'spec.mariadb.image': it.?spec.?mariadb.?image.orValue(''),
           'spec.memcached.image': it.?spec.?memcached.?image.orValue(''),
+          'spec.monitor.instance.image': it.?spec.?monitor.?instance.?image.orValue(''),
           'spec.neutron.image': it.?spec.?neutron.?image.orValue(''),
           'spec.nova.image': it.?spec.?nova.?image.orValue(''),
           'spec.octavia.image': it.?spec.?octavia.?image.orValue(''),

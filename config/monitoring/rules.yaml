@@ -31,7 +31,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.kind }}/{{ $labels.name }} in {{ $labels.namespace }} is unavailable"
-          description: A service does not handle requests because of a fault. The services that require it are also unavailable, but have no alert of their own. The alert does not fire during the first deployment, or if a planned change restarts the only Pod of a service.
+          description: A service does not handle requests because of a fault, or a check of the monitor keeps failing. The services that require it are also unavailable, but have no alert of their own. The alert does not fire during the first deployment, or if a planned change restarts the only Pod of a service.
           runbook_url: docs/troubleshooting/alerts.md#openstackunavailable
       - alert: OpenStackGatewayUnavailable
         expr: |-
@@ -100,6 +100,50 @@ groups:
           summary: Node {{ $labels.node }} of the cloud in {{ $labels.namespace }} is unreachable
           description: Kubernetes has lost contact with a compute or network node. The instances on that node may be down. The control plane stays Ready.
           runbook_url: docs/troubleshooting/alerts.md#openstacknodeunreachable
+      - alert: OpenStackMonitorDown
+        expr: |-
+          max by (kind, namespace, name) (openstack_operator_resource_condition{job="openstack-operator/openstack-operator", condition=~"ChecksPassing"}) == 0
+          and max by (kind, namespace, name) (openstack_operator_resource_condition{job="openstack-operator/openstack-operator", condition=~"Ready"}) == 1
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: The monitor of {{ $labels.kind }}/{{ $labels.name }} in {{ $labels.namespace }} has no complete result
+          description: The monitor does not run, or cannot run all of its checks. A fault that no Pod shows may go unnoticed.
+          runbook_url: docs/troubleshooting/alerts.md#openstackmonitordown
+      - alert: OpenStackServiceDown
+        expr: |-
+          count by (namespace, control_plane, service, binary) ((max by (namespace, control_plane, service, binary, host) (openstack_service_up) and on (namespace) max by (kind, namespace, name) (openstack_operator_resource_condition{job="openstack-operator/openstack-operator", condition=~"ChecksPassing"})) == 0)
+          unless on (namespace) ALERTS{alertname=~"OpenStack(QuorumLost|Unavailable|Degraded|Stalled|NodeUnreachable)"}
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.binary }} of the cloud {{ $labels.control_plane }} in {{ $labels.namespace }} is down on {{ $value }} hosts"
+          description: OpenStack receives no heartbeats from an enabled Nova or Cinder service, or from a Neutron agent.
+          runbook_url: docs/troubleshooting/alerts.md#openstackservicedown
+      - alert: OpenStackCapacityLow
+        expr: |-
+          (max by (namespace, control_plane, resource) (openstack_usage) and on (namespace) max by (kind, namespace, name) (openstack_operator_resource_condition{job="openstack-operator/openstack-operator", condition=~"ChecksPassing"}))
+          / (max by (namespace, control_plane, resource) (openstack_capacity) and on (namespace) max by (kind, namespace, name) (openstack_operator_resource_condition{job="openstack-operator/openstack-operator", condition=~"ChecksPassing"})) > 0.9
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: Instances use {{ $value | humanizePercentage }} of the {{ $labels.resource }} capacity of the cloud {{ $labels.control_plane }} in {{ $labels.namespace }}
+          description: Placement has allocated more than 90% of the vCPUs, the memory or the disk space. New instances may fail to start.
+          runbook_url: docs/troubleshooting/alerts.md#openstackcapacitylow
+      - alert: OpenStackVolumePoolFillingUp
+        expr: |-
+          (max by (namespace, control_plane, pool) (openstack_volume_pool_free_bytes) and on (namespace) max by (kind, namespace, name) (openstack_operator_resource_condition{job="openstack-operator/openstack-operator", condition=~"ChecksPassing"}))
+          / (max by (namespace, control_plane, pool) (openstack_volume_pool_capacity_bytes) and on (namespace) max by (kind, namespace, name) (openstack_operator_resource_condition{job="openstack-operator/openstack-operator", condition=~"ChecksPassing"})) < 0.15
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: The Cinder pool {{ $labels.pool }} of the cloud {{ $labels.control_plane }} in {{ $labels.namespace }} has only {{ $value | humanizePercentage }} free
+          description: A storage pool of Cinder has less than 15% free space.
+          runbook_url: docs/troubleshooting/alerts.md#openstackvolumepoolfillingup
       - alert: OpenStackBackupTooOld
         expr: max by (kind, namespace, name) (openstack_operator_resource_condition{job="openstack-operator/openstack-operator", condition="BackedUp", kind="MariaDB"}) == 0
         for: 1h

@@ -96,6 +96,26 @@ spec:
         operations: [CREATE, UPDATE, DELETE]
         resources:
           - certificates
+      - apiGroups: ['']
+        apiVersions: ['*']
+        operations: [CREATE, UPDATE, DELETE]
+        resources:
+          - configmaps
+      - apiGroups: ['']
+        apiVersions: ['*']
+        operations: [CREATE, UPDATE, DELETE]
+        resources:
+          - serviceaccounts
+      - apiGroups: ['rbac.authorization.k8s.io']
+        apiVersions: ['*']
+        operations: [CREATE, UPDATE, DELETE]
+        resources:
+          - roles
+      - apiGroups: ['rbac.authorization.k8s.io']
+        apiVersions: ['*']
+        operations: [CREATE, UPDATE, DELETE]
+        resources:
+          - rolebindings
       - apiGroups: ['gateway.networking.k8s.io']
         apiVersions: ['*']
         operations: [CREATE, UPDATE, DELETE]
@@ -106,11 +126,6 @@ spec:
         operations: [CREATE, UPDATE, DELETE]
         resources:
           - ingresses
-      - apiGroups: ['']
-        apiVersions: ['*']
-        operations: [CREATE, UPDATE, DELETE]
-        resources:
-          - configmaps
       - apiGroups: ['gateway.networking.k8s.io']
         apiVersions: ['*']
         operations: [CREATE, UPDATE, DELETE]
@@ -203,6 +218,16 @@ spec:
         request.resource.resource != 'services' || request.operation == 'DELETE' || variables.isContentUnchanged
         || (object.spec.?type.orValue('ClusterIP') != 'ExternalName' && object.spec.?externalIPs.orValue([]).size() == 0)
       messageExpression: "variables.target + ': Services that the operator manages must not have the type ExternalName or set externalIPs'"
+    # The monitor of a control plane is the only Pod with a token. It can write only the ConfigMap with its result.
+    - expression: >-
+        !(request.resource.resource in ['serviceaccounts', 'roles', 'rolebindings']) || request.operation == 'DELETE'
+        || (object.metadata.name.endsWith('-monitor-result')
+        && object.?rules.orValue([]).all(rule, rule.apiGroups == [''] && rule.resources == ['configmaps']
+        && rule.?resourceNames.orValue([]) == [object.metadata.name] && rule.verbs == ['get', 'patch'])
+        && (!has(object.roleRef) || (object.roleRef.kind == 'Role' && object.roleRef.name == object.metadata.name))
+        && object.?subjects.orValue([]).all(subject, subject.kind == 'ServiceAccount'
+        && subject.name == object.metadata.name && subject.?namespace.orValue('') == request.namespace))
+      messageExpression: "variables.target + ': the operator may grant a ServiceAccount named NAME-monitor-result access only to the ConfigMap with the same name'"
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
@@ -240,6 +265,10 @@ spec:
       expression: variables.pod.containers + variables.pod.?initContainers.orValue([])
     - name: volumes
       expression: variables.pod.?volumes.orValue([])
+    - name: isMonitor
+      expression: >-
+        request.resource.resource == 'deployments' && object.metadata.name.endsWith('-monitor')
+        && variables.pod.?serviceAccountName.orValue('') == object.metadata.name + '-result'
     # Node agents: DaemonSets in a privileged namespace that run only on nodes that are labeled for that namespace.
     - name: isNodeAgent
       expression: >-
@@ -254,10 +283,10 @@ spec:
         || !authorizer.group('openstack.k8s.io').resource('keystones').subresource('status').check('update').allowed()
       messageExpression: "variables.target + ': OpenStack workloads must not run in the operator namespace. Create the resource in a different namespace'"
     - expression: >-
-        variables.pod.?automountServiceAccountToken.orValue(true) == false
-        && variables.pod.?serviceAccountName.orValue('default') in ['', 'default']
+        (variables.isMonitor || (variables.pod.?automountServiceAccountToken.orValue(true) == false
+        && variables.pod.?serviceAccountName.orValue('default') in ['', 'default']))
         && variables.volumes.all(volume, !volume.?projected.sources.orValue([]).exists(source, has(source.serviceAccountToken)))
-      messageExpression: "variables.target + ': OpenStack Pods must use the default ServiceAccount and must not mount a ServiceAccount token'"
+      messageExpression: "variables.target + ': OpenStack Pods must use the default ServiceAccount and must not mount a ServiceAccount token, except for the monitor'"
     - expression: >-
         variables.isNodeAgent || (
         !variables.pod.?hostNetwork.orValue(false) && !variables.pod.?hostPID.orValue(false) && !variables.pod.?hostIPC.orValue(false)
@@ -391,6 +420,26 @@ spec:
         operations: [CREATE, UPDATE, DELETE]
         resources:
           - certificates
+      - apiGroups: ['']
+        apiVersions: ['*']
+        operations: [CREATE, UPDATE, DELETE]
+        resources:
+          - configmaps
+      - apiGroups: ['']
+        apiVersions: ['*']
+        operations: [CREATE, UPDATE, DELETE]
+        resources:
+          - serviceaccounts
+      - apiGroups: ['rbac.authorization.k8s.io']
+        apiVersions: ['*']
+        operations: [CREATE, UPDATE, DELETE]
+        resources:
+          - roles
+      - apiGroups: ['rbac.authorization.k8s.io']
+        apiVersions: ['*']
+        operations: [CREATE, UPDATE, DELETE]
+        resources:
+          - rolebindings
       - apiGroups: ['gateway.networking.k8s.io']
         apiVersions: ['*']
         operations: [CREATE, UPDATE, DELETE]
@@ -401,11 +450,6 @@ spec:
         operations: [CREATE, UPDATE, DELETE]
         resources:
           - ingresses
-      - apiGroups: ['']
-        apiVersions: ['*']
-        operations: [CREATE, UPDATE, DELETE]
-        resources:
-          - configmaps
       - apiGroups: ['gateway.networking.k8s.io']
         apiVersions: ['*']
         operations: [CREATE, UPDATE, DELETE]

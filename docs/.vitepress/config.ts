@@ -146,6 +146,7 @@ export default defineConfig({
           page('Migrate and resize instances', '/operate/migrate-instances'),
           page('Node maintenance', '/operate/node-maintenance'),
           page('Monitoring and alerts', '/operate/monitoring'),
+          page('The monitor and its metrics', '/operate/monitor'),
           page('Test a cloud with Tempest', '/operate/tempest'),
           page('Use the web UI', '/operate/web-ui'),
           page('Read logs and run the client', '/operate/logs-and-shell'),

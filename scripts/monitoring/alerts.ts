@@ -1,5 +1,7 @@
 /** The only source of the Prometheus alerts. The rule file and the runbook page are generated from it. */
 
+import { checksConditionType } from '../../src/machines/engine/status/checks.ts';
+
 interface AlertDefinition {
   readonly name: string;
   readonly severity: 'critical' | 'warning';
@@ -41,6 +43,10 @@ export function freeSpaceQuery(volumes: string): string {
   ].join('\n');
 }
 
+/** Selects a metric of the monitors of this installation's clouds, and merges it to the given labels. */
+const ofMonitor = (metric: string, labels: string): string =>
+  `(max by (namespace, control_plane, ${labels}) (openstack_${metric}) and on (namespace) ${condition(checksConditionType)})`;
+const cloud = 'the cloud {{ $labels.control_plane }} in {{ $labels.namespace }}';
 const resource = '{{ $labels.kind }}/{{ $labels.name }} in {{ $labels.namespace }}';
 const findCause = 'Run `kubectl openstack why -n NAMESPACE` to show the root cause and a suggested action.';
 const lookUpReason = 'Look up the reported reason in [Condition reasons](condition-reasons.md).';
@@ -82,7 +88,7 @@ const alerts: readonly AlertDefinition[] = [
     for: '2m',
     summary: `${resource} is unavailable`,
     meaning:
-      'A service does not handle requests because of a fault. The services that require it are also unavailable, but have no alert of their own. The alert does not fire during the first deployment, or if a planned change restarts the only Pod of a service.',
+      'A service does not handle requests because of a fault, or a check of the monitor keeps failing. The services that require it are also unavailable, but have no alert of their own. The alert does not fire during the first deployment, or if a planned change restarts the only Pod of a service.',
     steps: [findCause, 'Follow [Troubleshoot a control plane](index.md).'],
   },
   {
@@ -152,6 +158,51 @@ const alerts: readonly AlertDefinition[] = [
       'Run `kubectl describe node NODE`, and check the power, the network and the kubelet of the node.',
       'If you cannot restore the node, [evacuate its instances](../operate/node-maintenance.md#evacuate-a-failed-or-unreachable-node).',
     ],
+  },
+  {
+    name: 'OpenStackMonitorDown',
+    severity: 'warning',
+    // A failed check makes the control plane not Ready, so the condition is Unknown.
+    expr: `${condition(checksConditionType)} == 0\nand ${condition('Ready')} == 1`,
+    for: '15m',
+    summary: `The monitor of ${resource} has no complete result`,
+    meaning: 'The monitor does not run, or cannot run all of its checks. A fault that no Pod shows may go unnoticed.',
+    steps: [findCause, 'See [MonitorNotReporting](condition-reasons.md#monitornotreporting).'],
+  },
+  {
+    name: 'OpenStackServiceDown',
+    severity: 'warning',
+    // A fault that the status shows has its own alert.
+    expr: [
+      `count by (namespace, control_plane, service, binary) (${ofMonitor('service_up', 'service, binary, host')} == 0)`,
+      'unless on (namespace) ALERTS{alertname=~"OpenStack(QuorumLost|Unavailable|Degraded|Stalled|NodeUnreachable)"}',
+    ].join('\n'),
+    for: '15m',
+    summary: `{{ $labels.binary }} of ${cloud} is down on {{ $value }} hosts`,
+    meaning: 'OpenStack receives no heartbeats from an enabled Nova or Cinder service, or from a Neutron agent.',
+    steps: [
+      'To list the hosts, query `openstack_service_up == 0`.',
+      '[Read the logs](../operate/logs-and-shell.md) of the service. If its host no longer exists, delete the service or agent with the `openstack` command.',
+    ],
+  },
+  {
+    name: 'OpenStackCapacityLow',
+    severity: 'warning',
+    expr: `${ofMonitor('usage', 'resource')}\n/ ${ofMonitor('capacity', 'resource')} > 0.9`,
+    for: '1h',
+    summary: `Instances use {{ $value | humanizePercentage }} of the {{ $labels.resource }} capacity of ${cloud}`,
+    meaning:
+      'Placement has allocated more than 90% of the vCPUs, the memory or the disk space. New instances may fail to start.',
+    steps: ['[Add compute nodes](../configure/nodes.md), or delete unused instances.'],
+  },
+  {
+    name: 'OpenStackVolumePoolFillingUp',
+    severity: 'warning',
+    expr: `${ofMonitor('volume_pool_free_bytes', 'pool')}\n/ ${ofMonitor('volume_pool_capacity_bytes', 'pool')} < 0.15`,
+    for: '1h',
+    summary: `The Cinder pool {{ $labels.pool }} of ${cloud} has only {{ $value | humanizePercentage }} free`,
+    meaning: 'A storage pool of Cinder has less than 15% free space.',
+    steps: ['Add capacity to the storage system, or delete unused volumes and snapshots.'],
   },
   {
     name: 'OpenStackBackupTooOld',

@@ -23,7 +23,15 @@ const condition = (type: string, matcher = ''): string =>
 const rate = (metric: string, label: string): string =>
   `sum by (${label}) (rate(${metric}{${operator}}[$__rate_interval]))`;
 
+/** Selects a metric of the monitors, and merges it to the given labels. */
+const ofMonitor = (metric: string, labels: string): string =>
+  `max by (namespace, control_plane, ${labels}) (openstack_${metric}{namespace=~"$namespace"})`;
+const monitored = '{{namespace}}/{{control_plane}}';
+const check = `${monitored} {{service}}/{{check}}`;
+
 const panels: readonly PanelDefinition[] = [
+  { title: 'Checks', isCondition: true, queries: { [check]: ofMonitor('check_passed', 'service, check') } },
+  { title: 'Check duration', unit: 's', queries: { [check]: ofMonitor('check_duration_seconds', 'service, check') } },
   { title: 'Available', isCondition: true, queries: { [resource]: condition('Available') } },
   { title: 'Ready', isCondition: true, queries: { [resource]: condition('Ready') } },
   { title: 'Recent backup', isCondition: true, queries: { [resource]: condition('BackedUp', ', kind="MariaDB"') } },
@@ -54,6 +62,22 @@ const panels: readonly PanelDefinition[] = [
       [`${resource} ready`]: perResource(`nodes_ready{${cloud}}`),
     },
   },
+  {
+    title: 'Services and agents that are down',
+    queries: {
+      [`${monitored} {{binary}}`]: `sum without (host) (1 - ${ofMonitor('service_up', 'binary, host')})`,
+    },
+  },
+  {
+    title: 'Used capacity',
+    unit: 'percentunit',
+    queries: {
+      [`${monitored} {{resource}}`]: `${ofMonitor('usage', 'resource')} / ${ofMonitor('capacity', 'resource')}`,
+      [`${monitored} {{pool}}`]: `1 - ${ofMonitor('volume_pool_free_bytes', 'pool')} / ${ofMonitor('volume_pool_capacity_bytes', 'pool')}`,
+    },
+  },
+  { title: 'Instances by state', queries: { [`${monitored} {{status}}`]: ofMonitor('instances', 'status') } },
+  { title: 'Volumes by state', queries: { [`${monitored} {{status}}`]: ofMonitor('volumes', 'status') } },
   {
     title: 'Free space on volumes',
     unit: 'percentunit',

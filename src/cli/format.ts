@@ -8,6 +8,7 @@ import {
   type ResourceSummary,
 } from '../diagnosis/summary.ts';
 import { describeChange } from '../machines/engine/status/run.ts';
+import { labelCheckedService, summarizeChecks } from '../diagnosis/checks.ts';
 import { formatResourceKey } from '../diagnosis/keys.ts';
 import { healthGlyphs, healthLabels, type ResourceHealth } from '../diagnosis/health.ts';
 import type { DependencyTree, ResourceDiagnosis } from './diagnosis.ts';
@@ -54,6 +55,18 @@ export function formatStatusTable(
   ]);
   const header = ['  RESOURCE', 'STATE', ...(isAllReady ? [] : ['AVAILABLE']), 'SINCE', 'MESSAGE'];
   return `${formatHeadline(entries)}\n\n${formatMessageTable([[...(withNamespace ? ['NAMESPACE'] : []), ...header], ...rows], isWide)}`;
+}
+
+/** Formats the checks of each control plane, with the result of each service. */
+export function formatChecks(entries: readonly ResourceEntry[]): string {
+  const blocks = entries.flatMap(({ cr, summary }) => {
+    const checks = summarizeChecks(cr, summary.health);
+    if (checks === undefined) return [];
+    const services = checks.services.map((each) => `  ${healthGlyphs[each.health]} ${labelCheckedService(each)}`);
+    const header = `Checks of ${summary.namespace}/${summary.name}: ${checks.message}`;
+    return `${[header, ...(services.length === 0 ? [] : [services.join('')])].join('\n')}\n\n`;
+  });
+  return sanitizeForTerminal(blocks.join(''));
 }
 
 const availabilityLabels = { True: 'yes', False: 'no', Unknown: '?' } as const;

@@ -27,12 +27,11 @@ describe('the RBAC rules', () => {
   it('allow no privilege escalation', () => {
     const verbs = new Set(all.flatMap((rule) => rule.verbs));
     expect([...verbs].sort()).toEqual(['create', 'delete', 'get', 'list', 'patch', 'update', 'watch']);
-    for (const { apiGroups, resources } of all) {
-      expect(apiGroups).not.toContain('rbac.authorization.k8s.io');
-      expect(
-        resources.filter((name) => /^(pods\/|serviceaccounts|nodes\/|roles|clusterroles|bindings)/.test(name)),
-      ).toEqual([]);
-    }
+    // Without the verbs `bind` and `escalate`, the operator can grant only permissions that it has.
+    const sensitive = all
+      .flatMap(({ resources }) => resources)
+      .filter((name) => /^(pods\/|serviceaccounts|nodes\/|role|clusterrole|bindings)/.test(name));
+    expect(sensitive.toSorted()).toEqual(['rolebindings', 'roles', 'serviceaccounts']);
   });
 
   it('allow Nodes only to be listed and watched', () => {

@@ -3,6 +3,7 @@ import { invalidAnnotationEvents } from '../machines/engine/request-annotations.
 import type { KindDefinition } from '../machines/engine/kind.ts';
 import { getControllerRef } from '../machines/engine/ownership.ts';
 import { ROTATION_PENDING } from '../machines/engine/password-rotation.ts';
+import { checksConditionType } from '../machines/engine/status/checks.ts';
 import { isPrivilegeMissing } from '../machines/engine/status/nodes.ts';
 import { readStoredStatus } from '../machines/engine/status/stored-status.ts';
 
@@ -11,11 +12,15 @@ export const specWarningReasons: ReadonlySet<string> = new Set(['InsecureOptions
 
 /**
  * Returns messages about problems that do not affect readiness: unavailable capabilities (such as starting instances),
- * a pending rotation, risky settings, outdated servers and invalid annotations.
+ * a pending rotation, risky settings, outdated servers, invalid annotations and a silent monitor. The specific cause of
+ * a failed check is included if the resource reports another fault first.
  */
 export function getResourceWarnings(kind: KindDefinition, cr: KubeObject): string[] {
-  const warningConditions = (readStoredStatus(cr)?.conditions ?? []).filter(
-    ({ type, reason }) =>
+  const { conditions = [], cause } = readStoredStatus(cr) ?? {};
+  const warningConditions = conditions.filter(
+    ({ type, status, reason }) =>
+      (type === checksConditionType && status === 'False' && ![cause?.reason, 'CheckFailed'].includes(reason)) ||
+      reason === 'MonitorNotReporting' ||
       type === ROTATION_PENDING ||
       specWarningReasons.has(reason) ||
       reason === 'InfrastructureOutdated' ||

@@ -164,6 +164,13 @@ export const Builtin = {
     'ServiceAccount',
     'serviceaccounts',
   ),
+  Role: builtin<ApiObject<'Role', k8s.V1Role>>('rbac.authorization.k8s.io', 'v1', 'Role', 'roles'),
+  RoleBinding: builtin<ApiObject<'RoleBinding', k8s.V1RoleBinding>>(
+    'rbac.authorization.k8s.io',
+    'v1',
+    'RoleBinding',
+    'rolebindings',
+  ),
   Pod: builtin<Pod>('', 'v1', 'Pod', 'pods'),
   PersistentVolumeClaim: builtin<PersistentVolumeClaim>('', 'v1', 'PersistentVolumeClaim', 'persistentvolumeclaims'),
   Deployment: builtin<Deployment>('apps', 'v1', 'Deployment', 'deployments'),

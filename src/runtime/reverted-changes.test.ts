@@ -70,6 +70,8 @@ describe('an image change that is reverted', () => {
   it('while the operator is down reruns db-sync, even if the Job was deleted', async () => {
     const harness = await startKeystoneStack();
     const { cluster } = harness;
+    // A shorter run can end before the Job reports its Pod as ready.
+    cluster.world.overridePodBehavior(({ metadata }) => metadata.name.startsWith(dbSyncJob), { runMs: 5000 });
     const originalImage = imageOf(cluster.get(Builtin.Job, dbSyncJob)) ?? '';
     await setImage(harness, otherImage);
     expect(

@@ -21,6 +21,7 @@ import { importObjects } from './import.ts';
 import type { PodBehavior } from './nodes/behavior.ts';
 import { createDelaySampler, type SimulationDelays, INSTANT_DELAYS, REALISTIC_DELAYS } from './nodes/delays.ts';
 import { Kubelet, type KubeletSnapshot } from './nodes/kubelet.ts';
+import { MonitorSimulator } from './nodes/monitor.ts';
 import { type SimulatedNode, startNodeController } from './nodes/nodes.ts';
 
 export interface SimulatedClusterOptions extends SandboxApiOptions {
@@ -29,6 +30,8 @@ export interface SimulatedClusterOptions extends SandboxApiOptions {
   speed?: () => number;
   /** The nodes of the simulated cluster. Defaults to a single node named `sandbox-node`. */
   nodes?: readonly SimulatedNode[];
+  /** If true, the simulated monitor also reports an API without a ready Pod. By default it reports only its faults. */
+  monitorChecksPods?: boolean;
   /** Returns the simulated behavior of a Pod. By default it is read from the `sim/…` annotations. */
   behavior?: (pod: KubeObject, namespaceAnnotations?: Readonly<Record<string, string>>) => PodBehavior;
 }
@@ -72,7 +75,10 @@ export function startSimulatedCluster(options: SimulatedClusterOptions): Simulat
   const delay = createDelaySampler(resolveDelays(options.delays), options.random, () => speed() / delayFactor());
   const controllerDelayMs = (): number => delay('controller');
   const kubelet = new Kubelet(api, delay, options.behavior);
-  const faults = new SandboxFaultInjector(api, kubelet);
+  const monitor = new MonitorSimulator(api, options.monitorChecksPods === true);
+  // A copy of a real cluster keeps the result of the real monitor.
+  if (options.isCopy === true) monitor.controller.stop();
+  const faults = new SandboxFaultInjector(api, kubelet, monitor);
   const controllers = [
     startNamespaceController(api, controllerDelayMs),
     startCrdController(api, controllerDelayMs),
@@ -89,6 +95,7 @@ export function startSimulatedCluster(options: SimulatedClusterOptions): Simulat
     startScheduler(api, () => delay('schedule')),
     startTaintEvictionController(api, controllerDelayMs, () => delay('tolerationSecond')),
     kubelet,
+    monitor.controller,
   ];
   api.create(Builtin.StorageClass, STANDARD_STORAGE_CLASS);
   return {

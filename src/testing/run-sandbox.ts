@@ -69,6 +69,7 @@ export async function runSandbox(options: SandboxOptions): Promise<number> {
     name: `sandbox-node${index === 0 ? '' : `-${index + 1}`}`,
   }));
   const world = startSimulatedCluster({
+    monitorChecksPods: true,
     clock,
     random: systemRandom,
     delays: DEMO_DELAYS,

@@ -142,8 +142,8 @@ describe('a control plane in which Placement is not Ready and blocks Nova', () =
 
   it('lists the services with their messages as children and as owned dependencies', async () => {
     const { items } = (await requestPath(`/api/v1${controlPlanePath}/children`)).body as { items: object[] };
-    // Nine components, and the Secret of the CA.
-    expect(items).toHaveLength(10);
+    // Nine components, the Secret of the CA, and nine objects of the monitor.
+    expect(items).toHaveLength(19);
     expect(items).toContainEqual({
       kind: 'Nova',
       name: 'cloud-nova',

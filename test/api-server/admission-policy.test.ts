@@ -37,6 +37,7 @@ const missingLabel = deniedBy("labels['app.kubernetes.io/managed-by']");
 const unownedObject = deniedBy('variables.isKey || variables.wasManaged');
 const userResource = deniedBy('!variables.isResource');
 const noServiceAccount = deniedBy('serviceAccountName');
+const onlyMonitorAccess = deniedBy('roleRef');
 const notEnabled = deniedBy(ENABLED_LABEL);
 const operatorNamespace = deniedBy('request.userInfo.username');
 
@@ -48,6 +49,7 @@ beforeAll(() => {
     { apiVersion: 'v1', kind: 'Namespace', metadata: { name: privileged, labels } },
     object('Secret', { data: { key: 'eA==' } }, { name: 'of-another', labels: {} }),
     object('Memcached', { spec: {} }, { name: 'of-a-person', labels: {} }),
+    monitorAccess('bound').role(),
   );
 });
 afterAll(() => void kubectl('delete', 'namespace', plain, privileged, disabled, '--wait=false'));
@@ -68,6 +70,22 @@ function workload(kind: string, pod: object = {}, container: object = {}, namesp
   const template = { metadata: { labels }, spec: { automountServiceAccountToken: false, containers, ...pod } };
   return object(kind, { spec: { selector: { matchLabels: labels }, template } }, { namespace });
 }
+
+/** Returns the objects that give the monitor of the control plane `name` access to its result. */
+function monitorAccess(name: string) {
+  const result = `${name}-monitor-result`;
+  const subject = { kind: 'ServiceAccount', name: result, namespace: plain };
+  const rule = { apiGroups: [''], resources: ['configmaps'], resourceNames: [result], verbs: ['get', 'patch'] };
+  const roleRef = { apiGroup: Builtin.Role.group, kind: 'Role', name: result };
+  const pod = { serviceAccountName: result, automountServiceAccountToken: true };
+  return {
+    role: (change: object = {}) => object('Role', { rules: [{ ...rule, ...change }] }, { name: result }),
+    binding: (change: object = {}) =>
+      object('RoleBinding', { roleRef, subjects: [{ ...subject, ...change }] }, { name: result }),
+    deployment: (own: string) => object('Deployment', { spec: workload('Deployment', pod)['spec'] }, { name: own }),
+  };
+}
+const monitor = monitorAccess('cloud');
 
 const privilegedContainer = { securityContext: { privileged: true } };
 const nodeAgentPod = (namespace: string) => ({
@@ -139,6 +157,9 @@ describe("the admission policy for the operator's ServiceAccount", () => {
   it.each([
     ['a Deployment', workload('Deployment')],
     ['a Secret', object('Secret', { type: 'Opaque' })],
+    ['the Role of the monitor', monitor.role()],
+    ['the RoleBinding of the monitor', monitorAccess('bound').binding()],
+    ['the monitor with its token', monitor.deployment('cloud-monitor')],
     ['a Service', object('Service', { spec: { ports: [{ port: 80 }] } })],
     [
       'a node agent on nodes that are labeled for it',
@@ -169,6 +190,11 @@ describe("the admission policy for the operator's ServiceAccount", () => {
     ],
     ['a ServiceAccount for its Pods', workload('Deployment', { serviceAccountName: 'another' }), noServiceAccount],
     ['a token in its Pods', workload('Deployment', { automountServiceAccountToken: true }), noServiceAccount],
+    ["another Pod with the monitor's token", monitor.deployment('cloud-api'), noServiceAccount],
+    ['another ServiceAccount', object('ServiceAccount'), onlyMonitorAccess],
+    ['a Role for Secrets', monitor.role({ resources: ['secrets'] }), onlyMonitorAccess],
+    ['a Role for all ConfigMaps', monitor.role({ resourceNames: [] }), onlyMonitorAccess],
+    ['a RoleBinding for another subject', monitorAccess('bound').binding({ name: 'default' }), onlyMonitorAccess],
     ['a ServiceAccount token Secret', object('Secret', tokenSecret, defaultAccountMetadata), deniedBy("'Opaque'")],
     ['a workload in kube-system', workload('Deployment', {}, {}, 'kube-system'), systemNamespace],
     ['a Secret in kube-system', object('Secret', {}, { namespace: 'kube-system' }), systemNamespace],
@@ -262,13 +288,17 @@ describe('every kind that RBAC lets the operator write', () => {
   );
 
   it.each(builtin)('$kind is writable only if it is managed and its namespace is enabled', async ({ kind, verbs }) => {
-    for (const [namespace, name, expected] of [
+    for (const [namespace, prefix, expected] of [
       [plain, 'managed', /^allowed$/],
       [plain, 'foreign', new RegExp(`${missingLabel.source}|${unownedObject.source}`)],
       [disabled, 'managed', notEnabled],
     ] as const) {
-      const metadata = { name, namespace, labels: name === 'managed' ? managedLabels : {} };
-      const manifest = object(kind, { ...fields[kind], regarding: { namespace } }, metadata);
+      // The operator's ServiceAccounts and RBAC objects must have this suffix.
+      const name = `${prefix}-monitor-result`;
+      const metadata = { name, namespace, labels: prefix === 'managed' ? managedLabels : {} };
+      const roleRef = kind === 'RoleBinding' && { roleRef: { apiGroup: Builtin.Role.group, kind: 'Role', name } };
+      if (roleRef) applyAll(object('Role', {}, metadata));
+      const manifest = object(kind, { ...fields[kind], ...roleRef, regarding: { namespace } }, metadata);
       const path = collectionPath(kind, namespace);
       const results = verbs.includes('create') ? [await create(operator, manifest)] : [];
       const headers = { 'Content-Type': 'application/json' };

@@ -1,4 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { buildSmokeTest } from '../../src/cli/commands/verify/verify.ts';
+import { kinds } from '../../src/machines/index.ts';
 import { runSubprocess } from './subprocess.ts';
 
 /** One run of the smoke test. */
@@ -26,7 +28,7 @@ interface RunResult {
 
 async function execute(...runs: Run[]): Promise<RunResult[]> {
   const command = [process.env['TEST_PYTHON'] ?? '', 'test/config-escaping/verify_cloud.py'];
-  const { stdout, stderr } = await runSubprocess(command, JSON.stringify(runs));
+  const { stdout, stderr } = await runSubprocess(command, JSON.stringify({ script: buildSmokeTest(kinds), runs }));
   expect(stderr).toBe('');
   return JSON.parse(stdout) as RunResult[];
 }

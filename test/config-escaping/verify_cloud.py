@@ -1,6 +1,6 @@
 """Runs the smoke test of `kubectl openstack verify` against an in-memory replacement for openstacksdk.
 
-Reads a JSON list of runs (see `Run` in verify.test.ts), executes them on one cloud, and prints their results as JSON.
+Reads {script, runs} as JSON (see `Run` in verify.test.ts), executes the runs on one cloud, and prints their results.
 """
 
 import contextlib
@@ -11,10 +11,10 @@ import signal
 import sys
 import time
 import uuid
-from pathlib import Path
 from types import SimpleNamespace
 
-SCRIPT = compile(Path("src/cli/commands/verify/scripts/smoke_test.py").read_text(), "smoke_test.py", "exec")
+INPUT = json.load(sys.stdin)
+SCRIPT = compile(INPUT["script"], "smoke_test.py", "exec")
 DEFAULTS = {"status": "ACTIVE", "hypervisor_hostname": "node", "fixed_ips": [{"ip_address": "192.0.2.2"}]}
 CATALOG = ["image", "network", "compute", "key-manager"]
 resources = {}
@@ -45,6 +45,7 @@ class Connection:
         self.image = self.network = self.compute = self
         plugin = SimpleNamespace(get_access=lambda _: SimpleNamespace(project_domain_id="default"))
         self.session = SimpleNamespace(request=self.request, get_endpoint=lambda **_: "", auth=plugin)
+        self.session.get_project_id = lambda: self.project_id
 
     def __getattr__(self, operation):
         return lambda *args, **fields: self.session.request(operation, "SDK", args=args, json=fields)
@@ -63,7 +64,9 @@ class Connection:
                 raise ForbiddenError
         if method == "SDK":
             return self.call_sdk(target, args, json)
-        body = self.call_rest(method, target.removeprefix("/v1").split("/")[1:], json, params or {})
+        body = self.call_rest(
+            method, target.removeprefix("/v1").removeprefix("/v2.0").split("/")[1:], json, params or {}
+        )
         return SimpleNamespace(json=lambda: body, text=body)
 
     def create(self, kind, fields):
@@ -74,7 +77,7 @@ class Connection:
 
     def call_sdk(self, operation, args, fields):
         verb, _, kind = operation.partition("_")
-        if verb == "create" and kind != "subnet":
+        if verb == "create":
             return SimpleNamespace(**self.create(kind, {"name": args[0], **fields} if args else fields))
         if verb == "get":
             return SimpleNamespace(**resources[args[0]])
@@ -87,6 +90,10 @@ class Connection:
 
     def call_rest(self, method, path, body, params):
         kind = path[0].partition("?")[0][:-1]
+        if kind == "subnet":
+            return {kind: {}}
+        if method == "PUT" and kind != "project":
+            return resources[path[1]]
         if method == "POST":
             return {kind: self.create(kind, body[kind])} if kind in body else self.create(kind, body)
         if method == "PUT":
@@ -98,8 +105,10 @@ class Connection:
             return {"roles": [{"id": params["name"]}]}
         if path[-1] == "payload":
             return resources[path[1]]["payload"]
+        if len(path) == 2:
+            return {kind: resources[path[1]]}
         filters = {key: [value] if key == "tags" else value for key, value in params.items()}
-        return {f"{kind}s": find(kind, project_id=self.project_id, **filters)}
+        return {f"{kind}s": find(kind, **{"project_id": self.project_id, **filters})}
 
 
 sys.modules.update(openstack=SimpleNamespace(connect=Connection), requests=SimpleNamespace())
@@ -107,13 +116,13 @@ os.environ.update(OS_AUTH_URL="", OS_USERNAME="admin", OS_PROJECT_NAME="admin", 
 os.environ.update(OS_USER_DOMAIN_NAME="Default", OS_PROJECT_DOMAIN_NAME="Default", HOSTNAME="pod")
 results = []
 time.time = lambda: 1_800_000_000 + len(results)
-for run in json.load(sys.stdin):
+for run in INPUT["runs"]:
     result = {"requests": 0, "creators": {}}
     services = [each for each in CATALOG if each != run.get("removed")]
     cleanup_before = time.time() - run.get("activeRuns", 0)
     os.environ["VERIFY_INPUT"] = json.dumps({"services": services, "cleanupBefore": cleanup_before})
     with contextlib.redirect_stdout(io.StringIO()) as output, contextlib.suppress(SystemExit, Killed):
-        exec(SCRIPT, {})
+        exec(SCRIPT, {"__name__": "__main__"})
     result["failed"] = [step["step"] for step in map(json.loads, output.getvalue().splitlines()) if not step["ok"]]
     results.append({**result, "remaining": sorted(each["kind"] for each in resources.values())})
 print(json.dumps(results))

@@ -20,8 +20,8 @@ const reportedFaults = [...table.matchAll(/^\| `([^`]+)` +\| (\w+) +\| `(\w+)` +
 const toleratedFaults = [...table.matchAll(/^\| (`[^|]*`) +\| [^|]* +\|$/gm)].flatMap(([, cell = '']) =>
   [...cell.matchAll(/`([^`]+)`/g)].map(([, fault = '']) => fault),
 );
-// These faults start a paragraph instead of a table row. They need other resources, so they have their own tests.
-const otherFaults = [...table.matchAll(/^`([\w-]+):[A-Z]+`/gm)].map(([, fault = '']) => fault);
+// These faults start a paragraph or a list item instead of a table row. They need other resources, so they have their own tests.
+const otherFaults = [...table.matchAll(/^(?:- )?`([\w-]+)(?::[A-Z]+`|`:)/gm)].map(([, fault = '']) => fault);
 
 // The two faults that the `gate` test tier runs. One is set by a flag, and the other over HTTP. Only the nightly tier
 // runs all faults, because each needs its own sandbox process.

@@ -49,6 +49,7 @@ export const acceptedScanFindings: readonly AcceptedFinding[] = [
     checks: ['container-resources: Memory limit is not set', 'CKV_K8S_13'],
     objects: [
       'Deployment/barbican-api',
+      'Deployment/cloud-monitor',
       'Deployment/cloud-ovn-northd',
       'StatefulSet/cloud-ovn-nb-db',
       'StatefulSet/cloud-ovn-sb-db',
@@ -189,7 +190,11 @@ export const acceptedScanFindings: readonly AcceptedFinding[] = [
     objects: ['DaemonSet/cloud-nova-libvirt'],
     reason: 'The SSH server for migrations needs AUDIT_WRITE and SYS_CHROOT, which not every container runtime grants.',
   },
-  { checks: ['CKV_K8S_38'], objects: [operator], reason: 'The operator needs the Kubernetes API.' },
+  {
+    checks: ['CKV_K8S_38'],
+    objects: [operator, 'Deployment/cloud-monitor'],
+    reason: 'The operator needs the Kubernetes API, and the monitor writes its result there.',
+  },
   {
     checks: ['CKV_DOCKER_2'],
     objects: ['Dockerfile'],

@@ -28,7 +28,10 @@ export async function collectManagedResources(): Promise<KubeObject[]> {
     keystoneRef: 'cloud-keystone',
     memcachedRef: 'cloud-memcached',
   });
-  const ready = () => isReady(cloud.cr('OpenStackControlPlane', 'cloud')) && isReady(cloud.cr('Barbican', 'barbican'));
+  const ready = () =>
+    isReady(cloud.cr('OpenStackControlPlane', 'cloud')) &&
+    isReady(cloud.cr('Barbican', 'barbican')) &&
+    cloud.get(Builtin.Deployment, 'cloud-monitor') !== undefined;
   if (!(await cloud.clock.advanceUntil(ready)))
     throw new Error(
       JSON.stringify([cloud.cr('OpenStackControlPlane', 'cloud'), cloud.cr('Barbican', 'barbican')], undefined, 1),

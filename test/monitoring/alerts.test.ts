@@ -203,6 +203,36 @@ const scenarios: readonly Scenario[] = [
     alerts: forKinds('OpenStackQuorumLost', ['MariaDB'], { workflow: 'Membership' }),
   },
   {
+    title: 'a read-only database, within five minutes',
+    run: withFaults(6, 'database-read-only'),
+    alerts: forKinds('OpenStackUnavailable', [controlPlane]),
+  },
+  {
+    title: 'a disabled service user and the heartbeats that stop with it',
+    run: (cloud) => {
+      cloud.recording.monitorValues = { openstack_service_up: 0 };
+      return withFaults(20, 'account-disabled:nova')(cloud);
+    },
+    alerts: forKinds('OpenStackUnavailable', [controlPlane]),
+  },
+  {
+    title: 'a crashing monitor',
+    run: withFaults(20, 'pod-crash:c-monitor'),
+    alerts: forKinds('OpenStackMonitorDown', [controlPlane]),
+  },
+  {
+    title: 'a full cloud with a service that is down',
+    run: ({ recording }) => {
+      recording.monitorValues = { openstack_service_up: 0, openstack_usage: 95, openstack_volume_pool_free_bytes: 10 };
+      return recording.record(65);
+    },
+    alerts: [
+      { alertname: 'OpenStackServiceDown', service: 'nova', binary: 'nova-compute' },
+      { alertname: 'OpenStackCapacityLow', resource: 'VCPU' },
+      { alertname: 'OpenStackVolumePoolFillingUp', pool: 'rbd' },
+    ].map((labels) => ({ ...labels, namespace, control_plane: 'c' })),
+  },
+  {
     title: 'an expired backup',
     spec: { mariadb: { backupMaxAge: '1h' } },
     run: withFaults(130),
@@ -291,7 +321,7 @@ async function createCloud(spec: object = {}, fault?: string) {
     ...['control-1', 'control-2', 'control-3'].map((name) => ({ name, labels: { role: 'control' } })),
     ...['compute-1', 'compute-2'].map((name) => ({ name, labels, taints: [computeNodeTaint] })),
   ];
-  const cluster = await createTestCluster({ nodes, delays: 'realistic' });
+  const cluster = await createTestCluster({ nodes, delays: 'realistic', monitorChecksPods: true });
   const { admin, world, clock, cr } = cluster;
   const recording = new MetricsRecording(cluster, job);
   onTestFinished(() => {

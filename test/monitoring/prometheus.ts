@@ -21,3 +21,19 @@ export function kubeletVolumeMetrics(claims: readonly KubeObject[], nearlyFull: 
   });
   return `${lines.join('\n')}\n`;
 }
+
+/** Imitates one series of each metric of a healthy monitor. `values` replaces the values, by metric name. */
+export function monitorMetrics(values: Readonly<Record<string, number>> = {}): string {
+  const series = [
+    ['openstack_check_passed', 'service="nova",check="read"', 1],
+    ['openstack_check_duration_seconds', 'service="nova",check="read"', 0.1],
+    ['openstack_service_up', 'service="nova",binary="nova-compute",host="compute-1"', 1],
+    ['openstack_capacity', 'resource="VCPU"', 100],
+    ['openstack_usage', 'resource="VCPU"', 50],
+    ['openstack_volume_pool_capacity_bytes', 'pool="rbd"', 100],
+    ['openstack_volume_pool_free_bytes', 'pool="rbd"', 50],
+    ['openstack_instances', 'status="active"', 1],
+    ['openstack_volumes', 'status="available"', 1],
+  ] as const;
+  return series.map(([name, labels, value]) => `${name}{${labels}} ${values[name] ?? value}\n`).join('');
+}

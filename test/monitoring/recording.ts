@@ -4,8 +4,8 @@ import { createMetricsHooks } from '../../src/runtime/main.ts';
 import type { Operator, OperatorOptions } from '../../src/runtime/operator.ts';
 import { createMetrics } from '../../src/runtime/server/metrics.ts';
 import { renderResourceMetrics } from '../../src/runtime/server/resource-metrics.ts';
-import type { TestCluster } from '../support/test-cluster.ts';
-import { kubeletVolumeMetrics } from './prometheus.ts';
+import { namespace, type TestCluster } from '../support/test-cluster.ts';
+import { kubeletVolumeMetrics, monitorMetrics } from './prometheus.ts';
 import { openStackOperator } from '../../src/machines/openstack/operator.ts';
 
 /**
@@ -15,6 +15,8 @@ import { openStackOperator } from '../../src/machines/openstack/operator.ts';
 export class MetricsRecording {
   /** The names of the PVCs that the kubelet reports as nearly full. */
   nearlyFullClaims: readonly string[] = [];
+  /** Replaces values in the imitated metrics of the monitor, by metric name. */
+  monitorValues: Readonly<Record<string, number>> = {};
   /** The number of recorded minutes. */
   minutes = 0;
   readonly #series = new Map<string, string[]>();
@@ -57,6 +59,7 @@ export class MetricsRecording {
       this.#add(`${target}"b"`, (await this.#standbyMetrics.registry.metrics()) + resources);
       const allClaims = world.api.store.list(Builtin.PersistentVolumeClaim);
       this.#add('job="kubelet"', kubeletVolumeMetrics(allClaims, this.nearlyFullClaims));
+      this.#add(`job="monitor",namespace="${namespace}",control_plane="c"`, monitorMetrics(this.monitorValues));
     }
   }
 

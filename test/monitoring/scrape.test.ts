@@ -10,12 +10,12 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
-import type { KubeObject, Service } from '../../src/kube/object.ts';
+import type { KubeObject, Pod, Service } from '../../src/kube/object.ts';
 import { SandboxProcess } from '../kubectl/sandbox.ts';
 import { releaseNamespace, renderMonitoring } from './chart-objects.ts';
-import { kubeletVolumeMetrics, prometheusTool } from './prometheus.ts';
+import { kubeletVolumeMetrics, monitorMetrics, prometheusTool } from './prometheus.ts';
 
-const { job, ruleFile, rules, dashboard, operatorMonitor, rabbitmqMonitor } = renderMonitoring();
+const { job, ruleFile, rules, dashboard, operatorMonitor, rabbitmqMonitor, podMonitor } = renderMonitoring();
 const namespace = 'openstack';
 const polling = { timeout: 120_000, interval: 500 };
 const cleanups: (() => unknown)[] = [];
@@ -75,6 +75,13 @@ it('selects the metrics port of RabbitMQ with the RabbitMQ ServiceMonitor', asyn
   expect(ports.filter(({ name }) => name === rabbitmqMonitor.endpoints[0].port)).toMatchObject([{ port: 15692 }]);
 });
 
+it('selects the metrics port of the monitor with the PodMonitor', async () => {
+  const selector = Object.entries(podMonitor.selector.matchLabels).map((label) => label.join('='));
+  const listPorts = async () =>
+    (await list<Pod>('pods', '-l', selector.join())).flatMap(({ spec }) => spec?.containers[0]?.ports ?? []);
+  await expect.poll(listPorts, polling).toMatchObject([{ name: podMonitor.podMetricsEndpoints[0].port }]);
+});
+
 async function kubectl(...args: string[]): Promise<string> {
   const output = await sandbox.kubectl(...args);
   if (output.includes('error: ')) throw new Error(output);
@@ -105,9 +112,8 @@ async function request<T>(path: string, parameters: Record<string, string> = {})
   return ((await response.json()) as { data: T }).data;
 }
 
-/** Serves the imitated volume metrics of the kubelet. Returns the address of the server. */
-async function startKubeletMetrics(): Promise<string> {
-  const text = kubeletVolumeMetrics(await list('pvc'));
+/** Serves imitated metrics. Returns the address of the server. */
+async function serveMetrics(text: string): Promise<string> {
   const server = createServer((_, response) => response.setHeader('Content-Type', 'text/plain').end(text));
   await once(server.listen(0, '127.0.0.1'), 'listening');
   cleanups.push(() => server.close());
@@ -128,7 +134,16 @@ async function startPrometheus(): Promise<string> {
         honor_labels: operatorMonitor.endpoints[0].honorLabels,
         static_configs: [{ targets: [operatorAddress], labels: { namespace: releaseNamespace } }],
       },
-      { job_name: 'kubelet', static_configs: [{ targets: [await startKubeletMetrics()] }] },
+      {
+        job_name: 'kubelet',
+        static_configs: [{ targets: [await serveMetrics(kubeletVolumeMetrics(await list('pvc')))] }],
+      },
+      {
+        job_name: 'monitor',
+        static_configs: [
+          { targets: [await serveMetrics(monitorMetrics())], labels: { namespace, control_plane: 'cloud' } },
+        ],
+      },
     ],
   };
   writeFileSync(join(directory, 'rules.json'), JSON.stringify(ruleFile));

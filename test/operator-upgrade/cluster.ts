@@ -10,7 +10,7 @@ import { systemClock, systemRandom } from '../../src/runtime/system.ts';
 import { type SandboxHttpServer, startSandboxHttpServer } from '../../src/sandbox/http/server.ts';
 import type { StoreEvent } from '../../src/sandbox/store/store.ts';
 import { startSimulatedCluster, type SimulatedCluster } from '../../src/sandbox/cluster.ts';
-import { isReadyAtCurrentGeneration, qualifiedNameOf, statusOf, resourceTypeOf } from './objects.ts';
+import { conditionStatusOf, isReadyAtCurrentGeneration, qualifiedNameOf, statusOf, resourceTypeOf } from './objects.ts';
 import { VersionedOperatorProcess } from './operator.ts';
 import type { OperatorVersion } from './version.ts';
 
@@ -168,6 +168,10 @@ export class UpgradeTestCluster {
   /** Waits until the operator is idle and every resource is Ready. */
   async waitForSettled(operator: VersionedOperatorProcess): Promise<void> {
     await this.waitForAllReady();
+    // The monitor of a control plane can start after the control plane is Ready.
+    await this.waitFor('the monitors have reported', () =>
+      this.resources().every((cr) => conditionStatusOf(cr, 'ChecksPassing') !== 'Unknown'),
+    );
     await this.waitForIdle(operator);
     // Checks readiness again. The first check may have read stale statuses from the previous operator process.
     await this.waitForAllReady();

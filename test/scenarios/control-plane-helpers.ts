@@ -1,5 +1,5 @@
 import type { KubeObject } from '../../src/kube/object.ts';
-import { ScenarioContext } from './harness.ts';
+import { valueAtPath, type ScenarioContext } from './harness.ts';
 
 export const minimalControlPlaneSpec = { ovnNetwork: {}, nova: { virtType: 'fake' } };
 
@@ -15,8 +15,15 @@ export const resourcesByPhase = [
 
 export const managedObjectKinds = ['Secret', 'Service', 'Deployment', 'StatefulSet', 'PersistentVolumeClaim', 'Job'];
 
-export const waitForControlPlaneReady = (ctx: ScenarioContext, name = 'cloud'): Promise<void> =>
-  ctx.waitForReady('OpenStackControlPlane', name, 300);
+/** Also waits for the Pod of the monitor, which can start after the control plane is Ready. */
+export async function waitForControlPlaneReady(ctx: ScenarioContext, name = 'cloud'): Promise<void> {
+  await ctx.waitForReady('OpenStackControlPlane', name, 300);
+  await ctx.waitFor('the monitor is available', async () => {
+    const monitor = await ctx.get('Deployment', `${name}-monitor`);
+    return valueAtPath(monitor, 'status.availableReplicas') === 1;
+  });
+}
+
 /** Lists the objects of the given kinds that have the operator's managed-by label. Defaults to `managedObjectKinds`. */
 export const listManagedObjects = async (ctx: ScenarioContext, ...kinds: readonly string[]): Promise<KubeObject[]> => {
   const found = await Promise.all(

@@ -33,8 +33,13 @@ export function registerControlPlaneScenarios(
       await ctx.create('OpenStackControlPlane', name, { spec: { ...minimalControlPlaneSpec, ...spec } });
       return ctx;
     };
-    const readyControlPlane = (spec: object = {}): Promise<ScenarioContext> =>
-      createReadyScenario(harness, [['OpenStackControlPlane', 'cloud', { ...minimalControlPlaneSpec, ...spec }]]);
+    const readyControlPlane = async (spec: object = {}): Promise<ScenarioContext> => {
+      const ctx = await createReadyScenario(harness, [
+        ['OpenStackControlPlane', 'cloud', { ...minimalControlPlaneSpec, ...spec }],
+      ]);
+      await waitForControlPlaneReady(ctx);
+      return ctx;
+    };
 
     itInSample('removes the last entry of a map or list from its components', async () => {
       const extraConfig = [{ file: 'placement.conf', ...debugConfigOption }];
@@ -222,7 +227,7 @@ export function registerControlPlaneScenarios(
       expect(await ctx.jobUids()).toEqual(jobs);
     });
 
-    it('reruns no Job after all statuses and Jobs are deleted and the operator is killed', async () => {
+    it('reruns no Job of a component after all statuses and Jobs are deleted and the operator is killed', async () => {
       const ctx = await readyControlPlane();
       const secrets = await ctx.generatedSecretData();
       const uuid = valueAtPath(await ctx.getOrThrow('Nova', 'cloud-nova'), 'status.cellUUID');
@@ -233,7 +238,8 @@ export function registerControlPlaneScenarios(
       await harness.crashOperator();
       await waitForControlPlaneReady(ctx);
       await ctx.settle();
-      expect(await ctx.jobUids()).toEqual({});
+      // The control plane records its idempotent Job only in its status.
+      expect(Object.keys(await ctx.jobUids())).toEqual(['cloud-monitor-account']);
       expect(await ctx.generatedSecretData()).toEqual(secrets);
       expect(valueAtPath(await ctx.getOrThrow('Nova', 'cloud-nova'), 'status.cellUUID')).toBe(uuid);
     });
@@ -403,7 +409,8 @@ export function registerControlPlaneScenarios(
 
     it('keeps data with the Retain policy, and a new control plane with the same name re-adopts it', async () => {
       const ctx = await readyControlPlane();
-      const secrets = await ctx.generatedSecretData();
+      // The passwords of the monitor protect no data, so they are not retained.
+      const { 'cloud-monitor-password': _, ...secrets } = await ctx.generatedSecretData();
       const claims = (await ctx.list('PersistentVolumeClaim')).map(({ metadata }) => metadata.uid).sort();
       await ctx.delete('OpenStackControlPlane', 'cloud');
       await ctx.waitFor(
@@ -415,9 +422,12 @@ export function registerControlPlaneScenarios(
       expect(await ctx.generatedSecretData()).toEqual(secrets);
       await ctx.create('OpenStackControlPlane', 'cloud', { spec: minimalControlPlaneSpec });
       await waitForControlPlaneReady(ctx);
-      expect(await ctx.generatedSecretData()).toEqual(secrets);
+      expect(await ctx.generatedSecretData()).toEqual({
+        ...secrets,
+        'cloud-monitor-password': expect.anything() as unknown,
+      });
       expect((await ctx.list('PersistentVolumeClaim')).map(({ metadata }) => metadata.uid).sort()).toEqual(claims);
-      expect(await ctx.jobUids()).toEqual({});
+      expect(Object.keys(await ctx.jobUids())).toEqual(['cloud-monitor-account']);
     });
 
     it('runs independently of a second control plane in the same namespace', async () => {

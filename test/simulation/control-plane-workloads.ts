@@ -67,7 +67,8 @@ export const cloudFixtures: readonly KindFixture[] = [
 
 const controlPlane = 'OpenStackControlPlane';
 const cloud = `${controlPlane}/cloud`;
-const minimalSpec = { ovnNetwork: {}, nova: { virtType: 'fake' } };
+/** Nothing waits for the monitor, so the number of its restarts in a change would differ between runs. */
+const minimalSpec = { ovnNetwork: {}, nova: { virtType: 'fake' }, monitor: { enabled: false } };
 
 /** The kinds that an OpenStackControlPlane creates. */
 export const componentKindNames = [
@@ -136,7 +137,7 @@ const placementSecrets = [
 ];
 
 const specialWorkloads: readonly SimulationWorkload[] = [
-  controlPlaneWorkload('bring-up', { run: deployControlPlane }),
+  controlPlaneWorkload('bring-up', { run: (ctx) => deployControlPlane(ctx, { monitor: {} }) }),
   specChangeWorkload('upgrade', { keystone: { image: 'quay.io/openstack.kolla/keystone:2026.1-newer' } }),
   specChangeWorkload('release upgrade', { release: '2026.2' }),
   controlPlaneWorkload('release upgrade and rollback', {

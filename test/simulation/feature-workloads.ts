@@ -45,6 +45,8 @@ const buildBaseSpec = ({ glanceOnCeph }: Features) => ({
   deletionPolicy: 'Delete',
   ovnNetwork: {},
   nova: { virtType: 'fake' },
+  // The number of its restarts would differ between runs.
+  monitor: { enabled: false },
   ...(glanceOnCeph && { glance: { rbd: {} } }),
 });
 

@@ -55,7 +55,10 @@ export const minimalControlPlane: ResourceManifest = [
  * Options for `createReadyCluster`. They must be JSON-serializable, because they are part of the cache key for the
  * cluster snapshot.
  */
-interface ReadyClusterOptions extends Pick<SimulatedClusterOptions, 'nodes' | 'delays' | 'historyLength'> {
+interface ReadyClusterOptions extends Pick<
+  SimulatedClusterOptions,
+  'nodes' | 'delays' | 'historyLength' | 'monitorChecksPods'
+> {
   /** The configuration of the operator that brings the resources up. */
   readonly settings?: OperatorConfig;
   /** The namespace of the resources. `TestCluster.apply`, `get` and `cr` always use `default`. */
@@ -107,8 +110,11 @@ async function bringUp(resources: readonly ResourceManifest[], options: ReadyClu
     await admin.create(Builtin.Secret, { ...secret, metadata: { ...secret.metadata, namespace: target } });
   const operator = await cluster.start({ settings });
   for (const [kind, name, spec] of resources) await cluster.apply(kind, name, spec, { namespace: target });
+  // A control plane is Ready before its monitor has started.
+  const isDeployed = (cr: KubeObject | undefined) =>
+    isReady(cr) && conditionOf(cr, 'ChecksPassing')?.status !== 'Unknown';
   const areReady = await clock.advanceUntil(() =>
-    resources.every(([kind, name]) => isReady(world.api.find(cluster.typeOf(kind), { namespace: target, name }))),
+    resources.every(([kind, name]) => isDeployed(world.api.find(cluster.typeOf(kind), { namespace: target, name }))),
   );
   operator.kill();
   world.stop();

@@ -32,9 +32,15 @@ interface ClusterFaultCase {
 const upgrade = { release: '2026.2' };
 const scaleKeystone = { keystone: { replicas: 2 } };
 const keystone = 'Keystone/cloud-keystone';
+const controlPlane = 'OpenStackControlPlane/cloud';
 
 // The record types make a new sandbox fault a compile error until it has a case here.
 const clusterFaults: Readonly<Record<Exclude<FaultName, ApiFault | 'ceph-fail'>, ClusterFaultCase>> = {
+  'database-read-only': { target: '', affects: controlPlane },
+  'broker-alarm': { target: '', affects: controlPlane },
+  'service-errors': { target: 'nova', affects: controlPlane },
+  'account-disabled': { target: 'placement', affects: controlPlane },
+  'endpoint-deleted': { target: 'keystone', affects: controlPlane },
   'image-missing': { target: 'cloud-keystone-api', change: scaleKeystone, affects: keystone },
   'pod-crash': { target: 'cloud-keystone-api', affects: keystone },
   'pod-oom': { target: 'cloud-mariadb-server', affects: 'MariaDB/cloud-mariadb' },

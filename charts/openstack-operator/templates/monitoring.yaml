@@ -63,6 +63,31 @@ spec:
   endpoints:
     - port: prometheus
 {{- end }}
+{{- if $monitoring.podMonitor }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PodMonitor
+metadata:
+  name: openstack-operator-monitor
+  namespace: {{ .Release.Namespace | quote }}
+  labels: {{ toJson $labels }}
+spec:
+  {{- if eq $values.scope "Cluster" }}
+  namespaceSelector:
+    any: true
+  {{- end }}
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: openstackcontrolplane
+      app.kubernetes.io/component: monitor
+      app.kubernetes.io/managed-by: openstack-operator
+  podMetricsEndpoints:
+    - port: metrics
+      relabelings:
+        - action: replace
+          sourceLabels: [__meta_kubernetes_pod_label_app_kubernetes_io_instance]
+          targetLabel: control_plane
+{{- end }}
 {{- if $monitoring.prometheusRule }}
 {{- if not $monitoring.serviceMonitor }}{{ fail "monitoring.serviceMonitor must be true when monitoring.prometheusRule is true" }}{{ end }}
 {{- $file := .Files.Get "config/monitoring/rules.yaml" | replace "openstack-operator/openstack-operator" $job | fromYaml }}

@@ -8,6 +8,7 @@ import type { CommandContext, CommandDefinition } from '../command.ts';
 import { exitCodeForResources, loadResources, optionalResourceArgument, selectResources } from '../resources.ts';
 import { listWithStaleness } from '../staleness.ts';
 import {
+  formatChecks,
   formatStatusChanges,
   formatOperatorHeartbeat,
   formatMissingCapabilities,
@@ -45,7 +46,8 @@ export const statusCommand: CommandDefinition<{ output: 'text' | 'wide' | 'json'
     if (output === 'json') cli.print(toJson({ items: entries.map(({ summary }) => summary) }));
     else
       cli.print(
-        formatStatusTable(entries, now, layout) +
+        formatChecks(entries) +
+          formatStatusTable(entries, now, layout) +
           formatMissingCapabilities(listMissingCapabilities(entries)) +
           formatOperatorHeartbeat(lastHeartbeat, now),
       );

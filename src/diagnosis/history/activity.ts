@@ -39,9 +39,16 @@ export function buildActivityTimeline(selected: readonly KubeObject[], all = sel
       const isEffect = run.type === 'Wait' || (run.type === 'Outage' && causes.length > 0);
       if (selected.length > 1 && isEffect && isListedElsewhere && run.changes.length === 0) return [];
       const root = causes.find(({ disruption }) => !disruption.available) ?? causes[0];
-      const hasOtherCause = run.type === 'Outage' && root !== undefined && root.cr !== cr;
-      const message = hasOtherCause ? `${nameOf(root.cr)}: ${root.disruption.cause.message}` : run.message;
-      return [{ ...getResourceIdentity(cr), ...run, message, affected: [...(affected.get(run) ?? [])] }];
+      const quote = (found: ResourceDisruption | undefined): string | undefined =>
+        run.type === 'Outage' && found !== undefined && found.cr !== cr
+          ? `${nameOf(found.cr)}: ${found.disruption.cause.message}`
+          : undefined;
+      const disruptions = run.disruptions.map((period, index) => ({
+        ...period,
+        cause: { ...period.cause, message: quote(causes[index]) ?? period.cause.message },
+      }));
+      const message = quote(root) ?? run.message;
+      return [{ ...getResourceIdentity(cr), ...run, message, disruptions, affected: [...(affected.get(run) ?? [])] }];
     }),
   );
   return entries.sort((a, b) => Date.parse(b.startTime) - Date.parse(a.startTime) || b.id - a.id);

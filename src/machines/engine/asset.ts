@@ -18,10 +18,10 @@ export function asset(moduleUrl: string, path: `${string}.${'py' | 'sh'}`): stri
 
 /**
  * Returns a self-contained Python program: the source of each module, followed by `script` without its imports of them.
- * Each import must have the form `from MODULE import NAMES` on one line.
+ * Each import must have the form `from MODULE import NAMES`.
  */
 export function withPythonModules(modules: Readonly<Record<string, string>>, script: string): string {
-  const imports = new RegExp(`^from (${Object.keys(modules).join('|')}) import .*\n`, 'gm');
+  const imports = new RegExp(`^from (${Object.keys(modules).join('|')}) import (\\([^)]*\\)|.*)\n`, 'gm');
   return Object.values(modules).join('') + script.replaceAll(imports, '');
 }
 

@@ -97,6 +97,8 @@ export interface ReconcilePlan<Spec, DependencyName extends string = string> {
   readonly api?: ApiEndpoint;
   /** Returns a custom resource in the same namespace that reads the status of this one. A change reconciles it. */
   readonly notifies?: (spec: Spec) => { readonly kind: string; readonly name: string };
+  /** Returns the Secrets that the Pods read, but that no dependency declares. Their values are redacted from logs. */
+  readonly readsSecrets?: (name: string, spec: Spec) => readonly string[];
   /** The allowed ingress traffic. By default, any client may connect to the `api` ports. */
   readonly allowFrom?: IngressRules;
   /** Returns the settings that all Pods of the custom resource get. By default there are none. */

@@ -108,11 +108,14 @@ export function isTrustedSecret<Spec>(
 ): boolean {
   const { name, annotations = {} } = live.metadata;
   const [kind = '', owner = ''] = expectedOwner.split('/');
-  if (getControllerRef(live) !== undefined || findOtherLiveOwner(scope, live, expectedOwner) !== undefined)
-    return false;
+  // Only a Secret that is not retained has a controller. It must still have the signature.
+  const controller = getControllerRef(live);
+  if (controller !== undefined && (controller.kind !== kind || controller.name !== owner)) return false;
+  if (findOtherLiveOwner(scope, live, expectedOwner) !== undefined) return false;
   const { sign, namespace } = scope;
   const signature = ownershipSignature({ sign, namespace, kind, name: owner }, live.kind, name);
   if (annotations[scope.operator.annotations.signature] === signature) return true;
+  if (controller !== undefined) return false;
   const isOwner = kind === scope.kind && owner === scope.name;
   const cr = isOwner ? scope.cr : scope.getCustomResource(kind, owner);
   if (cr === undefined) return false;

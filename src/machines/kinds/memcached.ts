@@ -21,13 +21,14 @@ import {
   releaseField,
   releaseMatchesImageRules,
 } from '../openstack/config/spec-fields.ts';
+import { isRestoreFinishing } from '../openstack/database/restore-state.ts';
 import { imageFor } from '../openstack/pods/images.ts';
 import { openStackOperator } from '../openstack/operator.ts';
 import { cacheServers, memcachedHosts, memcachedSuffix } from '../openstack/service/cache.ts';
 import { withCertificateReload } from '../tls/certificate-reload.ts';
 import { certificateWithDedicatedCA } from '../tls/internal-certificate.ts';
 import { optionalResource, optionalWorkload } from '../resources/optional-resource.ts';
-import { type ManagedResource, unneeded } from '../engine/managed-resource.ts';
+import { type ManagedResource, type Observation, unneeded } from '../engine/managed-resource.ts';
 
 const maxServers = 3;
 
@@ -101,7 +102,7 @@ export const memcached = defineKind(
             ports: (scope) =>
               Object.fromEntries(serverContainers(scope).flatMap(({ ports = {} }) => Object.entries(ports))),
           }),
-          deploymentResource<Spec>({
+          serverDeployment({
             id: 'server',
             suffix: '',
             replicas: (cr) => Math.min(cr.replicas, 1),
@@ -119,6 +120,18 @@ export const memcached = defineKind(
   },
 );
 
+/** Declares the Deployment of a server. A restore deletes its Pod to empty the cache, which is not a fault. */
+function serverDeployment(options: Parameters<typeof deploymentResource<Spec>>[0]): ManagedResource<Spec> {
+  const deployment = deploymentResource(options);
+  const observe = (scope: Scope): Observation => {
+    const observation = deployment.observe(scope);
+    if (observation.reason !== 'Degraded' || !isRestoreFinishing(scope)) return observation;
+    // The end of the restore triggers no reconcile.
+    return { ...observation, reason: 'RollingOut', isFault: false, podsLost: false, requeueAt: scope.now + 5000 };
+  };
+  return { ...deployment, observe };
+}
+
 /**
  * Declares the Service and the Deployment of a server after the first. A StatefulSet would not replace the Pod of a lost
  * node. These Pods have no server for Keystone, which uses only the first Pod (ADR 84).
@@ -133,7 +146,7 @@ function additionalServer(index: number): ManagedResource<Spec>[] {
     workloadId: id,
     ports: (scope) => container(scope).ports ?? {},
   });
-  const deployment = deploymentResource<Spec>({
+  const deployment = serverDeployment({
     id,
     replicas: () => 1,
     isAuxiliary: true,

@@ -1,3 +1,4 @@
+import { asset } from '../engine/asset.ts';
 import { defineOpenStackService } from '../openstack/service/define-service.ts';
 import { cacheConfigSection } from '../openstack/config/oslo-config.ts';
 
@@ -16,6 +17,10 @@ export const placement = defineOpenStackService({
   database: { section: 'placement_database', sync: ['placement-manage', 'db', 'sync'], rollback: 'supported' },
   config: {
     '/etc/placement/placement.conf': (scope) => ({ DEFAULT: { state_path: '/tmp' }, cache: cacheConfigSection(scope) }),
+  },
+  checks: {
+    script: asset(import.meta.url, 'scripts/placement_checks.py'),
+    adminPaths: ['/resource_providers', '/resource_providers/*/inventories', '/resource_providers/*/usages'],
   },
   restrictedOptions: [{ access: 'auth_strategy', code: 'pybasedir', wiring: 'tempdir state_path' }],
   controlPlane: { isRequired: true },

@@ -1,4 +1,5 @@
 import { defineOperator } from '../engine/operator-definition.ts';
+import { checksConditionType } from '../engine/status/checks.ts';
 import type { StoredResource } from '../engine/status/stored-status.ts';
 import { certificateSecrets } from '../tls/certificate-secrets.ts';
 import { secretEncodings } from './config/secret-encodings.ts';
@@ -46,6 +47,8 @@ const annotations = {
   takeOverFrom: `${API_GROUP}/take-over-from`,
   /** On a Glance, Cinder or Nova: a new value requests an audit of its data. */
   audit: `${API_GROUP}/audit`,
+  /** On a service: a new value reruns the Job that registers the service in Keystone. */
+  repair: `${API_GROUP}/repair`,
   /**
    * On an HTTPRoute, Ingress or public Service: the exposure settings at the time of creation. When those settings
    * change, the operator creates a new object instead of updating this one.
@@ -97,6 +100,7 @@ export const openStackOperator = defineOperator({
     'BackedUp',
     'DataConsistent',
     'HousekeepingSucceeded',
+    checksConditionType,
   ],
   reasonsWithoutMetric: ['NoGatewayNodes'],
   plugin: 'kubectl openstack',

@@ -58,7 +58,9 @@ function getTrustTargets<Spec>(scope: RenderContext<Spec>): readonly TrustTarget
  * operator first generates it. Clients require TLS even then, so they never connect unencrypted.
  */
 function hasServerCA<Spec>(scope: RenderContext<Spec>, dependency: ServerDependency): boolean {
-  if (!scope.hasDependency(dependency)) return externalCARef(scope, dependency) !== undefined;
+  // A control plane also has `spec.notifications`, but only passes it on to the services.
+  if (!scope.hasDependency(dependency))
+    return externalCARef(scope, dependency) !== undefined && scope.hasDependency('database');
   const ref = { namespace: scope.namespace, name: managedResourceName(scope, 'config') };
   const digests = scope.lookup.get(Builtin.Secret, ref)?.digests;
   return (

@@ -80,9 +80,14 @@ it('digests each version of a Secret once, although both the write response and 
 });
 
 it('renders no configuration file in a reconcile that changes none of its inputs', async () => {
-  // Count how often the configuration files are rendered. Each render reads `extraConfig` once, and no other code reads
-  // it.
-  const renders = vi.spyOn(parsedSpecs.at(-1)!, 'extraConfig', 'get');
+  // Each render reads `extraConfig` from the stored spec, which is parsed first. Two checks also read it.
+  const spec = parsedSpecs[0]!;
+  const { extraConfig } = spec;
+  const readers: string[] = [];
+  vi.spyOn(spec, 'extraConfig', 'get').mockImplementation(() => {
+    readers.push(new Error('read').stack ?? '');
+    return extraConfig;
+  });
   novaReconciles = 0;
   await cloud.admin.mergePatch(
     cloud.typeOf('Nova'),
@@ -93,5 +98,5 @@ it('renders no configuration file in a reconcile that changes none of its inputs
   );
   await cloud.clock.advance(60_000);
   expect(novaReconciles).toBeGreaterThan(0);
-  expect(renders).not.toHaveBeenCalled();
+  expect(readers.filter((stack) => !/config-check|insecure-options/.test(stack))).toEqual([]);
 });

@@ -265,7 +265,8 @@ export function reachableSecretNames(
       ? []
       : declaredSecretNames(other, parsed);
   });
-  return [...new Set([...declaredSecretNames(kind, cr), ...dependencySecrets])];
+  const otherSecrets = kind.plan.readsSecrets?.(cr.metadata.name, cr.spec) ?? [];
+  return [...new Set([...declaredSecretNames(kind, cr), ...dependencySecrets, ...otherSecrets])];
 }
 
 /**

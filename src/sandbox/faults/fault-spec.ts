@@ -12,7 +12,7 @@ export type FaultName = keyof typeof faultDefinitions;
 
 interface FaultDefinition {
   /** The type of the fault's required argument. Undefined if the fault requires no argument. */
-  readonly target?: 'COMPONENT' | 'NODE' | 'PVC' | 'CAUSE';
+  readonly target?: 'COMPONENT' | 'NODE' | 'PVC' | 'CAUSE' | 'SERVICE';
   /** The syntax of the optional arguments, for the help text. */
   readonly options?: string;
   readonly description: string;
@@ -28,6 +28,27 @@ export const cephExitCodes: Readonly<Record<string, number>> = {
   'pool-full': 70,
   'osds-down': 80,
 };
+
+/** The faults inside OpenStack. All Pods stay ready, so only the monitor of a control plane detects them. */
+const cloudFaultDefinitions = {
+  'database-read-only': { description: 'The database rejects writes. Only the monitor detects this' },
+  'broker-alarm': { description: 'A RabbitMQ memory alarm blocks all publishers. Only the monitor detects this' },
+  'service-errors': {
+    target: 'SERVICE',
+    description: 'The API of a service, such as nova, returns HTTP 500 although its Pods are ready',
+  },
+  'account-disabled': { target: 'SERVICE', description: 'The Keystone user of a service, such as nova, is disabled' },
+  'endpoint-deleted': {
+    target: 'SERVICE',
+    description: 'The public endpoint of a service, such as glance, is missing until its registration Job runs again',
+  },
+} satisfies Record<string, FaultDefinition>;
+
+export type CloudFaultName = keyof typeof cloudFaultDefinitions;
+
+export function isCloudFault(name: FaultName): name is CloudFaultName {
+  return name in cloudFaultDefinitions;
+}
 
 const faultDefinitions = {
   'image-missing': { target: 'COMPONENT', description: 'Image pulls fail for the component' },
@@ -48,6 +69,7 @@ const faultDefinitions = {
     target: 'CAUSE',
     description: `The Ceph checks of all services fail. The causes are ${Object.keys(cephExitCodes).join(', ')}`,
   },
+  ...cloudFaultDefinitions,
   'node-lost': {
     target: 'NODE',
     description: 'The node becomes unreachable. Its Pods become not ready and are evicted after 30 seconds',
@@ -112,6 +134,8 @@ export function parseFaultSpec(text: string): SandboxFaultSpec {
   const targetPlaceholder = faultTargetPlaceholder(name as FaultName);
   if (targetPlaceholder !== undefined && target === undefined)
     throw badRequestError(`The fault ${name} requires a target. Use ${name}:${targetPlaceholder}`);
+  if (targetPlaceholder === 'SERVICE' && !/^[a-z]{1,16}$/.test(target ?? ''))
+    throw badRequestError(`SERVICE must be the name of an OpenStack service, such as nova, but is '${target}'`);
   return { name: name as FaultName, target, times: times === undefined ? undefined : Number(times) };
 }
 

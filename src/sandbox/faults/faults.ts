@@ -4,6 +4,7 @@ import { isPodFinished } from '../controllers/pods.ts';
 import { recordAt } from '../json.ts';
 import { type PodBehavior, EVICTION_BEHAVIOR, OOM_KILL_BEHAVIOR } from '../nodes/behavior.ts';
 import type { Kubelet } from '../nodes/kubelet.ts';
+import type { MonitorSimulator } from '../nodes/monitor.ts';
 import { markNodeUnreachable, applyMemoryPressure } from '../nodes/node-faults.ts';
 import { badRequestError, internalServerError, forbiddenError } from '../status-errors.ts';
 import { listComponentNames, componentNamesFromLabels } from './components.ts';
@@ -11,6 +12,7 @@ import {
   type FaultName,
   type SandboxFaultSpec,
   cephExitCodes,
+  isCloudFault,
   parseFaultSpec,
   faultTargetPlaceholder,
 } from './fault-spec.ts';
@@ -19,10 +21,16 @@ import {
 export class SandboxFaultInjector {
   readonly #api: SandboxApi;
   readonly #kubelet: Pick<Kubelet, 'overridePodBehavior' | 'disconnectNode'>;
+  readonly #monitor: MonitorSimulator;
   readonly #active = new Map<string, { readonly spec: SandboxFaultSpec; readonly stop: () => void }>();
   #delayFactor = 1;
 
-  constructor(api: SandboxApi, kubelet: Pick<Kubelet, 'overridePodBehavior' | 'disconnectNode'>) {
+  constructor(
+    api: SandboxApi,
+    kubelet: Pick<Kubelet, 'overridePodBehavior' | 'disconnectNode'>,
+    monitor: MonitorSimulator,
+  ) {
+    this.#monitor = monitor;
     this.#api = api;
     this.#kubelet = kubelet;
   }
@@ -75,6 +83,7 @@ export class SandboxFaultInjector {
   }
 
   #start({ name, target = '', times }: SandboxFaultSpec): () => void {
+    if (isCloudFault(name)) return this.#monitor.inject({ name, service: target });
     switch (name) {
       case 'image-missing':
         return this.#overridePods(target, { imageMissing: true });

@@ -33,7 +33,7 @@ const UNSUPPORTED_KINDS_BY_VERSION: Readonly<Record<string, readonly string[]>> 
   v1: ['LimitRange', 'PersistentVolume', 'ReplicationController', 'ResourceQuota'],
   'autoscaling/v2': ['HorizontalPodAutoscaler'],
   'batch/v1': ['CronJob'],
-  'rbac.authorization.k8s.io/v1': ['ClusterRole', 'ClusterRoleBinding', 'Role', 'RoleBinding'],
+  'rbac.authorization.k8s.io/v1': ['ClusterRole', 'ClusterRoleBinding'],
 };
 const CLUSTER_SCOPED_KINDS = new Set(['ClusterRole', 'ClusterRoleBinding', 'PersistentVolume']);
 

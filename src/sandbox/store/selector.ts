@@ -148,6 +148,8 @@ const METADATA_ONLY_KINDS = new Set([
   'NetworkPolicy',
   'PersistentVolumeClaim',
   'PodDisruptionBudget',
+  'Role',
+  'RoleBinding',
   'ServiceAccount',
   'StatefulSet',
 ]);

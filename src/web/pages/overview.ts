@@ -14,6 +14,7 @@ import { countReadyResources, getStatusMessage, type ResourceSummary } from '../
 import { collectUniqueWarnings } from '../../diagnosis/warnings.ts';
 import { countOutages, isActiveSince } from '../../diagnosis/history/activity.ts';
 import { listActivity, renderActivityTable } from './activity.ts';
+import { renderChecks } from './checks.ts';
 import {
   isDown,
   renderOutageBadge,
@@ -311,7 +312,7 @@ function renderControlPlaneCard({ view }: WebContext, authorizer: Authorizer, co
       </div>
       <span class="chips badges">${renderResourceBadge(summary)}${renderOutageBadge(summary)}</span>
     </div>
-    ${renderWorkflowProgress(cr, summary.health, members)}
+    ${renderChecks(cr, summary.health)} ${renderWorkflowProgress(cr, summary.health, members)}
     <div class="chips">${members.map((member) => renderResourceChip(member, member.kind))}</div>
     ${renderAvailabilityTimeline(cr, now)}
     <div class="control-plane-footer">

@@ -14,6 +14,7 @@ import {
   invalidValueCase,
   durationFieldCases,
 } from './field-cases.ts';
+import { monitorCases } from './monitor.ts';
 import { backupValidationCases } from './backup.ts';
 import { designateCases } from './designate.ts';
 import { publicEndpointCases } from './endpoints.ts';
@@ -327,6 +328,7 @@ export const validationCasesByKind: Readonly<Record<string, KindValidationCases>
         expectedError: celRuleMatching('self.imagePins'),
       }),
       ...cloudMetadataCases,
+      monitor: monitorCases,
       notifications: cloudNotificationCases,
       backupBeforeUpgrade: objectFieldCases('backupBeforeUpgrade', {
         maxAge: durationFieldCases('backupBeforeUpgrade.maxAge', '1m', '168h'),

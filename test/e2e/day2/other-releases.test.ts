@@ -62,7 +62,9 @@ describe.each(additionalTestedReleases)('A new control plane with OpenStack %s',
     expect(await runVerifyCommand(namespace)).toEqual(expectedVerifyResults);
     const listCommands =
       'openstack server list --all -f value; openstack image list -f value; openstack flavor list --all -f value';
-    const output = await runScript(`${listCommands}; openstack network list -f value; echo nothing`);
+    const output = await runScript(
+      `${listCommands}; openstack network list -f value | sed /openstack-monitor/d; echo nothing`,
+    );
     expect(output).toEqual(['nothing']);
   });
 

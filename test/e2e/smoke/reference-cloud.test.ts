@@ -11,7 +11,7 @@ import { openPage, submitPassword } from '../services/browser.ts';
 import { waitForReadyReason } from '../support/ceph.ts';
 import { listStartedJobNames } from '../support/cluster.ts';
 import { patchControlPlaneSpec, showOvnNorthbound } from '../support/control-plane.ts';
-import { expectRecoveryFrom, rotateSecretAndWait, waitForStableReady } from '../support/disruption.ts';
+import { expectRecoveryFrom, rotateSecretAndWait, waitForJobRerun, waitForStableReady } from '../support/disruption.ts';
 import { useDeploymentFixture } from '../support/fixture.ts';
 import { requestThroughGateway, type OpenStackResource } from '../support/gateway.ts';
 import {
@@ -48,6 +48,14 @@ import {
   stopTrafficGenerator,
 } from '../support/requests.ts';
 import { runTempest } from '../support/tempest.ts';
+import {
+  expectCloudMetrics,
+  expectFaultsReported,
+  expectNoFalseAlarm,
+  expectPassingChecks,
+  expectReadOnlyMetricsCredential,
+  silentFaults,
+} from './monitor.ts';
 import { expectOnlyDeclaredConnections } from './port-scan.ts';
 import { expectRequestInLogs, expectShellCleanupAfter, expectSignedInUi, expectWorkingShell } from './tools.ts';
 import { createImage, createServer, createWorkload, readSecret } from './workloads.ts';
@@ -160,6 +168,13 @@ describe('A new reference cloud', () => {
     );
     expect(await Promise.all(results)).toEqual(['closed', 'closed', 'open']);
   });
+
+  it('passes all checks of the monitor, which exports metrics of the cloud', async () => {
+    await expectPassingChecks();
+    await expectCloudMetrics();
+  });
+
+  it('rejects every write with the metrics credential of the monitor', expectReadOnlyMetricsCredential);
 
   it('registers the compute node in Placement and reports all Nova services as up', async () => {
     const providers = await cloud.admin.json('GET', 'placement/resource_providers');
@@ -325,6 +340,7 @@ describe('The reference cloud', () => {
     });
     await stopTrafficGenerator(namespace);
     await expectIntactWorkload();
+    await expectNoFalseAlarm();
     await expectNoPodFailures();
   });
 
@@ -334,9 +350,12 @@ describe('The reference cloud', () => {
     const later = await cloud.member.json('POST', 'network/v2.0/networks', { network: {} });
     for (const [service, target] of Object.entries({ barbican: 'kek', glance: 'app-credential', heat: 'broker-user' }))
       await rotateSecretAndWait(service, service, target, `${service}-${target}`);
+    await rotateMonitorPassword();
     await waitForStableReady(300);
     await expectIntactWorkload();
+    await expectNoFalseAlarm();
     await restoreAndLogIn(backupID);
+    await expectPassingChecks();
     expect(await getObject(namespace, 'oscp', controlPlaneName)).toMatchObject({
       status: {
         conditions: expect.arrayContaining([expect.objectContaining({ type: 'DataConsistent', status: 'True' })]),
@@ -386,10 +405,22 @@ describe('The reference cloud', () => {
 
   it('shows logs in the web UI that the plugin has signed in to', expectSignedInUi);
 
+  it.skipIf(isGate).each(Object.entries(silentFaults))('reports %s until the repair', (_, faults) =>
+    expectFaultsReported(cloud, faults),
+  );
+
   it('does not block the deletion of its namespace', async () => {
     await kubectl(['delete', 'namespace', namespace, kubectlTimeoutFlag(180)]);
   });
 });
+
+async function rotateMonitorPassword(): Promise<void> {
+  const job = `${controlPlaneName}-monitor-account`;
+  const previous = (await getObject(namespace, 'job', job))?.metadata.uid;
+  const request = `openstack.k8s.io/rotate=monitor-password=${Date.now()}`;
+  await kubectl(['annotate', '-n', namespace, 'oscp', controlPlaneName, '--overwrite', request]);
+  await waitForJobRerun(job, previous);
+}
 
 async function startTraffic(): Promise<void> {
   // The traffic generator downloads an image of the admin project, in which its user is a member.

@@ -1,6 +1,6 @@
 import { waitForCondition, ensureOperator, createRestrictedNamespace } from './cluster.ts';
 import { kubectl } from './kubectl.ts';
-import { ensureTestImage } from './disruption.ts';
+import { ensureTestImage, waitForStableReady } from './disruption.ts';
 import {
   applyControlPlane,
   controlPlaneNamespace,
@@ -18,6 +18,8 @@ export async function deployControlPlane(spec?: object): Promise<void> {
   await createRestrictedNamespace(controlPlaneNamespace);
   await applyControlPlane(spec);
   await waitForCondition(controlPlaneNamespace, controlPlaneRef, 'Ready', 420);
+  // The monitor creates its objects in OpenStack before it is ready. Tests would mistake them for their own changes.
+  await waitForStableReady(300);
 }
 
 /** Applies a JSON merge patch to the spec of the control plane. */

@@ -36,6 +36,7 @@ export const expectedJobNames = [
   'keystone-bootstrap',
   'keystone-db-create',
   'keystone-db-sync',
+  'monitor-account',
   'nova-cell-setup',
   'nova-discover-hosts',
   'nova-online-migrations',

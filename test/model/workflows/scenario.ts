@@ -22,6 +22,8 @@ export interface ScenarioCluster {
   failPods(names: RegExp, behavior: PodBehavior): void;
   /** Makes a node unreachable for ten virtual minutes. */
   loseNode(name: string): void;
+  /** Starts a sandbox fault, such as `database-read-only`, for ten virtual minutes. */
+  injectFault(fault: string): void;
   /** Runs an action after `ms` of virtual time, by default after ten minutes. Use it to undo a change that blocks. */
   later(action: ScenarioAction, ms?: number): void;
 }

@@ -50,7 +50,8 @@ export interface RunSnapshot {
   readonly changes: readonly RecordedChange[];
   readonly jobRuns: readonly string[];
   readonly podFaults: readonly PodFault[];
-  readonly lostNodes: readonly string[];
+  /** The active sandbox faults, such as `node-lost:a`. */
+  readonly faults: readonly string[];
   readonly scheduled: readonly ScheduledAction[];
   /** The faults and interruptions so far, for the report of a failure. */
   readonly actions: readonly TestAction[];
@@ -113,7 +114,7 @@ export class WorkflowRun implements ScenarioCluster {
   readonly #network: SimulatedNetwork;
   readonly #monitor: InvariantMonitor;
   readonly #podFaults = new Map<PodFault, () => void>();
-  readonly #lostNodes = new Set<string>();
+  readonly #faults = new Set<string>();
   readonly #actions: TestAction[];
   /** The number of recorded changes up to the first violation of an invariant. */
   #changesUntilViolation = 0;
@@ -144,7 +145,7 @@ export class WorkflowRun implements ScenarioCluster {
     this.#network = this.#createNetwork();
     this.admin = this.#createAdminClient();
     for (const fault of snapshot?.podFaults ?? []) this.#injectPodFault(fault);
-    for (const name of snapshot?.lostNodes ?? []) this.#disconnect(name);
+    for (const fault of snapshot?.faults ?? []) this.#startFault(fault);
     if (options.hasBackups)
       for (const [names, behavior] of backupPods)
         world.overridePodBehavior(({ metadata }) => names.test(metadata.name), behavior);
@@ -241,15 +242,19 @@ export class WorkflowRun implements ScenarioCluster {
     });
   }
 
-  loseNode(name: string): void {
-    if (this.#lostNodes.has(name)) return;
-    this.#note(`the node ${name} becomes unreachable`);
-    this.#disconnect(name);
+  injectFault(fault: string): void {
+    if (this.#faults.has(fault)) return;
+    this.#note(`the fault ${fault} starts`);
+    this.#startFault(fault);
     this.#schedule(10 * minuteMs, (run) => {
-      run.#note(`the node ${name} returns`);
-      run.world.faults.clear(`node-lost:${name}`);
-      run.#lostNodes.delete(name);
+      run.#note(`the fault ${fault} ends`);
+      run.world.faults.clear(fault);
+      run.#faults.delete(fault);
     });
+  }
+
+  loseNode(name: string): void {
+    this.injectFault(`node-lost:${name}`);
   }
 
   later(action: ScenarioAction, ms = 10 * minuteMs): void {
@@ -319,7 +324,7 @@ export class WorkflowRun implements ScenarioCluster {
       changes: [...this.#monitor.changes],
       jobRuns: [...this.#monitor.jobRuns],
       podFaults: [...this.#podFaults.keys()],
-      lostNodes: [...this.#lostNodes],
+      faults: [...this.#faults],
       scheduled: [...this.#scheduled],
       actions: [...this.#actions],
     };
@@ -464,9 +469,9 @@ export class WorkflowRun implements ScenarioCluster {
     this.#actions.push({ text, position: this.#monitor.changes.length });
   }
 
-  #disconnect(name: string): void {
-    this.#lostNodes.add(name);
-    this.world.faults.inject(`node-lost:${name}`);
+  #startFault(fault: string): void {
+    this.#faults.add(fault);
+    this.world.faults.inject(fault);
   }
 
   #schedule(ms: number, action: ScheduledAction['action']): void {

@@ -14,14 +14,6 @@ export const viewerAccount = 'web-viewer';
 const tokenLifetimeMs = 600_000;
 const ownTokenHint = 'To send the token of your kubeconfig to the operator instead, use --own-token.';
 
-const RoleBinding: ResourceType = {
-  group: 'rbac.authorization.k8s.io',
-  version: 'v1',
-  kind: 'RoleBinding',
-  plural: 'rolebindings',
-  namespaced: true,
-};
-
 /**
  * Selects the identity for the web UI, and returns its description and a function that returns a current token. The
  * default is a ServiceAccount, because a compromised operator could act with all permissions of the user's own token.
@@ -61,7 +53,7 @@ async function ensureViewerAccount(context: CommandContext, isConfirmed: boolean
       ignoreApiError(client.get(type, metadata), 'NotFound').then((live) => !live),
       'Forbidden',
     );
-  if (!(await isMissing(Builtin.ServiceAccount)) && !(await isMissing(RoleBinding))) return;
+  if (!(await isMissing(Builtin.ServiceAccount)) && !(await isMissing(Builtin.RoleBinding))) return;
   // Fails if the namespace has nothing to view.
   await loadResources(context, 'text');
   cli.print(
@@ -73,8 +65,8 @@ async function ensureViewerAccount(context: CommandContext, isConfirmed: boolean
       client.create(type, { apiVersion: apiVersionOf(type), kind: type.kind, metadata, ...fields }),
       'AlreadyExists',
     );
-  await create(RoleBinding, {
-    roleRef: { apiGroup: RoleBinding.group, kind: 'ClusterRole', name: 'view' },
+  await create(Builtin.RoleBinding, {
+    roleRef: { apiGroup: Builtin.RoleBinding.group, kind: 'ClusterRole', name: 'view' },
     subjects: [{ kind: 'ServiceAccount', ...metadata }],
   });
   await create(Builtin.ServiceAccount, { automountServiceAccountToken: false });

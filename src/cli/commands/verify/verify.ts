@@ -1,10 +1,11 @@
 import { Argument } from 'commander';
 import type { StoredResource } from '../../../machines/engine/status/stored-status.ts';
-import type { KubeClient } from '../../../kube/client.ts';
 import { asset } from '../../../machines/engine/asset.ts';
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import { sanitizeForTerminal } from '../../../kube/sanitize.ts';
 import { sleep } from '../../../kube/clock.ts';
+import type { KindDefinition } from '../../../machines/engine/kind.ts';
+import { withServiceChecks } from '../../../machines/openstack/monitor/program.ts';
 import type { ObjectStoreSpec } from '../../../machines/openstack/service/object-store-spec.ts';
 import { keystoneAdminPasswordRef, type KeystoneSpec } from '../../../machines/openstack/service/identity.ts';
 import { isOpenStackService } from '../../../machines/openstack/service/service-descriptor.ts';
@@ -56,6 +57,13 @@ const dashboardService = 'horizon';
 
 const smokeTestScript = asset(import.meta.url, 'scripts/smoke_test.py');
 
+/** Returns the smoke test, together with the checks that it shares with the monitor. */
+export const buildSmokeTest = (kinds: readonly KindDefinition[]): string =>
+  withServiceChecks(
+    kinds.filter(isOpenStackService).map(({ service }) => service),
+    smokeTestScript,
+  );
+
 /** The result of one smoke test step. The script prints each result as one line of JSON. */
 interface StepResult {
   readonly step: string;
@@ -92,7 +100,7 @@ async function verify(context: CommandContext, { output: format, timeout: timeou
     .filter((other) => isJobRunning(other) || (other.status?.terminating ?? 0) > 0)
     .map(({ metadata }) => Date.parse(metadata.creationTimestamp ?? ''));
   const job = await buildVerifyJob(
-    client,
+    context,
     keystone,
     all,
     timeoutMs,
@@ -184,7 +192,7 @@ function parseStepResults(log: readonly string[]): StepResult[] {
 }
 
 function buildVerifyJob(
-  client: KubeClient,
+  { cli, client }: CommandContext,
   keystone: ResourceEntry,
   all: readonly ResourceEntry[],
   timeoutMs: number,
@@ -202,7 +210,7 @@ function buildVerifyJob(
   };
   return buildAdminJob(client, keystone, {
     name: 'verify',
-    script: smokeTestScript,
+    script: buildSmokeTest(cli.kinds),
     env: { VERIFY_INPUT: JSON.stringify(scriptInput) },
     timeoutMs,
     gracePeriodSeconds: 150,

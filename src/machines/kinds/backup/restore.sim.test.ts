@@ -125,6 +125,21 @@ it('the services report no fault of their own while they start after a restore',
   expect([...degraded]).toEqual([]);
 });
 
+it('a restore pauses the monitor and is planned downtime, and the restart of Memcached is no outage', async () => {
+  const cloud = await startCloud();
+  const { controlPlane, cr, get, job, until } = cloud;
+  await backUp(cloud);
+  await cloud.restore('r', { backupRef: 'b' });
+  await until(() => job('r-import') !== undefined && get(Builtin.Deployment, 'c-monitor') === undefined);
+  await until(() => conditionOf(controlPlane(), 'ChecksPassing')?.reason === 'RestoreInProgress');
+  await until(() => isReady(cr(kind, 'r')) && conditionOf(controlPlane(), 'ChecksPassing')?.status === 'True');
+  expect(listRuns(controlPlane()!).find(({ type }) => type === 'Restore')?.disruptions).toContainEqual(
+    expect.objectContaining({ available: false, planned: true }),
+  );
+  expect(cr('Memcached', 'c-memcached')?.status?.outages).toBeUndefined();
+  expect(listRuns(cr('Memcached', 'c-memcached')!).map(({ type }) => type)).not.toContain('Outage');
+});
+
 it('a broker upgrade that is requested during the import waits for it', async () => {
   const cloud = await startCloud();
   const { clock, cr, job, patch, until } = cloud;

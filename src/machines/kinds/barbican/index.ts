@@ -41,6 +41,7 @@ export const barbican = defineOpenStackService({
       simple_crypto_plugin: { kek: kekOption(scope) },
     }),
   },
+  checks: { script: asset(import.meta.url, '../scripts/barbican_checks.py') },
   restrictedOptions: [
     {
       credential: 'kek login nss_password',

@@ -153,6 +153,10 @@ export const cinder = defineOpenStackService({
     'DEFAULT/backup_ceph_*': ['backup'],
   },
   files: ceph.files,
+  checks: {
+    script: asset(import.meta.url, '../scripts/cinder_checks.py'),
+    adminPaths: ['/v3/os-services', '/v3/scheduler-stats/get_pools', '/v3/volumes'],
+  },
   restrictedOptions: [cinderRestrictedOptions, castellanRestrictedOptions],
   stepDescriptions: { Deployed: 'The Cinder API is ready, and the other Cinder services send heartbeats.' },
   steps: ({ Deployed, Bootstrapped, ...earlierSteps }, { container }) => {

@@ -9,7 +9,7 @@ import { unkeyedHash } from '../../engine/digest.ts';
 import { lifecycleOf } from '../../engine/machine/machine-input.ts';
 import type { Action, ManagedResource, Observation } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
-import { isSettled } from '../../engine/status/dependencies.ts';
+import { dependencyUnavailable, isSettled } from '../../engine/status/dependencies.ts';
 import { readStoredStatus, type StoredResource } from '../../engine/status/stored-status.ts';
 import { isOpenStackService } from '../../openstack/service/service-descriptor.ts';
 import { isCheckSkipped } from '../../resources/workloads/change-checks.ts';
@@ -97,7 +97,7 @@ export function observeProgress<Spec>(
   live: KubeObject,
   observation: Observation,
 ): ComponentProgress {
-  const { action, available } = observation;
+  const { action } = observation;
   const applied = live.metadata.annotations?.[scope.operator.annotations.applied];
   const isReady = isSettled(live);
   const readyDigest =
@@ -106,7 +106,7 @@ export function observeProgress<Spec>(
   const isPending = isUpdate(action);
   const previous = changeEntry(component.id).read(scope.checkpoint);
   // Pausing a component that the change has taken down must not release that change to the others.
-  const isSkipped = lifecycleOf(scope.operator, live) === 'paused' && available === true;
+  const isSkipped = lifecycleOf(scope.operator, live) === 'paused' && isAvailable(live);
   if (!isPending && wasReady)
     return { readyDigest, change: previous && { ...previous, firstGeneration: 0 }, isSkipped: isSkipped || isReady };
 
@@ -153,9 +153,12 @@ function isWaitingAfterStatusLoss({ statusCheckpoint }: RenderContext<unknown>, 
   );
 }
 
+const isAvailable = (object: KubeObject): boolean =>
+  dependencyUnavailable({ kind: object.kind, name: object.metadata.name, object }) === undefined;
+
 /** Returns false for a component that serves requests and only reports the fault of a dependency. */
-function isComponentFailing(live: KubeObject, { isFault, available }: Observation): boolean {
-  return isFault === true && (available === false || readStoredStatus(live)?.cause?.needs !== 'Dependency');
+function isComponentFailing(live: KubeObject, { isFault }: Observation): boolean {
+  return isFault === true && (!isAvailable(live) || readStoredStatus(live)?.cause?.needs !== 'Dependency');
 }
 
 /** Queues an update, unless it changes only `unorderedFields`. Those fields of a queued update are applied first. */

@@ -1,6 +1,7 @@
 /** The `Change` workflow, which checks an edit of the control plane and applies it one component at a time (ADR 99). */
 
-import { addEntries } from '../../engine/checkpoint-entry.ts';
+import * as z from 'zod';
+import { addEntries, defineEntry } from '../../engine/checkpoint-entry.ts';
 import type { Hold, ManagedResource, Observation } from '../../engine/managed-resource.ts';
 import { cachedPerContext, type RenderContext } from '../../engine/render-context.ts';
 import { defineWorkflow, type Workflow, type WorkflowGuard, type WorkflowState } from '../../engine/workflow.ts';
@@ -8,6 +9,8 @@ import { waitingForBackupState } from '../../openstack/upgrade/upgrade-workflow.
 import { observeProgress, saveProgress, type ComponentProgress } from './change-progress.ts';
 import { componentResource, hasBeenDeployed, type ControlPlaneComponent } from './component-resource.ts';
 import type { HaRollout } from './ha-rollout.ts';
+import { getFindings, nameOfCheck } from './monitor-findings.ts';
+import { hasFailedCheck } from './monitor-status.ts';
 import type { ControlPlaneSpec } from './spec.ts';
 import type { ControlPlaneUpgrade } from './upgrade.ts';
 
@@ -28,6 +31,32 @@ interface ControlPlaneChange {
 
 const updatingState = (kind: string): string => `Updating${kind}`;
 const updatedGuard = (kind: string): string => `${kind} updated and Ready`;
+
+/** The checks of the monitor that have passed with the current spec. The entry exists while an update is queued. */
+const passedChecksEntry = defineEntry(
+  'passed-checks',
+  'resource',
+  z.object({ generation: z.number(), names: z.array(z.string()) }),
+);
+
+/**
+ * A newer spec starts a new list, so a check that is already failing cannot pause its own repair. After the loss of the
+ * status, every check counts as passed, so that a paused edit stays paused.
+ */
+function listPassedChecks(scope: Scope) {
+  const { generation = 0 } = scope.cr.metadata;
+  const stored = passedChecksEntry.read(scope.checkpoint);
+  const isStatusLost = stored === undefined && scope.statusCheckpoint === undefined;
+  const passing = getFindings(scope)?.checks.filter(({ status }) => status === 'Passed' || isStatusLost) ?? [];
+  const earlier = stored?.generation === generation ? stored.names : [];
+  return { generation, names: [...new Set([...earlier, ...passing.map(nameOfCheck)])] };
+}
+
+/** Returns the name of a check that has passed with the current spec, and now keeps failing. */
+function findRegression(scope: Scope): string | undefined {
+  const failed = getFindings(scope)?.checks.filter(({ status }) => status === 'Failed') ?? [];
+  return failed.map(nameOfCheck).find((name) => listPassedChecks(scope).names.includes(name));
+}
 
 /** Returns true if the edit with this generation of the control plane must stop at the component. */
 function hasWork({ change, isQueued, isSkipped }: Member, edit: number): boolean {
@@ -61,6 +90,7 @@ function selectEdit(members: readonly Member[]): number | undefined {
  *
  * - Idle → Checking → WaitingForBackup → UpdatingMariaDB → … → UpdatingHorizon
  * - Idle → Checking → Held
+ * - Idle → Checking → PausedByMonitor
  *
  * Each component checks its own part of the edit, and stores it as its accepted revision. An update that may repair a
  * component is applied in any state, but keeps the current versions until the required backup exists.
@@ -76,10 +106,17 @@ export function defineChange(
   });
   const listMembers = (scope: Scope) => entries.map(({ observe }) => observe(scope));
   const getEdit = cachedPerContext((scope: Scope) => selectEdit(listMembers(scope)));
+  const hasQueuedUpdate = cachedPerContext((scope: Scope) => listMembers(scope).some((each) => each.isQueued));
+  const savePassedChecks = cachedPerContext((scope: Scope) =>
+    passedChecksEntry.write(hasQueuedUpdate(scope) ? listPassedChecks(scope) : undefined),
+  );
 
   const guards: Record<string, WorkflowGuard<ControlPlaneSpec>> = {
     'spec changed': (scope) => (getEdit(scope) ?? findCheckResult(scope) ?? findBackupWait(scope)) !== undefined,
     'a check failed': (scope) => findCheckResult(scope) === 'failed',
+    'monitor reports a new failure': (scope) =>
+      findRegression(scope) !== undefined &&
+      listMembers(scope).find((member) => hasWork(member, getEdit(scope) ?? Infinity))?.isQueued === true,
     'checks passed': (scope) => findCheckResult(scope) === undefined,
     'backup exists or not required': (scope) => findBackupWait(scope) === undefined,
   };
@@ -103,6 +140,8 @@ export function defineChange(
     const waiting = { health: 'progressing', reason: 'Waiting' } as const;
     const keeps = `${member.target.kind}/${member.target.name} keeps its previous spec until`;
     if (findCheckResult(scope) !== undefined) return { ...waiting, message: `${keeps} the edit has passed its checks` };
+    const regression = findRegression(scope);
+    if (regression !== undefined) return { ...waiting, message: `${keeps} the check ${regression} passes again` };
     const awaited = listMembers(scope).find((each) => hasWork(each, getOpenEdit(member) ?? Infinity))?.target;
     const message = `${keeps} ${awaited?.kind}/${awaited?.name} has applied the change and is Ready`;
     return { ...waiting, message, ...(awaited && { involvedObject: awaited }), ...findBackupWait(scope) };
@@ -123,6 +162,7 @@ export function defineChange(
         description: 'The operator checks the settings that apply to several components, such as high availability.',
         transitions: [
           { guard: 'a check failed', target: 'Held' },
+          { guard: 'monitor reports a new failure', target: 'PausedByMonitor' },
           { guard: 'checks passed', target: waitingForBackupState },
         ],
       },
@@ -136,6 +176,14 @@ export function defineChange(
         category: 'fault',
         waitsUntil: 'edit corrected',
       },
+      PausedByMonitor: {
+        description:
+          'A check of the monitor has started to fail during the edit. The remaining components keep their specs.',
+        waitsUntil: 'check passes',
+        progress: (scope) => ({
+          message: `The edit is paused until the check ${findRegression(scope)} passes again. To continue anyway, edit the spec, or set the annotation ${scope.operator.annotations.skipChecks}=order`,
+        }),
+      },
     },
   });
 
@@ -144,13 +192,15 @@ export function defineChange(
     observe: (scope: Scope): Observation => {
       const { observation, readyDigest, change, isQueued, unorderedUpdate } = observe(scope);
       // A component that fails after it was Ready still stops the edit, so keep its record while others wait.
-      const isKept = change?.firstGeneration !== 0 || listMembers(scope).some((each) => each.isQueued);
+      const isKept = change?.firstGeneration !== 0 || hasQueuedUpdate(scope);
       const { entries: saved, digests } = saveProgress(id, { readyDigest, ...(isKept && { change, isQueued }) });
       const isEarly = unorderedUpdate !== undefined && scope.workflowState(workflow) !== updatingState(kind);
       return {
         ...observation,
         ...(isEarly && { action: unorderedUpdate }),
-        checkpointPatch: { ...addEntries(observation.checkpointPatch, saved), digests },
+        // A component that has only lost its redundancy must not hide the failed check as the cause.
+        ...(observation.isTolerated === true && hasFailedCheck(scope, components) && { nonBlocking: true }),
+        checkpointPatch: { ...addEntries(observation.checkpointPatch, { ...saved, ...savePassedChecks(scope) }), digests },
       };
     },
   }));

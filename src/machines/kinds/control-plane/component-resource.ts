@@ -28,6 +28,8 @@ export interface ControlPlaneComponent<Spec> {
    * being added.
    */
   readonly isOptionalService: boolean;
+  /** True if the control plane serves requests while this component is down. */
+  readonly isAuxiliary?: boolean;
   /** Returns true if the control plane's spec needs the component. A disabled component is deleted. */
   readonly isEnabled: (spec: Spec) => boolean;
   /** Returns the desired spec, or undefined if the component is disabled. */
@@ -96,7 +98,8 @@ export function componentResource<Spec>(component: ControlPlaneComponent<Spec>):
           checkpointPatch: { completed: { [component.id]: undefined }, entries: entry.write(undefined) },
         };
       const entries = component.entries?.(scope);
-      const observation = withEntries(entries ? withWriteAheadEntries(observed, entries) : observed, {
+      const assessed = withAvailability(scope, component, observed);
+      const observation = withEntries(entries ? withWriteAheadEntries(assessed, entries) : assessed, {
         ...entries,
         ...entry.write(currentComponentRelease(scope, component)),
       });
@@ -108,6 +111,16 @@ export function componentResource<Spec>(component: ControlPlaneComponent<Spec>):
       return { ...observation, ...requeue, health: 'progressing', isTolerated: false, reason, message, involvedObject };
     },
   };
+}
+
+/** A component that does not exist is unavailable, unless it is an optional service that has never been Ready. */
+function withAvailability<Spec>(
+  scope: RenderContext<Spec>,
+  { id, isAuxiliary, isOptionalService }: ControlPlaneComponent<Spec>,
+  { available = false, ...observation }: Observation,
+): Observation {
+  const isBeingAdded = isOptionalService && !available && scope.checkpoint.completed[id] !== 'Ready';
+  return isAuxiliary === true || isBeingAdded ? observation : { ...observation, available };
 }
 
 const releaseEntry = defineEntryPerResource('release', 'resource', z.string());

@@ -150,6 +150,7 @@ export function defineComponents(
       id,
       kind,
       isOptionalService,
+      isAuxiliary: kind === memcached,
       ...(isOpenStackService(kind) && { entries: recordTlsChanges }),
       findHold: (scope) =>
         upgrade.findHold(scope, kind.type.kind) ?? migration.findHold(scope, id) ?? caRollover.findHold(scope, id),

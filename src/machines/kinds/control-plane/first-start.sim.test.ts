@@ -4,7 +4,15 @@ import { createCephKeySecrets, testCeph } from '../../../../test/support/ceph.ts
 import { installStubCrd } from '../../../../test/support/install-crd.ts';
 import { startControlPlaneFixture } from '../../../../test/support/optional-service.ts';
 import { conditionOf, isReady, namespace } from '../../../../test/support/test-cluster.ts';
-import { BackendTLSPolicy, Builtin, HTTPRoute, ofType, refOf, type ResourceType } from '../../../kube/object.ts';
+import {
+  BackendTLSPolicy,
+  Builtin,
+  HTTPRoute,
+  ofType,
+  refOf,
+  type KubeObject,
+  type ResourceType,
+} from '../../../kube/object.ts';
 import { getTlsSpec } from './service-tls.ts';
 
 const gateway = { name: 'public', namespace: 'gateways' };
@@ -68,6 +76,14 @@ it('starts every workload of a new cloud behind a Gateway with its final Pod tem
       .filter(({ generation }) => generation !== 1)
       .map(({ name }) => name),
   ).toEqual([]);
+});
+
+it('is not Available before its last required API is', async () => {
+  const { cluster, component, controlPlane } = await startControlPlaneFixture();
+  await cluster.apply('OpenStackControlPlane', 'cloud', { ovnNetwork: {}, nova: { virtType: 'fake' } });
+  const isAvailable = (cr: KubeObject | undefined) => conditionOf(cr, 'Available')?.status === 'True';
+  expect(await cluster.clock.advanceUntil(() => isAvailable(controlPlane()))).toBe(true);
+  expect(['Keystone', 'Glance', 'Neutron', 'Nova'].filter((kind) => !isAvailable(component(kind)))).toEqual([]);
 });
 
 it('starts the workloads of a service that is added later with their final Pod template', async () => {

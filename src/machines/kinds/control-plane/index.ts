@@ -7,7 +7,8 @@ import { lazy } from '../../../kube/memoize.ts';
 import type { KubeObject } from '../../../kube/object.ts';
 import { defineKind, type ConditionInput, type KindDefinition, type ReconcileStep } from '../../engine/kind.ts';
 import type { ManagedResource } from '../../engine/managed-resource.ts';
-import type { RenderContext } from '../../engine/render-context.ts';
+import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
+import { checksStatusSchema } from '../../engine/status/checks.ts';
 import { diagnoseComponents } from '../../engine/status/diagnosis.ts';
 import { isPrivilegeMissing } from '../../engine/status/nodes.ts';
 import { readStoredStatus } from '../../engine/status/stored-status.ts';
@@ -15,7 +16,7 @@ import { findRestoreOfData } from '../../openstack/database/restore-state.ts';
 import { auditConditionType } from '../../openstack/service/audit.ts';
 import { extraConfigConditionType } from '../../openstack/service/config-check.ts';
 import { housekeepingConditionType } from '../../openstack/service/housekeeping.ts';
-import { identityCatalogType } from '../../openstack/service/identity.ts';
+import { identityCatalogType, keystoneAdminPasswordRef, type KeystoneSpec } from '../../openstack/service/identity.ts';
 import { isOpenStackService, type OpenStackServiceKind } from '../../openstack/service/service-descriptor.ts';
 import { immutableRegionRule, keystone } from '../keystone/index.ts';
 import { mariadb } from '../mariadb/index.ts';
@@ -35,9 +36,11 @@ import {
   upgradeFor,
 } from './components.ts';
 import { infrastructureCurrentCondition } from './infrastructure-versions.ts';
+import { buildChecksStatus, withFindings } from './monitor-status.ts';
+import { monitorResources } from './monitor.ts';
 import { listPublicApis, optionalApiHostnameRule } from './public-endpoints-spec.ts';
 import { publicEndpointResources } from './public-endpoints.ts';
-import { controlPlaneSpecSchema, joinWithAnd, type ControlPlaneSpec } from './spec.ts';
+import { controlPlaneSpecSchema, joinWithAnd, sectionOf, type ControlPlaneSpec } from './spec.ts';
 import { controlPlaneCASecret } from './service-tls.ts';
 import { cephValidationRules, controlPlaneValidationRules, remainHighlyAvailableRule } from './validation-rules.ts';
 import { openStackOperator } from '../../openstack/operator.ts';
@@ -81,6 +84,9 @@ const statusSchema = z.object({
     .max(16)
     .optional()
     .describe('Number of ready compute nodes and total number of compute nodes, such as 2/3.'),
+  checks: checksStatusSchema
+    .optional()
+    .describe('Results of the checks of the monitor. Omitted if it has no current result.'),
   services: z
     .array(componentStatusSchema)
     .max(16)
@@ -162,7 +168,7 @@ export function defineControlPlane(services: readonly OpenStackServiceKind[]): K
       minimalSpec: { ovnNetwork: {} } as {},
       maxNameLength: 20,
       status: statusSchema,
-      aggregatedStatusFields: ['publicEndpoint', 'release', 'rollback', 'progress', 'computes', 'services'],
+      aggregatedStatusFields: ['publicEndpoint', 'release', 'rollback', 'progress', 'computes', 'checks', 'services'],
       columns: [
         { name: 'Release', jsonPath: '.status.release' },
         { name: 'Services', jsonPath: '.status.progress' },
@@ -178,6 +184,13 @@ export function defineControlPlane(services: readonly OpenStackServiceKind[]): K
     },
     {
       version: 1,
+      // The Job that creates the accounts of the monitor logs in as `admin`.
+      readsSecrets: (name, spec) => [
+        keystoneAdminPasswordRef(
+          managedResourceName({ name }, 'keystone'),
+          (sectionOf(spec, 'keystone') ?? {}) as KeystoneSpec,
+        ).secret,
+      ],
       workflows: [
         upgrade.workflow,
         haRollout.workflow,
@@ -197,7 +210,7 @@ export function defineControlPlane(services: readonly OpenStackServiceKind[]): K
           ...phaseStep(
             'core services deployed',
             `${joinWithAnd(requiredCoreKinds)} have each become Ready at least once.`,
-            inPhase('CoreServices'),
+            [...inPhase('CoreServices'), ...withFindings(monitorResources(services), components)],
           ),
           startsEarly: isWaitingForRestore,
         },
@@ -241,6 +254,7 @@ export function defineControlPlane(services: readonly OpenStackServiceKind[]): K
           scope,
           components.filter((component) => component.isEnabled(scope.cr.spec)),
         ),
+        ...buildChecksStatus(scope),
         ...upgrade.status(scope),
         availability: haRollout.acceptedAvailability(scope),
       }),

@@ -3,6 +3,7 @@ import type { KindDefinition } from '../../engine/kind.ts';
 import { clusterEnabledFields } from '../../openstack/service/availability.ts';
 import { cephClusterField } from '../../openstack/ceph/spec.ts';
 import { imagePinsField } from '../../openstack/pods/image-tags.ts';
+import { monitorField } from '../../openstack/monitor/spec.ts';
 import { housekeepingField, type HousekeepingSpec } from '../../openstack/service/housekeeping.ts';
 import type { MessagingSpec } from '../../openstack/service/messaging.ts';
 import { defaultRelease, type ImageSpec } from '../../openstack/upgrade/releases.ts';
@@ -106,6 +107,7 @@ const cloudFields = (services: readonly OpenStackServiceKind[]) => ({
     .optional()
     .describe('Settings that expose the OpenStack APIs outside the cluster.'),
   httpProxy: httpProxyField,
+  monitor: monitorField,
   notifications: cloudNotificationsField,
   nodeGroups: controlPlaneNodeGroupsField,
   ...cloudPodSettingsFields,

@@ -35,6 +35,10 @@ export const controlPlaneValidationRules: readonly CelValidationRule[] = [
       'availability must be HA to set Galera options in mariadb.extraConfig, such as gcache.size or wsrep_slave_threads',
   },
   {
+    rule: '!has(self.monitor) || !has(self.monitor.instance) || has(self.housekeeping) || has(self.nova.housekeeping)',
+    message: 'housekeeping must be set to use monitor.instance, because Nova keeps the rows of each deleted instance',
+  },
+  {
     rule: '!has(self.mariadb.external) || !self.mariadb.galeraEnabled',
     message: 'mariadb.galeraEnabled must be false if mariadb.external is set',
   },

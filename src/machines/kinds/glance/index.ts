@@ -68,10 +68,11 @@ export const glance = defineOpenStackService({
     hasLongTransfers: true,
     preload: (spec) =>
       [
+        patchScript(['access-rules']),
         spec.httpProxy && patchScript(['glance-http-proxy']),
         (spec.rbd ?? spec.s3) && patchScript(['glance-foreign-images']),
         importPreload(spec),
-      ].join('') || undefined,
+      ].join(''),
     mountedFiles: (scope) => ({ ...storeMountedFiles(scope), ...s3Policy.mountedFiles(scope.cr.spec) }),
     container: (scope, defaults) => {
       const env = { ...defaults.env, ...s3ApiEnv(scope), ...importEnv(scope, port) };
@@ -107,6 +108,7 @@ export const glance = defineOpenStackService({
       cache: cacheConfigSection(scope),
     }),
   },
+  checks: { script: asset(import.meta.url, '../scripts/glance_checks.py') },
   restrictedOptions: [glanceRestrictedOptions, castellanRestrictedOptions],
   steps: ({ SecretsReady, ...steps }) => ({
     SecretsReady: {

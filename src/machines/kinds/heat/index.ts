@@ -140,6 +140,7 @@ export const heat = defineOpenStackService({
   config: { [configPath]: heatSections },
   optionReaders: { [middlewareSections]: ['api'] },
   files: () => ({ [pasteFile]: pasteConfig }),
+  checks: { script: asset(import.meta.url, '../scripts/heat_checks.py') },
   restrictedOptions: [
     {
       credential: 'auth_encryption_key stack_domain_admin_password',

@@ -25,6 +25,7 @@ import { withKeystoneClient } from '../../openstack/service/keystone-client-scri
 import { cacheConfigSection } from '../../openstack/config/oslo-config.ts';
 import { kollaVenvBinary, withRelaxedPythonGc } from '../../openstack/service/service-container.ts';
 import { patternStringField, secretNameField } from '../../resources/field-validation.ts';
+import { getRepairInput } from '../../openstack/service/catalog.ts';
 import { jobResource } from '../../resources/jobs/job.ts';
 import type { ContainerMount, ContainerOptions } from '../../resources/pods/pod-spec.ts';
 import { generatedSecret, passwordGenerator, secretDigest, userSecret } from '../../resources/data/secret.ts';
@@ -112,6 +113,7 @@ const checks = identityChecks<Spec>([ldapCheck, oidcCheck, objectStoreCheck]);
 
 const bootstrapScript = withKeystoneClient(asset(import.meta.url, 'scripts/bootstrap.py'));
 const loadPolicyScript = asset(import.meta.url, 'scripts/load_policy.py');
+const accessRulesScript = patchScript(['access-rules']);
 const escapeAlembicUrlScript = patchScript(['alembic-database-url']);
 
 /**
@@ -154,7 +156,7 @@ export const keystone = defineOpenStackService({
     // Keystone is not thread-safe, and must never run with more than one thread per process.
     isSingleThreaded: true,
     workers: { minimum: 4, memoryMiB: 96 },
-    preload: (spec) => loadPolicyScript + accountSecurityPreload(spec) + ldapPreload(spec),
+    preload: (spec) => loadPolicyScript + accessRulesScript + accountSecurityPreload(spec) + ldapPreload(spec),
     mountedFiles: ({ cr }) => ({
       ...keyRotationMountedFiles,
       ...ldapMountedFiles(cr.spec),
@@ -236,6 +238,10 @@ export const keystone = defineOpenStackService({
     ...objectStorePolicy.files(scope.cr.spec),
     ...checks.files(scope),
   }),
+  checks: {
+    script: asset(import.meta.url, '../scripts/keystone_checks.py'),
+    adminPaths: ['/v3/services', '/v3/endpoints', '/v3/users', '/v3/projects', '/v3/role_assignments'],
+  },
   restrictedOptions: [keystoneRestrictedOptions],
   stepDescriptions: {
     SecretsReady: 'The Secrets that contain the passwords, the Fernet keys and the configuration exist.',
@@ -266,6 +272,7 @@ export const keystone = defineOpenStackService({
               password: secretDigest(scope, admin) ?? '',
               region: scope.cr.spec.region,
               url: url(scope),
+              ...getRepairInput(scope),
               ...(scope.cr.spec.publicEndpoint === undefined ? {} : { public: scope.cr.spec.publicEndpoint }),
             };
           },

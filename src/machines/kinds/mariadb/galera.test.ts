@@ -198,7 +198,10 @@ describe('A Galera cluster', () => {
       await start(cluster);
       loseNodeOf('m-0');
       await cloud.clock.advance(2_000);
-      expect(cr()?.['status']).toMatchObject({ cause: { reason: 'Degraded', kind: 'Pod', name: 'm-0' } });
+      // The cause is a proxy if one ran on the same node.
+      expect(cr()?.['status']).toMatchObject({
+        cause: { reason: 'Degraded', kind: 'Pod', name: expect.stringMatching(/^m-(0$|proxy-)/) as string },
+      });
       expect(cloud.get(Builtin.Pod, 'm-0')?.['status']).toMatchObject({ containerStatuses: [{ ready: true }] });
       podEvents.length = 0;
       await applySpec({ ...cluster, ...change });

@@ -180,6 +180,7 @@ export const neutron = defineOpenStackService({
   files: (scope) => ovnClientCertificateFiles(getOvnConnectionInfo(scope)),
   nodeFiles: metadataAgentConfigFiles,
   mountedFiles: (scope) => ovnClientCertificatePaths(getOvnConnectionInfo(scope)),
+  checks: { script: asset(import.meta.url, '../scripts/neutron_checks.py'), adminPaths: ['/v2.0/agents'] },
   restrictedOptions: [neutronRestrictedOptions],
   stepDescriptions: {
     SecretsReady: 'The Secrets that contain the passwords, the metadata proxy secret and the configuration exist.',

@@ -1,5 +1,6 @@
 /** Nova, the Compute service: its control plane, cells, compute nodes, consoles and upgrades. */
 
+import { asset } from '../../engine/asset.ts';
 import { tlsPort } from '../../engine/ingress-rules.ts';
 import { jobOutputPatterns } from '../../openstack/job-outputs.ts';
 import { type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
@@ -249,6 +250,10 @@ export const nova = defineServiceKind({
   components: [...novaControlComponents, 'compute'],
   scalableComponents: novaControlComponents.filter((id) => id !== 'api'),
   configBlocker: (scope) => (usesFakeDriver(scope) ? southboundAddressBlocker(scope) : undefined),
+  checks: {
+    script: asset(import.meta.url, '../scripts/nova_checks.py'),
+    adminPaths: ['/v2.1/os-services', '/v2.1/servers'],
+  },
   restrictedOptions: [novaRestrictedOptions, castellanRestrictedOptions],
   migration: {
     rollback: 'until-first-pod',

@@ -25,6 +25,7 @@ import {
   rabbitmqCredentialsSecretName,
   amqpsPort,
   rabbitmqManagementTlsPort,
+  rabbitmqMetricsPort,
 } from '../../openstack/service/messaging.ts';
 import { ingressNetworkPolicy, networkPolicyField } from '../../resources/network/network-policy.ts';
 import { infrequentReadiness } from '../../resources/pods/pod-spec.ts';
@@ -61,7 +62,7 @@ const spec = z.strictObject({
 
 type Spec = z.output<typeof spec>;
 
-const ports = { amqps: amqpsPort, management: rabbitmqManagementTlsPort, prometheus: 15692 };
+const ports = { amqps: amqpsPort, management: rabbitmqManagementTlsPort, prometheus: rabbitmqMetricsPort };
 
 const tlsDirectory = '/etc/rabbitmq-tls';
 
@@ -109,7 +110,12 @@ export const rabbitmq = defineKind(
     version: 1,
     scaleTarget: 'server',
     checkpointSecret: 'credentials',
-    allowFrom: { dependents: [amqpsPort, rabbitmqManagementTlsPort], nodes: [amqpsPort] },
+    allowFrom: {
+      dependents: [amqpsPort, rabbitmqManagementTlsPort],
+      nodes: [amqpsPort],
+      // The monitor reads the alarms.
+      otherKinds: { OpenStackControlPlane: [ports.prometheus] },
+    },
     workflows: [
       defineBrokerUpgrade(server.workload),
       serverCertificate.caRollover,

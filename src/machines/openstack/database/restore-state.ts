@@ -1,5 +1,7 @@
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import type { PauseCause, PauseContext } from '../../engine/operator-definition.ts';
+import { getControllerRef } from '../../engine/ownership.ts';
+import type { RenderContext } from '../../engine/render-context.ts';
 import type { StoredResource } from '../../engine/status/stored-status.ts';
 
 const kind = 'OpenStackRestore';
@@ -30,6 +32,19 @@ export function findRestoreOfData(scope: PauseContext, mariadb: string): string 
 export function findPausingRestore({ operator }: PauseContext, service: KubeObject): string | undefined {
   const [requester, name] = service.metadata.annotations?.[`${operator.group}/paused`]?.split('/') ?? [];
   return requester === kind ? name : undefined;
+}
+
+/** Returns true if a restore of the resource's control plane has imported its data, and has not finished yet. */
+export function isRestoreFinishing({ cr, lookup }: RenderContext<unknown>): boolean {
+  const owner = getControllerRef(cr)?.name;
+  const resources: readonly StoredResource<{ controlPlaneRef: string }>[] = lookup.namespaceResources();
+  return resources.some(
+    ({ spec, status: { state = '', conditions = [] } = {}, ...restore }) =>
+      restore.kind === kind &&
+      spec?.controlPlaneRef === owner &&
+      !['Succeeded', 'Failed'].includes(state) &&
+      conditions.some(({ type, status }) => type === 'Imported' && status === 'True'),
+  );
 }
 
 /**

@@ -105,6 +105,19 @@ const patches = {
     neededIf: `has_target("${glanceDownloads}:_PinnedHTTPConnection")`,
     source: asset(import.meta.url, 'scripts/download_through_proxy.py'),
   },
+  'access-rules': {
+    kinds: ['Glance', 'Keystone'],
+    releases: ['2025.1', reviewed],
+    reason:
+      'The API skips the access rules of an application credential if the request has the header `X-Service-Token`, even with an invalid token. The read-only credential of the monitor could then write.',
+    targets: [
+      'keystonemiddleware.auth_token:BaseAuthProtocol.validate_allowed_request(self, request, token) uses service_token method path',
+      'keystonemiddleware.auth_token:BaseAuthProtocol.process_request uses _service_token_roles_required service_token_valid',
+    ],
+    onFailure: 'exit',
+    offSwitch: 'The patch only rejects requests that the access rules forbid.',
+    source: asset(import.meta.url, 'scripts/enforce_access_rules.py'),
+  },
   'node-requests': {
     kinds: ['Cinder', 'Neutron'],
     releases: ['2025.1', reviewed],

@@ -8,6 +8,7 @@ import {
 import { backupRunbook } from './backup-runbook.ts';
 import { databaseRunbook } from './database-runbook.ts';
 import { identityRunbook } from './identity-runbook.ts';
+import { monitorRunbook } from './monitor-runbook.ts';
 import { storageRunbook } from './storage-runbook.ts';
 
 const retryJobCommand = 'kubectl openstack retry -n $NS $RESOURCE';
@@ -18,6 +19,7 @@ export const runbook: Runbook = {
   ...backupRunbook,
   ...databaseRunbook,
   ...identityRunbook,
+  ...monitorRunbook,
   NodePodStuckTerminating: {
     requiresUserAction: true,
     description:

@@ -2,36 +2,26 @@ import * as z from 'zod';
 import { Builtin } from '../../../kube/object.ts';
 import { asset } from '../../engine/asset.ts';
 import type { ManagedResource, FileTemplates } from '../../engine/managed-resource.ts';
-import { invalidateForNewData, type CheckpointPatch } from '../../engine/checkpoint.ts';
-import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
+import { invalidateForNewData, type CheckpointPatch, type JobInputs } from '../../engine/checkpoint.ts';
+import { cachedPerContext, managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { hasOwnedSecret, observeSkippedCleanup } from './cleanup.ts';
 import { secretDigest } from '../../resources/data/secret.ts';
 import { jobResource, getLiveJob, type BlockedResult } from '../../resources/jobs/job.ts';
 import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
 import { kollaVenvBinary, configFileMounts } from './service-container.ts';
 import { withKeystoneClient } from './keystone-client-script.ts';
-import { resolvePublicUrl, type ApiEndpointSpec } from './api.ts';
+import type { ApiEndpointSpec } from './api.ts';
+import { listCatalogApis, type Registration } from './registration.ts';
 import { apiCABundleEnv } from '../../tls/api-tls.ts';
 import { dependencyAdminPasswordRef, keystoneDependencyUrl, keystoneUid, getKeystoneRegion } from './identity.ts';
 import { dependencyImage } from '../pods/images.ts';
+import { unkeyedHash } from '../../engine/digest.ts';
+import { Annotation } from '../operator.ts';
 import { defineEntry } from '../../engine/checkpoint-entry.ts';
 
 /** Describes a service's registration in Keystone: its user and its catalog entry. */
-export interface CatalogEntry<Spec> {
-  /** The service type that clients look up in the catalog, such as `image` or `network`. */
-  readonly type: string;
-  /** Name of the service and of its user. */
-  readonly name: string;
-  /**
-   * The roles of the service user on the `service` project. The `service` role is required to validate tokens. The
-   * `admin` role lets the user change every user and password in Keystone.
-   */
-  readonly roles: readonly string[];
+export interface CatalogEntry<Spec> extends Registration {
   readonly url: (scope: RenderContext<Spec>) => string;
-  /** A former service type that older clients look up. It is registered as a second service with the same URLs. */
-  readonly alias?: { readonly type: string; readonly name: string };
-  /** Additional services to register in the catalog. Each URL is the scheme, host and port of `url`, plus `path`. */
-  readonly otherApis?: readonly { readonly type: string; readonly name: string; readonly path: string }[];
   /**
    * A Keystone domain in which the service creates users. `admin` is the name of the domain's administrator, whose
    * password is in the `-domain-password` Secret. The roles in `roles` are created if they do not exist.
@@ -51,20 +41,13 @@ export function catalogJobFiles<Spec extends ApiEndpointSpec>(
   scope: RenderContext<Spec>,
   entry: CatalogEntry<Spec>,
 ): FileTemplates {
-  const { alias, otherApis = [] } = entry;
-  const { origin, pathname } = new URL(entry.url(scope));
+  const [api, ...otherApis] = listCatalogApis(entry, entry.url(scope), scope.cr.spec.publicEndpoint);
   const desiredEntry = {
     auth_url: `${keystoneDependencyUrl(scope)}/v3`,
     region: getKeystoneRegion(scope),
-    type: entry.type,
-    name: entry.name,
+    ...api,
     roles: entry.roles,
-    url: entry.url(scope),
-    public: resolvePublicUrl(scope.cr.spec, entry.url(scope)),
-    other_apis: [...otherApis, ...(alias ? [{ ...alias, path: pathname }] : [])].map(({ type, name, path }) => {
-      const url = origin + path;
-      return { type, name, url, public: resolvePublicUrl(scope.cr.spec, url) };
-    }),
+    other_apis: otherApis,
     domain: entry.domain,
     // Record which custom resource owns the catalog entry. Without an owner, two resources that manage the same entry
     // would overwrite each other's changes forever.
@@ -97,6 +80,7 @@ export function catalogRegistrationJob<Spec extends ApiEndpointSpec>(entry: Cata
         url: entry.url(scope),
         ...(publicEndpoint === undefined ? {} : { public: publicEndpoint }),
         ...(entry.alias && { alias: entry.alias.type }),
+        ...getRepairInput(scope),
         user: entry.name,
         password,
         ...(domainPassword === undefined ? {} : { domainPassword }),
@@ -114,6 +98,17 @@ export function catalogRegistrationJob<Spec extends ApiEndpointSpec>(entry: Cata
     },
   });
 }
+
+/** Returns the input with which the annotation `repair` reruns a Job that creates objects in Keystone. */
+export function getRepairInput(scope: RenderContext<unknown>): JobInputs {
+  const request = getRepairRequest(scope);
+  return request === undefined ? {} : { repair: unkeyedHash(request) };
+}
+
+/** The cache keeps the Job from depending on the other annotations. */
+const getRepairRequest = cachedPerContext(
+  ({ cr }: RenderContext<unknown>) => cr.metadata.annotations?.[Annotation.repair],
+);
 
 /** The ID of the Keystone database in which the service is registered. */
 export const keystoneDataEntry = defineEntry('keystone-data', 'data', z.string());

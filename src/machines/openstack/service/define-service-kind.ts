@@ -61,7 +61,12 @@ import {
 } from './messaging.ts';
 import type { ExtraConfigEntry } from '../config/oslo-config.ts';
 import { policyOverridesField, policyResources, type PolicySpec } from './policy.ts';
-import type { ControlPlaneIntegration, OpenStackServiceKind, ServiceDescriptor } from './service-descriptor.ts';
+import type {
+  ControlPlaneIntegration,
+  OpenStackServiceKind,
+  ServiceChecks,
+  ServiceDescriptor,
+} from './service-descriptor.ts';
 import { blockIfRejected, defineServiceUpgrade, type ServiceUpgradeOptions } from '../upgrade/service-upgrade.ts';
 import { commonServiceDependencies, commonServiceFields, databaseServiceRules } from '../config/spec-fields.ts';
 import { servicePodDefaults } from '../config/timeouts.ts';
@@ -146,6 +151,8 @@ export interface CommonServiceOptions<Spec, Context> extends Pick<
    */
   readonly restrictedOptions: readonly RestrictedOptions[];
   readonly controlPlane?: ControlPlaneIntegration;
+  /** The requests with which the monitor tests the service. Without them, it checks only the catalog entry. */
+  readonly checks?: ServiceChecks;
   /** Set if the service uses RabbitMQ. It adds the spec fields, the dependency and the dedicated RabbitMQ users. */
   readonly messaging?: BrokerAccess;
   /**
@@ -341,6 +348,8 @@ export function defineServiceKind<Fields extends z.ZodRawShape = {}, Status exte
     image: options.image,
     uid: options.uid,
     catalogType: catalog.type,
+    registration: entry,
+    checks: options.checks,
     ...(wsgi === undefined ? {} : { wsgiModule: wsgi.replace(/:.*/, '') }),
     usesMessaging: options.messaging !== undefined,
     usesCeph: 'ceph' in (definition.fields ?? {}),

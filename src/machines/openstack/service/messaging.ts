@@ -121,6 +121,7 @@ export function rabbitmqCredentialsSecretName(rabbitmq: string): string {
 export const amqpsPort = 5671;
 /** The TLS port of the RabbitMQ management API. */
 export const rabbitmqManagementTlsPort = 15671;
+export const rabbitmqMetricsPort = 15_692;
 
 /**
  * Returns the RabbitMQ ports on which the readiness probe expects an open connection. The list is empty for an external

@@ -3,6 +3,7 @@ import type { KindDefinition, TypedKind } from '../../engine/kind.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import type { RestrictedOptions } from '../config/forbidden-options.ts';
 import type { RollbackSupport } from '../upgrade/releases.ts';
+import type { Registration } from './registration.ts';
 
 /** Describes an OpenStack service for the control plane, the CLI and the generated documentation. */
 export interface ServiceDescriptor {
@@ -13,6 +14,9 @@ export interface ServiceDescriptor {
   readonly uid: number;
   /** The service type in the Keystone catalog, such as `image`. Undefined if the catalog does not list the service. */
   readonly catalogType?: string;
+  /** The service's objects in Keystone, which the monitor compares with the live ones. */
+  readonly registration?: Registration;
+  readonly checks?: ServiceChecks | undefined;
   /** The WSGI module of the API. Undefined if the kind builds its own workloads. */
   readonly wsgiModule?: string;
   readonly usesMessaging: boolean;
@@ -30,6 +34,14 @@ export interface ServiceDescriptor {
   readonly rollback: RollbackSupport;
   readonly restrictedOptions: readonly RestrictedOptions[];
   readonly controlPlane: ControlPlaneIntegration;
+}
+
+/** The checks of a service that the monitor and `kubectl openstack verify` run. */
+export interface ServiceChecks {
+  /** The source of the Python module `<service>_checks`. `monitor/scripts/cloud_checks.py` describes its functions. */
+  readonly script: string;
+  /** The only paths that the module may read as an administrator. `*` stands for one segment. */
+  readonly adminPaths?: readonly string[];
 }
 
 /** Describes how a control plane deploys a service. The defaults suit most services. */

@@ -104,17 +104,19 @@ it('allows every connection that a Pod is configured for, and no connection that
         .map(({ to, port }) => edge(from, to, port)),
     ),
   );
-  // List the allowed connections that appear in no Pod's configuration. Three destinations are expected:
+  // List the allowed connections that appear in no Pod's configuration. Four destinations are expected:
   //
   // - Nova's metadata ports, which the configuration of the agents does not name together with the host.
   // - The Memcached server of the other services, for which Keystone has no certificate.
   // - OVN's southbound port, for fake-driver compute hosts.
+  // - RabbitMQ's metrics port, whose address the monitor reads from a ConfigMap.
   const unreferenced = [...edges].filter((item) => !used.has(item)).toSorted();
   expect(unreferenced).toEqual([
     'a node → nova:13775',
     'a node → nova:8775',
     'keystone → memcached:11212',
     'nova → ovnnetwork:6642',
+    'openstackcontrolplane → rabbitmq:15692',
   ]);
   expect(edges.size).toBeGreaterThan(10);
 });

@@ -12,10 +12,10 @@ import { patternStringField } from '../field-validation.ts';
  * Declares the NetworkPolicy that admits only the expected clients to the Pods. NetworkPolicies are additive, so users
  * can admit their own Pods with another policy.
  */
-export function ingressNetworkPolicy<Spec extends NetworkPolicySpec>(): ManagedResource<Spec> {
+export function ingressNetworkPolicy<Spec extends NetworkPolicySpec>(suffix = ''): ManagedResource<Spec> {
   const resource = serverSideAppliedResource<Spec>({
     id: 'network-policy',
-    suffix: '',
+    suffix,
     type: Builtin.NetworkPolicy,
     desired: (scope, self) => ({
       object: {

@@ -260,7 +260,7 @@ function diagnoseContainer(
       quotedMessages: [waiting.message, last?.message],
     };
   }
-  if (terminated !== undefined && terminated.exitCode !== 0) {
+  if (terminated !== undefined && isCrash(terminated)) {
     return {
       reason: terminated.reason ?? 'Error',
       message: `${podRef} ${describeExit(terminated)}`,
@@ -292,9 +292,23 @@ function describeCrashLoop(
   };
 }
 
-/** Returns true if the container is running and its previous run exited with an error. */
+/** Returns true for an exit with an error. containerd reports `Unknown` for a container that stopped with its node. */
+function isCrash(exit: Wire<V1ContainerStateTerminated> | undefined): boolean {
+  return (exit?.exitCode ?? 0) !== 0 && exit?.reason !== 'Unknown';
+}
+
+/** Returns true if the container is running and its previous run has crashed. */
 function isRestartedAfterFailure({ state, lastState }: Wire<V1ContainerStatus>): boolean {
-  return state?.running !== undefined && (lastState?.terminated?.exitCode ?? 0) !== 0;
+  return state?.running !== undefined && isCrash(lastState?.terminated);
+}
+
+/** A container that had been running for this long when its Pod became ready is not in a crash loop. */
+const recoveredAfterMs = 120_000;
+
+/** Returns true if a container has become ready soon after a crash. `readySince` is in milliseconds since the epoch. */
+function isReadySinceCrash(container: Wire<V1ContainerStatus>, readySince: number): boolean {
+  const startedAt = Date.parse(container.state?.running?.startedAt ?? '');
+  return container.ready && isRestartedAfterFailure(container) && !(readySince > startedAt + recoveredAfterMs);
 }
 
 /**
@@ -332,7 +346,7 @@ export function findRecentlyCrashedPod(
     const down = containerStatuses.find(
       (container) => container.state?.waiting?.reason === crashLoopBackOff || isUnreadySinceCrash(container, since),
     );
-    const failed = down ?? containerStatuses.find((container) => container.ready && isRestartedAfterFailure(container));
+    const failed = down ?? containerStatuses.find((container) => isReadySinceCrash(container, since));
     const until = since + stabilizationMs;
     if (failed === undefined || pod.metadata.deletionTimestamp !== undefined) continue;
     if (down === undefined && hasPassed(scope, until)) continue;

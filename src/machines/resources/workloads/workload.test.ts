@@ -185,6 +185,40 @@ describe('a Deployment', () => {
     ).toMatchObject({ reason });
   });
 
+  it.each([
+    { description: 'a crash that the container has survived for minutes', runningSeconds: 900, exitReason: 'Error' },
+    { description: 'a container that stopped with its node', runningSeconds: 5, exitReason: 'Unknown' },
+  ])('does not report $description when its Pod becomes ready', ({ runningSeconds, exitReason }) => {
+    const ago = (seconds: number) => new Date(now - seconds * 1000).toISOString();
+    const conditions = [{ type: 'Ready', status: 'True', lastTransitionTime: ago(1) }];
+    const state = { running: { startedAt: ago(runningSeconds) } };
+    const lastState = { terminated: { exitCode: 255, reason: exitReason } };
+    const containerStatuses = [{ name: 'api', ready: true, restartCount: 2, state, lastState }];
+    const objects = [
+      buildLiveWorkload(deploymentFixture, {}, readyWorkloadStatus),
+      buildComponentPod('api', { phase: 'Running', conditions, containerStatuses }),
+    ];
+    expect(
+      deploymentFixture.observe(workloadRenderContext({ objects, ...previouslyCompletedOverrides })),
+    ).toMatchObject({ health: 'ready', available: true });
+  });
+
+  it('stays available while one of two Pods keeps crashing', () => {
+    const crashing = { name: 'api', ready: false, state: { waiting: { reason: 'CrashLoopBackOff' } } };
+    const objects = [
+      buildLiveWorkload(deploymentFixture, { replicas: 2 }, readyWorkloadStatus),
+      ...[crashing, { name: 'api', ready: true }].map((container, index) => {
+        const pod = buildComponentPod('api', { phase: 'Running', containerStatuses: [container] });
+        return { ...pod, metadata: { ...pod.metadata, name: `a-api-${index}` } };
+      }),
+    ];
+    expect(
+      deploymentFixture.observe(
+        workloadRenderContext({ spec: { replicas: 2 }, objects, ...previouslyCompletedOverrides }),
+      ),
+    ).toMatchObject({ reason: 'CrashLoopBackOff', available: true });
+  });
+
   it('names an unready Pod and its node after a completed rollout', () => {
     const conditions = [{ type: 'Ready', status: 'False' }];
     const unreadyPod = { ...buildComponentPod('api', { phase: 'Running', conditions }), nodeName: 'one' };

@@ -191,7 +191,10 @@ function assessAvailability(
 ): Pick<Observation, 'available' | 'since' | 'interruptedAt'> & { readonly until?: number } {
   if (live === undefined || live.kind === 'DaemonSet') return { available: false };
   const { readyReplicas = 0, conditions } = live.status ?? {};
-  const recentCrash = readyReplicas === 1 ? findRecentlyCrashedPod(scope, pods) : undefined;
+  // The crash of one replica does not affect another replica that is ready.
+  const readyPods = pods.filter(isPodReady);
+  const recentCrash =
+    readyReplicas === 1 ? findRecentlyCrashedPod(scope, readyPods.length > 0 ? readyPods : pods) : undefined;
   const isAvailable = readyReplicas > 0 && recentCrash === undefined;
   const until = recentCrash?.until === undefined ? {} : { until: recentCrash.until };
   const [pod] = pods;

@@ -123,6 +123,8 @@ const DESCRIPTIONS: Readonly<Record<string, string>> = {
   PersistentVolumeClaim: 'A request for persistent storage.',
   Pod: 'Containers that run together on one node.',
   ReplicaSet: 'Runs a specified number of identical Pods.',
+  Role: 'A set of permissions in one namespace. The sandbox does not enforce them.',
+  RoleBinding: 'Grants the permissions of a Role to users or ServiceAccounts.',
   Secret: 'Sensitive data, such as passwords and keys.',
   Service: 'A stable DNS name and IP address for a set of Pods.',
   ServiceAccount: 'The identity that Pods use to access the API.',

@@ -54,6 +54,16 @@ export const changeScenarios: readonly WorkflowScenario[] = [
   {
     kind,
     workflow,
+    title: 'edit that breaks a check of the monitor',
+    start: (cluster) => {
+      cluster.failPods(/placement-api/, { readyAfterMs: 120_000 });
+      cluster.injectFault('service-errors:placement');
+      return edit({ placement: { podLabels: { team: 'a' } }, nova: { podLabels: { team: 'a' } } })(cluster);
+    },
+  },
+  {
+    kind,
+    workflow,
     title: 'edit that passes a check',
     start: edit({ availability: 'HA' }),
     unreachable: { Checking: 'The check ends with the next status update, which a stopped workflow may still write.' },

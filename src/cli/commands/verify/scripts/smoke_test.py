@@ -7,6 +7,9 @@ $VERIFY_INPUT is a JSON object:
   password       The name of the Secret with the admin password, for error messages.
   cleanupBefore  Test resources of runs that started before this time, in Unix seconds, are also deleted.
 
+The test runs the monitor's checks in an empty project, where they create their objects. It adds the steps that are too
+expensive to repeat, such as an upload.
+
 The checks run as a temporary user with the role `member` in a temporary project. The admin user creates and deletes
 what a member cannot, and reads the attributes that are hidden from members, such as host names.
 
@@ -29,6 +32,13 @@ from typing import Any, Optional
 
 import openstack
 import requests
+from barbican_checks import read_secrets, secret_path, update_secret
+from cloud_checks import CheckError, Client, Context, describe_error
+from designate_checks import read_zones, update_zone
+from heat_checks import read_stacks
+from neutron_checks import update_network
+from nova_checks import boot_instance
+from octavia_checks import delete_load_balancer, read_load_balancers, update_load_balancer
 
 PROJECT_TAG = "openstack-verify"
 # Browsers limit the name and the value of a cookie to 4096 bytes.
@@ -43,10 +53,6 @@ passed: dict[str, bool] = {}
 created: dict[str, Any] = {}
 requests_in_flight, is_exit_pending = 0, False
 is_cleanup_needed = False
-
-
-class CheckError(Exception):
-    """A failed check whose message needs no further diagnosis."""
 
 
 def handle_sigterm(*_: object) -> None:
@@ -102,22 +108,19 @@ admin = connect(os.environ["OS_USERNAME"], os.environ["OS_PASSWORD"], os.environ
 member = connect(name, password, name)
 
 
-def describe_error(error: Exception, service: Optional[str] = None) -> str:
-    """Returns one line that includes the URL of the service. A connection error is shortened to its cause."""
-    text = " ".join(str(error).split()) or type(error).__name__
-    text = re.sub(r""": HTTPConnectionPool.*?(\[Errno [^'")]+|Read timed out).*""", r": \1", text)
+def context_of(cloud: Any) -> Context:
+    return Context(Client(cloud.session), Client(admin.session), name)
+
+
+context = context_of(member)
+
+
+def describe_failure(error: Exception, service: Optional[str] = None) -> str:
+    """Returns one line that includes the URL of the service."""
+    text = describe_error(error)
     if service is None or isinstance(error, CheckError) or "http" in text:
         return text
-    return f"{text} ({probe_endpoint(service)})"
-
-
-def probe_endpoint(service: str) -> str:
-    """Describes how the internal endpoint of the service responds."""
-    try:
-        url = member.session.get_endpoint(service_type=service, interface="internal")
-        return f"{url} returns HTTP {member.session.get(url, authenticated=False, raise_exc=False).status_code}"
-    except Exception as error:
-        return describe_error(error)
+    return f"{text} ({context.member.probe(service)})"
 
 
 def run_step(step: str, check: Callable[[], str], service: Optional[str] = None) -> None:
@@ -125,7 +128,7 @@ def run_step(step: str, check: Callable[[], str], service: Optional[str] = None)
     try:
         passed[step], message = True, check()
     except Exception as error:
-        passed[step], message = False, describe_error(error, service)
+        passed[step], message = False, describe_failure(error, service)
     seconds = round(time.monotonic() - start, 1)
     print(json.dumps({"step": step, "ok": passed[step], "seconds": seconds, "message": message}), flush=True)
 
@@ -191,9 +194,8 @@ def check_image() -> str:
 
 
 def check_network() -> str:
-    network = member.network.create_network(name=name)
-    member.network.create_subnet(name=name, network_id=network.id, ip_version=4, cidr="192.0.2.0/24")
-    created["port"] = member.network.create_port(name=name, network_id=network.id)
+    network = update_network(context)
+    created["port"] = member.network.create_port(name=name, network_id=network["id"])
     return f"Created a port with the address {created['port'].fixed_ips[0]['ip_address']}"
 
 
@@ -226,36 +228,14 @@ def check_gateways() -> str:
     )
 
 
-def describe_down_services() -> str:
-    """Names the Nova services that are required to boot an instance and are down. Returns "" if all are up."""
-    up = {service.binary for service in admin.compute.services() if service.state == "up"}
-    down = [binary for binary in ("nova-scheduler", "nova-conductor", "nova-compute") if binary not in up]
-    hint = " (nova-compute reports through RabbitMQ and nova-conductor)" if "nova-compute" in down else ""
-    return f"no heartbeat in the last minute from {', '.join(down)}{hint}" if down else ""
-
-
 def check_server() -> str:
     # Nova's default policy does not allow members to boot an image with a flavor whose disk size is 0.
     flavor = admin.compute.create_flavor(name=name, ram=64, vcpus=1, disk=1, is_public=False)
     admin.compute.flavor_add_tenant_access(flavor, created["project"]["id"])
     port = created.get("port")
     networks = [{"port": port.id}] if port else "none"
-    image_id = created["image"].id
-    server = member.compute.create_server(name=name, image_id=image_id, flavor_id=flavor.id, networks=networks)
-    start = time.monotonic()
-    while server.status != "ACTIVE":
-        waited = time.monotonic() - start
-        if server.status == "ERROR":
-            fault = (server.fault or {}).get("message") or "Nova reports ERROR without a fault message"
-            raise CheckError(f"{fault} ({describe_down_services() or probe_endpoint('placement')})")
-        # A service that has just started has not sent a heartbeat yet.
-        down = describe_down_services() if waited > 20 else ""
-        if down or waited > 240:
-            cause = f": {down}" if down else ""
-            raise CheckError(f"The instance is still in status {server.status} after {waited:.0f} s{cause}")
-        time.sleep(1)
-        server = member.compute.get_server(server.id)
-    created["server"] = server = admin.compute.get_server(server.id)
+    server_id = boot_instance(context, created["image"].id, flavor.id, networks)
+    created["server"] = server = admin.compute.get_server(server_id)
     return f"The instance is ACTIVE on {server.hypervisor_hostname or server.compute_host}"
 
 
@@ -327,16 +307,11 @@ def check_sign_in() -> str:
 
 
 def call_api(cloud: Any, service: str, method: str, path: str, **kwargs: Any) -> Any:
-    """Skips version discovery, because Barbican's version document links to the public endpoint."""
-    url = cloud.session.get_endpoint(service_type=service, interface="internal")
-    return cloud.session.request(url + path, method, **kwargs)
+    return Client(cloud.session).call(service, method, path, **kwargs)
 
 
 def list_stacks(cloud: Any) -> list[Any]:
-    return [
-        SimpleNamespace(name=stack["stack_name"], **stack)
-        for stack in call_api(cloud, "orchestration", "GET", "/stacks").json()["stacks"]
-    ]
+    return [SimpleNamespace(name=stack["stack_name"], **stack) for stack in read_stacks(context_of(cloud))]
 
 
 def wait_for_stack(cloud: Any, stack_id: str, status: str) -> None:
@@ -367,63 +342,28 @@ def delete_stack(cloud: Any, stack: Any) -> None:
     wait_for_stack(cloud, stack.id, "DELETE_COMPLETE")
 
 
-def call_octavia(cloud: Any, method: str, path: str = "", **kwargs: Any) -> Any:
-    return call_api(cloud, "load-balancer", method, "/v2/lbaas/loadbalancers" + path, **kwargs)
-
-
 def list_load_balancers(cloud: Any) -> list[Any]:
-    return [SimpleNamespace(**each) for each in call_octavia(cloud, "GET").json()["loadbalancers"]]
-
-
-def wait_for_load_balancer(cloud: Any, lb_id: str) -> str:
-    """Returns the provisioning status once no change is pending."""
-    deadline = time.monotonic() + 120
-    while True:
-        status = next((each.provisioning_status for each in list_load_balancers(cloud) if each.id == lb_id), "DELETED")
-        if not status.startswith("PENDING"):
-            return status
-        if time.monotonic() > deadline:
-            raise CheckError(f"The load balancer is still in status {status}. Check the log of the driver agent")
-        time.sleep(1)
+    return [SimpleNamespace(**each) for each in read_load_balancers(context_of(cloud))]
 
 
 def check_load_balancer() -> str:
-    """The status ACTIVE needs Neutron, the OVN northbound database and the driver agent."""
-    body = {"loadbalancer": {"name": name, "vip_network_id": created["port"].network_id}}
-    lb_id = call_octavia(member, "POST", json=body).json()["loadbalancer"]["id"]
-    if (status := wait_for_load_balancer(member, lb_id)) != "ACTIVE":
-        raise CheckError(f"The load balancer is in status {status}. Check the log of the Octavia API")
-    return "Created a load balancer"
-
-
-def delete_load_balancer(cloud: Any, load_balancer: Any) -> None:
-    wait_for_load_balancer(cloud, load_balancer.id)
-    call_octavia(cloud, "DELETE", f"/{load_balancer.id}")
-    if (status := wait_for_load_balancer(cloud, load_balancer.id)) != "DELETED":
-        raise CheckError(f"The load balancer is in status {status} after its deletion")
+    update_load_balancer(context)
+    return "Created and updated a load balancer"
 
 
 def list_secrets(cloud: Any) -> list[Any]:
     try:
-        found = call_api(cloud, "key-manager", "GET", "/v1/secrets").json()["secrets"]
+        found = read_secrets(context_of(cloud))
     except Exception as error:
         # If Barbican denies members all access, the project has no secret and can be deleted.
-        if getattr(error, "http_status", None) == 403 and "secret" not in created:
+        if getattr(error, "http_status", None) == 403 and not passed.get("secret"):
             return []
         raise
     return [SimpleNamespace(name=secret["name"], path=secret_path(secret)) for secret in found]
 
 
-def secret_path(secret: Any) -> str:
-    return "/v1/secrets/" + str(secret["secret_ref"]).rpartition("/")[2]
-
-
 def check_secret() -> str:
-    payload = os.urandom(16).hex()
-    body = {"name": name, "payload": payload, "payload_content_type": "text/plain"}
-    created["secret"] = path = secret_path(call_api(member, "key-manager", "POST", "/v1/secrets", json=body).json())
-    if call_api(member, "key-manager", "GET", path + "/payload", headers={"Accept": "text/plain"}).text != payload:
-        raise CheckError("The secret that Barbican returned differs from the stored secret")
+    update_secret(context)
     return "Stored and read a secret"
 
 
@@ -459,31 +399,8 @@ def delete_container(cloud: Any, container: Any) -> None:
     call_swift(cloud, "DELETE", f"/{container.name}")
 
 
-def check_zone() -> str:
-    """Designate reports a record as ACTIVE only after the DNS servers serve it."""
-    zone = {"name": f"{name}.{PROJECT_TAG}.invalid.", "email": "hostmaster@example.org", "description": name}
-    response = call_api(member, "dns", "POST", "/v2/zones", json=zone, raise_exc=False)
-    if response.status_code == 400 and response.json()["type"] == "invalid_zone_name":
-        return f"Skipped, because Designate does not allow the zone {zone['name']}"
-    response.raise_for_status()
-    path = f"/v2/zones/{response.json()['id']}"
-    wait_for_dns(path)
-    record = {"name": f"www.{zone['name']}", "type": "A", "records": ["192.0.2.1"]}
-    recordset = call_api(member, "dns", "POST", f"{path}/recordsets", json=record).json()
-    wait_for_dns(f"{path}/recordsets/{recordset['id']}")
-    return "Created a zone, and added a record that the DNS servers serve"
-
-
-def wait_for_dns(path: str) -> None:
-    deadline = time.monotonic() + 120
-    while (found := call_api(member, "dns", "GET", path).json())["status"] != "ACTIVE":
-        if time.monotonic() > deadline:
-            raise CheckError(f"The DNS servers do not serve {found['name']}, which is in status {found['status']}")
-        time.sleep(1)
-
-
 def list_zones(cloud: Any) -> list[Any]:
-    zones = call_api(cloud, "dns", "GET", "/v2/zones").json()["zones"]
+    zones = read_zones(context_of(cloud))
     return [SimpleNamespace(name=zone["description"], path=f"/v2/zones/{zone['id']}") for zone in zones]
 
 
@@ -507,7 +424,11 @@ def empty_project(cloud: Any, project: Any) -> int:
     # Dependents come first. The lambdas defer the access to a service, which fails if it is not in the catalog.
     resource_types: list[tuple[str, Callable[[], Any], Callable[[Any], Any]]] = [
         ("orchestration", lambda: list_stacks(cloud), lambda stack: delete_stack(cloud, stack)),
-        ("load-balancer", lambda: list_load_balancers(cloud), lambda item: delete_load_balancer(cloud, item)),
+        (
+            "load-balancer",
+            lambda: list_load_balancers(cloud),
+            lambda lb: delete_load_balancer(context_of(cloud), lb.id),
+        ),
         ("key-manager", lambda: list_secrets(cloud), lambda item: call_api(cloud, "key-manager", "DELETE", item.path)),
         ("object-store", lambda: list_containers(cloud), lambda container: delete_container(cloud, container)),
         ("dns", lambda: list_zones(cloud), lambda zone: call_api(cloud, "dns", "DELETE", zone.path)),
@@ -529,7 +450,7 @@ def empty_project(cloud: Any, project: Any) -> int:
                 delete(resource)
                 count += 1
         except Exception as error:
-            errors.setdefault(service, describe_error(error, service))
+            errors.setdefault(service, describe_failure(error, service))
     if errors:
         raise CheckError("; ".join(f"{service}: {message}" for service, message in errors.items()))
     if "network" in registered:
@@ -603,7 +524,7 @@ try:
         if "objectStore" in settings:
             run_step("object", check_object, "object-store")
         if "dns" in list_service_types():
-            run_step("zone", check_zone, "dns")
+            run_step("zone", lambda: update_zone(context), "dns")
         if "dashboard" in settings:
             run_step("sign-in", check_sign_in)
     # SIGTERM must not interrupt the cleanup.

@@ -65,7 +65,13 @@ def send_heartbeat() -> None:
     """Acknowledges the current configuration sequence number. Registers the chassis if it does not exist."""
     rows = transact({"op": "select", "table": "SB_Global", "where": [], "columns": ["nb_cfg"]})[0]["rows"]
     heartbeat = {"nb_cfg": rows[0]["nb_cfg"] if rows else 0, "nb_cfg_timestamp": int(time.time() * 1000)}
-    if transact({"op": "update", "table": "Chassis_Private", "where": has_name, "row": heartbeat})[0]["count"] == 0:
+    # Like ovn-controller, report a time only for a new number. Neutron can then detect that ovn-northd has stopped.
+    is_outdated = [*has_name, ["nb_cfg", "!=", heartbeat["nb_cfg"]]]
+    found, _ = transact(
+        {"op": "select", "table": "Chassis_Private", "where": has_name, "columns": ["name"]},
+        {"op": "update", "table": "Chassis_Private", "where": is_outdated, "row": heartbeat},
+    )
+    if not found["rows"]:
         register()
         send_heartbeat()
 

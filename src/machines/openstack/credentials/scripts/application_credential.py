@@ -9,35 +9,17 @@ import os
 import sys
 from pathlib import Path
 
-from keystone_client import Keystone, authenticate, read_file
-from keystoneauth1 import exceptions
-from keystoneauth1.identity import v3
-from keystoneauth1.session import Session
+from keystone_client import Keystone, read_file
 
 url, name = os.environ["AUTH_URL"], os.environ["CREDENTIAL"]
 keystone = Keystone(url, read_file("/etc/catalog/service-password"), os.environ["SERVICE_USER"], "service")
 path = f"/users/{keystone.session.get_user_id()}/application_credentials"
 ids = {each["name"]: each["id"] for each in keystone.request("GET", path)["application_credentials"]}
 
-
-def grant() -> None:
-    secret = read_file("/etc/catalog/secret")
-    if name in ids:
-        auth = v3.ApplicationCredential(url, application_credential_id=ids[name], application_credential_secret=secret)
-        try:
-            authenticate(Session(auth=auth))
-            return
-        except exceptions.Unauthorized:
-            # Keystone cannot update the secret of a credential.
-            keystone.request("DELETE", f"{path}/{ids[name]}")
-    keystone.request("POST", path, application_credential={"name": name, "secret": secret})
-    print("Created application credential", name)
-
-
 # Credentials without the prefix were created by an administrator.
 others = [other for other in ids if other != name and other.startswith("openstack-operator-")]
 if sys.argv[1] == "grant":
-    grant()
+    keystone.ensure_application_credential(name, read_file("/etc/catalog/secret"))
     Path("/dev/termination-log").write_text("" if others else "only-credential", encoding="ascii")
 elif sys.argv[1] == "revoke":
     for other in others:

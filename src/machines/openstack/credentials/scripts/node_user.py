@@ -26,7 +26,6 @@ def grant() -> None:
         "domain_id": "default",
         "description": NODE_USER_DESCRIPTION,
         "password": password,
-        "enabled": True,
         "options": OPTIONS,
     }
     path = "/users/" + keystone.ensure("user", f"name={name}&domain_id=default", desired)["id"]

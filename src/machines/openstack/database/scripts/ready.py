@@ -1,5 +1,7 @@
 """WSGI application that responds with 204 while the database is reachable, and with 503 otherwise.
 
+The header `Database-Read-Only` reveals a read-only server to the monitor. The API stays ready, because reads still work.
+
 uWSGI loads it after the service's application, in the same interpreter. It reads {conf, section,
 connectTimeoutSeconds, preload, dataCheck} from ready.json in the same directory. `preload` and `dataCheck` are optional
 Python source. See `ReadinessOptions`.
@@ -40,6 +42,7 @@ url = conf[settings["section"]].connection
 timeouts = {"connect_timeout": settings["connectTimeoutSeconds"], "read_timeout": 3, "write_timeout": 3}
 engine = sqlalchemy.create_engine(url, poolclass=sqlalchemy.pool.NullPool, connect_args=timeouts)
 last_error: Optional[str] = None
+is_read_only = False
 data_check: dict[str, Any] = {"find_data_error": lambda *_: None}
 exec(settings.get("dataCheck", ""), data_check)
 
@@ -54,9 +57,11 @@ def exit_with(message: str) -> None:
 
 
 def find_database_error() -> Optional[str]:
+    global is_read_only
     try:
         with engine.connect() as connection:
-            connection.execute(sqlalchemy.text("SELECT 1"))
+            # Since MariaDB 12, the value is a name instead of a number.
+            is_read_only = connection.execute(sqlalchemy.text("SELECT @@read_only")).scalar() not in (0, "OFF")
             if message := data_check["find_data_error"](connection, conf):
                 exit_with(message)
     except Exception as error:
@@ -76,7 +81,7 @@ def application(environ: Any, start_response: Any) -> list[bytes]:
         print(message, file=sys.stderr)
     last_error = error
     if error is None:
-        start_response("204 No Content", [])
+        start_response("204 No Content", [("Database-Read-Only", "true")] if is_read_only else [])
         return []
     start_response("503 Service Unavailable", [("Content-Type", "text/plain")])
     return [b"The database is unreachable"]

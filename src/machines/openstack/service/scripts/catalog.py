@@ -10,8 +10,7 @@ import sys
 from pathlib import Path
 from typing import Any
 
-from keystone_client import POLICY_EXEMPTIONS, Keystone, authenticate, create_session, read_file
-from keystoneauth1 import exceptions
+from keystone_client import Keystone, create_session, read_file
 from keystoneauth1.identity import v3
 
 OWNER_PREFIX = "openstack-operator: "
@@ -29,67 +28,46 @@ conflicts = [
 ]
 
 
-def ensure_user(user_name: str, domain_id: str, password: str) -> Any:
-    desired = {"name": user_name, "domain_id": domain_id, "password": password, "enabled": True}
-    return keystone.ensure("user", f"name={user_name}&domain_id={domain_id}", {**desired, "options": POLICY_EXEMPTIONS})
-
-
-def grant_role(scope_path: str, user: Any, role_name: str) -> None:
-    role = keystone.find_one("role", "name=" + role_name)
-    if role is None:
-        sys.exit(f"Keystone has no role '{role_name}'")
-    keystone.request("PUT", f"{scope_path}/users/{user['id']}/roles/{role['id']}")
-
-
-def ensure_password(user: Any, password: str, session: Any) -> None:
-    try:
-        authenticate(session)
-    except exceptions.Unauthorized:
-        # Setting the password revokes all tokens of the user, so set it only if it differs.
-        keystone.request("PATCH", f"/users/{user['id']}", user={"password": password, "options": POLICY_EXEMPTIONS})
-        print("Updated the password of user", user["name"])
-
-
 def create_domain(desired: Any) -> None:
     query = "name=" + desired["name"]
     # An existing domain keeps its description, so that `remove_domain` does not delete it.
     ownership = {} if keystone.find_one("domain", query) else {"description": owner}
-    domain_id = keystone.ensure("domain", query, {"name": desired["name"], "enabled": True, **ownership})["id"]
+    domain_id = keystone.ensure("domain", query, {"name": desired["name"], **ownership})["id"]
     for role_name in desired["roles"]:
         keystone.ensure("role", "name=" + role_name, {"name": role_name})
     password = read_file(str(ENTRY_FILE.with_name("domain-password")))
-    user = ensure_user(desired["admin"], domain_id, password)
-    grant_role("/domains/" + domain_id, user, "admin")
+    user = keystone.ensure_user(desired["admin"], domain_id, password)
+    keystone.grant_role("/domains/" + domain_id, user, "admin")
     session = create_session(entry["auth_url"], user["name"], password, "")
     session.auth = v3.Password(
         entry["auth_url"], username=user["name"], password=password, user_domain_id=domain_id, domain_id=domain_id
     )
-    ensure_password(user, password, session)
+    keystone.ensure_password(user, password, session)
 
 
 def create_service_user(password: str) -> None:
     project = keystone.find_one("project", "name=service&domain_id=default")
     if project is None:
         sys.exit("Keystone has no project 'service'")
-    user = ensure_user(name, "default", password)
+    user = keystone.ensure_user(name, "default", password)
     for role_name in entry["roles"]:
-        grant_role("/projects/" + project["id"], user, role_name)
-    ensure_password(user, password, create_session(entry["auth_url"], name, password, "service"))
+        keystone.grant_role("/projects/" + project["id"], user, role_name)
+    keystone.ensure_password(user, password, create_session(entry["auth_url"], name, password, "service"))
 
 
 def create_isolated_users(password: str) -> None:
     """Gives each user one role in a dedicated project, and none in the project `service`."""
-    project = keystone.ensure("project", f"name={name}&domain_id=default", {"name": name, "domain_id": "default"})
+    project = keystone.ensure_project(name)
     service_project = keystone.find_one("project", "name=service&domain_id=default")
     for user_name, role_name in entry["isolated_users"].items():
         keystone.ensure("role", "name=" + role_name, {"name": role_name})
-        user = ensure_user(user_name, "default", password)
-        grant_role("/projects/" + project["id"], user, role_name)
+        user = keystone.ensure_user(user_name, "default", password)
+        keystone.grant_role("/projects/" + project["id"], user, role_name)
         # A backup of version 0.2.0 contains such roles.
         path = f"/projects/{service_project['id']}/users/{user['id']}/roles"
         for role in keystone.request("GET", path)["roles"]:
             keystone.request("DELETE", f"{path}/{role['id']}")
-        ensure_password(user, password, create_session(entry["auth_url"], user_name, password, name))
+        keystone.ensure_password(user, password, create_session(entry["auth_url"], user_name, password, name))
 
 
 def create() -> None:
@@ -100,7 +78,7 @@ def create() -> None:
     if "domain" in entry:
         create_domain(entry["domain"])
     for api in apis:
-        desired_service = {"type": api["type"], "name": api["name"], "description": owner, "enabled": True}
+        desired_service = {"type": api["type"], "name": api["name"], "description": owner}
         service_id = keystone.ensure("service", "type=" + api["type"], desired_service)["id"]
         keystone.ensure_endpoints(service_id, entry["region"], {"internal": api["url"], "public": api["public"]})
 

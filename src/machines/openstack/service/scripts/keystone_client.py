@@ -4,9 +4,10 @@ The `ensure` methods are idempotent: they read the current state and change only
 rejects raises a keystoneauth1 exception, which fails the Job.
 """
 
+import contextlib
 import sys
 import time
-from typing import Any
+from typing import Any, Optional
 
 from keystoneauth1 import exceptions
 from keystoneauth1.identity import v3
@@ -90,6 +91,48 @@ class Keystone:
             print("Updated", kind, query, sorted(changes))
             self.request("PATCH", f"/{kind}s/{found['id']}", **{kind: changes})
         return found
+
+    def ensure_user(self, name: str, domain_id: str, password: str) -> Any:
+        """Creates a user with the password. An existing user keeps its password, and stays disabled if it is."""
+        desired = {"name": name, "domain_id": domain_id, "password": password, "options": POLICY_EXEMPTIONS}
+        return self.ensure("user", f"name={name}&domain_id={domain_id}", desired)
+
+    def ensure_project(self, name: str) -> Any:
+        return self.ensure("project", f"name={name}&domain_id=default", {"name": name, "domain_id": "default"})
+
+    def grant_role(self, scope_path: str, user: Any, role_name: str) -> None:
+        role = self.find_one("role", "name=" + role_name)
+        if role is None:
+            sys.exit(f"Keystone has no role '{role_name}'")
+        self.request("PUT", f"{scope_path}/users/{user['id']}/roles/{role['id']}")
+
+    def ensure_password(self, user: Any, password: str, session: Session) -> None:
+        """Sets the password if `session` cannot log in with it. Setting it revokes all tokens of the user."""
+        try:
+            authenticate(session)
+        except exceptions.Unauthorized:
+            self.request("PATCH", f"/users/{user['id']}", user={"password": password, "options": POLICY_EXEMPTIONS})
+            print("Updated the password of user", user["name"])
+
+    def ensure_application_credential(self, name: str, secret: str, access_rules: Optional[list[Any]] = None) -> None:
+        """Gives the logged-in user this credential. Keystone cannot update one, so a different one is replaced."""
+
+        def summarize(rules: Optional[list[Any]]) -> set[tuple[str, ...]]:
+            return {(rule["service"], rule["method"], rule["path"]) for rule in rules or []}
+
+        path = f"/users/{self.session.get_user_id()}/application_credentials"
+        for found in self.request("GET", f"{path}?name={name}")["application_credentials"]:
+            auth = v3.ApplicationCredential(
+                self.url, application_credential_id=found["id"], application_credential_secret=secret
+            )
+            with contextlib.suppress(exceptions.Unauthorized):
+                authenticate(Session(auth=auth))
+                if summarize(found.get("access_rules")) == summarize(access_rules):
+                    return
+            self.request("DELETE", f"{path}/{found['id']}")
+        restriction = {"access_rules": access_rules} if access_rules else {}
+        self.request("POST", path, application_credential={"name": name, "secret": secret, **restriction})
+        print("Created application credential", name)
 
     def list_node_users(self, service: str, keep: str = "") -> list[Any]:
         """Returns the users that `node_user.py` created for the service, except the user named `keep`."""

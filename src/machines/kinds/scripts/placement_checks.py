@@ -1,0 +1,28 @@
+"""The checks of Placement. A member cannot write to it."""
+
+from collections.abc import Iterator
+
+from cloud_checks import Context, Sample, collected, monitored
+
+
+@monitored("placement", "read")
+def read_usages(context: Context) -> None:
+    query = {"project_id": context.member.find_project_id()}
+    context.member.get("placement", "/usages", params=query, headers={"OpenStack-API-Version": "placement 1.9"})
+
+
+@collected("placement", "capacity")
+def collect_capacity(context: Context) -> Iterator[Sample]:
+    capacity = dict.fromkeys(("VCPU", "MEMORY_MB", "DISK_GB"), 0.0)
+    usage = dict(capacity)
+    for provider in context.admin.get("placement", "/resource_providers")["resource_providers"]:
+        path = f"/resource_providers/{provider['uuid']}"
+        inventories = context.admin.get("placement", f"{path}/inventories")["inventories"]
+        usages = context.admin.get("placement", f"{path}/usages")["usages"]
+        for resource in capacity.keys() & inventories.keys():
+            inventory = inventories[resource]
+            capacity[resource] += int((inventory["total"] - inventory["reserved"]) * inventory["allocation_ratio"])
+            usage[resource] += usages.get(resource, 0)
+    for resource in capacity:
+        yield "openstack_capacity", {"resource": resource}, capacity[resource]
+        yield "openstack_usage", {"resource": resource}, usage[resource]

@@ -1,0 +1,160 @@
+/** Keystone accounts for clients that are not OpenStack services, with a maintained `clouds.yaml`. */
+
+import { asset } from '../../engine/asset.ts';
+import type { JobInputs } from '../../engine/checkpoint.ts';
+import { waitingFor, withHold } from '../../engine/holds.ts';
+import type { FileTemplates, ManagedResource } from '../../engine/managed-resource.ts';
+import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
+import type { SecretTemplate } from '../../engine/secret-template.ts';
+import { isSettled } from '../../engine/status/dependencies.ts';
+import type { StoredResource } from '../../engine/status/stored-status.ts';
+import { generatedSecret, passwordGenerator, secretDigest } from '../../resources/data/secret.ts';
+import { jobResource } from '../../resources/jobs/job.ts';
+import type { ContainerMount } from '../../resources/pods/pod-spec.ts';
+import { findUnsettled } from '../../resources/unsettled.ts';
+import { caFileName } from '../../tls/server-tls.ts';
+import type { TlsSpec } from '../../tls/tls-spec.ts';
+import { configSecret, configSourceDigest } from '../config/config-secret.ts';
+import { keystoneAdminPasswordRef, keystoneApiUrl, keystoneUid, type KeystoneSpec } from '../service/identity.ts';
+import { withKeystoneClient } from '../service/keystone-client-script.ts';
+import { kollaVenvBinary } from '../service/service-container.ts';
+
+/** A user with roles in one project. Both are in the default domain, and are created if they do not exist. */
+interface Account {
+  readonly user: string;
+  readonly project: string;
+  readonly roles: readonly string[];
+  /** If set, the client gets an application credential that allows only these requests, and no password. */
+  readonly accessRules?: readonly { readonly service: string; readonly method: string; readonly path: string }[];
+}
+
+export type KeystoneResource = StoredResource<KeystoneSpec & TlsSpec, { dataID?: string }>;
+
+interface AccountsOptions<Spec> {
+  /** The prefix of the name suffixes `-password`, `-config` and `-account`. `<id>-password` is the rotation target. */
+  readonly id: string;
+  /** Maps the name of each entry in `clouds.yaml` to its account. */
+  readonly accounts: Readonly<Record<string, Account>>;
+  /** Returns the Keystone and its image, or undefined while it is not deployed. Existing objects then stay as they are. */
+  readonly identity: (scope: RenderContext<Spec>) => { keystone: KeystoneResource; image: string } | undefined;
+  /** Returns additional inputs of the Job. It runs again when they change. */
+  readonly inputs?: (scope: RenderContext<Spec>) => JobInputs;
+  /** Returns additional files for the `-config` Secret. */
+  readonly files?: () => FileTemplates;
+}
+
+/** The directory at which a client mounts the `-config` Secret. OpenStack clients search it for `clouds.yaml`. */
+export const cloudsDirectory = '/etc/openstack';
+
+const caPath = `${cloudsDirectory}/ca.crt`;
+const credentialName = 'openstack-operator';
+const script = withKeystoneClient(asset(import.meta.url, 'scripts/accounts.py'));
+
+const authUrlOf = ({ metadata: { name, namespace = '' }, spec }: KeystoneResource): string =>
+  `${keystoneApiUrl({ name, namespace, tls: spec?.tls })}/v3`;
+
+/** Returns the `host:port` for which a new Pod must wait before it logs in. */
+export const listServers = (keystone: KeystoneResource): string[] => [new URL(authUrlOf(keystone)).host];
+
+/**
+ * Declares a Secret with generated passwords, a Secret with `clouds.yaml` and `ca.crt`, and the Job that creates the
+ * accounts. The Job runs again after a rotation, and after Keystone's database was restored or replaced.
+ */
+export function defineAccounts<Spec>({ id, accounts, identity, inputs, files }: AccountsOptions<Spec>) {
+  const passwordId = `${id}-password`;
+  const clouds = Object.keys(accounts);
+  const passwords = generatedSecret<Spec>({
+    id: passwordId,
+    keys: Object.fromEntries(clouds.map((cloud) => [cloud, passwordGenerator(32)])),
+    retain: false,
+    rotate: { target: passwordId },
+  });
+  const waitForKeystone = (resource: ManagedResource<Spec>, scope: RenderContext<Spec>) => {
+    const involvedObject = { kind: resource.type.kind, name: resource.name(scope) };
+    const message = `${involvedObject.kind}/${involvedObject.name} is waiting for Keystone`;
+    return { reason: 'Waiting', message, involvedObject };
+  };
+  const renderFiles = (scope: RenderContext<Spec>): FileTemplates => {
+    const { keystone } = identity(scope) ?? {};
+    return { ...(keystone && renderClientFiles(keystone, accounts, passwords.name(scope))), ...files?.() };
+  };
+  const config: ManagedResource<Spec> = configSecret<Spec>({
+    id: `${id}-config`,
+    files: renderFiles,
+    blocker: (scope) => (identity(scope) ? undefined : { unknown: waitForKeystone(config, scope) }),
+  });
+  const mount = (scope: RenderContext<Spec>): ContainerMount => ({ path: cloudsDirectory, secret: config.name(scope) });
+  const job: ManagedResource<Spec> = jobResource<Spec>({
+    id: `${id}-account`,
+    inputs: (scope) => {
+      const { dataID } = identity(scope)?.keystone.status ?? {};
+      const digests = clouds.map((key) => secretDigest(scope, { secret: passwords.name(scope), key }));
+      if (dataID === undefined || digests.includes(undefined)) return { blocked: waitForKeystone(job, scope) };
+      return {
+        data: dataID,
+        accounts: scope.digest(JSON.stringify(accounts)),
+        password: scope.digest(digests.join()),
+        ...inputs?.(scope),
+      };
+    },
+    container: (scope) => {
+      const { keystone, image } = identity(scope)!;
+      const admin = keystoneAdminPasswordRef(keystone.metadata.name, keystone.spec ?? {});
+      return {
+        image,
+        user: keystoneUid,
+        servers: listServers(keystone),
+        command: [kollaVenvBinary('python3'), '-c', script],
+        env: { ACCOUNTS: JSON.stringify(accounts), ...(keystone.spec?.tls && { REQUESTS_CA_BUNDLE: caPath }) },
+        mounts: [
+          mount(scope),
+          { path: '/etc/catalog/admin-password', secret: admin.secret, file: admin.key },
+          { path: '/tmp', empty: true },
+        ],
+      };
+    },
+  });
+  // Keystone is not Ready while the admin password or its own URL is changing.
+  const hold = waitingFor<Spec>(({ scope }) =>
+    isSettled(identity(scope)?.keystone) && !findUnsettled(scope, [config]) ? undefined : 'Keystone',
+  );
+  return {
+    passwords,
+    config,
+    job: withHold(job, hold),
+    mount,
+    /** Returns a digest that changes with the content of the `-config` Secret. */
+    digest: (scope: RenderContext<Spec>) => configSourceDigest(scope, renderFiles),
+  };
+}
+
+/** Returns `clouds.yaml`, in the JSON syntax, and `ca.crt` if the APIs use TLS. */
+function renderClientFiles(
+  keystone: KeystoneResource,
+  accounts: Readonly<Record<string, Account>>,
+  secret: string,
+): FileTemplates {
+  const { region, tls } = keystone.spec ?? {};
+  const entries = Object.entries(accounts).flatMap(([cloud, { user, project, accessRules }], index): SecretTemplate => {
+    const auth = accessRules
+      ? { application_credential_name: credentialName, application_credential_secret: '' }
+      : { project_name: project, project_domain_id: 'default', password: '' };
+    const entry = JSON.stringify({
+      auth_type: accessRules ? 'v3applicationcredential' : 'v3password',
+      region_name: region,
+      interface: 'internal',
+      cacert: tls && caPath,
+      auth: { auth_url: authUrlOf(keystone), username: user, user_domain_id: 'default', ...auth },
+    });
+    // The secret is the last value of the entry.
+    const end = '"}}';
+    const start = `${index === 0 ? '' : ','}${JSON.stringify(cloud)}:${entry.slice(0, -end.length)}`;
+    return [start, { secret, key: cloud, encoding: 'json' }, end];
+  });
+  const { kind, metadata } = keystone;
+  const source = { secret: managedResourceName(metadata, 'config'), owner: `${kind}/${metadata.name}` };
+  return {
+    'clouds.yaml': ['{"clouds":{', ...entries, '}}'],
+    ...(tls && { 'ca.crt': [{ ...source, key: caFileName('apis'), encoding: 'pem' }] }),
+  };
+}

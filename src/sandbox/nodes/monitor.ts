@@ -1,0 +1,165 @@
+/** Simulates the monitor of a control plane. It reacts to events and has no periodic timer, so idle time costs nothing. */
+
+import { Builtin, type KubeObject } from '../../kube/object.ts';
+import { toKubernetesTime } from '../../kube/time.ts';
+import type { SandboxApi } from '../api/api.ts';
+import { SimulatedController, type RequeueHandle } from '../controllers/controller.ts';
+import { getPodPhase, isPodReady, isTerminating } from '../controllers/pods.ts';
+import type { CloudFaultName } from '../faults/fault-spec.ts';
+import { recordAt, recordsAt, type JsonObject } from '../json.ts';
+
+/** A fault inside OpenStack, which no Pod shows. */
+interface CloudFault {
+  readonly name: CloudFaultName;
+  readonly service: string;
+}
+
+interface Check {
+  readonly service: string;
+  readonly name: string;
+  readonly status: string;
+  readonly since: string;
+}
+
+interface Failure {
+  readonly cause: string;
+  readonly message: string;
+}
+
+/** The checks of the real monitor, apart from `catalog`. Any other service has `read` and `write`. */
+const checksByService: Readonly<Record<string, readonly string[]>> = {
+  keystone: ['login', 'read'],
+  placement: ['read'],
+  neutron: ['read', 'write', 'ovn'],
+  nova: ['read', 'write', 'queue'],
+  cinder: ['read', 'queue'],
+  heat: ['read'],
+  horizon: ['read'],
+};
+const failedAfterMs = 60_000;
+const resultKey = 'result.json';
+
+const labelOf = ({ metadata }: KubeObject, name: string) => metadata.labels?.[`app.kubernetes.io/${name}`] ?? '';
+const isApiPod = (pod: KubeObject): boolean => ['api', 'server', 'web'].includes(labelOf(pod, 'component'));
+const isServing = (pod: KubeObject): boolean => isPodReady(pod) && !isTerminating(pod);
+
+function describeFault({ name, service }: CloudFault, check: Pick<Check, 'service' | 'name'>): Failure | undefined {
+  const isAffected = check.service === service && check.name !== 'catalog';
+  const failures: Record<CloudFaultName, [isFailing: boolean, cause: string, message: string]> = {
+    'database-read-only': [check.name === 'write', 'DatabaseReadOnly', 'The database is read-only'],
+    'broker-alarm': [check.name === 'queue', 'BrokerAlarm', 'RabbitMQ blocks publishers because of a memory alarm'],
+    'account-disabled': [isAffected, 'AccountDisabled', `The user ${service} is disabled`],
+    'service-errors': [isAffected, 'ServerError', 'The API returned HTTP 500'],
+    'endpoint-deleted': [
+      check.service === service && check.name === 'catalog',
+      'EndpointMissing',
+      `The catalog has no public endpoint of ${service}`,
+    ],
+  };
+  const [isFailing, cause, message] = failures[name];
+  return isFailing ? { cause, message } : undefined;
+}
+
+function listDrift({ name, service }: CloudFault, since: string): object[] {
+  if (name === 'account-disabled') return [{ service, reason: 'Disabled', object: `user ${service}`, since }];
+  if (name !== 'endpoint-deleted') return [];
+  return [{ service, reason: 'EndpointMissing', object: `public endpoint of ${service}`, since }];
+}
+
+/** Returns a list in a JSON document of the ConfigMap. The list is empty if a user has damaged the document. */
+function parseList(text: unknown, field: string): readonly JsonObject[] {
+  try {
+    return recordsAt(JSON.parse(String(text)), field);
+  } catch {
+    return [];
+  }
+}
+
+/** Writes the result ConfigMap of each ready monitor Pod. The key of its controller is the namespace. */
+export class MonitorSimulator {
+  readonly controller: SimulatedController;
+  readonly #api: SandboxApi;
+  readonly #checksPods: boolean;
+  /** The active faults, with their start times in RFC 3339 format. */
+  readonly #faults = new Map<CloudFault, string>();
+
+  /** @param checksPods If true, the checks of a service also fail while it has no ready API Pod. */
+  constructor(api: SandboxApi, checksPods: boolean) {
+    this.#api = api;
+    this.#checksPods = checksPods;
+    const reconcile = (namespace: string, queue: RequeueHandle) => this.#reconcile(namespace, queue);
+    this.controller = new SimulatedController({ api, delayMs: () => 0, reconcile })
+      .on(Builtin.ConfigMap, ({ object }) =>
+        object.metadata.name.endsWith('-monitor-result') ? [object.metadata.namespace] : [],
+      )
+      .on(Builtin.Pod, ({ object, previous }) => {
+        const hasRepaired = this.#repairEndpoint(object, previous);
+        const isWatched = labelOf(object, 'component') === 'monitor' || (checksPods && isApiPod(object));
+        return hasRepaired || isWatched ? [object.metadata.namespace] : [];
+      });
+  }
+
+  /** Starts a fault in all clouds. Returns a function that ends it. */
+  inject(fault: CloudFault): () => void {
+    const refresh = (): void => {
+      for (const { metadata } of this.#api.store.list(Builtin.Namespace)) this.controller.add(metadata.name);
+    };
+    this.#faults.set(fault, toKubernetesTime(this.#api.clock.now()));
+    refresh();
+    return () => {
+      this.#faults.delete(fault);
+      refresh();
+    };
+  }
+
+  /** A successful registration Job recreates the endpoints of its service. */
+  #repairEndpoint(pod: KubeObject, previous: KubeObject | undefined): boolean {
+    const fault = [...this.#faults.keys()].find(
+      ({ name, service }) => name === 'endpoint-deleted' && service === labelOf(pod, 'name'),
+    );
+    if (fault === undefined || !['endpoint-create', 'bootstrap'].includes(labelOf(pod, 'component'))) return false;
+    const hasSucceeded = getPodPhase(pod) === 'Succeeded' && getPodPhase(previous ?? pod) !== 'Succeeded';
+    return hasSucceeded && this.#faults.delete(fault);
+  }
+
+  #reconcile(namespace: string, queue: RequeueHandle): void {
+    const pods = this.#api.list(Builtin.Pod, { namespace }).items.filter(isServing);
+    for (const pod of pods.filter((each) => labelOf(each, 'component') === 'monitor')) {
+      const name = `${labelOf(pod, 'instance')}-monitor-result`;
+      const configMap = this.#api.find(Builtin.ConfigMap, { namespace, name });
+      if (configMap === undefined) continue;
+      const { [resultKey]: stored, 'settings.json': settings } = recordAt(configMap, 'data');
+      const previous = parseList(stored, 'checks');
+      const services = parseList(settings, 'services').map(({ name, type }) => ({ service: String(name), type }));
+      const checks = services.flatMap(({ service, type }) =>
+        [...(checksByService[service] ?? ['read', 'write']), ...(type ? ['catalog'] : [])].map((check) =>
+          this.#runCheck({ service, name: check }, pods, previous),
+        ),
+      );
+      for (const { status, since } of checks)
+        if (status === 'Failing') queue.addAfter(namespace, Date.parse(since) + failedAfterMs - this.#api.clock.now());
+      const text = JSON.stringify({ checks, drift: [...this.#faults].flatMap((fault) => listDrift(...fault)) });
+      if (text === stored) continue;
+      const data = { ...recordAt(configMap, 'data'), [resultKey]: text };
+      this.#api.update(Builtin.ConfigMap, { namespace, name }, (live) => ({ ...live, data }), { manager: 'monitor' });
+    }
+  }
+
+  #runCheck(
+    check: Pick<Check, 'service' | 'name'>,
+    pods: readonly KubeObject[],
+    previous: readonly JsonObject[],
+  ): Check {
+    const now = this.#api.clock.now();
+    const isDown = this.#checksPods && !pods.some((pod) => isApiPod(pod) && labelOf(pod, 'name') === check.service);
+    const failure =
+      isDown && check.name !== 'catalog'
+        ? { cause: 'Unreachable', message: 'The API does not accept connections' }
+        : [...this.#faults.keys()].flatMap((fault) => describeFault(fault, check) ?? [])[0];
+    const last = previous.find(({ service, name }) => service === check.service && name === check.name);
+    const isSameOutcome = last !== undefined && (last['status'] === 'Passed') === (failure === undefined);
+    const since = isSameOutcome ? String(last['since']) : toKubernetesTime(now);
+    if (failure === undefined) return { ...check, status: 'Passed', since };
+    return { ...check, status: now < Date.parse(since) + failedAfterMs ? 'Failing' : 'Failed', since, ...failure };
+  }
+}

@@ -1,0 +1,63 @@
+// @module-tag nightly
+/** Runs the monitor and its account Job against a real Keystone and Placement. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { Builtin } from '../../src/kube/object.ts';
+import { monitorSettingsKey } from '../../src/machines/openstack/monitor/result.ts';
+import { defaultRelease } from '../../src/machines/openstack/upgrade/releases.ts';
+import { createTestCluster } from '../support/test-cluster.ts';
+import { createLocalCloud, type LocalCloud } from './local-cloud.ts';
+
+let cloud: LocalCloud;
+let report: Record<string, unknown>;
+
+beforeAll(async () => {
+  const cluster = await createTestCluster();
+  cloud = await createLocalCloud(cluster, { release: defaultRelease });
+  await cluster.clock.advance(300_000);
+  await cloud.start('memcached');
+  await cloud.startApis();
+  // The second run finds the accounts of the first.
+  for (let run = 0; run < 2; run++) await cloud.run('monitor-account');
+  const text = cluster.get(Builtin.ConfigMap, 'cloud-monitor-result')?.data?.[monitorSettingsKey] ?? '';
+  const rendered = JSON.parse(text) as { services: { name: string }[] };
+  const services = rendered.services.filter(({ name }) => ['keystone', 'placement'].includes(name));
+  const input = {
+    settings: { ...rendered, services, interval: 3, failureSeconds: 5 },
+    adminPassword: cloud.secret('cloud-keystone-admin-password')['password'],
+  };
+  const script = readFileSync(join(import.meta.dirname, 'monitor_faults.py'), 'utf8');
+  report = JSON.parse(await cloud.run('monitor', ['python3', '-c', script], JSON.stringify(input))) as typeof report;
+});
+afterAll(() => cloud.stop());
+
+it('passes its checks and exports metrics', () => {
+  expect(report['healthy']).toEqual([]);
+  expect(report['metrics']).toContain('openstack_check_passed{service="placement",check="read"} 1');
+  expect(report['metrics']).toContain('openstack_collector_success{service="placement",collector="capacity"} 1');
+});
+
+it('cannot write with the metrics credential, also with a service token or an exchanged token', () => {
+  // Keystone does not find a token with access rules when a client tries to exchange it.
+  expect(report['writes']).toEqual([401, 401, 401, 401, 401, 401, 404]);
+});
+
+it('reports a disabled service user and a deleted endpoint until they are repaired', () => {
+  expect(report['broken']).toEqual([
+    'placement Disabled user placement',
+    'placement EndpointMissing public endpoint of placement',
+    'placement catalog Failed EndpointMissing',
+    'placement read Failed AccountDisabled',
+  ]);
+  expect(report['repaired']).toEqual([]);
+});
+
+it('reports Unknown while its own user is disabled, which the account Job does not change', async () => {
+  expect(report['lockedOut']).toEqual([
+    ...['catalog', 'login', 'read'].map((name) => `keystone ${name} Unknown`),
+    'monitor Disabled user openstack-monitor',
+    ...['catalog', 'read'].map((name) => `placement ${name} Unknown`),
+  ]);
+  await expect(cloud.run('monitor-account')).rejects.toThrow('is disabled');
+});

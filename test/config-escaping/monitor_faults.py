@@ -1,0 +1,112 @@
+"""Runs the rendered monitor against a real Keystone and Placement, and changes objects in Keystone.
+
+Reads {settings, adminPassword} as JSON. Prints a JSON object with what the monitor has reported in each situation.
+"""
+
+import contextlib
+import json
+import runpy
+import sys
+import threading
+import time
+
+from keystoneauth1.identity import v3
+from keystoneauth1.session import Session
+
+given = json.load(sys.stdin)
+program = runpy.run_path("/etc/openstack/monitor.py")
+with open("/etc/openstack/clouds.yaml", encoding="utf-8") as file:
+    clouds = json.load(file)["clouds"]
+url, ca = clouds["member"]["auth"]["auth_url"], clouds["member"]["cacert"]
+domains = {"user_domain_id": "default", "project_domain_id": "default"}
+admin = Session(
+    v3.Password(url, username="admin", password=given["adminPassword"], project_name="admin", **domains), verify=ca
+)
+config_map = {"settings.json": json.dumps(given["settings"])}
+report = {}
+
+
+def exchange(result):
+    config_map.update({} if result is None else {"result.json": result})
+    return dict(config_map)
+
+
+def start_monitor():
+    accounts = (
+        program["Account"](clouds["member"], v3.Password),
+        program["Account"](clouds["metrics"], v3.ApplicationCredential),
+    )
+    monitor = program["Monitor"](*accounts, clouds["member"]["auth"]["project_name"])
+    threading.Thread(target=monitor.run, args=(exchange,), daemon=True).start()
+    return monitor
+
+
+def list_problems():
+    result = json.loads(config_map.get("result.json", '{"checks": [], "drift": []}'))
+    checks = [each for each in result["checks"] if each["status"] != "Passed"]
+    lines = [" ".join(each.get(key, "") for key in ("service", "name", "status", "cause")).strip() for each in checks]
+    return sorted(lines + [f"{each['service']} {each['reason']} {each['object']}" for each in result["drift"]])
+
+
+def record(situation, count):
+    """Waits until the monitor reports this number of confirmed problems."""
+    deadline = time.monotonic() + 180
+    while time.monotonic() < deadline:
+        problems = list_problems()
+        if monitor.is_current() and len(problems) == count and not any("Failing" in each for each in problems):
+            break
+        time.sleep(0.2)
+    report[situation] = problems
+
+
+def find(collection, query):
+    return admin.get(f"{url}/{collection}?{query}").json()[collection][0]
+
+
+def set_enabled(name, is_enabled):
+    admin.patch(f"{url}/users/{find('users', 'name=' + name)['id']}", json={"user": {"enabled": is_enabled}})
+
+
+def list_write_statuses():
+    reader = Session(v3.ApplicationCredential(**clouds["metrics"]["auth"]), verify=ca)
+    placement = reader.get_endpoint(service_type="placement", interface="internal")
+    writes = {f"{url}/users": {"user": {"name": "intruder"}}, f"{placement}/resource_providers": {"name": "intruder"}}
+    return [
+        reader.post(target, json=body, headers=headers, raise_exc=False, allow_reauth=False).status_code
+        for headers in ({}, {"X-Service-Token": "invalid"}, {"X-Service-Token": reader.get_token()})
+        for target, body in writes.items()
+    ]
+
+
+def use_exchanged_token():
+    token = Session(v3.ApplicationCredential(**clouds["metrics"]["auth"]), verify=ca).get_token()
+    body = {"auth": {"identity": {"methods": ["token"], "token": {"id": token}}}}
+    response = Session(verify=ca).post(f"{url}/auth/tokens", json=body, raise_exc=False)
+    if response.ok:
+        headers = {"X-Auth-Token": response.headers["X-Subject-Token"]}
+        response = Session(verify=ca).get(f"{url}/credentials", headers=headers, raise_exc=False)
+    return response.status_code
+
+
+with contextlib.redirect_stdout(sys.stderr):
+    report["writes"] = [*list_write_statuses(), use_exchanged_token()]
+    monitor = start_monitor()
+    record("healthy", 0)
+    while "openstack_collector_success" not in (metrics := monitor.render_metrics()):
+        time.sleep(0.2)
+    report["metrics"] = metrics
+
+    set_enabled("placement", False)
+    endpoint = find("endpoints", "interface=public&service_id=" + find("services", "type=placement")["id"])
+    admin.delete(f"{url}/endpoints/{endpoint['id']}")
+    record("broken", 4)
+    set_enabled("placement", True)
+    admin.post(
+        f"{url}/endpoints",
+        json={"endpoint": {key: endpoint[key] for key in ("interface", "service_id", "region_id", "url")}},
+    )
+    record("repaired", 0)
+
+    set_enabled("openstack-monitor", False)
+    record("lockedOut", 6)
+print(json.dumps(report))

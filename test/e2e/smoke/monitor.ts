@@ -1,0 +1,230 @@
+/** Tests the monitor of the reference cloud: its result, its credentials, and faults that only it can see. */
+import { expect } from 'vitest';
+import { monitorResultKey, type MonitorResult } from '../../../src/machines/openstack/monitor/result.ts';
+import { getRunningContainerId, readSecretData, waitForCondition } from '../support/cluster.ts';
+import { freezeContainer, thawContainer } from '../support/containers.ts';
+import { listComponentPods, runControlPlaneSql, waitForStableReady } from '../support/disruption.ts';
+import { requestThroughGateway, type OpenStackResource } from '../support/gateway.ts';
+import { getObject, kubectl, waitFor } from '../support/kubectl.ts';
+import {
+  controlPlaneName,
+  controlPlaneNamespace as namespace,
+  controlPlaneRef,
+} from '../support/minimal-control-plane.ts';
+import { referenceDomain, type ReferenceCloud } from '../support/reference-cloud.ts';
+
+const monitor = `${controlPlaneName}-monitor`;
+
+const exec = (workload: string, ...command: string[]) => kubectl(['exec', '-n', namespace, workload, '--', ...command]);
+
+/** Returns each check as `SERVICE CHECK STATUS [CAUSE]`, and each drift as `SERVICE REASON OBJECT`. */
+async function readResult(): Promise<string[]> {
+  const data = (await getObject(namespace, 'configmap', `${monitor}-result`))?.['data'] as Record<string, string>;
+  const { checks = [], drift = [] } = JSON.parse(data[monitorResultKey] ?? '{}') as Partial<MonitorResult>;
+  return [
+    ...checks.map(({ service, name, status, cause = '' }) => `${service} ${name} ${status} ${cause}`.trim()),
+    ...drift.map(({ service, reason, object }) => `${service} ${reason} ${object}`),
+  ];
+}
+
+const passedChecks = Object.entries({
+  barbican: 'catalog read write',
+  cinder: 'catalog read queue',
+  glance: 'catalog read write',
+  heat: 'catalog read',
+  horizon: 'read',
+  keystone: 'login catalog read',
+  neutron: 'catalog read write ovn',
+  nova: 'catalog read write queue',
+  placement: 'catalog read',
+}).flatMap(([service, names]) => names.split(' ').map((name) => `${service} ${name} Passed`));
+
+export async function expectPassingChecks(): Promise<void> {
+  const poll = async () => (await readResult()).toSorted();
+  await expect.poll(poll, { timeout: 300_000, interval: 2000 }).toEqual(passedChecks.toSorted());
+  await waitForCondition(namespace, controlPlaneRef, 'ChecksPassing', 120);
+}
+
+/** Fails if the current Pod of the monitor has ever confirmed a failure. */
+export async function expectNoFalseAlarm(): Promise<void> {
+  await expectPassingChecks();
+  expect(await kubectl(['logs', '-n', namespace, `deployment/${monitor}`])).not.toMatch(/^\w+ [\w-]+ Failed/m);
+}
+
+/** With too few permissions, some APIs return empty lists. Each of these samples needs a non-empty one. */
+export async function expectCloudMetrics(): Promise<void> {
+  const script = 'exec 3<>/dev/tcp/127.0.0.1/9180; printf "GET /metrics HTTP/1.0\\r\\n\\r\\n" >&3; cat <&3';
+  const metrics = await waitFor(
+    'all collectors to succeed',
+    120,
+    async () => {
+      const text = await exec(`deployment/${monitor}`, 'bash', '-c', script);
+      return text.match(/^openstack_collector_success.* 1\.0$/gm)?.length === 7 && text;
+    },
+    5000,
+  );
+  for (const binary of ['nova-compute', 'cinder-volume', 'ovn-controller'])
+    expect(metrics).toMatch(new RegExp(`^openstack_service_up\\{.*binary="${binary}".*\\} 1`, 'm'));
+  expect(metrics).toMatch(/^openstack_capacity\{resource="VCPU"\} [1-9]/m);
+  expect(metrics).toMatch(/^openstack_volume_pool_free_bytes\{.*\} [1-9]/m);
+  expect(metrics).toMatch(/^openstack_check_passed\{service="nova",check="write"\} 1/m);
+}
+
+/** Uses the metrics credential as an attacker in the monitor's Pod could. */
+export async function expectReadOnlyMetricsCredential(): Promise<void> {
+  const { metrics: secret } = await readSecretData(namespace, `${monitor}-password`);
+  const user = { name: 'openstack-monitor-metrics', domain: { id: 'default' } };
+  const send = (method: string, path: string, options: { body?: object; headers?: Record<string, string> }) =>
+    requestThroughGateway(method, `https://${path.replace('/', `.${referenceDomain}/`)}`, options);
+  const logIn = (identity: object) => send('POST', 'keystone/v3/auth/tokens', { body: { auth: { identity } } });
+  const { headers: response } = await logIn({
+    methods: ['application_credential'],
+    application_credential: { name: 'openstack-operator', user, secret },
+  });
+  const token = response.get('X-Subject-Token') ?? '';
+  await send('GET', 'nova/v2.1/os-services', { headers: { 'X-Auth-Token': token } });
+
+  const requests = [
+    ['POST', 'keystone/v3/users', { user: { name: 'intruder' } }],
+    ['POST', 'nova/v2.1/flavors', { flavor: { name: 'intruder', ram: 1, vcpus: 1, disk: 1 } }],
+    ['POST', 'neutron/v2.0/networks', { network: {} }],
+    ['POST', 'cinder/v3/volumes', { volume: { size: 1 } }],
+    ['POST', 'placement/resource_providers', { name: 'intruder' }],
+    ['POST', 'glance/v2/images', {}],
+    ['GET', 'barbican/v1/secrets'],
+    ['GET', 'keystone/v3/credentials'],
+  ] as const;
+  // keystonemiddleware skips the access rules for a request that has a service token.
+  for (const extra of [{}, { 'X-Service-Token': token }, { 'X-Service-Token': 'invalid' }])
+    for (const [method, path, body] of requests) {
+      const request = send(method, path, { ...(body && { body }), headers: { 'X-Auth-Token': token, ...extra } });
+      await expect.soft(request, `${path} with ${Object.keys(extra).join()}`).rejects.toThrow(/HTTP 40[13]/);
+    }
+  await expect(logIn({ methods: ['password'], password: { user: { ...user, password: secret } } })).rejects.toThrow(
+    '401',
+  );
+  // A token that is obtained with this token must not be less restricted.
+  const withExchangedToken = logIn({ methods: ['token'], token: { id: token } }).then(({ headers }) =>
+    send('GET', 'keystone/v3/credentials', { headers: { 'X-Auth-Token': headers.get('X-Subject-Token') ?? '' } }),
+  );
+  await expect(withExchangedToken).rejects.toThrow(/HTTP 40[134]/);
+}
+
+/** `inject` returns the repair, or nothing if the operator repairs the fault. */
+interface SilentFault {
+  /** A line of `readResult`. */
+  readonly report: string;
+  readonly inject: (cloud: ReferenceCloud) => Promise<(() => unknown) | undefined>;
+}
+
+const withUndo = (run: (argument: string) => Promise<unknown>, fault: string, repair: string) => async () => {
+  await run(fault);
+  return () => run(repair);
+};
+
+const freeze = (component: string) => async () => {
+  const [pod = ''] = await listComponentPods(component);
+  const container = (await getRunningContainerId(namespace, pod)) ?? '';
+  freezeContainer(container);
+  // A liveness probe may have replaced the container.
+  return async () => (await getRunningContainerId(namespace, pod)) === container && thawContainer(container);
+};
+
+async function findID({ admin }: ReferenceCloud, query: string): Promise<string> {
+  const [found] = await admin.json<OpenStackResource[]>('GET', `identity/${query}`);
+  return found?.id ?? '';
+}
+
+const barbicanTable = `${controlPlaneName}_barbican__barbican.secret_user_metadata`;
+
+/** The faults of one group affect different checks, so they are injected together. */
+export const silentFaults: Readonly<Record<string, readonly SilentFault[]>> = {
+  'a read-only database': [
+    {
+      report: 'neutron write Failed DatabaseReadOnly',
+      inject: withUndo(runControlPlaneSql, 'SET GLOBAL read_only = 1', 'SET GLOBAL read_only = 0'),
+    },
+  ],
+  'a memory alarm of the broker': [
+    {
+      report: 'nova queue Failed BrokerAlarm',
+      inject: withUndo(
+        (limit) => exec(`${controlPlaneName}-rabbitmq-0`, 'rabbitmqctl', 'set_vm_memory_high_watermark', limit),
+        '0.0001',
+        '0.6',
+      ),
+    },
+  ],
+  'stopped processes, a missing table and changes in Keystone': [
+    { report: 'nova queue Failed ServicesDown', inject: freeze('nova conductor') },
+    { report: 'heat read Failed Timeout', inject: freeze('heat engine') },
+    {
+      report: 'neutron ovn Failed OVNNotSynced',
+      inject: withUndo(
+        (verb) =>
+          exec(`deployment/${controlPlaneName}-ovn-northd`, 'ovn-appctl', '-t', '/run/ovn/ovn-northd.ctl', verb),
+        'pause',
+        'resume',
+      ),
+    },
+    {
+      report: 'barbican write Failed ServerError',
+      inject: withUndo(
+        (names) => runControlPlaneSql(`RENAME TABLE ${names}`),
+        `${barbicanTable} TO ${barbicanTable}_lost`,
+        `${barbicanTable}_lost TO ${barbicanTable}`,
+      ),
+    },
+    {
+      report: 'placement read Failed AccountDisabled',
+      inject: async (cloud) => {
+        const path = `identity/users/${await findID(cloud, 'users?name=placement')}`;
+        await cloud.admin.json('PATCH', path, { user: { enabled: false } });
+        return async () => {
+          expect(await cloud.admin.json('GET', path)).toMatchObject({ enabled: false });
+          await cloud.admin.json('PATCH', path, { user: { enabled: true } });
+        };
+      },
+    },
+    {
+      report: 'glance EndpointMissing public endpoint of image',
+      inject: async (cloud) => {
+        const query = `endpoints?interface=public&service_id=${await findID(cloud, 'services?type=image')}`;
+        await cloud.admin.request('DELETE', `identity/endpoints/${await findID(cloud, query)}`);
+        return undefined;
+      },
+    },
+    {
+      report: 'cinder EndpointChanged internal endpoint of block-storage',
+      inject: async (cloud) => {
+        const query = `endpoints?interface=internal&service_id=${await findID(cloud, 'services?type=block-storage')}`;
+        const endpoint = { url: 'https://cinder.invalid/v3' };
+        await cloud.admin.json('PATCH', `identity/endpoints/${await findID(cloud, query)}`, { endpoint });
+        return undefined;
+      },
+    },
+  ],
+};
+
+/** Expects a report of each fault within five minutes, and passing checks after the repairs. Prints the times. */
+export async function expectFaultsReported(cloud: ReferenceCloud, faults: readonly SilentFault[]): Promise<void> {
+  const repairs = [];
+  let start = Date.now();
+  const log = (event: string) => console.log(`${Math.round((Date.now() - start) / 1000)} s: ${event}`);
+  try {
+    for (const { inject } of faults) repairs.push(await inject(cloud));
+    const missing = new Set(faults.map(({ report }) => report));
+    const listMissing = async () => {
+      for (const line of await readResult()) if (missing.delete(line)) log(line);
+      return [...missing];
+    };
+    await expect.poll(listMissing, { timeout: 300_000, interval: 2000 }).toEqual([]);
+    await waitForCondition(namespace, controlPlaneRef, 'ChecksPassing=False', 60);
+  } finally {
+    for (const repair of repairs) await repair?.();
+  }
+  start = Date.now();
+  await expectPassingChecks();
+  log('all checks pass after the repair');
+  await waitForStableReady(300);
+}
