@@ -8,7 +8,7 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { memcached } from '../src/machines/kinds/memcached.ts';
+import { memcached } from '../src/machines/openstack/kinds/memcached.ts';
 import { OperatorProcess } from '../test/api-server/operator.ts';
 import { parseScriptArgs } from '../test/support/script-args.ts';
 import { readCpuSeconds } from './cpu.ts';

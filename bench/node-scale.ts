@@ -7,7 +7,7 @@
  */
 import { Builtin } from '../src/kube/object.ts';
 import { openStackControlPlane } from '../src/machines/index.ts';
-import { nova } from '../src/machines/kinds/nova/index.ts';
+import { nova } from '../src/machines/openstack/kinds/nova/index.ts';
 import { isReady } from '../src/testing/test-cluster.ts';
 import { OperatorProcess } from '../test/api-server/operator.ts';
 import { parseScriptArgs } from '../test/support/script-args.ts';

@@ -1,8 +1,8 @@
 import { buildAdmissionPolicy } from '../src/codegen/admission-policy.ts';
 import { Builtin } from '../src/kube/object.ts';
 import type { KindDefinition } from '../src/machines/engine/kind.ts';
-import type { ComponentSection } from '../src/machines/kinds/control-plane/spec.ts';
-import { nova } from '../src/machines/kinds/nova/index.ts';
+import type { ComponentSection } from '../src/machines/openstack/kinds/control-plane/spec.ts';
+import { nova } from '../src/machines/openstack/kinds/nova/index.ts';
 import { Annotation, deletionPolicyName } from '../src/machines/openstack/operator.ts';
 
 /** A kind whose resources stand for a cloud. The strings are CEL expressions, which can read `variables.cloud`. */

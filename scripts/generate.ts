@@ -13,7 +13,7 @@ import { renderAnnotationReference } from './annotation-reference.ts';
 import { renderPatchReference } from './patch-reference.ts';
 import { updateAccountPolicy } from '../src/codegen/account-policy.ts';
 import { buildDeletionAdmissionPolicies } from './deletion-policy.ts';
-import { listComponentSections } from '../src/machines/kinds/control-plane/components.ts';
+import { listComponentSections } from '../src/machines/openstack/kinds/control-plane/components.ts';
 import { isOpenStackService } from '../src/machines/openstack/service/service-descriptor.ts';
 import { buildSecretAdmissionPolicy } from '../src/codegen/secret-policy.ts';
 import { buildCrd } from '../src/codegen/crd.ts';

@@ -3,11 +3,11 @@ import { describe, expect, expectTypeOf, it } from 'vitest';
 import type { KeystoneSpec } from './machines/openstack/service/identity.ts';
 import { Builtin, ofType, type KubeObject, type ResourceType } from './kube/object.ts';
 import type { Cached, CachedJob, CachedPod, CachedSecret } from './machines/engine/render-context.ts';
-import { mariadb } from './machines/kinds/mariadb/index.ts';
-import { keystone } from './machines/kinds/keystone/index.ts';
-import { neutron } from './machines/kinds/neutron/index.ts';
-import { nova } from './machines/kinds/nova/index.ts';
-import { ovnNetwork } from './machines/kinds/ovn/index.ts';
+import { mariadb } from './machines/openstack/kinds/mariadb/index.ts';
+import { keystone } from './machines/openstack/kinds/keystone/index.ts';
+import { neutron } from './machines/openstack/kinds/neutron/index.ts';
+import { nova } from './machines/openstack/kinds/nova/index.ts';
+import { ovnNetwork } from './machines/openstack/kinds/ovn/index.ts';
 import type { DatabaseServerStatus } from './machines/openstack/database/database.ts';
 import type { OvnConnectionInfo, OvnClientSpec } from './machines/openstack/nodes/ovn-client.ts';
 

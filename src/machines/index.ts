@@ -1,10 +1,10 @@
-import * as registeredServices from './kinds/services.ts';
+import * as registeredServices from './openstack/kinds/services.ts';
 import type { KindDefinition } from './engine/kind.ts';
-import { defineBackupKinds } from './kinds/backup/index.ts';
-import { infrastructureComponents } from './kinds/control-plane/components.ts';
-import { defineControlPlane } from './kinds/control-plane/index.ts';
-import { sortByUpgradeOrder } from './kinds/control-plane/service-order.ts';
-import { mariadb } from './kinds/mariadb/index.ts';
+import { defineBackupKinds } from './openstack/backup/index.ts';
+import { infrastructureComponents } from './openstack/kinds/control-plane/components.ts';
+import { defineControlPlane } from './openstack/kinds/control-plane/index.ts';
+import { sortByUpgradeOrder } from './openstack/kinds/control-plane/service-order.ts';
+import { mariadb } from './openstack/kinds/mariadb/index.ts';
 
 const services = sortByUpgradeOrder(Object.values(registeredServices));
 

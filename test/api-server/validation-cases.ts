@@ -2,7 +2,7 @@ import { expect } from 'vitest';
 import type { KubeObject } from '../../src/kube/object.ts';
 import type { KindDefinition } from '../../src/machines/engine/kind.ts';
 import { kinds } from '../../src/machines/index.ts';
-import { listComponentSections } from '../../src/machines/kinds/control-plane/components.ts';
+import { listComponentSections } from '../../src/machines/openstack/kinds/control-plane/components.ts';
 import { isOpenStackService } from '../../src/machines/openstack/service/service-descriptor.ts';
 import { withCephIfUsed } from '../support/ceph.ts';
 import { type CelRule, findCelRule, celMessagePattern } from '../support/cel-rules.ts';

@@ -3,9 +3,9 @@
 import { createHmac } from 'node:crypto';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { glance } from '../../src/machines/kinds/glance/index.ts';
-import { keystone } from '../../src/machines/kinds/keystone/index.ts';
-import { objectStoreCheck } from '../../src/machines/kinds/keystone/object-store.ts';
+import { glance } from '../../src/machines/openstack/kinds/glance/index.ts';
+import { keystone } from '../../src/machines/openstack/kinds/keystone/index.ts';
+import { objectStoreCheck } from '../../src/machines/openstack/kinds/keystone/object-store.ts';
 import { kindByConfigFile } from '../support/options.ts';
 import { prepareKeystone } from './keystone-server.ts';
 import { oldestAndNewestRelease } from './package-options.ts';

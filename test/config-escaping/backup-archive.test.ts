@@ -25,7 +25,7 @@ import { MariaDBTestServer } from './mariadb-server.ts';
 import { runSubprocess } from './subprocess.ts';
 import { maxRetiredKeys } from '../../src/machines/openstack/credentials/data-key.ts';
 
-const scripts = new URL('../../src/machines/kinds/backup/scripts/', import.meta.url).href;
+const scripts = new URL('../../src/machines/openstack/backup/scripts/', import.meta.url).href;
 const keyPair = generateBackupKeyPair();
 const succeeded = { code: 0, stderr: '' };
 const failedWith = (error: RegExp) => ({ code: 1, stderr: expect.stringMatching(error) });

@@ -3,7 +3,7 @@
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
-import { dnsPort, dnsServerFiles } from '../../src/machines/kinds/designate/dns-servers.ts';
+import { dnsPort, dnsServerFiles } from '../../src/machines/openstack/kinds/designate/dns-servers.ts';
 import { ImageChroot } from '../e2e/schema-compatibility/chroot.ts';
 import { createRenderContext } from '../support/render-context.ts';
 import { renderTemplate } from '../support/secret-template.ts';

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { launchCommand } from '../../src/machines/resources/pods/launch.ts';
-import { withCertificateReload, type CertificateReload } from '../../src/machines/tls/certificate-reload.ts';
+import { withCertificateReload, type CertificateReload } from '../../src/machines/openstack/tls/certificate-reload.ts';
 import { createTestCa, issueTestTlsSecretData } from '../support/certificates.ts';
 import { startContainerProcess } from './container-process.ts';
 import { MariaDBTestServer } from './mariadb-server.ts';
@@ -93,7 +93,7 @@ server = StateServer(("127.0.0.1", ${port}), StateHandler)
 server.tls_directory = "${directory}"
 print("listening", flush=True)
 server.serve_forever()`;
-  const server = `cd src/machines/kinds/mariadb/scripts; exec python3 -Bc '${program}'`;
+  const server = `cd src/machines/openstack/kinds/mariadb/scripts; exec python3 -Bc '${program}'`;
   const { waitFor, countInLog } = await start(server, { tlsListeners: [{ port, directory }] });
   for (const renewals of [1, 2]) {
     mount(await issue());

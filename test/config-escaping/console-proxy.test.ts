@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { consoleProxyContainer, type VncConsoleSpec } from '../../src/machines/kinds/nova/consoles.ts';
+import { consoleProxyContainer, type VncConsoleSpec } from '../../src/machines/openstack/kinds/nova/consoles.ts';
 import { kollaVenvPath } from '../../src/machines/openstack/service/service-container.ts';
 import { createRenderContext } from '../support/render-context.ts';
 import { oldestAndNewestRelease, pythonPathForRelease } from './package-options.ts';

@@ -28,7 +28,7 @@ it.each(oldestAndNewestRelease)(
     await server.query(`INSERT INTO ${database}.cell_mappings (uuid, name, transport_url, database_connection, disabled)
       VALUES (UUID(), 'cell11', 'rabbit://other', 'mysql://other', 0)`);
     const message = server.writeConfigFile('termination-log', '');
-    const source = readFileSync('src/machines/kinds/nova/scripts/create_cell.py', 'utf8');
+    const source = readFileSync('src/machines/openstack/kinds/nova/scripts/create_cell.py', 'utf8');
     const runJob = async (): Promise<string> => {
       const command = [python, '-c', source.replace('/dev/termination-log', message), ...config];
       const { code, stderr } = await runSubprocess(command, '', { CELL: 'cell1' });

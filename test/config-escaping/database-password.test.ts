@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
-import { keystone } from '../../src/machines/kinds/keystone/index.ts';
+import { keystone } from '../../src/machines/openstack/kinds/keystone/index.ts';
 import { hostileValues, isRejectedByEncoding, randomAsciiPasswords } from './hostile-values.ts';
 import { parseWithPython, runSubprocess } from './subprocess.ts';
 import { MariaDBTestServer } from './mariadb-server.ts';

@@ -4,7 +4,11 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { checkCommand, checkFailures, externalServerFiles } from '../../src/machines/kinds/mariadb/external.ts';
+import {
+  checkCommand,
+  checkFailures,
+  externalServerFiles,
+} from '../../src/machines/openstack/kinds/mariadb/external.ts';
 import { databaseSqlFiles } from '../../src/machines/openstack/database/database.ts';
 import { externalServerCommand } from '../../src/machines/openstack/database/external-server.ts';
 import { storeInUseExitCode } from '../../src/machines/openstack/service/store-owner.ts';

@@ -56,7 +56,7 @@ async function startProxy({ isTrusted = true } = {}) {
     writeFileSync(join(cwd, name), text);
 
   const database = createServer((socket) => socket.on('error', () => {}).pipe(socket)).listen(databasePort);
-  const env = { ...process.env, PYTHONPATH: join(process.cwd(), 'src/machines/kinds/mariadb/scripts') };
+  const env = { ...process.env, PYTHONPATH: join(process.cwd(), 'src/machines/openstack/kinds/mariadb/scripts') };
   const agent = spawn('python3', ['-Bc', agentProgram, String(agentPort)], { cwd, env });
   await once(agent.stdout, 'data');
   const proxy = spawn('/usr/sbin/haproxy', ['-db', '-f', 'haproxy.cfg'], { cwd });

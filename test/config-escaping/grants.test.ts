@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { keystone } from '../../src/machines/kinds/keystone/index.ts';
+import { keystone } from '../../src/machines/openstack/kinds/keystone/index.ts';
 import {
   getServiceDatabase,
   createDatabaseSql,

@@ -4,11 +4,11 @@
 import { dirname } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { KindDefinition } from '../../src/machines/engine/kind.ts';
-import { cinder } from '../../src/machines/kinds/cinder/index.ts';
-import { glance } from '../../src/machines/kinds/glance/index.ts';
-import { heat } from '../../src/machines/kinds/heat/index.ts';
-import { keystone } from '../../src/machines/kinds/keystone/index.ts';
-import { nova } from '../../src/machines/kinds/nova/index.ts';
+import { cinder } from '../../src/machines/openstack/kinds/cinder/index.ts';
+import { glance } from '../../src/machines/openstack/kinds/glance/index.ts';
+import { heat } from '../../src/machines/openstack/kinds/heat/index.ts';
+import { keystone } from '../../src/machines/openstack/kinds/keystone/index.ts';
+import { nova } from '../../src/machines/openstack/kinds/nova/index.ts';
 import { supportedReleases } from '../../src/machines/openstack/upgrade/releases.ts';
 import { testCeph } from '../support/ceph.ts';
 import { MariaDBTestServer } from './mariadb-server.ts';

@@ -5,8 +5,8 @@ import { createHmac } from 'node:crypto';
 import { request } from 'playwright-core';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFailed, onTestFinished, vi } from 'vitest';
 import { asset } from '../../src/machines/engine/asset.ts';
-import { heat } from '../../src/machines/kinds/heat/index.ts';
-import { checkScript } from '../../src/machines/kinds/keystone/identity-check.ts';
+import { heat } from '../../src/machines/openstack/kinds/heat/index.ts';
+import { checkScript } from '../../src/machines/openstack/kinds/keystone/identity-check.ts';
 import { withKeystoneClient } from '../../src/machines/openstack/service/keystone-client-script.ts';
 import { passwordOf, RealDirectory, RealProvider } from '../support/identity-servers.ts';
 import { prepareKeystone, waitOptions } from './keystone-server.ts';
@@ -14,7 +14,10 @@ import { oldestAndNewestRelease } from './package-options.ts';
 import { renderConfigFiles, type ResourceFixture } from './render.ts';
 import { reservePort } from './reserve-port.ts';
 
-const rewrapScript = asset(import.meta.url, '../../src/machines/kinds/keystone/scripts/rewrap_credentials.py');
+const rewrapScript = asset(
+  import.meta.url,
+  '../../src/machines/openstack/kinds/keystone/scripts/rewrap_credentials.py',
+);
 const nodeUserScript = withKeystoneClient(
   asset(import.meta.url, '../../src/machines/openstack/credentials/scripts/node_user.py'),
 ).replace(/Path\("\/dev\/termination-log"\).write_text\(("[-a-z]+").*/, 'print($1)');

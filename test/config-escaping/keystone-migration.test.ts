@@ -1,6 +1,6 @@
 import { dirname } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { keystone } from '../../src/machines/kinds/keystone/index.ts';
+import { keystone } from '../../src/machines/openstack/kinds/keystone/index.ts';
 import { supportedReleases } from '../../src/machines/openstack/upgrade/releases.ts';
 import { MariaDBTestServer } from './mariadb-server.ts';
 import { pythonPathForRelease } from './package-options.ts';

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { chmodSync, closeSync, globSync, mkdirSync, openSync, readFileSync, symlinkSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { expect, vi } from 'vitest';
-import { keystone } from '../../src/machines/kinds/keystone/index.ts';
+import { keystone } from '../../src/machines/openstack/kinds/keystone/index.ts';
 import { kollaVenvPath } from '../../src/machines/openstack/service/service-container.ts';
 import { MariaDBTestServer } from './mariadb-server.ts';
 import { pythonPathForRelease } from './package-options.ts';

@@ -7,7 +7,7 @@ import { runSubprocess } from './subprocess.ts';
 
 /** Returns the launcher of nova-compute with one patch. It omits the target check, which the fake Nova would fail. */
 const launcherWith = (name: PatchName): string =>
-  runtimePatches[name].source + readFileSync('src/machines/kinds/nova/scripts/run_compute.py', 'utf8');
+  runtimePatches[name].source + readFileSync('src/machines/openstack/kinds/nova/scripts/run_compute.py', 'utf8');
 
 /** Runs the launcher `program` with `state` as JSON in `$STATE`. Returns its output and its heartbeat files. */
 async function runLauncher(program: string, service: string, state: object) {
@@ -123,7 +123,7 @@ def main():
     print(instance.locked_by, instance.system_metadata.get("locked_reason", "")[:6])
 sys.modules["nova.cmd.compute"].main = main
 `;
-const reason = /^reason='(.*)'$/m.exec(readFileSync('src/machines/kinds/backup/scripts/import.sh', 'utf8'))?.[1];
+const reason = /^reason='(.*)'$/m.exec(readFileSync('src/machines/openstack/backup/scripts/import.sh', 'utf8'))?.[1];
 const [allActions, stillLocked] = ['init\nsync\ndestroy\nreclaim\n', 'admin Locked\n'];
 
 it.each([

@@ -3,7 +3,7 @@ import { closeSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writ
 import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { mariadb } from '../../src/machines/kinds/mariadb/index.ts';
+import { mariadb } from '../../src/machines/openstack/kinds/mariadb/index.ts';
 import { createTestCa, issueTestTlsSecretData } from '../support/certificates.ts';
 import { reservePort } from './reserve-port.ts';
 import { runSubprocess } from './subprocess.ts';

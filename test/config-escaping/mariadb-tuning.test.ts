@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { mariadbOptionGroups } from '../../src/machines/kinds/mariadb/tuning.ts';
+import { mariadbOptionGroups } from '../../src/machines/openstack/kinds/mariadb/tuning.ts';
 import { MariaDBTestServer } from './mariadb-server.ts';
 
 /** Each pair is a value in `extraConfig` and the value that MariaDB reports. An option gets the first that is valid. */

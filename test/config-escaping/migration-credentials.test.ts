@@ -9,7 +9,10 @@ import { afterAll, describe, expect, it } from 'vitest';
 import { generatePrivateKeyPem, issueCertificate, type CertificateAuthority } from '../../src/effects/certificate.ts';
 import { parseTlsSecretData } from '../../src/runtime/cache/certificates.ts';
 import { runSubprocess } from './subprocess.ts';
-import { maxCertificateAddresses, maxNodeCertificateBytes } from '../../src/machines/tls/certificate-secrets.ts';
+import {
+  maxCertificateAddresses,
+  maxNodeCertificateBytes,
+} from '../../src/machines/openstack/tls/certificate-secrets.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'migration-'));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -50,7 +53,7 @@ async function createNode(libvirt: Record<string, string>, ssh: Record<number, s
     for (const [file, text] of Object.entries(files)) writeFileSync(join(output, name, '..1', file), text);
   }
   const command = [process.env['TEST_PYTHON'] ?? '', '-B', '-c', program, output, userInfo().username];
-  const result = await runSubprocess(command, '', { PYTHONPATH: 'src/machines/kinds/nova/scripts' });
+  const result = await runSubprocess(command, '', { PYTHONPATH: 'src/machines/openstack/kinds/nova/scripts' });
   expect(result).toMatchObject({ code: 0, stderr: '' });
   return (file: string): string => readFileSync(join(output, 'current', file), 'utf8');
 }

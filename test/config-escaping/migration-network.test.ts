@@ -1,6 +1,9 @@
 /** Runs the programs that set up the migration network of a compute node, in new network, mount and PID namespaces. */
 import { expect, it } from 'vitest';
-import { migrationAddressContainer, migrationAddressWrapper } from '../../src/machines/kinds/nova/migration-network.ts';
+import {
+  migrationAddressContainer,
+  migrationAddressWrapper,
+} from '../../src/machines/openstack/kinds/nova/migration-network.ts';
 import { runSubprocess } from './subprocess.ts';
 
 /** Serves as the libvirt Pod of a node with the address 192.0.2.10. libvirtd echoes its input, and sshd only sleeps. */
@@ -58,7 +61,7 @@ async function runOnNode(script: string): Promise<string[]> {
     ...(container.env as Record<string, string>),
     PATH: '/usr/sbin:/usr/bin',
     PYTHON: process.env['TEST_PYTHON'] ?? '',
-    PYTHONPATH: 'src/machines/kinds/nova/scripts',
+    PYTHONPATH: 'src/machines/openstack/kinds/nova/scripts',
     SELECT_ADDRESS: container.script.replaceAll('/dev/termination-log', '/run/termination-log'),
     WRAPPER: migrationAddressWrapper[2] ?? '',
     LIBVIRT_POD: libvirtPod,

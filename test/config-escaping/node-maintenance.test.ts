@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { jobOutputPatterns } from '../../src/machines/openstack/job-outputs.ts';
-import { nodeMaintenanceScript } from '../../src/machines/kinds/nova/maintenance.ts';
+import { nodeMaintenanceScript } from '../../src/machines/openstack/kinds/nova/maintenance.ts';
 import { FakeKeystoneServer } from './fake-keystone.ts';
 import { runSubprocess, virtualTime } from './subprocess.ts';
 

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 import type { SecretTemplate } from '../../src/machines/engine/secret-template.ts';
-import { keystone } from '../../src/machines/kinds/keystone/index.ts';
+import { keystone } from '../../src/machines/openstack/kinds/keystone/index.ts';
 import { hostileValues, isRejectedByEncoding, randomUnicodeValues } from './hostile-values.ts';
 import { parseWithPython } from './subprocess.ts';
 import { renderConfigFiles } from './render.ts';

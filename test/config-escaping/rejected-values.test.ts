@@ -3,7 +3,7 @@ import { createObject } from '../../src/effects/create.ts';
 import { TerminalError } from '../../src/kube/errors.ts';
 import { Builtin } from '../../src/kube/object.ts';
 import type { SecretValueRef } from '../../src/machines/engine/secret-template.ts';
-import { keystone } from '../../src/machines/kinds/keystone/index.ts';
+import { keystone } from '../../src/machines/openstack/kinds/keystone/index.ts';
 import { createTestEffectContext, ownedObject, defaultNamespaceRef } from '../support/effect-context.ts';
 import { hostileValues } from './hostile-values.ts';
 import { escapeIniValue } from '../../src/machines/openstack/config/secret-encodings.ts';

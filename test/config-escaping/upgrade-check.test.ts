@@ -1,7 +1,7 @@
 import { chmodSync, existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { keystone } from '../../src/machines/kinds/keystone/index.ts';
+import { keystone } from '../../src/machines/openstack/kinds/keystone/index.ts';
 import { releaseBeforeRestoreEntry } from '../../src/machines/openstack/upgrade/releases.ts';
 import { pythonPathForRelease } from './package-options.ts';
 import { prepareSchemaJob } from './schema-job.ts';

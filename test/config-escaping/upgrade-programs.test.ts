@@ -2,14 +2,14 @@
 import { readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { barbican } from '../../src/machines/kinds/barbican/index.ts';
-import { glance } from '../../src/machines/kinds/glance/index.ts';
-import { designate } from '../../src/machines/kinds/designate/index.ts';
-import { heat } from '../../src/machines/kinds/heat/index.ts';
-import { keystone } from '../../src/machines/kinds/keystone/index.ts';
+import { barbican } from '../../src/machines/openstack/kinds/barbican/index.ts';
+import { glance } from '../../src/machines/openstack/kinds/glance/index.ts';
+import { designate } from '../../src/machines/openstack/kinds/designate/index.ts';
+import { heat } from '../../src/machines/openstack/kinds/heat/index.ts';
+import { keystone } from '../../src/machines/openstack/kinds/keystone/index.ts';
 import { supportedReleases } from '../../src/machines/openstack/upgrade/releases.ts';
-import { computeVersionCheckScript } from '../../src/machines/kinds/nova/upgrade.ts';
-import { placement } from '../../src/machines/kinds/placement.ts';
+import { computeVersionCheckScript } from '../../src/machines/openstack/kinds/nova/upgrade.ts';
+import { placement } from '../../src/machines/openstack/kinds/placement.ts';
 import { acceptedBrokerUrls } from '../support/broker-urls.ts';
 import { pythonPathForRelease } from './package-options.ts';
 import { runSubprocess } from './subprocess.ts';
@@ -58,7 +58,7 @@ describe.each(upgrades)('OpenStack $to', ({ from, to }) => {
   );
 
   it('connects the Nova cell to the configured external broker', async () => {
-    const createCellScript = readFileSync('src/machines/kinds/nova/scripts/create_cell.py', 'utf8');
+    const createCellScript = readFileSync('src/machines/openstack/kinds/nova/scripts/create_cell.py', 'utf8');
     const template = /^URL_TEMPLATE = "(.*)"$/m.exec(createCellScript)?.[1] ?? '';
     const urls = acceptedBrokerUrls.map((url) =>
       renderTemplate([{ secret: 's', key: 'k', encoding: 'broker' }], () => url),

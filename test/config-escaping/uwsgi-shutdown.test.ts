@@ -15,7 +15,7 @@ import {
 } from '../../src/machines/openstack/service/uwsgi.ts';
 import { withConnectionDraining } from '../../src/machines/resources/pods/connection-draining.ts';
 import { restrictedPodSpec } from '../../src/machines/resources/pods/pod-spec.ts';
-import { apiCertificateDirectory } from '../../src/machines/tls/api-tls.ts';
+import { apiCertificateDirectory } from '../../src/machines/openstack/tls/api-tls.ts';
 import { createRenderContext } from '../support/render-context.ts';
 import { startContainerProcess } from './container-process.ts';
 import { reservePort } from './reserve-port.ts';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { kinds } from '../../src/machines/index.ts';
-import * as services from '../../src/machines/kinds/services.ts';
+import * as services from '../../src/machines/openstack/kinds/services.ts';
 import { getCrdForKind } from '../api-server/validation-cases.ts';
 import { listFieldConstraints } from '../api-server/validation/schema-constraints.ts';
 import { hostileValues } from '../config-escaping/hostile-values.ts';

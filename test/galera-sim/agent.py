@@ -6,7 +6,7 @@ import pathlib
 import threading
 from types import SimpleNamespace as Namespace
 
-AGENT_PATH = pathlib.Path(__file__).parents[2] / "src/machines/kinds/mariadb/scripts/galera_agent.py"
+AGENT_PATH = pathlib.Path(__file__).parents[2] / "src/machines/openstack/kinds/mariadb/scripts/galera_agent.py"
 AGENT_CODE = compile(AGENT_PATH.read_text(), AGENT_PATH, "exec")
 VOLUME_PATH = "/var/lib/mysql"
 STATUS_FILE = "/run/mysqld/state"

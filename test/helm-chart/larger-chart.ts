@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { globSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { parseDocument } from 'yaml';
-import * as services from '../../src/machines/kinds/services.ts';
+import * as services from '../../src/machines/openstack/kinds/services.ts';
 import { chartPath } from './helm.ts';
 
 /**

@@ -2,7 +2,7 @@
 
 import { BackendTLSPolicy, Builtin, HTTPRoute, refOf, type KubeObject } from '../../src/kube/object.ts';
 import { cloudKinds } from '../../src/machines/index.ts';
-import * as services from '../../src/machines/kinds/services.ts';
+import * as services from '../../src/machines/openstack/kinds/services.ts';
 import { createCephKeySecrets, withCephIfUsed } from '../support/ceph.ts';
 import { createIdentitySecret, testDirectory } from '../support/identity.ts';
 import { installStubCrd } from '../support/install-crd.ts';

@@ -2,8 +2,8 @@ import { expect, it } from 'vitest';
 import { mentioning } from '../../../test/support/messages.ts';
 import { buildLiveObject } from '../../../test/support/render-context.ts';
 import { Builtin } from '../../kube/object.ts';
-import { keystone } from '../kinds/keystone/index.ts';
-import { memcached } from '../kinds/memcached.ts';
+import { keystone } from '../openstack/kinds/keystone/index.ts';
+import { memcached } from '../openstack/kinds/memcached.ts';
 import { invalidAnnotationEvents } from './request-annotations.ts';
 import { Annotation } from '../openstack/operator.ts';
 

@@ -9,8 +9,8 @@ import {
 } from '../../../test/support/render-context.ts';
 import { deploymentFixture, workloadRenderContext, buildLiveWorkload } from '../../../test/support/workload-fixture.ts';
 import { Builtin } from '../../kube/object.ts';
-import { keystone } from '../kinds/keystone/index.ts';
-import { memcached } from '../kinds/memcached.ts';
+import { keystone } from '../openstack/kinds/keystone/index.ts';
+import { memcached } from '../openstack/kinds/memcached.ts';
 import { jobResource } from '../resources/jobs/job.ts';
 import { invalidAnnotationEvents } from './request-annotations.ts';
 import type { ManagedResource } from './managed-resource.ts';

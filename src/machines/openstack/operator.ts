@@ -1,7 +1,7 @@
 import { defineOperator } from '../engine/operator-definition.ts';
 import { checksConditionType } from '../engine/status/checks.ts';
 import type { StoredResource } from '../engine/status/stored-status.ts';
-import { certificateSecrets } from '../tls/certificate-secrets.ts';
+import { certificateSecrets } from './tls/certificate-secrets.ts';
 import { secretEncodings } from './config/secret-encodings.ts';
 import { describeRestore, findPausingRestore, findRestoreOfData } from './database/restore-state.ts';
 import { jobOutputPatterns } from './job-outputs.ts';

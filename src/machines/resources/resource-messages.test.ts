@@ -23,10 +23,10 @@ import { diskSpaceProbeScript } from './pods/disk-space-probe.ts';
 import { generatedSecret, userSecret, passwordGenerator } from './data/secret.ts';
 import { singleReplicaVolume } from './data/volume.ts';
 import { nodeRoleLabel, privilegedNodeAgent } from '../openstack/nodes/node-agent.ts';
-import { exposureMethods } from '../kinds/control-plane/exposure.ts';
+import { exposureMethods } from '../openstack/kinds/control-plane/exposure.ts';
 import type { BlockedResult } from './jobs/job.ts';
-import { certManagerCertificate } from '../tls/cert-manager.ts';
-import { buildCandidateCertificate } from '../tls/candidate-certificate.ts';
+import { certManagerCertificate } from '../openstack/tls/cert-manager.ts';
+import { buildCandidateCertificate } from '../openstack/tls/candidate-certificate.ts';
 import { shellCommand } from '../engine/asset.ts';
 import { Annotation } from '../openstack/operator.ts';
 

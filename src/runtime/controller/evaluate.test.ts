@@ -4,7 +4,7 @@ import { parse } from 'yaml';
 import { isReady, createTestCluster, type TestCluster } from '../../../test/support/test-cluster.ts';
 import type { KubeClient } from '../../kube/client.ts';
 import type { KubeObject } from '../../kube/object.ts';
-import { nova } from '../../machines/kinds/nova/index.ts';
+import { nova } from '../../machines/openstack/kinds/nova/index.ts';
 import { observeCustomResource } from '../../machines/engine/promotion.ts';
 
 /** Records each time that the operator reads a Secret's data. Entries have the form `NAME RESOURCE_VERSION`. */

@@ -6,7 +6,7 @@ import {
   type TestCluster,
 } from '../../../test/support/test-cluster.ts';
 import { Builtin, type KubeObject } from '../../kube/object.ts';
-import { memcached } from '../../machines/kinds/memcached.ts';
+import { memcached } from '../../machines/openstack/kinds/memcached.ts';
 
 let cloud: TestCluster;
 afterEach(() => cloud.world.stop());

@@ -3,7 +3,7 @@ import { compareWithUncached } from '../../../test/support/cache-comparison.ts';
 import { createTestCluster, isReady } from '../../../test/support/test-cluster.ts';
 import { VirtualClock } from '../../kube/virtual-clock.ts';
 import type { RenderContext } from '../../machines/engine/render-context.ts';
-import { memcached } from '../../machines/kinds/memcached.ts';
+import { memcached } from '../../machines/openstack/kinds/memcached.ts';
 import { cacheIdleMs, maxCaches, ObservationCaches } from './observation-caches.ts';
 
 describe('ObservationCaches', () => {

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { ApiError } from '../../kube/errors.ts';
 import type { KubeObject } from '../../kube/object.ts';
 import { VirtualClock } from '../../kube/virtual-clock.ts';
-import { memcached } from '../../machines/kinds/memcached.ts';
+import { memcached } from '../../machines/openstack/kinds/memcached.ts';
 import type { ReconcileContext } from './context.ts';
 import { PodDiagnoser } from './pod-diagnoser.ts';
 import { reconcile } from './reconcile.ts';

@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import { createReadyCluster, minimalControlPlane } from '../../../test/support/test-cluster.ts';
 import { Builtin } from '../../kube/object.ts';
-import { memcached } from '../../machines/kinds/memcached.ts';
+import { memcached } from '../../machines/openstack/kinds/memcached.ts';
 import { ownerReconcileKey } from './keys.ts';
 import { parseCustomResource, reachableSecretNames } from './snapshot.ts';
 

@@ -1,5 +1,5 @@
 /** The test cases for Keystone's LDAP domains and its OpenID Connect provider. */
-import { ldapOptionNames } from '../../../src/machines/kinds/keystone/ldap-spec.ts';
+import { ldapOptionNames } from '../../../src/machines/openstack/kinds/keystone/ldap-spec.ts';
 import {
   celRuleMatching,
   enumFieldCases,

@@ -1,4 +1,4 @@
-import * as services from '../../../src/machines/kinds/services.ts';
+import * as services from '../../../src/machines/openstack/kinds/services.ts';
 import { testCeph } from '../../support/ceph.ts';
 import {
   withInvalidCases,

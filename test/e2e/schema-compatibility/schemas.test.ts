@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { everyNthInNightly } from '../../support/tier.ts';
-import { sortByUpgradeOrder } from '../../../src/machines/kinds/control-plane/service-order.ts';
-import * as services from '../../../src/machines/kinds/services.ts';
+import { sortByUpgradeOrder } from '../../../src/machines/openstack/kinds/control-plane/service-order.ts';
+import * as services from '../../../src/machines/openstack/kinds/services.ts';
 import { supportedReleases } from '../../../src/machines/openstack/upgrade/releases.ts';
-import { novaUpgradeCheckScript } from '../../../src/machines/kinds/nova/upgrade.ts';
+import { novaUpgradeCheckScript } from '../../../src/machines/openstack/kinds/nova/upgrade.ts';
 import { ImageChroot, buildImageLayers, type ChrootProcess } from './chroot.ts';
 import { schemaTestServices, type SendApiRequest, type SchemaTestService } from './services.ts';
 

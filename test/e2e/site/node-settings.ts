@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { inflateSync } from 'node:zlib';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { nodeNetworkSidecar } from '../../../src/machines/kinds/ovn/node-network.ts';
+import { nodeNetworkSidecar } from '../../../src/machines/openstack/kinds/ovn/node-network.ts';
 import { testBranding } from '../../support/branding.ts';
 import { toolCacheDir } from '../../support/tools.ts';
 import { guestExec, guestFlavor } from '../guest/cloud.ts';

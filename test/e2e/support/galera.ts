@@ -148,7 +148,7 @@ export function applyMariaDB(spec: object): Promise<string> {
  * `status` names the message constant in galera_agent.py.
  */
 export async function waitForGaleraAgentStatus(member: string, status: string): Promise<void> {
-  const agent = readFileSync('src/machines/kinds/mariadb/scripts/galera_agent.py', 'utf8');
+  const agent = readFileSync('src/machines/openstack/kinds/mariadb/scripts/galera_agent.py', 'utf8');
   const message = new RegExp(`^${status} = ['"](.+)['"]$`, 'm').exec(agent)?.[1];
   if (message === undefined) throw new Error(`the Galera agent does not define ${status}`);
   const hasStatus = (output: string): boolean => output.includes(member) && output.includes(message);

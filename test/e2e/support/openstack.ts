@@ -4,7 +4,7 @@ import { adminClientPodSpec } from '../../../src/cli/commands/verify/admin-pod.t
 import type { KubeObject } from '../../../src/kube/object.ts';
 import { defaultRelease } from '../../../src/machines/openstack/upgrade/releases.ts';
 import { applyObject, getObject, kubectl, waitFor } from './kubectl.ts';
-import { shouldClientsUseTls } from '../../../src/machines/tls/api-tls.ts';
+import { shouldClientsUseTls } from '../../../src/machines/openstack/tls/api-tls.ts';
 
 /** Whether a Pod succeeded, and its log. */
 export interface PodRunResult {

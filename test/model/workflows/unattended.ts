@@ -6,7 +6,7 @@ import { Label } from '../../../src/machines/engine/annotations.ts';
 import type { StoredResource } from '../../../src/machines/engine/status/stored-status.ts';
 import { kinds } from '../../../src/machines/index.ts';
 import { Annotation } from '../../../src/machines/openstack/operator.ts';
-import { dayMs } from '../../../src/machines/tls/lifetime.ts';
+import { dayMs } from '../../../src/machines/openstack/tls/lifetime.ts';
 import { renderResourceMetrics } from '../../../src/runtime/server/resource-metrics.ts';
 import { backupSpec } from '../../support/backup-cloud.ts';
 import { nodeOf } from '../../support/compute-cluster.ts';

@@ -12,7 +12,7 @@ import { keystoneAdminPasswordRef, type KeystoneSpec } from '../../../machines/o
 import { kollaVenvBinary } from '../../../machines/openstack/service/service-container.ts';
 import { jobPodMetadata, type PodScheduling } from '../../../machines/resources/pods/pod-spec.ts';
 import { findPodFailure } from '../../../machines/resources/pods/pods.ts';
-import type { TlsSpec } from '../../../machines/tls/tls-spec.ts';
+import type { TlsSpec } from '../../../machines/openstack/tls/tls-spec.ts';
 import { listEventsForObject } from '../../../runtime/controller/list-events.ts';
 import type { CommandContext } from '../../command.ts';
 import type { ResourceEntry } from '../../resource-entries.ts';

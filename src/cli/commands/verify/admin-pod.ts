@@ -1,9 +1,9 @@
 import type { V1PodSpec } from '@kubernetes/client-node';
-import { caFileName } from '../../../machines/tls/server-tls.ts';
+import { caFileName } from '../../../machines/openstack/tls/server-tls.ts';
 import { keystoneApiUrl, keystoneUid } from '../../../machines/openstack/service/identity.ts';
 import { openStackOperator } from '../../../machines/openstack/operator.ts';
 import { preferredNodes } from '../../../machines/resources/pods/pod-spec.ts';
-import type { TlsSpec } from '../../../machines/tls/tls-spec.ts';
+import type { TlsSpec } from '../../../machines/openstack/tls/tls-spec.ts';
 
 type Container = V1PodSpec['containers'][number];
 

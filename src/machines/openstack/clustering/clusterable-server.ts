@@ -9,8 +9,8 @@ import { rejectStandaloneOnClusterData } from '../../resources/clustering/replic
 import type { QuorumCluster } from '../../resources/clustering/membership.ts';
 import { statefulSetResource } from '../../resources/workloads/stateful-set.ts';
 import type { StorageSpec } from '../../resources/data/volume.ts';
-import { withCertificateReload, type CertificateReload } from '../../tls/certificate-reload.ts';
-import { transportSecretName } from '../../tls/transport-certificate.ts';
+import { withCertificateReload, type CertificateReload } from '../tls/certificate-reload.ts';
+import { transportSecretName } from '../tls/transport-certificate.ts';
 import { imageField, releaseField, releaseMatchesImageRules, replicasField } from '../config/spec-fields.ts';
 import { schedulingFields, serviceMetadataFields, storageField, storageRules } from '../config/spec-fields.ts';
 

@@ -7,7 +7,7 @@ beforeEach(() => void (shell = new ShellScriptRunner({ 'ovs-appctl': 'cat "$STAT
 afterEach(() => shell.dispose());
 
 describe('The probe of an OVN Raft member', () => {
-  const script = asset(import.meta.url, '../../kinds/ovn/scripts/raft_probe.sh');
+  const script = asset(import.meta.url, '../kinds/ovn/scripts/raft_probe.sh');
   const runProbe = () => shell.runCommand(['sh', '-c', script], {}, { DB_NAME: 'N', DB_FILE_PREFIX: 'ovnnb' });
 
   it.each([
@@ -26,7 +26,7 @@ describe('The probe of an OVN Raft member', () => {
 });
 
 describe('The status probe of a Galera member', () => {
-  const script = asset(import.meta.url, '../../kinds/mariadb/scripts/galera_status_probe.sh');
+  const script = asset(import.meta.url, '../kinds/mariadb/scripts/galera_status_probe.sh');
   const runProbe = () => shell.run(script, { '/run/mysqld/': '' });
 
   it('reports a failure once, and then waits for the status to change', () => {

@@ -95,7 +95,7 @@ function runScript(script: string, { ordinal, hasData, count, memberStates }: Cl
 }
 
 const raftMemberScript = `DB_NAME=N DB_FILE_PREFIX=f DB_SCHEMA=s DB_PORT=1
-${asset(import.meta.url, '../../kinds/ovn/scripts/start_raft_member.sh')}`;
+${asset(import.meta.url, '../kinds/ovn/scripts/start_raft_member.sh')}`;
 
 const raftScript = `ovsdb-tool() { [ "$1" != db-is-standalone ] && record "$1" && touch "$2"; }
 ovsdb-client() {
@@ -167,7 +167,7 @@ rabbitmqctl() {
       echo '"disk_nodes":[rabbit@x-0,rabbit@x-1,rabbit@x-2],"running_nodes":['"$running]";;
   esac
 }
-${asset(import.meta.url, '../../kinds/rabbitmq/scripts/start_member.sh')}`;
+${asset(import.meta.url, '../kinds/rabbitmq/scripts/start_member.sh')}`;
 
 /**
  * Returns the expected actions of a scale-down from three members to two. The third member leaves the cluster only

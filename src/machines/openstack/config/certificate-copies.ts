@@ -6,7 +6,7 @@ import { getControllerRef } from '../../engine/ownership.ts';
 import { hasPassed, type RenderContext } from '../../engine/render-context.ts';
 import { getFallbackTime } from '../../engine/renewal.ts';
 import { rotateAction, secretDigest } from '../../resources/data/secret.ts';
-import { getCachedSecret } from '../../tls/candidate-certificate.ts';
+import { getCachedSecret } from '../tls/candidate-certificate.ts';
 import type { SecretTemplate, SecretValueRef } from '../../engine/secret-template.ts';
 
 /** The argument of `getFallbackTime`. It is smaller than for a workload, so that one restart loads all certificates. */

@@ -1,5 +1,5 @@
 import type { V1PodSpec } from '@kubernetes/client-node';
-import type { TlsSpec } from '../../tls/tls-spec.ts';
+import type { TlsSpec } from '../tls/tls-spec.ts';
 import { memoizeByIdentity } from '../../../kube/memoize.ts';
 import { Builtin, type Secret } from '../../../kube/object.ts';
 import type { ManagedResource, FileTemplates } from '../../engine/managed-resource.ts';
@@ -15,8 +15,8 @@ import { listSecretRefs, type SecretValueRef, type SecretTemplate } from '../../
 import { serverSideAppliedResource, isLastApplied, type UndeterminedState } from '../../resources/applied-resource.ts';
 import { removeForeignFields } from '../../resources/drift.ts';
 import { listSecretMounts } from '../../resources/pods/pod-spec.ts';
-import { catalogCacheKey } from '../../tls/api-tls.ts';
-import { caFileName, trustedCAFiles, isCAFileName } from '../../tls/server-tls.ts';
+import { catalogCacheKey } from '../tls/api-tls.ts';
+import { caFileName, trustedCAFiles, isCAFileName } from '../tls/server-tls.ts';
 import { secretDigest } from '../../resources/data/secret.ts';
 import { Annotation } from '../operator.ts';
 import { findCopiedLeaf, renewCertificateCopies } from './certificate-copies.ts';

@@ -4,7 +4,7 @@ import { apiWorkersField } from '../service/api-workers.ts';
 import { availabilityField } from '../service/availability.ts';
 import type { CelValidationRule } from '../../engine/kind.ts';
 import { supportedReleases, defaultRelease } from '../upgrade/releases.ts';
-import { apiTlsField } from '../../tls/tls-spec.ts';
+import { apiTlsField } from '../tls/tls-spec.ts';
 import {
   objectNameField,
   celValidations,
@@ -19,7 +19,7 @@ import { httpProxyField } from '../../resources/network/http-proxy.ts';
 
 /** Spec fields that several kinds share. Every leaf field has a size or range limit. */
 
-export type { TlsSpec } from '../../tls/tls-spec.ts';
+export type { TlsSpec } from '../tls/tls-spec.ts';
 export { objectNameField, celValidations, patternStringField, apiTlsField };
 
 const resourceAmounts = z

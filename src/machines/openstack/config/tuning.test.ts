@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { mariadbOptionGroups, mariadbTuning } from '../../kinds/mariadb/tuning.ts';
-import { rabbitmqOptionGroups, rabbitmqTuningLines } from '../../kinds/rabbitmq/tuning.ts';
+import { mariadbOptionGroups, mariadbTuning } from '../kinds/mariadb/tuning.ts';
+import { rabbitmqOptionGroups, rabbitmqTuningLines } from '../kinds/rabbitmq/tuning.ts';
 
 it.each([
   { resources: {}, size: '10Gi', expected: ['128M', 1000, '128M'] },

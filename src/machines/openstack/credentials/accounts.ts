@@ -12,8 +12,8 @@ import { generatedSecret, passwordGenerator, secretDigest } from '../../resource
 import { jobResource } from '../../resources/jobs/job.ts';
 import type { ContainerMount } from '../../resources/pods/pod-spec.ts';
 import { findUnsettled } from '../../resources/unsettled.ts';
-import { caFileName } from '../../tls/server-tls.ts';
-import type { TlsSpec } from '../../tls/tls-spec.ts';
+import { caFileName } from '../tls/server-tls.ts';
+import type { TlsSpec } from '../tls/tls-spec.ts';
 import { configSecret, configSourceDigest } from '../config/config-secret.ts';
 import { keystoneAdminPasswordRef, keystoneApiUrl, keystoneUid, type KeystoneSpec } from '../service/identity.ts';
 import { withKeystoneClient } from '../service/keystone-client-script.ts';

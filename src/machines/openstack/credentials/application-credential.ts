@@ -10,7 +10,7 @@ import {
   keystoneUid,
 } from '../service/identity.ts';
 import { kollaVenvBinary, configFileMounts } from '../service/service-container.ts';
-import { apiCABundleEnv } from '../../tls/api-tls.ts';
+import { apiCABundleEnv } from '../tls/api-tls.ts';
 import type { RotatableCredential } from './credential.ts';
 import { dependencyImage } from '../pods/images.ts';
 import { keystoneDataEntry } from '../service/catalog.ts';

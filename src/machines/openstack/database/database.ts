@@ -16,7 +16,7 @@ import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
 import { databaseClientTimeouts } from '../config/timeouts.ts';
 import { observeSkippedCleanup } from '../service/cleanup.ts';
 import { getInstallationID, storeOwnerEnv, withStoreOwner } from '../service/store-owner.ts';
-import { caFileName, caFilePath, caFilesByMountPath } from '../../tls/server-tls.ts';
+import { caFileName, caFilePath, caFilesByMountPath } from '../tls/server-tls.ts';
 import {
   externalServerCommand,
   getExternalServer,

@@ -6,8 +6,8 @@ import { digest, buildLiveObject, createRenderContext } from '../../../../test/s
 import { ShellScriptRunner } from '../../../../test/support/shell.ts';
 import { Builtin } from '../../../kube/object.ts';
 import type { KindDefinition } from '../../engine/kind.ts';
-import { neutron } from '../../kinds/neutron/index.ts';
-import { ovnNetwork } from '../../kinds/ovn/index.ts';
+import { neutron } from '../kinds/neutron/index.ts';
+import { ovnNetwork } from '../kinds/ovn/index.ts';
 
 const ownerReferences = [{ apiVersion: 'openstack.k8s.io/v1alpha1', kind: 'OVNNetwork', name: 'a', uid: 'uid-of-a' }];
 const objects = [

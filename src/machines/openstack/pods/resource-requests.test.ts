@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { beforeAll, expect, it } from 'vitest';
 import { renderControlPlane } from '../../../../test/support/rendered-samples.ts';
 import { parseQuantity } from '../../../kube/quantity.ts';
-import * as services from '../../kinds/services.ts';
+import * as services from '../kinds/services.ts';
 
 type Row = Readonly<Record<'workload' | 'cpu' | 'memory', string>>;
 

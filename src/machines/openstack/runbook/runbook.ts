@@ -5,7 +5,7 @@ import {
   logsCommand,
   type Runbook,
 } from '../../engine/status/runbook-entry.ts';
-import { backupRunbook } from './backup-runbook.ts';
+import { backupRunbook } from '../backup/runbook.ts';
 import { databaseRunbook } from './database-runbook.ts';
 import { identityRunbook } from './identity-runbook.ts';
 import { monitorRunbook } from './monitor-runbook.ts';

@@ -27,8 +27,8 @@ beforeAll(async () => {
   const tsconfig = { extends: resolve('tsconfig.json'), include: ['src/machines/index.ts'] };
   writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify(tsconfig));
 
-  writeFileSync(join(folder, 'src/machines/kinds/almanac.ts'), definition);
-  const registry = join(folder, 'src/machines/kinds/services.ts');
+  writeFileSync(join(folder, 'src/machines/openstack/kinds/almanac.ts'), definition);
+  const registry = join(folder, 'src/machines/openstack/kinds/services.ts');
   // Register the example kind only if it is not registered yet. A contributor may already have followed
   // add-a-service.md in this working tree.
   if (!readFileSync(registry, 'utf8').includes(registryLine.trim())) appendFileSync(registry, registryLine);

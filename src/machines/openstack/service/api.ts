@@ -4,9 +4,9 @@ import type { PrinterColumn } from '../../engine/kind.ts';
 import type { ManagedResource } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext, type ResolvedDependency } from '../../engine/render-context.ts';
 import { serviceResource } from '../../resources/network/service.ts';
-import { certificateStatus, certificateStatusField } from '../../tls/api-certificate.ts';
-import { apiPortsForTlsMode, isTlsAdvertised, shouldClientsUseTls } from '../../tls/api-tls.ts';
-import type { TlsSpec } from '../../tls/tls-spec.ts';
+import { certificateStatus, certificateStatusField } from '../tls/api-certificate.ts';
+import { apiPortsForTlsMode, isTlsAdvertised, shouldClientsUseTls } from '../tls/api-tls.ts';
+import type { TlsSpec } from '../tls/tls-spec.ts';
 
 /** The status fields that every service with an API has. */
 export const apiStatusFields = {

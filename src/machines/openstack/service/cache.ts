@@ -5,8 +5,8 @@ import { cachedPerContext, managedResourceName, type RenderContext } from '../..
 import type { SecretValueRef } from '../../engine/secret-template.ts';
 import { secretDigest } from '../../resources/data/secret.ts';
 import type { ContainerMount } from '../../resources/pods/pod-spec.ts';
-import { getCachedSecret } from '../../tls/candidate-certificate.ts';
-import { CertificateSecretID } from '../../tls/certificate-secrets.ts';
+import { getCachedSecret } from '../tls/candidate-certificate.ts';
+import { CertificateSecretID } from '../tls/certificate-secrets.ts';
 import { patchScript, siteModule } from '../patches/load.ts';
 import { specFields } from './availability.ts';
 

@@ -12,7 +12,7 @@ import { kollaVenvBinary, configFileMounts } from './service-container.ts';
 import { withKeystoneClient } from './keystone-client-script.ts';
 import type { ApiEndpointSpec } from './api.ts';
 import { listCatalogApis, type Registration } from './registration.ts';
-import { apiCABundleEnv } from '../../tls/api-tls.ts';
+import { apiCABundleEnv } from '../tls/api-tls.ts';
 import { dependencyAdminPasswordRef, keystoneDependencyUrl, keystoneUid, getKeystoneRegion } from './identity.ts';
 import { dependencyImage } from '../pods/images.ts';
 import { unkeyedHash } from '../../engine/digest.ts';

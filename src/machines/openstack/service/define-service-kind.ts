@@ -16,7 +16,7 @@ import { findUnsettled } from '../../resources/unsettled.ts';
 import { lockKeyRotation, migrationResources } from '../database/database-lock.ts';
 import { listAgentsWithNodes } from '../nodes/node-agent.ts';
 import { ingressNetworkPolicy } from '../../resources/network/network-policy.ts';
-import { apiCertificateResources, certificateExpiryConditions } from '../../tls/api-certificate.ts';
+import { apiCertificateResources, certificateExpiryConditions } from '../tls/api-certificate.ts';
 import { advertisedUrl, apiEndpointColumn, apiStatusFields, buildApiStatus } from './api.ts';
 import {
   catalogJobFiles,

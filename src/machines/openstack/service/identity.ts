@@ -3,8 +3,8 @@ import { managedResourceName, type RenderContext, type ResolvedDependency } from
 import type { SecretValueRef } from '../../engine/secret-template.ts';
 import type { UndeterminedState } from '../../resources/applied-resource.ts';
 import { generatedSecret, passwordGenerator } from '../../resources/data/secret.ts';
-import { apiCAFileOption, catalogCacheKey } from '../../tls/api-tls.ts';
-import type { TlsSpec } from '../../tls/tls-spec.ts';
+import { apiCAFileOption, catalogCacheKey } from '../tls/api-tls.ts';
+import type { TlsSpec } from '../tls/tls-spec.ts';
 import { dependencyApiRef, internalApiUrl, type ApiServiceRef } from './api.ts';
 import { credentialTimestamp } from '../credentials/credential.ts';
 import { memcachedAddresses } from './cache.ts';

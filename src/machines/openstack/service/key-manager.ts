@@ -5,7 +5,7 @@
  */
 
 import type { RenderContext } from '../../engine/render-context.ts';
-import { apiCAFileOption } from '../../tls/api-tls.ts';
+import { apiCAFileOption } from '../tls/api-tls.ts';
 import { getKeystoneRegion, keystoneDependencyUrl } from './identity.ts';
 import type { IniSections } from '../config/secret-encodings.ts';
 

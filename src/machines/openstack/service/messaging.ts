@@ -5,7 +5,7 @@ import { managedResourceName, type RenderContext } from '../../engine/render-con
 import type { SecretTemplate } from '../../engine/secret-template.ts';
 import { secretNameField } from '../../resources/field-validation.ts';
 import { userSecret } from '../../resources/data/secret.ts';
-import { caFilePath } from '../../tls/server-tls.ts';
+import { caFilePath } from '../tls/server-tls.ts';
 import { credentialTimestamp } from '../credentials/credential.ts';
 import { dependencyRefField } from '../config/spec-fields.ts';
 import { clusterClientTimeouts } from '../config/timeouts.ts';

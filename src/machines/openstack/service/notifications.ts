@@ -7,7 +7,7 @@ import { managedResourceName, type RenderContext } from '../../engine/render-con
 import type { SecretTemplate } from '../../engine/secret-template.ts';
 import { userSecret } from '../../resources/data/secret.ts';
 import { celValidations, secretNameField } from '../../resources/field-validation.ts';
-import { caFilePath } from '../../tls/server-tls.ts';
+import { caFilePath } from '../tls/server-tls.ts';
 import type { IniSections } from '../config/secret-encodings.ts';
 import { dependencyRefField } from '../config/spec-fields.ts';
 import { serviceAddress } from '../pods/server-addresses.ts';

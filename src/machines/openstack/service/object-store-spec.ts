@@ -2,7 +2,7 @@
 
 import * as z from 'zod';
 import { patternStringField, secretNameField } from '../../resources/field-validation.ts';
-import { pemBundleField } from '../../tls/tls-spec.ts';
+import { pemBundleField } from '../tls/tls-spec.ts';
 
 /** The name of the catalog service, of the Keystone user with which RGW validates tokens, and of its project. */
 export const objectStoreUser = 'ceph-rgw';

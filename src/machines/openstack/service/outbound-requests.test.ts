@@ -8,8 +8,8 @@ import {
 } from '../../../../test/support/render-context.ts';
 import { Builtin } from '../../../kube/object.ts';
 import type { KindDefinition } from '../../engine/kind.ts';
-import { glance } from '../../kinds/glance/index.ts';
-import { nova } from '../../kinds/nova/index.ts';
+import { glance } from '../kinds/glance/index.ts';
+import { nova } from '../kinds/nova/index.ts';
 import { renderTemplate } from '../../../../test/support/secret-template.ts';
 
 /** Returns a cached Secret with the given keys. It is marked as belonging to `owner` if one is given. */

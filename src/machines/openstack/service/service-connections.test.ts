@@ -5,8 +5,8 @@ import {
   renderControlPlane,
   type RenderedSamples,
 } from '../../../../test/support/rendered-samples.ts';
-import { sortByUpgradeOrder, sortCallersFirst } from '../../kinds/control-plane/service-order.ts';
-import * as services from '../../kinds/services.ts';
+import { sortByUpgradeOrder, sortCallersFirst } from '../kinds/control-plane/service-order.ts';
+import * as services from '../kinds/services.ts';
 
 type Service = keyof typeof services;
 /** Option values by `section.option`. */

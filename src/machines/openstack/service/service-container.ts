@@ -1,6 +1,6 @@
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { asset, shellCommand } from '../../engine/asset.ts';
-import { caFilesByMountPath } from '../../tls/server-tls.ts';
+import { caFilesByMountPath } from '../tls/server-tls.ts';
 import { infrequentReadiness, type ContainerMount, type ContainerOptions } from '../../resources/pods/pod-spec.ts';
 
 /** The Python virtual environment that contains the OpenStack service in a Kolla image. */

@@ -4,9 +4,9 @@ import type { FileTemplates } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import type { SecretTemplate } from '../../engine/secret-template.ts';
 import { httpProbes, type ContainerMount, type ContainerOptions } from '../../resources/pods/pod-spec.ts';
-import { apiCertificateDirectory, apiPortsForTlsMode, isPlainHttpServed } from '../../tls/api-tls.ts';
-import { apiCertificateSecretName } from '../../tls/served-certificate.ts';
-import type { TlsSpec } from '../../tls/tls-spec.ts';
+import { apiCertificateDirectory, apiPortsForTlsMode, isPlainHttpServed } from '../tls/api-tls.ts';
+import { apiCertificateSecretName } from '../tls/served-certificate.ts';
+import type { TlsSpec } from '../tls/tls-spec.ts';
 import { sizeApiWorkers, type ApiWorkersSpec, type WorkerProfile } from './api-workers.ts';
 import { apiCpuRequest, type ApiCpuRequests } from './availability.ts';
 import {

@@ -1,4 +1,4 @@
-import { mariadb } from '../../../../src/machines/kinds/mariadb/index.ts';
+import { mariadb } from '../../../../src/machines/openstack/kinds/mariadb/index.ts';
 import { Annotation } from '../../../../src/machines/openstack/operator.ts';
 import { testCeph } from '../../../support/ceph.ts';
 import type { ScenarioAction, WorkflowScenario } from '../scenario.ts';

@@ -1,0 +1,69 @@
+import { describe, expect, it } from 'vitest';
+import { conditionOf, isReady, keystoneStack, createReadyCluster } from '../../../../../test/support/test-cluster.ts';
+import { Builtin } from '../../../../kube/object.ts';
+import { recordAt } from '../../../../sandbox/json.ts';
+
+async function startBarbican() {
+  const cloud = await createReadyCluster([...keystoneStack, ['Barbican', 'barbican']]);
+  const operator = await cloud.start();
+  const isBarbicanReady = () => isReady(cloud.cr('Barbican', 'barbican'));
+  return { cloud, operator, isBarbicanReady };
+}
+
+describe('the Barbican key encryption key', () => {
+  it('has 32 bytes in URL-safe base64 and is the only KEK in barbican.conf', async () => {
+    const { cloud, operator } = await startBarbican();
+    const readSecretKey = (name: string, key: string) =>
+      Buffer.from(String(recordAt(cloud.get(Builtin.Secret, name), 'data')[key]), 'base64').toString();
+    const conf = readSecretKey('barbican-config', 'barbican.conf');
+    const [, kek = '', ...others] = /^\[simple_crypto_plugin\]\nkek = (.+)$/m.exec(conf) ?? [];
+    expect(others).toEqual([]);
+    expect(Buffer.from(kek, 'base64url')).toHaveLength(32);
+    expect(kek).toBe(readSecretKey('barbican-kek', 'kek'));
+    expect(conf.match(/^kek = /gm)).toHaveLength(1);
+    operator.kill();
+    cloud.world.stop();
+  });
+
+  it('is not regenerated when lost: the resource reports SecretLost and the API keeps running', async () => {
+    const { cloud, operator } = await startBarbican();
+    await cloud.admin.delete(Builtin.Secret, { namespace: 'default', name: 'barbican-kek' });
+    const isStalled = () => conditionOf(cloud.cr('Barbican', 'barbican'), 'Stalled')?.status === 'True';
+    expect(await cloud.clock.advanceUntil(isStalled, 60_000)).toBe(true);
+    expect(conditionOf(cloud.cr('Barbican', 'barbican'), 'Stalled')).toMatchObject({
+      reason: 'SecretLost',
+      message: expect.stringContaining('Secret/barbican-kek'),
+    });
+    expect(cloud.get(Builtin.Secret, 'barbican-kek')).toBeUndefined();
+    expect(cloud.get(Builtin.Deployment, 'barbican-api')).toBeDefined();
+    operator.kill();
+    cloud.world.stop();
+  });
+
+  it('is not rolled out after a replacement until an administrator allows its adoption', async () => {
+    const { cloud, operator, isBarbicanReady } = await startBarbican();
+    const kekRef = { namespace: 'default', name: 'barbican-kek' };
+    const kekData = () => cloud.get(Builtin.Secret, 'barbican-kek')?.['data'];
+    const configVersion = () => cloud.get(Builtin.Secret, 'barbican-config')?.metadata.resourceVersion;
+    const deploymentGeneration = () => cloud.get(Builtin.Deployment, 'barbican-api')?.metadata.generation;
+    const [originalData, before] = [kekData(), [configVersion(), deploymentGeneration()]];
+    const replacementData = { kek: Buffer.from(Buffer.alloc(32, 1).toString('base64url')).toString('base64') };
+    const stalledReason = () => conditionOf(cloud.cr('Barbican', 'barbican'), 'Stalled')?.reason;
+    await cloud.admin.mergePatch(Builtin.Secret, kekRef, { data: replacementData });
+    expect(await cloud.clock.advanceUntil(() => stalledReason() === 'KeyReplaced', 60_000)).toBe(true);
+    await cloud.clock.advance(600_000);
+    expect([configVersion(), deploymentGeneration()]).toEqual(before);
+    await cloud.admin.mergePatch(Builtin.Secret, kekRef, { data: originalData });
+    expect(await cloud.clock.advanceUntil(isBarbicanReady, 60_000)).toBe(true);
+    await cloud.admin.mergePatch(Builtin.Secret, kekRef, { data: replacementData });
+    expect(await cloud.clock.advanceUntil(() => stalledReason() === 'KeyReplaced', 60_000)).toBe(true);
+    const annotations = { 'openstack.k8s.io/allow-adoption-by': 'Barbican/barbican' };
+    await cloud.admin.mergePatch(Builtin.Secret, kekRef, { metadata: { annotations } });
+    expect(
+      await cloud.clock.advanceUntil(() => isBarbicanReady() && deploymentGeneration() !== before[1], 600_000),
+    ).toBe(true);
+    expect(configVersion()).not.toBe(before[0]);
+    operator.kill();
+    cloud.world.stop();
+  });
+});

@@ -1,0 +1,73 @@
+import type { RenderContext } from '../../../engine/render-context.ts';
+import { cephConfigPath, radosTimeoutSeconds } from '../../ceph/client.ts';
+import { keystoneAuthOptions } from '../../service/identity.ts';
+import { barbicanSectionsWithServiceToken } from '../../service/key-manager.ts';
+import { kollaVenvBinary } from '../../service/service-container.ts';
+import { apiCallTimeoutOptions } from '../../config/timeouts.ts';
+import { apiCAFileOption } from '../../tls/api-tls.ts';
+import type { CinderSpec } from './spec.ts';
+import type { IniSections } from '../../config/secret-encodings.ts';
+
+export const cinderConfigPath = '/etc/cinder/cinder.conf';
+
+/**
+ * The value of `[DEFAULT] host` for all Cinder services. Cinder stores it with each volume and backup, so it must never
+ * change. It is therefore a constant instead of the name of a Pod or of the custom resource.
+ */
+export const cinderHost = 'cinder';
+
+/** Returns the name of a backend's section in `cinder.conf`. The prefix avoids a clash with built-in sections. */
+export const backendSection = (name: string): string => `rbd-${name}`;
+
+/** Returns the sections of `cinder.conf` that are specific to Cinder. */
+export function cinderSections(scope: RenderContext<CinderSpec>): IniSections {
+  const { backends, backup } = scope.cr.spec;
+  const authOptions = { ...keystoneAuthOptions(scope, 'cinder'), ...apiCallTimeoutOptions(scope, 15) };
+  const { cafile } = apiCAFileOption(scope);
+  // Start the privsep helper without sudo and without capabilities, because the RBD driver needs no privileges.
+  const privsep = {
+    helper_command: `${kollaVenvBinary('privsep-helper')} --config-file ${cinderConfigPath}`,
+    capabilities: '',
+  };
+  return {
+    DEFAULT: {
+      host: cinderHost,
+      state_path: '/tmp',
+      enabled_backends: backends.map(({ name }) => backendSection(name)).join(','),
+      default_volume_type: backends[0]?.name ?? '',
+      glance_catalog_info: 'image::internalURL',
+      glance_request_timeout: 600,
+      ...(cafile && { glance_ca_certificates_file: cafile }),
+      ...(backup && {
+        backup_driver: 'cinder.backup.drivers.ceph.CephBackupDriver',
+        backup_ceph_conf: cephConfigPath,
+        backup_ceph_user: backup.user,
+        backup_ceph_pool: backup.pool,
+      }),
+    },
+    ...backendSections(scope.cr.spec),
+    glance: authOptions,
+    nova: { ...authOptions, interface: 'internal' },
+    service_user: { ...authOptions, send_service_user_token: true },
+    ...barbicanSectionsWithServiceToken(scope),
+    cinder_sys_admin: privsep,
+    privsep_osbrick: privsep,
+  };
+}
+
+function backendSections({ ceph, rbd, backends }: CinderSpec): IniSections {
+  const sections = backends.map(({ name, pool }) => [
+    backendSection(name),
+    {
+      volume_driver: 'cinder.volume.drivers.rbd.RBDDriver',
+      volume_backend_name: name,
+      rbd_ceph_conf: cephConfigPath,
+      rbd_pool: pool,
+      rbd_user: rbd.user,
+      // Nova defines the libvirt secret with this UUID on each compute node.
+      rbd_secret_uuid: ceph.fsid,
+      rados_connect_timeout: radosTimeoutSeconds,
+    },
+  ]);
+  return Object.fromEntries(sections);
+}

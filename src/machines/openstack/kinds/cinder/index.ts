@@ -1,0 +1,185 @@
+/** Cinder, the Block Storage service: its API, scheduler, volume service and backup service on Ceph RBD. */
+
+import { Builtin } from '../../../../kube/object.ts';
+import { asset, shellCommand } from '../../../engine/asset.ts';
+import type { RenderContext } from '../../../engine/render-context.ts';
+import { defineCephClient } from '../../ceph/client.ts';
+import { rbdLocation } from '../../ceph/storage-change.ts';
+import { middlewareSections } from '../../config/component-config.ts';
+import { defineOpenStackService } from '../../service/define-service.ts';
+import { castellanRestrictedOptions } from '../../config/forbidden-options.ts';
+import { relatedServiceImage } from '../../pods/images.ts';
+import { allowNodeRequests } from '../../credentials/node-user.ts';
+import { configFileMounts, withRelaxedPythonGc } from '../../service/service-container.ts';
+import { infrequentReadiness, type ContainerOptions } from '../../../resources/pods/pod-spec.ts';
+import { cinderApiPort } from './client.ts';
+import { backendSection, cinderConfigPath, cinderSections } from './config.ts';
+import { cleanUpJob, volumeTypesJob } from './jobs.ts';
+import { cinderRestrictedOptions } from './restricted-options.ts';
+import { cinderFields, cinderValidationRules, type CinderSpec } from './spec.ts';
+import { patchScript } from '../../patches/load.ts';
+
+const uid = 42407;
+
+const loadPolicyScript = asset(import.meta.url, 'scripts/load_policy.py');
+const workerPatches = patchScript(['cinder-heartbeat', 'cinder-root-helper']);
+const hasHeartbeatsScript = asset(import.meta.url, 'scripts/has_heartbeats.sh');
+const auditScript = asset(import.meta.url, 'scripts/audit_volumes.py');
+
+/**
+ * The requests that nova-compute sends without the token of a user: when it confirms a resize, offloads a shelved
+ * instance, or completes a deletion or a reboot in the background. Source: `nova/compute/manager.py`.
+ */
+const nodeRequestsScript = allowNodeRequests(
+  '(GET|POST|PUT|DELETE) /attachments(/detail|/ID|/ID/action)?',
+  'GET /volumes/ID(/encryption)?',
+  'DELETE /volumes/ID',
+);
+
+const ceph = defineCephClient<CinderSpec>({
+  users: {
+    rbd: ({ rbd, backends }) => ({ ...rbd, pools: backends.map(({ pool }) => pool) }),
+    backup: ({ backup }) => backup && { ...backup, pools: [backup.pool] },
+  },
+  image: (scope) => relatedServiceImage(scope, 'cinder-api', 'cinder-volume'),
+  uid,
+  locations: {
+    contents: 'volumes',
+    // Include the backend name in the location. Cinder stores that name with each volume, so renaming a backend orphans
+    // its volumes, just as changing its pool does.
+    list: (spec) => spec.backends.map(({ name, pool }) => `${name}=${rbdLocation(spec.ceph.fsid, pool)}`),
+  },
+});
+
+/**
+ * Returns the container settings for cinder-scheduler, cinder-volume or cinder-backup. The container is ready while
+ * `serviceCount` Cinder services in it send heartbeats. cinder-volume runs one service per backend.
+ *
+ * Cinder never retries a driver that failed to initialize, so the startup probe restarts the container after five
+ * minutes without these heartbeats.
+ */
+function workerContainer({ command }: ContainerOptions, serviceCount = 1): Partial<ContainerOptions> {
+  const probe = { exec: { command: shellCommand(hasHeartbeatsScript, serviceCount) }, timeoutSeconds: 5 };
+  return {
+    command: withRelaxedPythonGc(command, workerPatches),
+    env: { HEARTBEAT_DIRECTORY: '/tmp/heartbeats' },
+    startup: { ...probe, periodSeconds: 3, failureThreshold: 100 },
+    readiness: { ...probe, ...infrequentReadiness },
+    // On shutdown, a Cinder service waits up to a minute for its running operations to finish.
+    gracePeriodSeconds: 90,
+  };
+}
+
+/** The Cinder kind. Cinder is the OpenStack Block Storage service, which provides volumes for instances. */
+export const cinder = defineOpenStackService({
+  kind: 'Cinder',
+  description: 'Cinder deploys the OpenStack Block Storage service, which stores volumes and their backups in Ceph.',
+  image: 'cinder-api',
+  uid,
+  // Cinder's Keystone user needs the admin role. Without it, Glance does not return the RBD location of a private
+  // image, which Cinder needs to clone that image.
+  catalog: {
+    type: 'block-storage',
+    roles: ['admin', 'service'],
+    path: '/v3',
+    alias: { type: 'volumev3', name: 'cinderv3' },
+  },
+  fields: cinderFields,
+  crd: {
+    rules: cinderValidationRules,
+    minimalSpec: { ceph: { fsid: '11111111-2222-4333-8444-555555555555', monitors: ['192.0.2.1'] } },
+  },
+  messaging: {},
+  notificationExchange: 'openstack',
+  storage: [ceph],
+  audit: {
+    script: auditScript,
+    settings: ({ cr: { spec } }) => {
+      const pools = Object.fromEntries(spec.backends.map(({ name, pool }) => [backendSection(name), pool]));
+      return { config: cinderConfigPath, user: spec.rbd.user, pools };
+    },
+    container: (scope) => ({
+      image: relatedServiceImage(scope, 'cinder-api', 'cinder-volume'),
+      user: uid,
+      mounts: configFileMounts(scope, {
+        [cinderConfigPath]: 'cinder.conf',
+        ...ceph.mountedFiles(scope.cr.spec, ['rbd']),
+      }),
+    }),
+  },
+  api: {
+    port: cinderApiPort,
+    wsgi: 'cinder.wsgi.api:application',
+    healthPath: '/healthcheck',
+    preload: [loadPolicyScript, nodeRequestsScript, patchScript(['cinder-internal-keystone'])].join('\n'),
+  },
+  workers: {
+    scheduler: {
+      command: ['cinder-scheduler'],
+      image: 'cinder-scheduler',
+      scaling: 'replicated',
+      container: (_scope, defaults) => workerContainer(defaults),
+    },
+    // Only one cinder-volume Pod may run at a time. All Pods use the same Cinder host name, so a second Pod would reset
+    // the volume operations in progress of the first one when it starts.
+    volume: {
+      command: ['cinder-volume'],
+      image: 'cinder-volume',
+      scaling: 'exclusive',
+      mountedFiles: ({ cr }) => ceph.mountedFiles(cr.spec, ['rbd']),
+      container: (scope, defaults) => {
+        const { length } = scope.cr.spec.backends;
+        return { ...workerContainer(defaults, length), requests: { memory: `${192 * (1 + length)}Mi` } };
+      },
+    },
+    backup: {
+      command: ['cinder-backup'],
+      image: 'cinder-backup',
+      scaling: 'exclusive',
+      isEnabled: ({ backup }) => backup !== undefined,
+      // Mount both Ceph keyrings. cinder-backup reads volumes as the user in `spec.rbd`, and writes backups as the user
+      // in `spec.backup`.
+      mountedFiles: ({ cr }) => ceph.mountedFiles(cr.spec),
+      container: (_scope, defaults) => workerContainer(defaults),
+    },
+  },
+  database: { sync: ['cinder-manage', 'db', 'sync'], rollback: 'supported' },
+  housekeeping: ({ days }) => [['cinder-manage', 'db', 'purge', days]],
+  config: { [cinderConfigPath]: cinderSections },
+  optionReaders: {
+    [`${middlewareSections} DEFAULT/osapi_*`]: ['api'],
+    'DEFAULT/scheduler_* DEFAULT/capacity_weight_multiplier': ['scheduler'],
+    [`backend_defaults ${backendSection('*')}`]: ['volume'],
+    'DEFAULT/backup_ceph_*': ['backup'],
+  },
+  files: ceph.files,
+  checks: {
+    script: asset(import.meta.url, '../scripts/cinder_checks.py'),
+    adminPaths: ['/v3/os-services', '/v3/scheduler-stats/get_pools', '/v3/volumes'],
+  },
+  restrictedOptions: [cinderRestrictedOptions, castellanRestrictedOptions],
+  stepDescriptions: { Deployed: 'The Cinder API is ready, and the other Cinder services send heartbeats.' },
+  steps: ({ Deployed, Bootstrapped, ...earlierSteps }, { container }) => {
+    const jobContainer = (scope: RenderContext<CinderSpec>, name: string) => container(scope, name, ['python3']);
+    const resources = Deployed.resources.filter((resource) => resource !== ceph.check);
+    const workloads = resources.filter(({ type }) => type === Builtin.Deployment);
+    return {
+      ...earlierSteps,
+      BackendsReady: {
+        description: 'The Ceph users can write to their pools, and each backend has a volume type.',
+        completeWhen: 'Ceph check passed',
+        dependsOn: ['database'],
+        resources: [ceph.check, volumeTypesJob(jobContainer)],
+      },
+      Deployed: { ...Deployed, resources },
+      Bootstrapped,
+      DBCleanedUp: {
+        description: 'The online data migrations have completed, and the records of removed services are deleted.',
+        completeWhen: 'db-clean-up Job succeeded',
+        dependsOn: ['database'],
+        resources: [cleanUpJob(jobContainer, workloads)],
+      },
+    };
+  },
+  controlPlane: { upgradeAfter: ['Glance'], calls: ['compute', 'image', 'key-manager'] },
+});

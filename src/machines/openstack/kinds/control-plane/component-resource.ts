@@ -1,0 +1,267 @@
+import * as z from 'zod';
+import type { KubeObject } from '../../../../kube/object.ts';
+import { isProvisioned } from '../../../engine/checkpoint.ts';
+import { parseSpec, type KindDefinition } from '../../../engine/kind.ts';
+import { type ManagedResource, type Observation, unneeded } from '../../../engine/managed-resource.ts';
+import { buildManagedObject } from '../../../engine/ownership.ts';
+import { managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
+import { dependencyNotReady, dependencyUnavailable, isSettled } from '../../../engine/status/dependencies.ts';
+import { readStatusCheckpoint, readStoredStatus, type StoredResource } from '../../../engine/status/stored-status.ts';
+import { specRelease } from '../../upgrade/releases.ts';
+import { isLastApplied, serverSideAppliedResource, type HealthResult } from '../../../resources/applied-resource.ts';
+import { optionalResource } from '../../../resources/optional-resource.ts';
+import { clearEmptiedMaps } from './emptied-maps.ts';
+import {
+  defineEntryPerResource,
+  withEntries,
+  withWriteAheadEntries,
+  type EntryUpdates,
+} from '../../../engine/checkpoint-entry.ts';
+
+/** A custom resource that the control plane creates and owns, such as its Keystone or MariaDB. */
+export interface ControlPlaneComponent<Spec> {
+  /** The name suffix of the component's custom resource, such as `nova` in `cloud-nova`. */
+  readonly id: string;
+  readonly kind: KindDefinition;
+  /**
+   * True if the other components work without this one. The control plane stays Available while such a component is
+   * being added.
+   */
+  readonly isOptionalService: boolean;
+  /** True if the control plane serves requests while this component is down. */
+  readonly isAuxiliary?: boolean;
+  /** Returns true if the control plane's spec needs the component. A disabled component is deleted. */
+  readonly isEnabled: (spec: Spec) => boolean;
+  /** Returns the desired spec, or undefined if the component is disabled. */
+  readonly spec: (scope: RenderContext<Spec>) => object | undefined;
+  /** Returns checkpoint entries that the operator saves before it changes the component's spec. */
+  readonly entries?: (scope: RenderContext<Spec>) => EntryUpdates;
+  /** Returns the `deletionPolicy` that applies to the component when the control plane itself is deleted. */
+  readonly deletionPolicy: (spec: Spec) => string | undefined;
+  /**
+   * Returns why the control plane is postponing a change to this component's spec, such as a new release. Returns
+   * undefined if no change is postponed.
+   */
+  readonly findHold?: (scope: RenderContext<Spec>) => ComponentHold | undefined;
+}
+
+/**
+ * The reason why a change to a component is postponed. Set `requeueAt` if no watch event will signal the end of the
+ * wait.
+ */
+export type ComponentHold = Pick<Observation, 'message'> &
+  Partial<Pick<Observation, 'reason' | 'involvedObject' | 'requeueAt'>>;
+
+/**
+ * Declares a component's custom resource as a managed resource of the control plane. The component counts as completed
+ * once it has been Ready at its current generation. A later outage does not undo that, so dependent provisioning steps
+ * are not reset.
+ */
+export function componentResource<Spec>(component: ControlPlaneComponent<Spec>): ManagedResource<Spec> {
+  const managed = serverSideAppliedResource<Spec>({
+    id: component.id,
+    type: component.kind.type,
+    desired: (scope, self) => ({
+      object: {
+        ...buildManagedObject(scope, self, component.id),
+        spec: component.spec(scope) ?? {},
+      },
+    }),
+    withDefaults: (desired, live) =>
+      withSpecDefaults(component.kind, desired as ScalableSpec, live as ScalableSpec | undefined),
+    assessHealth: (scope, live, desired) => {
+      const action = isLastApplied(scope.operator, live, desired)
+        ? undefined
+        : clearEmptiedMaps(component.kind, live, desired.object);
+      return { ...assessComponentHealth(scope, component, live), ...(action && { action }) };
+    },
+  });
+  const conditional = optionalResource(managed, (scope) => {
+    if (component.isEnabled(scope.cr.spec)) return undefined;
+    return {
+      ...unneeded,
+      message: `${component.kind.declaration.kind} is not enabled in the OpenStackControlPlane spec`,
+    };
+  });
+  return {
+    ...conditional,
+    isDesired: component.isEnabled,
+    deletionPolicy: component.deletionPolicy,
+    // Observes the component. A disabled component loses its entries in the checkpoint (the record of completed work).
+    // It therefore starts as a new component when it is enabled again.
+    observe: (scope) => {
+      const observed = conditional.observe(scope);
+      const entry = releaseEntry(component.id);
+      if (!component.isEnabled(scope.cr.spec))
+        return {
+          ...observed,
+          checkpointPatch: { completed: { [component.id]: undefined }, entries: entry.write(undefined) },
+        };
+      const entries = component.entries?.(scope);
+      const assessed = withAvailability(scope, component, observed);
+      const observation = withEntries(entries ? withWriteAheadEntries(assessed, entries) : assessed, {
+        ...entries,
+        ...entry.write(currentComponentRelease(scope, component)),
+      });
+      const hold =
+        observation.health === 'ready' || observation.isTolerated === true ? component.findHold?.(scope) : undefined;
+      if (hold === undefined) return observation;
+      const { reason = 'Waiting', message, requeueAt, involvedObject = observation.involvedObject } = hold;
+      const requeue = requeueAt === undefined ? {} : { requeueAt };
+      return { ...observation, ...requeue, health: 'progressing', isTolerated: false, reason, message, involvedObject };
+    },
+  };
+}
+
+/** A component that does not exist is unavailable, unless it is an optional service that has never been Ready. */
+function withAvailability<Spec>(
+  scope: RenderContext<Spec>,
+  { id, isAuxiliary, isOptionalService }: ControlPlaneComponent<Spec>,
+  { available = false, ...observation }: Observation,
+): Observation {
+  const isBeingAdded = isOptionalService && !available && scope.checkpoint.completed[id] !== 'Ready';
+  return isAuxiliary === true || isBeingAdded ? observation : { ...observation, available };
+}
+
+const releaseEntry = defineEntryPerResource('release', 'resource', z.string());
+
+/**
+ * Returns the release in the spec of a component. While the component is being recreated, returns its last known
+ * release.
+ */
+export function currentComponentRelease<Spec>(
+  scope: RenderContext<Spec>,
+  { id, kind }: Pick<ControlPlaneComponent<Spec>, 'id' | 'kind'>,
+): string | undefined {
+  const live = scope.lookup.get(kind.type, { namespace: scope.namespace, name: managedResourceName(scope, id) });
+  return live === undefined ? releaseEntry(id).read(scope.checkpoint) : specRelease(live);
+}
+
+interface ScalableSpec {
+  readonly replicas?: number;
+}
+
+/** Returns the desired spec with all schema defaults, or undefined if the live spec is missing or invalid. */
+function withSpecDefaults(
+  kind: KindDefinition,
+  desired: ScalableSpec,
+  live: ScalableSpec | undefined,
+): object | undefined {
+  if (live === undefined || typeof parseSpec(kind, live) === 'string') return undefined;
+  const defaulted = parseSpec(kind, desired);
+  if (typeof defaulted === 'string') return undefined;
+  // If the control plane does not set `replicas`, manual or automatic scaling is not treated as drift.
+  const isScaledExternally = kind.plan.scaleTarget !== undefined && desired.replicas === undefined;
+  return isScaledExternally ? { ...defaulted, replicas: live.replicas } : defaulted;
+}
+
+/**
+ * Returns true if the component has finished its first deployment. It reads the checkpoint (the record of completed
+ * work) instead of `status.state`, because a component can be `Upgrading` before its first deployment has finished.
+ */
+export function hasBeenDeployed(component: KubeObject): boolean {
+  const checkpoint = readStatusCheckpoint(component);
+  return checkpoint !== undefined && isProvisioned(checkpoint, component);
+}
+
+function isUpgrading(component: KubeObject): boolean {
+  const { conditions = [] } = readStoredStatus(component) ?? {};
+  return conditions.some(({ type, reason }) => type === 'Progressing' && reason === 'Upgrading');
+}
+
+function assessComponentHealth<Spec>(
+  scope: RenderContext<Spec>,
+  { id, isOptionalService }: ControlPlaneComponent<Spec>,
+  live: KubeObject,
+): HealthResult {
+  const { kind, metadata } = live;
+  const dependency = { kind, name: metadata.name, object: live };
+  const { conditions = [], cause } = readStoredStatus(live) ?? {};
+  // The control plane records which components have been Ready only in its own status, which can be lost. If that
+  // record is missing or the component is upgrading, use the component's own record of a finished deployment.
+  const isRecovered = hasBeenDeployed(live) && (scope.statusCheckpoint === undefined || isUpgrading(live));
+  const wasReady = scope.checkpoint.completed[id] === 'Ready' || isRecovered;
+  const notReady = dependencyNotReady(scope.operator, dependency, !wasReady);
+  const available = dependencyUnavailable(dependency) === undefined;
+  if (notReady === undefined) {
+    const message = `${kind}/${metadata.name} is Ready`;
+    return {
+      health: 'ready',
+      completed: true,
+      reason: 'Ready',
+      message,
+      available,
+      checkpointPatch: { completed: { [id]: 'Ready' } },
+    };
+  }
+  const isStalled = conditions.some(({ type, status }) => type === 'Stalled' && status === 'True');
+  const needsAttention = cause?.needs === 'Retry' || cause?.needs === 'UserAction';
+  return {
+    health: 'progressing',
+    completed: wasReady,
+    reason: 'NotReady',
+    message: notReady.message,
+    ...(wasReady || !isOptionalService ? { available } : { isBeingAdded: true }),
+    since: notReady.since,
+    isTolerated: isSettled(live),
+    ...(isStalled ? { stalled: true } : {}),
+    ...(needsAttention ? { warning: true } : {}),
+    ...(notReady.isPlanned === true ? {} : { isFault: true }),
+    ...(isRecovered ? { checkpointPatch: { completed: { [id]: 'Ready' } } } : {}),
+  };
+}
+
+/** Returns the summary of one component for the status of the control plane. */
+export function getComponentStatus<Spec>(
+  scope: RenderContext<Spec>,
+  { id, kind }: ControlPlaneComponent<Spec>,
+  change: ComponentChange | undefined,
+): ComponentStatus {
+  const name = managedResourceName(scope, id);
+  const live = scope.lookup.get(kind.type, { namespace: scope.namespace, name });
+  const status = live?.status ?? {};
+  const release = specRelease(live);
+  const isReady =
+    live !== undefined && dependencyNotReady(scope.operator, { kind: live.kind, name, object: live }) === undefined;
+  return {
+    kind: kind.declaration.kind,
+    name,
+    ready: isReady,
+    state: status.state ?? 'Pending',
+    ...(change && { change }),
+    ...(hasOwnFailure(status) && { failing: true }),
+    ...(status.step === undefined ? {} : { step: status.step.slice(0, 64) }),
+    ...(release === undefined || kind.plan.api === undefined ? {} : { release: release.slice(0, 16) }),
+    ...(isReady || status.waitingFor === undefined ? {} : { waitingFor: status.waitingFor.slice(0, 300) }),
+  };
+}
+
+function hasOwnFailure({ cause, machine }: NonNullable<StoredResource['status']>): boolean {
+  return cause?.needs === 'Retry' || cause?.needs === 'UserAction' || Object.keys(machine?.attempts ?? {}).length > 0;
+}
+
+const ComponentChange = z.enum(['Queued', 'NotAccepted', 'Accepted']);
+export type ComponentChange = z.output<typeof ComponentChange>;
+
+export const componentStatusSchema = z.object({
+  kind: z.string().max(64).describe("Kind of the component's custom resource, such as Keystone."),
+  name: z.string().max(64).describe("Name of the component's custom resource."),
+  ready: z.boolean().describe('Whether the component has applied its latest spec and is Ready.'),
+  state: z
+    .string()
+    .max(64)
+    .describe('Current reconciliation state of the component, such as Pending, Ready, Upgrading or Degraded.'),
+  change: ComponentChange.optional().describe(
+    'Progress of an edit of the control plane. Queued means that the component waits for its turn. NotAccepted means that its new spec is being checked or is held. Accepted means that the new spec has passed the checks, and is being rolled out. Omitted if the component has no unfinished edit.',
+  ),
+  failing: z.boolean().optional().describe('Whether the component reports an error of its own.'),
+  step: z
+    .string()
+    .max(64)
+    .optional()
+    .describe('Progress of the planned change of the component, such as 2/5 Migrating.'),
+  release: z.string().max(16).optional().describe('OpenStack release that the service runs or is being upgraded to.'),
+  waitingFor: z.string().max(304).optional().describe('Message that explains why the component is not Ready.'),
+});
+
+type ComponentStatus = z.output<typeof componentStatusSchema>;

@@ -1,0 +1,193 @@
+import { expect, it, onTestFinished } from 'vitest';
+import { createTestCli, renewOperatorLease } from '../../../../../test/support/cli.ts';
+import { conditionOf, createReadyCluster, isReady, namespace } from '../../../../../test/support/test-cluster.ts';
+import { runCli } from '../../../../cli/run.ts';
+import { Builtin } from '../../../../kube/object.ts';
+import { recordAt } from '../../../../sandbox/json.ts';
+import { Label } from '../../../engine/annotations.ts';
+import { isResourceNotReady } from '../../../engine/status/dependencies.ts';
+import { listRuns } from '../../../engine/status/run.ts';
+import { Annotation } from '../../operator.ts';
+
+const kind = 'OpenStackControlPlane';
+const minuteMs = 60_000;
+
+async function startCloud(overrides: object = {}) {
+  const spec = { release: '2026.1', ovnNetwork: {}, nova: { virtType: 'fake' }, ...overrides };
+  const nodes = ['n1', 'n2', 'n3'].map((name) => ({ name }));
+  const cluster = await createReadyCluster([[kind, 'c', spec]], { nodes, monitorChecksPods: true });
+  const { admin, clock, world } = cluster;
+  const operator = await cluster.start();
+  onTestFinished(() => {
+    operator.kill();
+    world.stop();
+  });
+  const cloud = () => cluster.cr(kind, 'c')!;
+  const statusOf = (type: string) => conditionOf(cloud(), type)?.status;
+  const waitFor = async (condition: () => boolean, ms = 60 * minuteMs) =>
+    expect(await clock.advanceUntil(condition, ms), conditionOf(cloud(), 'Ready')?.message).toBe(true);
+  await waitFor(() => statusOf('ChecksPassing') === 'True');
+  await clock.advance(5 * minuteMs);
+  const patch = (body: object) => admin.mergePatch(cluster.typeOf(kind), { namespace, name: 'c' }, body);
+  return {
+    ...cluster,
+    cloud,
+    statusOf,
+    waitFor,
+    patch,
+    waitForReady: () => waitFor(() => !isResourceNotReady(cloud()) && cloud().status?.state === 'Ready'),
+    listFaults: () => listRuns(cloud()).flatMap(({ disruptions }) => disruptions.filter(({ planned }) => !planned)),
+    hasLabel: (service: string) =>
+      'team' in recordAt(cluster.cr(service, `c-${service.toLowerCase()}`), 'spec', 'podLabels'),
+    failPods: (name: string, component: string) =>
+      world.overridePodBehavior(
+        ({ metadata: { labels = {} } }) => labels[Label.instance] === name && labels[Label.component] === component,
+        { neverReady: true },
+      ),
+    cli: async (command: string) => {
+      await renewOperatorLease(admin, clock);
+      let output = '';
+      await runCli(
+        [command],
+        createTestCli({ client: admin, clock }, (text) => void (output += text)),
+      );
+      return output;
+    },
+  };
+}
+
+it.each([
+  ['database-read-only', 'DatabaseReadOnly', 'exec statefulset/c-mariadb'],
+  ['broker-alarm', 'BrokerAlarm', 'exec statefulset/c-rabbitmq'],
+  ['account-disabled:placement', 'AccountDisabled', 'user set --enable'],
+  ['service-errors:nova', 'CheckFailed', 'logs -n default nova/c-nova'],
+  ['endpoint-deleted:keystone', 'EndpointMissing', 'annotate --overwrite keystone/c-keystone'],
+])('reports the fault %s as an outage with the reason %s, and restarts nothing', async (fault, reason, command) => {
+  const { world, clock, cloud, statusOf, waitForReady, listFaults, cli } = await startCloud();
+  const listPods = () => world.api.store.list(Builtin.Pod).map(({ metadata }) => metadata.uid);
+  const [pods, start] = [listPods(), clock.now()];
+  world.faults.inject(fault);
+  await clock.advance(minuteMs / 2);
+  expect(statusOf('Available')).toBe('True');
+  await clock.advance(9.5 * minuteMs);
+  expect(['Available', 'Degraded', 'ChecksPassing'].map(statusOf)).toEqual(['False', 'True', 'False']);
+  expect(cloud().status?.cause?.reason).toBe(reason);
+  expect(await cli('why')).toContain(command);
+  expect(await cli('status')).toMatch(/^Checks of default\/c: .*\n.* \((read|write|queue|catalog)/);
+
+  world.faults.clear();
+  await waitForReady();
+  const [incident, ...others] = listFaults();
+  expect([incident?.available, incident?.cause.reason, others]).toEqual([false, reason, []]);
+  expect(Date.parse(incident?.startTime ?? '')).toBeCloseTo(start, -3.5);
+  expect(Date.parse(incident?.endTime ?? '')).toBeCloseTo(start + 10 * minuteMs, -3.5);
+  expect(listPods()).toEqual(pods);
+});
+
+it('reports Unknown for a broken monitor, and does not take its silence for a recovery', async () => {
+  const { world, clock, cloud, statusOf, waitFor, failPods, cli } = await startCloud();
+  world.faults.inject('database-read-only');
+  await waitFor(() => statusOf('Degraded') === 'True');
+  failPods('c', 'monitor');
+  await clock.advance(2 * minuteMs);
+  expect(['ChecksPassing', 'Available'].map(statusOf)).toEqual(['Unknown', 'False']);
+  await clock.advance(9 * minuteMs);
+  expect(conditionOf(cloud(), 'ChecksPassing')).toMatchObject({ status: 'Unknown', reason: 'MonitorNotReporting' });
+  expect([isReady(cloud()), cloud().status?.['checks']]).toEqual([true, undefined]);
+  expect(await cli('why')).toContain('deployment/c-monitor');
+});
+
+it('names the failed check, and not a component that has only lost its redundancy', async () => {
+  const { world, clock, cloud, cr } = await startCloud({ availability: 'HA' });
+  world.overridePodBehavior(({ metadata }) => metadata.name === 'c-rabbitmq-1', { neverReady: true });
+  world.faults.inject('broker-alarm');
+  await clock.advance(2 * minuteMs);
+  expect([cr('RabbitMQ', 'c-rabbitmq')?.status?.state, cloud().status?.cause?.reason]).toEqual([
+    'Degraded',
+    'BrokerAlarm',
+  ]);
+});
+
+it('writes no status while the checks pass', async () => {
+  const { clock, cloud } = await startCloud();
+  const { resourceVersion } = cloud().metadata;
+  await clock.advance(60 * minuteMs);
+  expect(cloud().metadata.resourceVersion).toBe(resourceVersion);
+});
+
+it('recreates a deleted endpoint', async () => {
+  const { world, statusOf, waitFor, waitForReady } = await startCloud();
+  world.faults.inject('endpoint-deleted:glance');
+  await waitFor(() => statusOf('Degraded') === 'True');
+  await waitForReady();
+  expect(statusOf('ChecksPassing')).toBe('True');
+});
+
+it('repairs the endpoints of a service at most three times a day', async () => {
+  const { world, clock } = await startCloud();
+  let runs = 0;
+  world.api.store.subscribe(Builtin.Job, ({ type, object }) => {
+    if (type === 'ADDED' && object.metadata.name === 'c-glance-endpoint-create') runs++;
+  });
+  for (let round = 0; round < 5; round++) {
+    world.faults.clear();
+    world.faults.inject('endpoint-deleted:glance');
+    await clock.advance(20 * minuteMs);
+  }
+  expect(runs).toBe(3);
+  await clock.advance(24 * 60 * minuteMs);
+  expect(runs).toBe(4);
+});
+
+it('reports no fault while a planned change keeps an API down', async () => {
+  const { world, patch, statusOf, waitFor, waitForReady, listFaults, clock } = await startCloud();
+  world.overridePodBehavior(({ metadata }) => metadata.labels?.['team'] === 'a', { readyAfterMs: 5 * minuteMs });
+  await patch({ spec: { glance: { podLabels: { team: 'a' } } } });
+  await waitFor(() => statusOf('ChecksPassing') === 'False');
+  // The monitor needs a moment to observe the recovery.
+  world.faults.inject('service-errors:glance');
+  await waitFor(() =>
+    world.api.store.list(Builtin.Pod).some((pod) => isReady(pod) && 'team' in (pod.metadata.labels ?? {})),
+  );
+  await clock.advance(minuteMs);
+  world.faults.clear();
+  await waitForReady();
+  expect(listFaults()).toEqual([]);
+});
+
+it('stays available without its cache, and is unavailable without a component', async () => {
+  const { admin, clock, world, typeOf, cr, statusOf, waitFor, failPods } = await startCloud();
+  failPods('c-memcached', 'server');
+  await clock.advance(minuteMs);
+  expect(['Available', 'Degraded'].map(statusOf)).toEqual(['True', 'True']);
+  world.faults.inject('webhook-dead:novas.openstack.k8s.io');
+  await admin.delete(typeOf('Nova'), { namespace, name: 'c-nova' });
+  await waitFor(() => cr('Nova', 'c-nova') === undefined);
+  await clock.advance(minuteMs / 4);
+  expect(statusOf('Available')).toBe('False');
+});
+
+it.each([
+  ['the check passes', ({ world }: Cloud) => world.faults.clear()],
+  ['the result is unknown', ({ failPods }: Cloud) => failPods('c', 'monitor')],
+  ['the spec changes', ({ patch }: Cloud) => patch({ spec: { nova: { podLabels: { team: 'b' } } } })],
+  [
+    'the order is skipped',
+    ({ patch }: Cloud) => patch({ metadata: { annotations: { [Annotation.skipChecks]: 'order' } } }),
+  ],
+])('pauses an edit after a check has started to fail, until %s', async (_, resume) => {
+  const running = await startCloud();
+  const { world, clock, cloud, patch, waitFor, hasLabel } = running;
+  const label = { podLabels: { team: 'a' } };
+  world.overridePodBehavior(({ metadata }) => metadata.labels?.['team'] === 'a', { readyAfterMs: 2 * minuteMs });
+  await patch({ spec: { placement: label, nova: label } });
+  await waitFor(() => hasLabel('Placement'));
+  world.faults.inject('service-errors:placement');
+  await clock.advance(15 * minuteMs);
+  expect(cloud().status).toMatchObject({ state: 'Degraded', workflows: [{ state: 'PausedByMonitor' }] });
+  expect(hasLabel('Nova')).toBe(false);
+  await resume(running);
+  await waitFor(() => hasLabel('Nova'), minuteMs);
+});
+
+type Cloud = Awaited<ReturnType<typeof startCloud>>;

@@ -1,0 +1,265 @@
+import * as z from 'zod';
+import type { CelValidationRule, KindDefinition } from '../../../engine/kind.ts';
+import type { OpenStackServiceKind } from '../../service/service-descriptor.ts';
+import { annotationsField } from '../../config/spec-fields.ts';
+import {
+  celValidations,
+  objectNameField,
+  patternStringField,
+  secretNameField,
+} from '../../../resources/field-validation.ts';
+import { noVncProxyPort } from '../nova/consoles.ts';
+import { nova } from '../nova/index.ts';
+
+/** The schema of `spec.endpoints.public`, which configures how clients outside the cluster reach the APIs. */
+
+const host = patternStringField(
+  190,
+  /^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$/,
+  'each entry in endpoints.public.domains and endpoints.public.hosts must be a DNS name that contains only a-z, 0-9, hyphens and dots, such as cloud.example.org',
+);
+const hosts = z.array(host).min(1).max(4);
+
+const gateway = z.strictObject({
+  name: objectNameField('a Gateway').describe('Name of the Gateway.'),
+  namespace: objectNameField('a namespace')
+    .optional()
+    .describe('Namespace of the Gateway. Defaults to the namespace of the control plane.'),
+  sectionName: objectNameField('a listener', 253)
+    .optional()
+    .describe('Name of the Gateway listener to attach the routes to. Defaults to all compatible listeners.'),
+  backendTLS: z
+    .boolean()
+    .optional()
+    .describe(
+      'Whether the Gateway connects to the APIs over TLS. Has an effect only if API TLS is enabled. Set to false if the Gateway controller does not support BackendTLSPolicy. Defaults to true.',
+    ),
+});
+
+/**
+ * Each of these Ingress annotations makes cert-manager's ingress-shim controller create a Certificate for the Ingress
+ * hosts.
+ */
+const issuerAnnotations = ['cert-manager.io/cluster-issuer', 'cert-manager.io/issuer', 'kubernetes.io/tls-acme'];
+
+const ingress = z
+  .strictObject({
+    className: objectNameField('an IngressClass', 253)
+      .optional()
+      .describe("Name of the IngressClass. Defaults to the cluster's default IngressClass."),
+    annotations: annotationsField.describe(
+      'Annotations for each Ingress, such as one that removes the upload size limit.',
+    ),
+    secretName: secretNameField(253)
+      .optional()
+      .describe(
+        'Name of a TLS Secret whose certificate covers the hostnames of all APIs. If omitted, each Ingress refers to its own Secret, named CONTROL_PLANE-API-tls (such as cloud-keystone-tls), which you or cert-manager must create.',
+      ),
+    backendTLS: z
+      .boolean()
+      .optional()
+      .describe(
+        'Whether the ingress controller connects to the APIs over TLS and verifies their certificates. Has an effect only if API TLS is enabled. The controller must support the backend-protocol and proxy-ssl annotations of ingress-nginx. Defaults to false.',
+      ),
+    waitForAddress: z
+      .boolean()
+      .optional()
+      .describe(
+        'Whether the operator waits for an Ingress to report an address in its status before it adds the URL of that Ingress to the Keystone catalog. Set to false if the ingress controller does not publish addresses. Defaults to true.',
+      ),
+    waitForCertificate: z
+      .boolean()
+      .optional()
+      .describe(
+        'Whether the operator waits for the TLS Secret of an Ingress to exist before it adds the URL of that Ingress to the Keystone catalog. Set to false if the ingress controller provides the certificate. Defaults to true.',
+      ),
+  })
+  .meta(
+    celValidations({
+      rule: `!has(self.secretName) || !has(self.annotations) || !(${issuerAnnotations.map((name) => `'${name}' in self.annotations`).join(' || ')})`,
+      message:
+        'ingress.secretName must not be combined with a cert-manager annotation in ingress.annotations. All Ingresses would share one certificate that is valid for only one API hostname. Remove secretName, or remove the annotation and create a Certificate for all API hostnames',
+    }),
+  );
+
+const service = z.strictObject({
+  type: z
+    .enum(['LoadBalancer', 'NodePort'])
+    .describe('Type of the Services that expose the APIs: LoadBalancer or NodePort.'),
+  annotations: annotationsField.describe(
+    'Annotations for each Service, such as settings for the load balancer controller.',
+  ),
+  apiAnnotations: z
+    .record(z.string().max(16), annotationsField.unwrap().meta(annotationsField.meta() ?? {}))
+    .optional()
+    .meta({ maxProperties: 16 })
+    .describe(
+      'Annotations for the Service of a single API, for example to set its load balancer IP address. Each map key is an API name, such as keystone. These annotations override those in spec.endpoints.public.service.annotations.',
+    ),
+  loadBalancerClass: objectNameField('a class', 253)
+    .optional()
+    .describe(
+      'Load balancer class of the Services. Set it if the cluster has more than one load balancer implementation.',
+    ),
+});
+
+/** The fields of `spec.endpoints.public` that each enable one exposure method. */
+export const exposureMethodFieldNames = ['gateway', 'ingress', 'service'] as const;
+
+const routesByHost = '(has(self.gateway) || has(self.ingress))';
+const hasLoadBalancer = "(has(self.service) && self.service.type == 'LoadBalancer')";
+
+/** Returns the schema of `spec.endpoints.public`. The name of each service is also the subdomain of its API. */
+export function publicEndpointsSchema(services: readonly OpenStackServiceKind[]) {
+  const apiNames = services.map(({ service }) => service.name);
+  const requiredNames = services.flatMap(({ service }) =>
+    service.controlPlane.isRequired ? [`'${service.name}'`] : [],
+  );
+  const apiNameList = `[${apiNames.map((name) => `'${name}'`).join(', ')}]`;
+  const apiAndConsoleNameList = `[${[...apiNames, consoleId].map((name) => `'${name}'`).join(', ')}]`;
+  const validApiNames = [...apiNames, consoleId].join(', ');
+  const isUnique = `self.hosts.all(a, self.hosts[a].all(h, self.hosts.all(b, a == b || !(h in self.hosts[b])) && (!has(self.domains) || self.domains.all(d, ${apiAndConsoleNameList}.all(b, a == b || h != b + '.' + d)))))`;
+  return z
+    .strictObject({
+      domains: hosts
+        .optional()
+        .describe(
+          'Base DNS domains of the APIs. For the domain cloud.example.org, the hostname of Keystone is keystone.cloud.example.org. The Keystone catalog lists only URLs in the first domain. The APIs respond on all listed domains, so that you can move clients to a new domain gradually.',
+        ),
+      hosts: z
+        .record(z.string().max(16), hosts)
+        .optional()
+        .meta({ maxProperties: apiNames.length + 1 })
+        .describe(
+          'Custom hostnames for individual APIs. Each map key is an API name, such as keystone, and each value is a list of hostnames. For that API, the list replaces the hostnames derived from spec.endpoints.public.domains.',
+        ),
+      scheme: z
+        .enum(['https', 'http'])
+        .optional()
+        .describe(
+          'Scheme of the public API URLs. Defaults to https if spec.endpoints.public.gateway or spec.endpoints.public.ingress is set. Otherwise, defaults to http, because LoadBalancer and NodePort Services do not terminate TLS.',
+        ),
+      port: z
+        .int()
+        .min(1)
+        .max(65_535)
+        .optional()
+        .describe(
+          'Port in the public API URLs. With a Gateway or Ingresses, defaults to 443 for https and 80 for http. With LoadBalancer Services, defaults to the standard port of each API, such as 5000 for Keystone. Do not set this field if you use only NodePort Services, because Kubernetes allocates their ports.',
+        ),
+      consoles: z
+        .boolean()
+        .optional()
+        .describe(
+          'Whether to expose the noVNC proxy, which provides instance consoles in the browser. Its hostname is novnc.DOMAIN for each DOMAIN in spec.endpoints.public.domains, unless you set spec.endpoints.public.hosts.novnc. Defaults to false.',
+        ),
+      gateway: gateway
+        .optional()
+        .describe('Exposes the APIs through an existing Gateway (Gateway API), with one HTTPRoute for each API.'),
+      ingress: ingress.optional().describe('Exposes each API through an Ingress.'),
+      service: service.optional().describe('Exposes each API through a LoadBalancer or NodePort Service.'),
+    })
+    .meta(
+      celValidations(
+        {
+          rule: exposureMethodFieldNames.map((field) => `has(self.${field})`).join(' || '),
+          message:
+            'endpoints.public must set at least one of gateway, ingress and service, to select how the APIs are exposed',
+        },
+        {
+          rule: `!has(self.hosts) || !(${routesByHost} || has(self.port)) || ${isUnique}`,
+          message:
+            'endpoints.public.hosts must give each API a different hostname when endpoints.public sets gateway, ingress or port, because all APIs then share one port',
+        },
+        {
+          rule: `!has(self.port) || ${routesByHost} || ${hasLoadBalancer}`,
+          message:
+            'endpoints.public.port must not be set when endpoints.public.service.type is NodePort, because Kubernetes allocates the node ports',
+        },
+        {
+          rule: `!has(self.service) || !has(self.service.apiAnnotations) || self.service.apiAnnotations.all(api, api in ${apiAndConsoleNameList})`,
+          message: `endpoints.public.service.apiAnnotations must map API names to annotations. The valid API names are ${validApiNames}`,
+        },
+        {
+          rule: `!has(self.hosts) || self.hosts.all(name, name in ${apiNameList} || name == '${consoleId}')`,
+          message: `endpoints.public.hosts must map API names to hostnames. The valid API names are ${validApiNames}`,
+        },
+        {
+          rule: `has(self.domains) || (${hasLoadBalancer} && !${routesByHost}) || (has(self.hosts) && [${requiredNames.join(', ')}].all(name, name in self.hosts) && (!has(self.consoles) || !self.consoles || '${consoleId}' in self.hosts))`,
+          message:
+            'each API must have a hostname. Set endpoints.public.domains, or list every API in endpoints.public.hosts',
+        },
+        {
+          rule: '!has(oldSelf.domains) || !has(self.domains) || oldSelf.domains[0] in self.domains',
+          message:
+            'endpoints.public.domains must keep the domain that is currently listed first, because clients use it. To change the domain, put the new one first and keep the old one. Remove the old one in a later update, after the clients have migrated',
+        },
+        {
+          rule: '!has(oldSelf.hosts) || !has(self.hosts) || oldSelf.hosts.all(name, !(name in self.hosts) || oldSelf.hosts[name][0] in self.hosts[name])',
+          message:
+            'endpoints.public.hosts must keep the hostname that is currently listed first for each API, because clients use it. To change a hostname, put the new one first and keep the old one. Remove the old one in a later update, after the clients have migrated',
+        },
+      ),
+    )
+    .describe(
+      'External access to the OpenStack APIs through a Gateway, Ingresses or Services. If omitted, the APIs are reachable only inside the cluster.',
+    );
+}
+
+/** Returns a CEL rule for the control plane spec: if the optional service is enabled, it must have a hostname. */
+export function optionalApiHostnameRule(name: string): CelValidationRule {
+  const hasHostname = `has(self.domains) || (${hasLoadBalancer} && !${routesByHost}) || (has(self.hosts) && '${name}' in self.hosts)`;
+  return {
+    rule: `!has(self.${name}) || !has(self.endpoints) || !has(self.endpoints.public) || ${hasHostname.replaceAll('self.', 'self.endpoints.public.')}`,
+    message: `the ${name} API must have a hostname when endpoints.public is set. Set endpoints.public.domains, or add ${name} to endpoints.public.hosts`,
+  };
+}
+
+export type PublicEndpointsSpec = z.output<ReturnType<typeof publicEndpointsSchema>>;
+
+/** An API or console proxy that the control plane can expose outside the cluster. */
+export interface PublicApi {
+  /** The API's subdomain. It is also the name suffix of the objects that expose the API. */
+  readonly id: string;
+  readonly kind: KindDefinition;
+  /** The name suffix of the custom resource that serves the API, such as `nova` in `cloud-nova`. */
+  readonly componentId: string;
+  /** The workload that serves the API. Its Service has the same name suffix. */
+  readonly workload: string;
+  readonly port: number;
+  /** True if requests must not time out, as for image uploads and console sessions. */
+  readonly hasLongRequests: boolean;
+  /** The field in the service's spec to which the control plane writes the public URL. */
+  readonly field: 'publicEndpoint' | 'consoleEndpoint';
+}
+
+const consoleId = 'novnc';
+
+/** Returns the API of each service, followed by Nova's console proxy. */
+export function listPublicApis(services: readonly OpenStackServiceKind[]): readonly PublicApi[] {
+  const apis = services.map((kind): PublicApi => {
+    const id = kind.service.name;
+    const { scaleTarget: workload = '', api } = kind.plan;
+    return {
+      id,
+      kind,
+      componentId: id,
+      workload,
+      port: api?.port ?? 0,
+      hasLongRequests: api?.hasLongTransfers === true,
+      field: 'publicEndpoint',
+    };
+  });
+  const proxy = { kind: nova, componentId: 'nova', workload: 'novncproxy', port: noVncProxyPort };
+  return [...apis, { id: consoleId, ...proxy, hasLongRequests: true, field: 'consoleEndpoint' }];
+}
+
+/** Returns the exposed APIs of the enabled services. The console proxy is included only if `consoles` is true. */
+export function filterExposedApis(
+  apis: readonly PublicApi[],
+  spec: { readonly endpoints?: { readonly public?: PublicEndpointsSpec | undefined } | undefined },
+): readonly PublicApi[] {
+  const desired = spec.endpoints?.public;
+  if (desired === undefined) return [];
+  return apis.filter(({ id, componentId }) => componentId in spec && (id !== consoleId || desired.consoles === true));
+}

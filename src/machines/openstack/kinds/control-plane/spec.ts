@@ -1,0 +1,226 @@
+import * as z from 'zod';
+import type { KindDefinition } from '../../../engine/kind.ts';
+import { clusterEnabledFields } from '../../service/availability.ts';
+import { cephClusterField } from '../../ceph/spec.ts';
+import { imagePinsField } from '../../pods/image-tags.ts';
+import { monitorField } from '../../monitor/spec.ts';
+import { housekeepingField, type HousekeepingSpec } from '../../service/housekeeping.ts';
+import type { MessagingSpec } from '../../service/messaging.ts';
+import { defaultRelease, type ImageSpec } from '../../upgrade/releases.ts';
+import { isOpenStackService, type OpenStackServiceKind } from '../../service/service-descriptor.ts';
+import { deletionPolicyField, releaseField } from '../../config/spec-fields.ts';
+import { celValidations, objectNameField, durationField } from '../../../resources/field-validation.ts';
+import { networkPolicyField } from '../../../resources/network/network-policy.ts';
+import { keystone } from '../keystone/index.ts';
+import { haReplicasOf } from './ha-rollout.ts';
+import { controlPlaneNodeGroupsField } from './node-groups.ts';
+import { cloudPodSettingsFields, type PodSettings } from './pod-settings.ts';
+import { publicEndpointsSchema } from './public-endpoints-spec.ts';
+import { controlPlaneTlsField } from './service-tls.ts';
+import { httpProxyField } from '../../../resources/network/http-proxy.ts';
+import { cloudNotificationsField } from './notifications.ts';
+
+/** A kind that the control plane deploys, and the section of the control plane spec that configures it. */
+export interface ComponentSection {
+  readonly kind: KindDefinition;
+  readonly section: string;
+  /**
+   * The name suffix of the component's custom resource. Other kinds refer to the component in their spec field
+   * `<id>Ref`.
+   */
+  readonly id: string;
+  /** Set if the component is deployed only when the control plane spec contains a section for it. */
+  readonly isOptional?: boolean;
+}
+
+/** The parsed spec of a control plane. Use `sectionOf` to read the section of a component. */
+export type ControlPlaneSpec = z.output<z.ZodObject<ReturnType<typeof cloudFields>>> & {
+  readonly deletionPolicy: string;
+};
+
+/** The fields that the control plane itself reads from a component's section of its spec. */
+type SectionSpec = ImageSpec &
+  PodSettings &
+  HousekeepingSpec &
+  Partial<Pick<MessagingSpec, 'messageQueue'>> & { readonly deletionPolicy?: string; readonly rbd?: object };
+
+/** Returns a component's section of the spec, or undefined if an optional section is omitted. */
+export function sectionOf(spec: ControlPlaneSpec, section: string): SectionSpec | undefined {
+  return (spec as Record<string, unknown>)[section] as SectionSpec | undefined;
+}
+
+/** Returns the schema of the control plane spec: the settings of the whole cloud and one section per component. */
+export function controlPlaneSpecSchema(components: readonly ComponentSection[]) {
+  const services = components.map(({ kind }) => kind).filter(isOpenStackService);
+  const omittedFields = [...components.map(({ id }) => `${id}Ref`), ...inheritedFields];
+  const descriptions = describeFieldsWithoutDefault(services);
+  const sections = components.map((component) => [
+    component.section,
+    sectionSchema(component, omittedFields, descriptions),
+  ]);
+  return z.strictObject({
+    ...cloudFields(services),
+    ...(Object.fromEntries(sections) as {}),
+    deletionPolicy: deletionPolicyField,
+  });
+}
+
+const cloudFields = (services: readonly OpenStackServiceKind[]) => ({
+  region: keystone.declaration.spec.shape['region'] as z.ZodDefault<z.ZodString>,
+  release: releaseField.describe(
+    `OpenStack release of all services. To upgrade OpenStack, set this field to a newer release. If omitted, an existing control plane keeps the release of its last finished upgrade and rolls back an unfinished one, and a new one uses the operator's default release (${defaultRelease} unless the operator runs with the --release flag).`,
+  ),
+  imagePins: imagePinsField,
+  backupBeforeUpgrade: z
+    .strictObject({
+      maxAge: durationField(
+        { min: '1m', max: '168h' },
+        'Maximum age of the latest backup when the upgrade starts. Defaults to 1h.',
+      ).default('1h'),
+      scheduleRef: objectNameField('an OpenStackBackupSchedule')
+        .optional()
+        .describe(
+          'Name of an OpenStackBackupSchedule of this control plane. If set, that schedule creates the backup as soon as an upgrade needs one. If omitted, the upgrade waits until a backup exists.',
+        ),
+    })
+    .optional()
+    .describe(
+      'If set, an upgrade of spec.release starts only when a recent backup exists. An empty object ({}) is enough to require it.',
+    ),
+  availability: z
+    .enum(['Single', 'HA'])
+    .optional()
+    .describe(
+      `Whether the control plane is highly available. The value Single runs 1 replica of each component. ${describeHaReplicas(services)} To override a replica count, set it on the component, such as in spec.nova.replicas. You cannot return to Single after status.availability has become HA. Defaults to Single.`,
+    ),
+  networkBackend: z
+    .enum(['ovn'])
+    .default('ovn')
+    .describe('Network backend of Neutron. Only ovn is supported. Defaults to ovn.'),
+  ceph: cephClusterField
+    .optional()
+    .describe(
+      'Existing Ceph cluster for images, volumes and instance disks. The field `rbd` of each service selects its user and pool. The operator does not deploy Ceph.',
+    ),
+  endpoints: z
+    .strictObject({ public: publicEndpointsSchema(services).optional() })
+    .optional()
+    .describe('Settings that expose the OpenStack APIs outside the cluster.'),
+  httpProxy: httpProxyField,
+  monitor: monitorField,
+  notifications: cloudNotificationsField,
+  nodeGroups: controlPlaneNodeGroupsField,
+  ...cloudPodSettingsFields,
+  tls: controlPlaneTlsField,
+  networkPolicy: networkPolicyField,
+  housekeeping: housekeepingField.describe(
+    'If set, scheduled Jobs permanently remove the database rows of deleted objects in Keystone, Glance, Cinder, Nova, Heat and Octavia. The field `housekeeping` of a service overrides single settings.',
+  ),
+});
+
+/**
+ * Spec fields that the control plane sets on every component that supports them. Users cannot set them in a component's
+ * section of the control plane spec.
+ */
+const inheritedFields = [
+  'publicEndpoint',
+  'consoleEndpoint',
+  'networkPolicy',
+  'availability',
+  'tls',
+  'nodeGroups',
+  'ceph',
+  'imagePins',
+  'httpProxy',
+  'notifications',
+];
+
+/**
+ * Returns the schema of a component's section in the control plane spec. It starts from the component's own spec
+ * schema. Fields that the control plane sets are removed, along with their CEL rules.
+ */
+function sectionSchema(
+  { kind, isOptional }: ComponentSection,
+  commonOmittedFields: readonly string[],
+  descriptions: Readonly<Record<string, string>>,
+): z.ZodType {
+  const { managedFields = {}, sectionFields = {} } = isOpenStackService(kind) ? kind.service.controlPlane : {};
+  const { kind: name, description, spec, rules = [] } = kind.declaration;
+  const omittedFields = [...commonOmittedFields, ...Object.keys(managedFields)];
+  const replacedDescriptions: typeof descriptions =
+    isOptional && isOpenStackService(kind)
+      ? { ...descriptions, deletionPolicy: optionalServiceDeletionPolicy }
+      : descriptions;
+  const fields = Object.entries(spec.shape as Record<string, z.ZodType>)
+    .filter(([field]) => !omittedFields.includes(field))
+    .map(([field, schema]) => [field, withoutDefault(schema, replacedDescriptions[field])]);
+  const section = z.strictObject({ ...Object.fromEntries(fields), ...sectionFields });
+  // Also drop the CEL rules on the clustering flags, such as `galeraEnabled`, because the control plane's
+  // `availability` overrides those flags.
+  const overriddenFields = [...omittedFields, ...Object.values(clusterEnabledFields)];
+  const applicableRules = rules.filter(
+    ({ rule }) => !overriddenFields.some((field) => new RegExp(`[sS]elf\\.${field}\\b`).test(rule)),
+  );
+  return (isOptional ? section.optional() : section.default(() => section.parse({}))).meta({
+    ...(applicableRules.length > 0 && celValidations(...applicableRules)),
+    description: `Settings for the ${name} custom resource that the control plane creates. ${description}`,
+  });
+}
+
+/**
+ * Makes `field` optional, removes its default and sets its description. Returns `field` unchanged if `description` is
+ * undefined.
+ */
+function withoutDefault(field: z.ZodType, description: string | undefined): z.ZodType {
+  if (description === undefined) return field;
+  const inner = field instanceof z.ZodDefault ? (field.unwrap() as z.ZodType) : field;
+  return inner.optional().describe(description);
+}
+
+const optionalServiceDeletionPolicy =
+  'Whether the data, passwords and keys of this service are kept when it is deleted. Retain keeps them. Delete removes them permanently. If this field is omitted, removing the service from the control plane keeps them, and deleting the whole control plane follows spec.deletionPolicy of the control plane.';
+
+const describeOvnReplicas = (database: string): string =>
+  `Number of Pods that run the OVN ${database} database. Set to 0 to stop the database and keep its data. Defaults to 3 if spec.availability is HA, and to 1 otherwise.`;
+
+/**
+ * Returns descriptions for the component fields whose value the control plane chooses. These fields have no schema
+ * default.
+ */
+const describeFieldsWithoutDefault = (services: readonly OpenStackServiceKind[]) => ({
+  deletionPolicy:
+    'Whether the data, passwords and keys of this component are kept when its custom resource is deleted. Retain keeps them. Delete removes them permanently. Defaults to spec.deletionPolicy of the control plane.',
+  release:
+    'OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep their initial release until you set this field.',
+  replicas: describeReplicasField(services),
+  northboundDBReplicas: describeOvnReplicas('northbound'),
+  southboundDBReplicas: describeOvnReplicas('southbound'),
+  northdReplicas:
+    'Number of ovn-northd Pods. One Pod is active, and the others are on standby. Defaults to 2 if spec.availability is HA, and to 1 otherwise.',
+});
+
+function describeReplicasField(services: readonly OpenStackServiceKind[]): string {
+  const threePodComponents = joinWithAnd(['MariaDB', 'RabbitMQ', ...kindsWithHaReplicas(services, 3)]);
+  const twoPodComponents = joinWithAnd(['Memcached', ...kindsWithHaReplicas(services, 2)]);
+  return `Number of Pods for this component. If spec.availability is HA, the default is 3 for ${threePodComponents}, and 2 for ${twoPodComponents}, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.`;
+}
+
+function describeHaReplicas(services: readonly OpenStackServiceKind[]): string {
+  const threePodComponents = joinWithAnd([
+    'MariaDB',
+    'RabbitMQ',
+    'the OVN databases',
+    ...kindsWithHaReplicas(services, 3),
+  ]);
+  const twoPodComponents = joinWithAnd(['Memcached', ...kindsWithHaReplicas(services, 2)]);
+  return `If spec.availability is HA, ${threePodComponents} run 3 replicas each. ${twoPodComponents} run 2 replicas each. An API that stores data on a PersistentVolumeClaim keeps 1 replica.`;
+}
+
+function kindsWithHaReplicas(services: readonly OpenStackServiceKind[], replicas: number): string[] {
+  return services.filter((service) => haReplicasOf(service) === replicas).map(({ type }) => type.kind);
+}
+
+/** Formats a list as `A, B and C`. */
+export function joinWithAnd(names: readonly string[]): string {
+  return names.join(', ').replace(/, (?!.*, )/, ' and ');
+}

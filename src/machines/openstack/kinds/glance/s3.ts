@@ -1,0 +1,159 @@
+/** The S3 store of Glance, and the Deployment that checks it (ADR 81). */
+
+import { asset, withPythonModules } from '../../../engine/asset.ts';
+import type { FileTemplates } from '../../../engine/managed-resource.ts';
+import type { RenderContext } from '../../../engine/render-context.ts';
+import type { SecretValueRef } from '../../../engine/secret-template.ts';
+import type { IniSections } from '../../config/secret-encodings.ts';
+import { imageFor } from '../../pods/images.ts';
+import { defineStorageCheck, withCheckLoop } from '../../service/storage-check.ts';
+import type { CheckFailure } from '../../../resources/workloads/check-failure.ts';
+import { desiredRelease } from '../../upgrade/releases.ts';
+import { secretDigest, userSecret } from '../../../resources/data/secret.ts';
+import type { ContainerOptions } from '../../../resources/pods/pod-spec.ts';
+import { glanceUid, type GlanceSpec } from './spec.ts';
+import { definePolicyDefaults } from '../../service/policy.ts';
+
+type Scope = RenderContext<GlanceSpec>;
+type S3Spec = NonNullable<GlanceSpec['s3']>;
+
+const caFile = { key: 's3-ca.pem', path: '/etc/glance/s3-ca.pem' };
+const keysById = { 's3-key-id': 'accessKeyID', 's3-secret': 'secretAccessKey' } as const;
+
+/** Since version 1.36, boto3 adds checksums that many S3 servers reject. Glance 2025.1 has no option for them. */
+const checksumEnv = { AWS_REQUEST_CHECKSUM_CALCULATION: 'when_required' };
+
+const secretRef = ({ secretName }: S3Spec, key: string, encoding: 'ini' | 'certificates' = 'ini'): SecretValueRef => ({
+  secret: secretName,
+  key,
+  providedBy: 'user',
+  encoding,
+});
+
+/** Returns the CA of the S3 server as a file for the `-config` Secret, if the user's Secret has one. */
+export function s3Files(scope: Scope): FileTemplates {
+  const ca = scope.cr.spec.s3 && secretRef(scope.cr.spec.s3, 'ca.crt', 'certificates');
+  return ca && secretDigest(scope, ca) !== undefined ? { [caFile.key]: [ca] } : {};
+}
+
+/**
+ * Up to 2026.1, the location of an image contains the S3 key. By default, the role `service` can read it, and the
+ * compute nodes have that role. Cinder also has `admin`, and requests the location with its own token or a service token.
+ */
+export const s3Policy = definePolicyDefaults<GlanceSpec>('glance', ({ s3 }) => s3 !== undefined, {
+  fetch_image_location: '(role:service and role:admin) or (service_roles:service and service_roles:admin)',
+});
+
+const hasCA = (scope: Scope): boolean => caFile.key in s3Files(scope);
+
+export const s3MountedFiles = (scope: Scope): Record<string, string> =>
+  hasCA(scope) ? { [caFile.path]: caFile.key } : {};
+
+/** Returns the section of `glance-api.conf` that configures the S3 store. */
+export function s3Sections(scope: Scope): IniSections {
+  const { s3 } = scope.cr.spec;
+  if (s3 === undefined) return {};
+  return {
+    s3: {
+      s3_store_host: s3.endpoint,
+      s3_store_region_name: s3.region,
+      s3_store_bucket: s3.bucket,
+      s3_store_bucket_url_format: 'path',
+      s3_store_access_key: [secretRef(s3, 'accessKeyID')],
+      s3_store_secret_key: [secretRef(s3, 'secretAccessKey')],
+      ...(hasCA(scope) && { s3_store_cacert: caFile.path }),
+    },
+  };
+}
+
+/**
+ * Returns the environment of the API. It makes every upload a multipart upload, because Glance otherwise holds an image
+ * of unknown size completely in memory. glance_store 4.9 (2025.1) rejects the threshold 0, and later versions reject -1,
+ * so the value must change together with the image.
+ */
+export function s3ApiEnv(scope: Scope): Record<string, string> | undefined {
+  const threshold = desiredRelease(scope) === '2025.1' ? '-1' : '0';
+  return scope.cr.spec.s3 && { ...checksumEnv, OS_S3__S3_STORE_LARGE_OBJECT_SIZE: threshold };
+}
+
+/** The Python module `s3_client`, for `withPythonModules`. It needs `s3ClientEnv` and `s3MountedFiles`. */
+export const s3ClientModule = { s3_client: asset(import.meta.url, 'scripts/s3_client.py') };
+
+export function s3ClientEnv(scope: Scope): NonNullable<ContainerOptions['env']> {
+  const { s3 } = scope.cr.spec;
+  if (s3 === undefined) return {};
+  return {
+    S3_ENDPOINT: s3.endpoint,
+    S3_BUCKET: s3.bucket,
+    AWS_DEFAULT_REGION: s3.region,
+    AWS_ACCESS_KEY_ID: { secret: s3.secretName, key: 'accessKeyID' },
+    AWS_SECRET_ACCESS_KEY: { secret: s3.secretName, key: 'secretAccessKey' },
+    ...(hasCA(scope) && { AWS_CA_BUNDLE: caFile.path }),
+    ...checksumEnv,
+  };
+}
+
+/** Maps the tens digit of an exit code of `check_s3.py` to a status reason and message. */
+const causes: Readonly<Record<number, (s3: S3Spec) => CheckFailure>> = {
+  1: ({ endpoint }) => ({
+    reason: 'S3Unreachable',
+    isTransient: true,
+    message: `No S3 server responds at ${endpoint}. Check spec.s3.endpoint, the server and the network path from the Pods`,
+  }),
+  2: ({ endpoint, secretName }) => ({
+    reason: 'S3CertificateInvalid',
+    message: `The TLS connection to ${endpoint} cannot be verified. Correct spec.s3.endpoint, or store the CA of the server in the key 'ca.crt' of Secret/${secretName}`,
+  }),
+  3: ({ secretName }) => ({
+    reason: 'S3KeyRejected',
+    message: `The S3 server rejects the key in Secret/${secretName} (spec.s3.secretName). Correct accessKeyID and secretAccessKey`,
+  }),
+  4: ({ secretName }) => ({
+    reason: 'S3KeyRejected',
+    message: `The key in Secret/${secretName} (spec.s3.secretName) contains a character that Glance cannot store in a URL. Use a key with only letters, digits and the characters + / = . _ -`,
+  }),
+  5: ({ bucket }) => ({
+    reason: 'S3BucketNotFound',
+    message: `The S3 bucket ${bucket} does not exist. Create the bucket, or correct spec.s3.bucket`,
+  }),
+  6: ({ region }) => ({
+    reason: 'S3RegionMismatch',
+    message: `The S3 bucket is not in the region ${region}. Correct spec.s3.region and spec.s3.endpoint`,
+  }),
+  7: ({ bucket, secretName }) => ({
+    reason: 'S3PermissionDenied',
+    message: `The key in Secret/${secretName} cannot list, write, read and delete objects in the bucket ${bucket}. Grant these permissions, or correct spec.s3.bucket`,
+  }),
+  8: ({ bucket }) => ({
+    reason: 'S3WriteFailed',
+    isTransient: true,
+    message: `The S3 server responds, but cannot store an object in the bucket ${bucket} (spec.s3.bucket). Check the quota of the bucket and the health of the server`,
+  }),
+};
+
+export const s3CheckScript = withCheckLoop(
+  withPythonModules(s3ClientModule, asset(import.meta.url, 'scripts/check_s3.py')),
+);
+
+/** The Secret of the S3 store, and the Deployment `-s3-check`. Glance's own health check does not contact S3. */
+export const glanceS3 = {
+  secrets: Object.entries(keysById).map(([id, key]) =>
+    userSecret<GlanceSpec>({ id, name: ({ s3 }) => s3?.secretName, key, field: 's3.secretName' }),
+  ),
+  ...defineStorageCheck<GlanceSpec>({
+    id: 's3-check',
+    system: 'S3',
+    isEnabled: ({ s3 }) => s3 !== undefined,
+    image: (scope) => imageFor(scope, 'glance-api'),
+    uid: glanceUid,
+    script: s3CheckScript,
+    env: s3ClientEnv,
+    mountedFiles: s3MountedFiles,
+    digest: (scope) => {
+      const { s3 } = scope.cr.spec;
+      const keys = [...Object.values(keysById), 'ca.crt'].map((key) => s3 && secretDigest(scope, secretRef(s3, key)));
+      return scope.digest(JSON.stringify([s3ClientEnv(scope), keys]));
+    },
+    describeExitCode: ({ s3 }, exitCode) => s3 && causes[exitCode / 10]?.(s3),
+  }),
+};

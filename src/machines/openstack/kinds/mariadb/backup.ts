@@ -1,0 +1,80 @@
+import * as z from 'zod';
+import { defineEntry, withEntries } from '../../../engine/checkpoint-entry.ts';
+import type { ManagedResource } from '../../../engine/managed-resource.ts';
+import { getControllerRef } from '../../../engine/ownership.ts';
+import type { StoredResource } from '../../../engine/status/stored-status.ts';
+import type { ConditionInput } from '../../../engine/kind.ts';
+import type { RenderContext } from '../../../engine/render-context.ts';
+import { declaredBackupTime, describeExternalBackup, lastBackupTime, isInFuture } from '../../database/backup-time.ts';
+import { backupJob } from '../../database/database-lock.ts';
+import { durationField } from '../../../resources/field-validation.ts';
+import { durationToSeconds } from '../../../../kube/time.ts';
+
+/** The spec field for the maximum age of the last backup. After that time, the `BackedUp` condition expires. */
+export const backupMaxAgeField = durationField(
+  { min: '1h', max: '8760h' },
+  'Maximum age of the latest backup. If the latest backup is older than this, the BackedUp condition becomes False. Each verified OpenStackBackup counts, and so does the time in the openstack.k8s.io/backed-up-at annotation. The operator does not create a backup in response. Defaults to 48h.',
+).default('48h');
+
+const hourMs = 3_600_000;
+
+/** The time of the latest verified OpenStackBackup, which a user can delete while its stored backup remains. */
+export const lastBackupEntry = defineEntry('last-backup', 'resource', z.string());
+
+/** Returns the time of the latest verified backup since this MariaDB was created. An earlier one may hold other data. */
+function findLatestBackup({ cr, name, lookup, checkpoint, now }: RenderContext<unknown>): string | undefined {
+  const resources: readonly StoredResource<{ controlPlaneRef: string }, { backupTime: string; keysOnly: boolean }>[] =
+    lookup.namespaceResources();
+  const times = resources
+    .filter(({ kind, spec }) => kind === backupJob.kind && `${spec?.controlPlaneRef}-mariadb` === name)
+    // An undo backup holds data that is about to be replaced. It must not start an upgrade that waits for a backup.
+    .filter((backup) => getControllerRef(backup)?.kind !== 'OpenStackRestore')
+    .filter(({ status }) => status?.keysOnly !== true)
+    .flatMap(({ status }) => status?.backupTime ?? [])
+    .filter((time) => time >= (cr.metadata.creationTimestamp ?? ''));
+  // A time in the future would hide all later backups.
+  return [...times, lastBackupEntry.read(checkpoint) ?? []]
+    .flat()
+    .filter((time) => !isInFuture(Date.parse(time), now))
+    .sort()
+    .at(-1);
+}
+
+/** Makes a resource save the time of the latest backup. */
+export function recordLatestBackup<Spec>(resource: ManagedResource<Spec>): ManagedResource<Spec> {
+  return {
+    ...resource,
+    observe: (scope) => withEntries(resource.observe(scope), lastBackupEntry.write(findLatestBackup(scope))),
+  };
+}
+
+/** Returns the `BackedUp` condition. */
+export function backedUpCondition({
+  cr,
+  checkpoint,
+  now,
+  namespace,
+}: RenderContext<{ readonly backupMaxAge: string }>): ConditionInput {
+  const type = 'BackedUp';
+  const advice =
+    describeExternalBackup(cr) ??
+    `Create an OpenStackBackup or an OpenStackBackupSchedule in the namespace ${namespace}`;
+  const validTime = lastBackupTime(cr, now, lastBackupEntry.read(checkpoint));
+  const time = Number.isFinite(validTime) ? validTime : declaredBackupTime(cr);
+  if (Number.isNaN(time)) {
+    return { type, status: 'Unknown', reason: 'NoBackupRecorded', message: `No backup is recorded. ${advice}` };
+  }
+  const backupTime = `${new Date(time).toISOString().slice(0, 16)}Z`;
+  const latest = `The latest recorded backup is dated ${backupTime}`;
+  if (time !== validTime) {
+    const message = `The latest recorded backup is dated ${backupTime}, which is in the future. Correct the clock of the machine that ran the backup command. ${advice}`;
+    return { type, status: 'Unknown', reason: 'BackupTimeInvalid', message };
+  }
+  const expiresAt = time + durationToSeconds(cr.spec.backupMaxAge) * 1000;
+  if (now >= expiresAt) {
+    const message = `${latest}, more than ${cr.spec.backupMaxAge} ago. ${advice}`;
+    return { type, status: 'False', reason: 'BackupExpired', message };
+  }
+  const requeueAt = Math.min(expiresAt, now + 24 * hourMs);
+  return { type, status: 'True', reason: 'BackupRecorded', message: `${latest}.`, requeueAt };
+}

@@ -1,0 +1,270 @@
+/** The resources of a MariaDB with `spec.external`, which checks a server instead of running one (ADR 82). */
+
+import { Builtin } from '../../../../kube/object.ts';
+import type { CelValidationRule } from '../../../engine/kind.ts';
+import {
+  type FileTemplates,
+  type ManagedResource,
+  type Observation,
+  unneeded,
+} from '../../../engine/managed-resource.ts';
+import { managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
+import { configSourceDigest } from '../../config/config-secret.ts';
+import { mysqlUid, qualifiedDatabaseName } from '../../database/database.ts';
+import {
+  externalServerCommand,
+  formatExternalDataID,
+  isDataIDOfServer,
+  parseExternalDataID,
+  type ExternalServer,
+} from '../../database/external-server.ts';
+import { imageFor } from '../../pods/images.ts';
+import type { ImageSpec } from '../../upgrade/releases.ts';
+import { generatedSecret, secretDigest, userSecret } from '../../../resources/data/secret.ts';
+import { verifyVolumeDataID } from '../../../resources/data/volume.ts';
+import { wrapWithInstances } from '../../../resources/for-each.ts';
+import { optionalResource, optionalWorkload } from '../../../resources/optional-resource.ts';
+import {
+  minimalResourceRequests,
+  passedCheckReadiness,
+  restrictedPodSpec,
+  type PodScheduling,
+} from '../../../resources/pods/pod-spec.ts';
+import { findUnsettled } from '../../../resources/unsettled.ts';
+import { diagnoseExitCode, type CheckFailure } from '../../../resources/workloads/check-failure.ts';
+import { deploymentResource } from '../../../resources/workloads/workload.ts';
+import { CertificateSecretID } from '../../tls/certificate-secrets.ts';
+
+interface ExternalSpec extends ImageSpec, PodScheduling {
+  readonly external?: ExternalServer | undefined;
+}
+
+type Scope = RenderContext<ExternalSpec>;
+
+export const isExternal = (spec: Pick<ExternalSpec, 'external'>): boolean => spec.external !== undefined;
+
+const serverFields = ['spread', 'extraConfig', 'serviceLabels', 'serviceAnnotations', 'storage.storageClassName'];
+
+/** The control plane omits a rule that mentions `galeraEnabled`, and has its own rule for that field. */
+export const externalServerRules: readonly CelValidationRule[] = [
+  {
+    rule: 'has(self.external) == has(oldSelf.external)',
+    message:
+      'external must not be added or removed, because the operator does not move the databases. To move them, see the page "Use an external database" in the documentation',
+  },
+  { rule: '!has(self.external) || !self.galeraEnabled', message: 'galeraEnabled must be false if external is set' },
+  {
+    rule: `!has(self.external) || ((!has(self.replicas) || self.replicas == 1) && string(self.storage.size) == '10Gi' && ${serverFields.map((field) => `!has(self.${field})`).join(' && ')})`,
+    message:
+      'replicas, storage, spread, extraConfig, serviceLabels and serviceAnnotations must be omitted if external is set, because the operator runs no database server',
+  },
+];
+
+/** Omits a resource of the database server if the server is external. */
+export function unlessExternal<Spec extends ExternalSpec>(resource: ManagedResource<Spec>): ManagedResource<Spec> {
+  return wrapWithInstances(resource, (each) =>
+    optionalResource(each, ({ cr }) =>
+      isExternal(cr.spec) ? { ...unneeded, message: 'The database server is external' } : undefined,
+    ),
+  );
+}
+
+export const externalServerSecrets: readonly ManagedResource<ExternalSpec>[] = [
+  userSecret({
+    id: 'external-password',
+    name: ({ external }) => external?.secretName,
+    key: 'password',
+    field: 'external.secretName',
+  }),
+  userSecret({
+    id: 'external-ca',
+    name: ({ external }) => external?.caSecretName,
+    key: 'ca.crt',
+    field: 'external.caSecretName',
+  }),
+];
+
+/** Returns the files of the `-config` Secret: the client options of the administrative account, and the CA bundle. */
+export function externalServerFiles({ host, port, user, ...secrets }: ExternalServer): FileTemplates {
+  return {
+    'admin.cnf': [
+      `[client]\nprotocol = tcp\nhost = ${host}\nport = ${port}\nuser = ${user}\npassword = "`,
+      { secret: secrets.secretName, key: 'password', providedBy: 'user', encoding: 'option' },
+      '"\n',
+    ],
+    'ca.crt': [{ secret: secrets.caSecretName, key: 'ca.crt', providedBy: 'user', encoding: 'certificates' }],
+  };
+}
+
+const needsNoPrimaryKey = 'three tables of Neutron have no primary key';
+
+/** The server variables that must be OFF, each with the cause. */
+const forbiddenSettings = Object.entries({
+  read_only: 'the services must write to the server',
+  sql_require_primary_key: needsNoPrimaryKey,
+  innodb_force_primary_key: needsNoPrimaryKey,
+  innodb_snapshot_isolation: 'concurrent updates would fail with an error that OpenStack does not retry',
+});
+
+/** Exit codes of the check. The codes of `forbiddenSettings` start with that of `read_only`. */
+const exitCodes = { unreachable: 10, tls: 11, readOnly: 20 };
+const outageExitCodes = [exitCodes.unreachable, exitCodes.readOnly];
+
+/** Returns the command that checks the server of the MariaDB `name`. Its test user and database are unique to `owner`. */
+export function checkCommand(name: string, owner: string): string[] {
+  const user = `check_${owner}`;
+  const settings = forbiddenSettings.map(([setting]) => setting);
+  return externalServerCommand('check', owner, user, qualifiedDatabaseName(name, user), ...settings);
+}
+
+/** Maps the exit codes of `external_server.sh check` to status reasons and messages. */
+export function checkFailures({ host, port, user, secretName, caSecretName }: ExternalServer) {
+  const server = `database server at ${host}:${port}`;
+  const failures: Record<number, CheckFailure> = {
+    [exitCodes.unreachable]: {
+      reason: 'DatabaseUnreachable',
+      message: `No ${server} responds. Check spec.external.host, spec.external.port and the network path from the Pods`,
+      isTransient: true,
+    },
+    [exitCodes.tls]: {
+      reason: 'DatabaseTLSFailed',
+      message: `The ${server} does not offer TLS with a trusted certificate. The certificate must contain spec.external.host, and its CA must be in Secret/${caSecretName} (spec.external.caSecretName)`,
+    },
+    12: {
+      reason: 'DatabaseLoginRejected',
+      message: `The ${server} rejects the login of ${user}. Check spec.external.user and the password in Secret/${secretName} (spec.external.secretName), and that the account may connect from the Pods`,
+    },
+    13: {
+      reason: 'DatabaseUnsuitable',
+      message: `The ${server} (spec.external.host) is too old. Use MariaDB 10.11 or later, or MySQL 8.4 or later`,
+    },
+    14: {
+      reason: 'DatabasePermissionDenied',
+      message: `The account ${user} (spec.external.user) cannot create a database and its user on the ${server}. Grant it CREATE USER, and ALL PRIVILEGES with GRANT OPTION on the databases of this cloud`,
+    },
+  };
+  for (const [index, [setting, cause]] of forbiddenSettings.entries())
+    failures[exitCodes.readOnly + index] = {
+      reason: 'DatabaseUnsuitable',
+      message: `The ${server} (spec.external.host) has the setting ${setting} enabled. Set it to OFF, because ${cause}`,
+    };
+  return failures;
+}
+
+/** Returns the part of the data ID that identifies this resource. It is retained with the checkpoint. */
+function getOwner({ checkpoint, cr }: Scope): string {
+  return parseExternalDataID(checkpoint.dataID)?.owner ?? (cr.metadata.uid ?? '').replaceAll('-', '').slice(-12);
+}
+
+const checkId = 'check';
+const image = (scope: Scope): string => imageFor(scope, 'mariadb-server');
+const checkedFiles = ({ cr }: Scope): FileTemplates => (cr.spec.external ? externalServerFiles(cr.spec.external) : {});
+
+const checkDeployment = deploymentResource<ExternalSpec>({
+  id: checkId,
+  replicas: () => 1,
+  // The ready Pod of the previous settings must not hide a failure.
+  strategy: 'Recreate',
+  image,
+  isAuxiliary: true,
+  config: (scope) => configSourceDigest(scope, checkedFiles),
+  pod: (scope) => {
+    const secret = managedResourceName(scope, 'config');
+    return restrictedPodSpec(scope, {
+      name: checkId,
+      image: image(scope),
+      user: mysqlUid,
+      command: checkCommand(scope.name, getOwner(scope)),
+      mounts: [
+        ...['admin.cnf', 'ca.crt'].map((file) => ({ path: `/etc/database/${file}`, secret, file })),
+        { path: '/tmp', empty: true },
+      ],
+      ...passedCheckReadiness,
+      requests: minimalResourceRequests,
+      scheduling: scope.cr.spec,
+    });
+  },
+});
+
+/**
+ * Declares the check of the server, and what the services learn about the server. They receive a new address or CA only
+ * after the check has passed with it.
+ *
+ * @param config The `-config` Secret.
+ */
+export function defineExternalServer<Spec extends ExternalSpec>(config: ManagedResource<Spec>) {
+  const deployment: ManagedResource<Spec> = checkDeployment;
+  const hasPassed = (scope: RenderContext<Spec>): boolean => findUnsettled(scope, [config, deployment]) === undefined;
+
+  const observeCheck = (scope: RenderContext<Spec>): Observation => {
+    const [observation, { external }] = [deployment.observe(scope), scope.cr.spec];
+    if (external === undefined) return observation;
+    if (hasPassed(scope)) return verifyAddress(scope, external, observation);
+    if (observation.health === 'ready') return observation;
+    const { dataID } = scope.checkpoint;
+    const describe = (code: number): CheckFailure | undefined => {
+      const failure = checkFailures(external)[code];
+      // The services use neither the administrative account nor an address or CA that has not passed the check.
+      const affectsServices = code === exitCodes.tls ? isCAInUse(scope) : outageExitCodes.includes(code);
+      const isDown = affectsServices && dataID !== undefined && isDataIDOfServer(dataID, external);
+      return failure && { ...failure, ...(isDown && { available: false }) };
+    };
+    const failure = observation.health === 'progressing' ? diagnoseExitCode(scope, checkId, describe) : undefined;
+    return { ...observation, ...failure, ...(dataID === undefined && { available: false }) };
+  };
+
+  /** Returns true if the services have the CA bundle that the check uses. */
+  const isCAInUse = (scope: RenderContext<Spec>): boolean => {
+    const [secret, key] = [managedResourceName(scope, CertificateSecretID.server), 'ca.crt'];
+    const checked = scope.lookup.get(Builtin.Secret, { namespace: scope.namespace, name: config.name(scope) });
+    return checked?.digests[key] === secretDigest(scope, { secret, key });
+  };
+
+  /** Observes the Secret `-tls`, from which the services read the CA bundle of their database server. */
+  const observeTrustedCA = (scope: RenderContext<Spec>): Observation => {
+    const [id, key, name] = [CertificateSecretID.server, 'ca.crt', config.name(scope)];
+    const secret = managedResourceName(scope, id);
+    const [source, trusted] = [name, secret].map((each) =>
+      scope.lookup.get(Builtin.Secret, { namespace: scope.namespace, name: each }),
+    );
+    if (source === undefined && trusted === undefined) {
+      const message = `Secret/${secret} is waiting for Secret/${name}`;
+      const involvedObject = { kind: 'Secret', name: secret };
+      return { health: 'absent', completed: false, reason: 'Waiting', message, involvedObject };
+    }
+    const isOutdated = !isCAInUse(scope) && hasPassed(scope);
+    const privateKey = { name, resourceVersion: source?.metadata.resourceVersion };
+    return generatedSecret<Spec>({
+      id,
+      keys: { [key]: { generate: 'copy', privateKey, key } },
+      renewal: () => (isOutdated ? { reason: 'copying the CA bundle that has passed the check of the server' } : {}),
+      rotate: { target: id, noEffectReason: () => 'the operator does not issue the certificate of an external server' },
+    }).observe(scope);
+  };
+
+  return {
+    check: optionalWorkload({ ...deployment, observe: observeCheck }, isExternal),
+    /** Makes the Secret of the server certificate hold only the CA bundle if the server is external. */
+    withTrustedCA: (secret: ManagedResource<Spec>): ManagedResource<Spec> =>
+      secret.id === CertificateSecretID.server
+        ? { ...secret, observe: (scope) => (isExternal(scope.cr.spec) ? observeTrustedCA : secret.observe)(scope) }
+        : secret,
+    /** Returns the value of `status.dataID`, or undefined until the first check has passed. */
+    getDataID: (scope: RenderContext<Spec>, server: ExternalServer): string | undefined =>
+      hasPassed(scope) ? formatExternalDataID(getOwner(scope), server) : scope.checkpoint.dataID,
+  };
+}
+
+/** Blocks until a user confirms a server that has replaced a volume or another address. */
+function verifyAddress(scope: Scope, server: ExternalServer, observation: Observation): Observation {
+  const uid = formatExternalDataID(getOwner(scope), server);
+  const claimLabel = `the database server at ${server.host}:${server.port}`;
+  const involvedObject = { kind: scope.kind, name: scope.name };
+  const verified = verifyVolumeDataID(scope, observation, { claimLabel, uid, involvedObject });
+  if (verified.reason !== 'DataReplaced') return verified;
+  const previous = parseExternalDataID(scope.checkpoint.dataID) ? 'at another address' : 'on a volume';
+  const message =
+    `spec.external selects ${claimLabel}, but the databases were ${previous}. When that server has the data, set the annotation ` +
+    `${scope.operator.annotations.acceptData} on ${scope.kind}/${scope.name} to "${uid}=restored". To start without the data, set the annotation to "${uid}=empty"`;
+  return { ...verified, message };
+}

@@ -1,0 +1,144 @@
+import * as z from 'zod';
+import type { KubeObject } from '../../../../kube/object.ts';
+import { unkeyedHash } from '../../../engine/digest.ts';
+import { readStatusCheckpoint } from '../../../engine/status/stored-status.ts';
+import { asset } from '../../../engine/asset.ts';
+import { type ManagedResource, unneeded } from '../../../engine/managed-resource.ts';
+import {
+  invalidateForNewData,
+  isJobRunInvalidated,
+  type JobInputs,
+  type CheckpointPatch,
+} from '../../../engine/checkpoint.ts';
+import type { RenderContext } from '../../../engine/render-context.ts';
+import { checkpointPatchForAcceptedData, databaseJobMutex, verifyDatabaseDataID } from '../../database/database.ts';
+import { withRelaxedPythonGc } from '../../service/service-container.ts';
+import { getLiveJob, jobResource } from '../../../resources/jobs/job.ts';
+import type { ContainerOptions } from '../../../resources/pods/pod-spec.ts';
+import { listComponentPods, terminationMessage } from '../../../resources/pods/pods.ts';
+import type { ConditionInput } from '../../../engine/kind.ts';
+import { jobOutputPatterns } from '../../job-outputs.ts';
+import { Annotation } from '../../operator.ts';
+import { auditConditionType } from '../../service/audit.ts';
+import { patchScript } from '../../patches/load.ts';
+import { defineEntry } from '../../../engine/checkpoint-entry.ts';
+
+export const ovnSyncJobId = 'ovn-sync';
+/** Exists from a restore until the northbound database has been rebuilt. */
+const rebuildEntry = defineEntry('ovn-rebuild', 'data', z.literal(true));
+
+const repeatScript = asset(import.meta.url, 'scripts/repeat_ovn_sync.sh');
+const skippedMessage = 'No resynchronization of the OVN northbound database is pending';
+const syncPatch = patchScript(['neutron-ovn-sync']);
+
+/**
+ * Returns the Job `-ovn-sync`, which repairs the OVN northbound database from Neutron's database. The Job runs when
+ * either database is replaced. On the first deployment, the operator skips the Job and only records the identifiers of
+ * both databases.
+ */
+export function ovnDatabaseSyncJob<Spec>(
+  buildContainer: (scope: RenderContext<Spec>) => ContainerOptions,
+): ManagedResource<Spec> {
+  const syncJob = jobResource<Spec>({
+    id: ovnSyncJobId,
+    skippedMessage,
+    mutex: databaseJobMutex,
+    inputs: (scope) => {
+      const database = verifyDatabaseDataID(scope);
+      return typeof database === 'string' ? syncJobInputs(scope, database) : database;
+    },
+    container: (scope) => {
+      const base = buildContainer(scope);
+      const command = withRelaxedPythonGc(base.command, syncPatch);
+      return {
+        ...base,
+        command: ['bash', '-ec', repeatScript, 'bash', ...command],
+        env: {
+          ...base.env,
+          OUTPUT: '/dev/termination-log',
+          ...(rebuildEntry.read(scope.checkpoint) && { REBUILD: 'true' }),
+        },
+      };
+    },
+    checkpointOnSuccess: (scope) => ({ jobOutputs: ovnSyncResult(scope), entries: rebuildEntry.write(undefined) }),
+  });
+  return {
+    ...syncJob,
+    observe: (scope) => {
+      if (scope.checkpoint.jobs[ovnSyncJobId] !== undefined) return syncJob.observe(scope);
+      const jobRef = { kind: syncJob.type.kind, name: syncJob.name(scope) };
+      const database = verifyDatabaseDataID(scope);
+      const inputs = typeof database === 'string' ? syncJobInputs(scope, database) : undefined;
+      return {
+        health: 'ready',
+        completed: true,
+        ...unneeded,
+        message: skippedMessage,
+        involvedObject: jobRef,
+        ...(inputs?.['northbound'] === undefined ? {} : { checkpointPatch: { jobs: { [ovnSyncJobId]: inputs } } }),
+      };
+    },
+  };
+}
+
+/**
+ * Returns the inputs of the OVN sync Job: the identifiers of Neutron's database and the OVN northbound volume. If the
+ * OVNNetwork reports no identifier, the previous one is reused to avoid a needless rerun. A retry request repeats
+ * an incomplete run.
+ */
+function syncJobInputs<Spec>(scope: RenderContext<Spec>, database: string): JobInputs {
+  const { dataID } = scope.dependency('network').object?.status ?? {};
+  const northbound = dataID ?? scope.checkpoint.jobs[ovnSyncJobId]?.['northbound'];
+  const retry = isIncomplete(scope)
+    ? scope.cr.metadata.annotations?.[Annotation.retry]
+    : scope.checkpoint.jobs[ovnSyncJobId]?.['retry'];
+  return { database, ...(northbound === undefined ? {} : { northbound }), ...(retry === undefined ? {} : { retry }) };
+}
+
+/** Returns the entry of `checkpoint.jobOutputs` that records whether the sync Job that has succeeded was incomplete. */
+export function ovnSyncResult<Spec>(scope: RenderContext<Spec>): Record<string, string | undefined> {
+  const result = terminationMessage(listComponentPods(scope, ovnSyncJobId))?.trim();
+  return { [ovnSyncJobId]: jobOutputPatterns.incompleteSync.exec(result ?? '')?.[0] };
+}
+
+/**
+ * Returns an identifier of the last sync of a Neutron resource, which changes with every restore and northbound volume.
+ * Returns undefined while the sync with the volume `northbound` is due or running.
+ */
+export function getCompletedOvnSync(
+  neutron: KubeObject | undefined,
+  northbound: string | undefined,
+): string | undefined {
+  const checkpoint = neutron && readStatusCheckpoint(neutron);
+  const run = checkpoint?.jobs[ovnSyncJobId];
+  if (checkpoint === undefined || run === undefined || isJobRunInvalidated(run)) return undefined;
+  if (northbound !== undefined && run['northbound'] !== northbound) return undefined;
+  return unkeyedHash(JSON.stringify([run['northbound'], run['retry'], checkpoint.handledRequests['acceptedData']]));
+}
+
+const isIncomplete = <Spec>({ checkpoint }: RenderContext<Spec>) => ovnSyncJobId in checkpoint.jobOutputs;
+
+/** Returns `DataConsistent=False` if the last sync could not create every object, and otherwise no condition. */
+export function ovnSyncConditions<Spec>(scope: RenderContext<Spec>): ConditionInput[] {
+  const message = `Some ${scope.kind} objects are missing from OVN. The log of Job/${scope.name}-${ovnSyncJobId} names them`;
+  return isIncomplete(scope) ? [{ type: auditConditionType, status: 'False', reason: 'OVNIncomplete', message }] : [];
+}
+
+/**
+ * Handles an administrator's acceptance of replaced MariaDB data. Returns an update to the checkpoint (the record of
+ * completed Jobs). The update also rebuilds the northbound database, which still holds the previous networks.
+ */
+export function resyncOvnOnDataAccepted<Spec>(scope: RenderContext<Spec>): CheckpointPatch | undefined {
+  const patch = checkpointPatchForAcceptedData(scope);
+  if (patch?.jobs === undefined) return patch;
+  const { dataID: database = '', jobs } = scope.checkpoint;
+  const lastRun = invalidateForNewData(
+    { ...jobs[ovnSyncJobId], database },
+    getLiveJob(scope, ovnSyncJobId)?.metadata.uid,
+  );
+  return {
+    ...patch,
+    jobs: { ...patch.jobs, [ovnSyncJobId]: patch.jobs[ovnSyncJobId] ?? lastRun },
+    entries: { ...patch.entries, ...rebuildEntry.write(true) },
+  };
+}

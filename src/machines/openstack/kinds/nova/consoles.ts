@@ -1,0 +1,166 @@
+import type { ManagedResource, FileTemplates } from '../../../engine/managed-resource.ts';
+import { tlsPort } from '../../../engine/ingress-rules.ts';
+import type { RenderContext } from '../../../engine/render-context.ts';
+import { secretDigest } from '../../../resources/data/secret.ts';
+import { transportSecretName } from '../../tls/transport-certificate.ts';
+import type { KollaFile } from '../../pods/kolla-pod.ts';
+import { httpProbes, type ContainerOptions } from '../../../resources/pods/pod-spec.ts';
+import { kollaVenvBinary, withRelaxedPythonGc } from '../../service/service-container.ts';
+import { serviceResource } from '../../../resources/network/service.ts';
+import { publicEndpointField, type TlsSpec } from '../../config/spec-fields.ts';
+import { isPlainHttpServed, apiCertificateDirectory } from '../../tls/api-tls.ts';
+import { certificateWithDedicatedCA, type InternalCertificate } from '../../tls/internal-certificate.ts';
+import { dayMs } from '../../tls/lifetime.ts';
+import { apiCertificateSecretName } from '../../tls/served-certificate.ts';
+import type { IniSections } from '../../config/secret-encodings.ts';
+import { CertificateSecretID } from '../../tls/certificate-secrets.ts';
+import { patchScript, serverPatches } from '../../patches/load.ts';
+
+/**
+ * VNC consoles for instances. QEMU listens on the host network, where NetworkPolicies do not apply, so it accepts only
+ * clients that present this Nova's certificate.
+ *
+ * The browser connects to the noVNC proxy with a WebSocket and a token. The proxy connects to QEMU with VeNCrypt and
+ * the client certificate.
+ */
+
+export const consoleEndpointField = publicEndpointField.describe(
+  'External URL of the noVNC console proxy. You must provide a proxy or load balancer that forwards this URL to the Service NAME-novncproxy, where NAME is the name of the Nova resource. If omitted, the proxy does not run and instances have no VNC console.',
+);
+
+/** The fields of the Nova spec that determine whether and how VNC consoles are served. */
+export interface VncConsoleSpec extends TlsSpec {
+  readonly consoleEndpoint?: string | undefined;
+  readonly virtType: string;
+}
+
+export const noVncProxyPort = 6080;
+
+/** Returns true if the noVNC proxy runs. Browsers can reach it only through the console endpoint. */
+export function hasConsoleProxy(spec: VncConsoleSpec): boolean {
+  return spec.consoleEndpoint !== undefined;
+}
+
+/** Returns true if instances get a VNC console. That requires a console endpoint and a real hypervisor. */
+export function hasVncConsoles(spec: VncConsoleSpec): boolean {
+  return hasConsoleProxy(spec) && spec.virtType !== 'fake';
+}
+
+/**
+ * The CA and the certificate for VNC connections to QEMU. A running instance never loads a renewed
+ * certificate. The certificate is therefore valid for three years and renewed after one, so every instance starts with
+ * at least two years left.
+ */
+export const consoleCertificate: InternalCertificate<VncConsoleSpec> = certificateWithDedicatedCA<VncConsoleSpec>({
+  id: CertificateSecretID.transport,
+  usage: 'hypervisor',
+  qualifier: 'Console',
+  lifetime: { duration: 1095 * dayMs, renewBefore: 730 * dayMs },
+  isUnused: (spec) => !hasVncConsoles(spec),
+});
+
+/**
+ * The Service of the noVNC proxy. The plain port and the TLS port have the same target port, because the proxy detects
+ * TLS from the client's first byte.
+ */
+export const consoleProxyService: ManagedResource<VncConsoleSpec> = serviceResource({
+  id: 'vnc-service',
+  suffix: 'novncproxy',
+  workloadId: 'novncproxy',
+  ports: ({ cr }) => ({
+    vnc: noVncProxyPort,
+    ...(cr.spec.tls === undefined ? {} : { 'api-tls': tlsPort(noVncProxyPort) }),
+  }),
+  targetPort: noVncProxyPort,
+});
+
+const proxyPatches = patchScript([...serverPatches, 'nova-console-tokens']);
+const clientCertificateDirectory = '/etc/nova-transport';
+
+/**
+ * Returns the container settings of the noVNC proxy, without the mounts for its configuration. The proxy reloads its
+ * certificates for each connection.
+ */
+export function consoleProxyContainer(
+  scope: RenderContext<VncConsoleSpec>,
+  configPath: string,
+): Omit<ContainerOptions, 'name' | 'image' | 'user'> {
+  const { spec } = scope.cr;
+  const tlsArguments =
+    spec.tls === undefined
+      ? []
+      : [`--cert=${apiCertificateDirectory}/tls.crt`, `--key=${apiCertificateDirectory}/tls.key`];
+  return {
+    command: withRelaxedPythonGc(
+      [
+        kollaVenvBinary('nova-novncproxy'),
+        '--config-file',
+        configPath,
+        ...tlsArguments,
+        ...(isPlainHttpServed(spec) ? [] : ['--ssl_only']),
+      ],
+      proxyPatches,
+    ),
+    ports: { vnc: noVncProxyPort },
+    ...httpProbes(noVncProxyPort, '/vnc_lite.html', undefined, isPlainHttpServed(spec) ? 'HTTP' : 'HTTPS'),
+    mounts: [
+      ...(spec.tls === undefined ? [] : [{ path: apiCertificateDirectory, secret: apiCertificateSecretName(scope) }]),
+      ...(hasVncConsoles(spec) ? [{ path: clientCertificateDirectory, secret: transportSecretName(scope) }] : []),
+    ],
+  };
+}
+
+/** Returns the `[vnc]` configuration section for the noVNC proxy. */
+export function proxyVncConfigSection(spec: VncConsoleSpec): IniSections[string] {
+  const listenOptions = { novncproxy_host: '0.0.0.0', novncproxy_port: noVncProxyPort };
+  if (!hasVncConsoles(spec)) return listenOptions;
+  return {
+    ...listenOptions,
+    auth_schemes: 'vencrypt',
+    vencrypt_ca_certs: `${clientCertificateDirectory}/ca.crt`,
+    vencrypt_client_cert: `${clientCertificateDirectory}/tls.crt`,
+    vencrypt_client_key: `${clientCertificateDirectory}/tls.key`,
+  };
+}
+
+/** Returns the `[vnc]` configuration section for nova-compute. */
+export function computeVncConfigSection(spec: VncConsoleSpec): IniSections[string] {
+  if (!hasVncConsoles(spec)) return { enabled: false };
+  return {
+    enabled: true,
+    server_listen: ['$my_ip'],
+    server_proxyclient_address: ['$my_ip'],
+    novncproxy_base_url: `${spec.consoleEndpoint}/vnc_lite.html`,
+  };
+}
+
+/** Maps the file names that QEMU expects to the keys of the certificate Secret. */
+const qemuCertificateFileNames = { 'ca-cert.pem': 'ca.crt', 'server-cert.pem': 'tls.crt', 'server-key.pem': 'tls.key' };
+
+/** The host directory from which QEMU reads its VNC certificate when an instance starts. */
+export const qemuVncCertificateDirectory = '/run/libvirt/vnc-pki';
+
+/**
+ * Returns QEMU's VNC certificate as files for the `-node-config` Secret, and their paths on the node. The nova-compute
+ * container installs them, so that a renewal does not restart libvirt.
+ */
+export function qemuVncCertificate(scope: RenderContext<VncConsoleSpec>): {
+  files: FileTemplates;
+  kollaFileMappings: KollaFile[];
+} {
+  const secret = transportSecretName(scope);
+  // Install the certificate as long as it exists, even if consoles are now disabled. An existing instance
+  // keeps its VNC console across a soft reboot.
+  const hasCertificate = secretDigest(scope, { secret, key: 'tls.key' }) !== undefined;
+  if (!hasVncConsoles(scope.cr.spec) && !hasCertificate) return { files: {}, kollaFileMappings: [] };
+  return {
+    files: Object.fromEntries(
+      Object.entries(qemuCertificateFileNames).map(([name, key]) => [name, [{ secret, key, encoding: 'pem' }]]),
+    ),
+    kollaFileMappings: Object.keys(qemuCertificateFileNames).map((key) => ({
+      key,
+      dest: `${qemuVncCertificateDirectory}/${key}`,
+      owner: 'nova',
+    })),
+  };
+}

@@ -1,0 +1,56 @@
+/** The progress of node drains, as the maintenance Job reports it. `scripts/node_maintenance.py` defines the format. */
+
+import * as z from 'zod';
+import { defineEntry } from '../../../engine/checkpoint-entry.ts';
+
+/** The state of one draining compute host. */
+const HostDrainReport = z.object({
+  host: z.string(),
+  /** The number of instances that are still on the host. */
+  remaining: z.number(),
+  /** The highest number of instances on the host since the drain started. */
+  total: z.number(),
+  /** Some of the instances that cannot move. `cause` is `failed`, `rejected`, `unconfirmed`, `down` or a Nova status in lowercase. */
+  blocked: z.array(z.object({ instance: z.string(), cause: z.string() })),
+});
+export type HostDrainReport = z.output<typeof HostDrainReport>;
+
+/** The Job drains all hosts, but reports at most this many in one run. It equals `MAX_REPORTED_HOSTS` of the script. */
+export const maxReportedHosts = 10;
+
+/** The latest reports of the draining hosts whose guards are not released yet. */
+export const drainReportsEntry = defineEntry('drain-reports', 'resource', z.array(HostDrainReport));
+
+export function parseDrainReport(text = ''): HostDrainReport[] {
+  return text.split(',').flatMap((entry) => {
+    const [[host = '', progress = ''] = [], ...causes] = entry.split(':').map((field) => field.split('='));
+    const [, remaining, total] = /^(\d+)\/(\d+)$/.exec(progress) ?? [];
+    if (total === undefined) return [];
+    const blocked = causes.flatMap(([instance = '', cause]) => (cause === undefined ? [] : [{ instance, cause }]));
+    return [{ host, remaining: Number(remaining), total: Number(total), blocked }];
+  });
+}
+
+export function formatDrainReport(reports: readonly HostDrainReport[]): string {
+  const entries = reports.map(({ host, remaining, total, blocked }) =>
+    [`${host}=${remaining}/${total}`, ...blocked.map(({ instance, cause }) => `${instance}=${cause}`)].join(':'),
+  );
+  return entries.join(',') || 'none';
+}
+
+const explanations: Readonly<Record<string, string>> = {
+  failed: 'its last migration failed, for example because no other compute node has capacity',
+  rejected: 'Nova rejected the request to migrate it',
+  unconfirmed: 'its node has not confirmed it since a restore. Run kubectl openstack audit',
+  down: 'the compute service of the node is down',
+};
+
+/** Returns one clause for each instance that cannot move. The clause names the instance, its node and the cause. */
+export function describeBlockedInstances(reports: readonly HostDrainReport[]): string[] {
+  return reports.flatMap(({ host, blocked }) =>
+    blocked.map(({ instance, cause }) => {
+      const explanation = explanations[cause] ?? `its status is ${cause.toUpperCase()}`;
+      return `Instance ${instance} cannot leave Node/${host}, because ${explanation}`;
+    }),
+  );
+}

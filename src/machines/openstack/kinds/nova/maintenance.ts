@@ -1,0 +1,348 @@
+/** The NodeMaintenance workflow, which reacts to `kubectl cordon`, `drain` and `uncordon` of compute nodes (ADR 43). */
+
+import * as z from 'zod';
+import { asset, withPythonModules } from '../../../engine/asset.ts';
+import { invalidateJobRun, isJobRunInvalidated, parseJobInputs } from '../../../engine/checkpoint.ts';
+import { jobOutputPatterns } from '../../job-outputs.ts';
+import { type ManagedResource, type Observation, unneeded } from '../../../engine/managed-resource.ts';
+import { cachedPerContext, hasPassed, type RenderContext } from '../../../engine/render-context.ts';
+import type { WorkflowProgress } from '../../../engine/status/workflow-status.ts';
+import { defineWorkflow } from '../../../engine/workflow.ts';
+import { withKeystoneClient } from '../../service/keystone-client-script.ts';
+import { formatNodeList } from '../../../resources/workloads/daemon-set-rollout.ts';
+import { deleteJobForRerun } from '../../../resources/jobs/job-failure.ts';
+import { getLiveJob, jobResource } from '../../../resources/jobs/job.ts';
+import type { ContainerOptions } from '../../../resources/pods/pod-spec.ts';
+import {
+  drainGuards,
+  findUnguardedHosts,
+  hasDrainStarted,
+  hasRunningGuard,
+  isGuardReleased,
+  listUntoleratedTaints,
+} from './drain-guard.ts';
+import { restoreLockModule } from '../../backup/restore-lock.ts';
+import { auditJobId } from '../../service/audit.ts';
+import {
+  describeBlockedInstances,
+  drainReportsEntry,
+  formatDrainReport,
+  maxReportedHosts,
+  parseDrainReport,
+} from './drain-report.ts';
+import { allNodes, isNodeCordoned } from './drain-tools.ts';
+import { listRegisteredHosts } from './host-jobs.ts';
+import { isHashOfHosts, isHostListHash, splitHostList, toHostListInput } from './host-list.ts';
+import { defineEntry, withEntries } from '../../../engine/checkpoint-entry.ts';
+import type { LibvirtSpec } from './libvirt.ts';
+import { Annotation } from '../../operator.ts';
+import { listReadyComputeHosts } from './compute-hosts.ts';
+
+type Scope = RenderContext<LibvirtSpec>;
+
+const jobId = 'node-maintenance';
+
+/** When the instances of the drained hosts are counted again. Kubernetes does not show that a user has enabled one. */
+const recountTimeEntry = defineEntry('recount-time', 'resource', z.number());
+const recountIntervalMs = 900_000;
+
+/** The Python program of the maintenance Job. */
+export const nodeMaintenanceScript = withKeystoneClient(
+  withPythonModules(restoreLockModule, asset(import.meta.url, 'scripts/node_maintenance.py')),
+);
+
+function listComputeHosts(scope: Scope): readonly string[] {
+  return scope.cr.spec.virtType === 'fake' ? [] : listRegisteredHosts(scope);
+}
+
+const readMaintenance = cachedPerContext((scope: Scope) => {
+  const lastRun = scope.checkpoint.jobs[jobId];
+  const recorded = lastRun?.['cordoned'] ?? '';
+  const isHashed = isHostListHash(recorded);
+  const disabled = isHashed ? [] : splitHostList(recorded);
+  const stored = drainReportsEntry.read(scope.checkpoint) ?? [];
+  const hosts = listComputeHosts(scope);
+  // Until the Node watch has synced, assume that the cordoned nodes are the same as in the last maintenance Job. If it
+  // has recorded only a hash, just the nodes with a drain report or a released guard are known.
+  const wasCordoned = (host: string) =>
+    isHashed ? isGuardReleased(scope, host) || stored.some((each) => each.host === host) : disabled.includes(host);
+  const cordoned = hosts.filter((host) => isNodeCordoned(scope, host) ?? wasCordoned(host));
+  const isIncomplete = isHashed && hosts.some((host) => isNodeCordoned(scope, host) === undefined);
+  const draining = cordoned.filter((host) => hasDrainStarted(scope, host));
+  const hasInstances = (host: string) => stored.some((each) => each.host === host && each.remaining > 0);
+  const released = hasUnrecordedGuests(scope)
+    ? []
+    : draining.filter((host) => isGuardReleased(scope, host) && !hasInstances(host));
+  const reports = stored.filter(({ host }) => draining.includes(host) && !released.includes(host));
+  const drained = hasUnrecordedGuests(scope)
+    ? []
+    : [...released, ...reports.filter(({ remaining }) => remaining === 0).map(({ host }) => host)].sort();
+  return {
+    lastRun,
+    /** The hosts that are cordoned, or that a drain tool has tainted instead. */
+    cordoned,
+    /** The cordoned hosts that are being drained or have been drained. */
+    draining,
+    drained,
+    reports,
+    /** True if `cordoned` may lack some hosts. A Job would enable them. */
+    isIncomplete,
+    areDisabled: isHashed
+      ? isIncomplete || isHashOfHosts(recorded, cordoned)
+      : cordoned.every((host) => disabled.includes(host)),
+    /**
+     * True if the maintenance Job may have left a nova-compute service disabled. A Job that started but did not report
+     * success may have disabled any host.
+     */
+    mayHaveDisabled: recorded !== '' || (lastRun !== undefined && isJobRunInvalidated(lastRun)),
+  };
+});
+
+/** Returns true if the last audit found a guest on a node for which Nova does not list it. A reboot would stop it. */
+function hasUnrecordedGuests({ checkpoint }: Scope): boolean {
+  return /(moved|orphaned|duplicated):instance/.test(checkpoint.jobOutputs[auditJobId] ?? '');
+}
+
+function listDrainObstacles(scope: Scope): string[] {
+  const unrecorded =
+    'The audit has found instances on nodes for which Nova does not list them. Run kubectl openstack audit, and repair them';
+  return [
+    ...describeBlockedInstances(readMaintenance(scope).reports),
+    ...(hasUnrecordedGuests(scope) ? [unrecorded] : []),
+  ];
+}
+
+const hostGuard = (hosts: readonly string[], state: string) =>
+  hosts.length > 0 && { satisfied: true, message: `${formatNodeList(hosts)}: ${state}` };
+
+/**
+ * The workflow for cordoned and drained compute nodes. It has one state for all nodes. If several nodes are in
+ * maintenance, the state is that of the node with the least progress.
+ */
+export const nodeMaintenance = defineWorkflow({
+  name: 'NodeMaintenance',
+  description: 'Disables cordoned compute nodes, and moves their instances to other nodes during a drain.',
+  activity: 'Progressing',
+  guards: {
+    'compute node cordoned': (scope: Scope) => hostGuard(readMaintenance(scope).cordoned, 'cordoned'),
+    'compute services disabled': (scope: Scope) => readMaintenance(scope).areDisabled,
+    'drain started': (scope: Scope) => hostGuard(readMaintenance(scope).draining, 'drain started'),
+    'no instances left': (scope: Scope) => {
+      const { draining, drained } = readMaintenance(scope);
+      return drained.length === draining.length && hostGuard(drained, 'no instances left');
+    },
+    'instance cannot move': (scope: Scope) => {
+      const [message] = listDrainObstacles(scope);
+      return message !== undefined && { satisfied: true, message };
+    },
+    'last node uncordoned': (scope: Scope) => readMaintenance(scope).mayHaveDisabled,
+  },
+  states: {
+    Idle: {
+      description: 'No compute node is cordoned.',
+      transitions: [
+        { guard: 'compute node cordoned', target: 'Disabling' },
+        { guard: 'last node uncordoned', target: 'Enabling' },
+      ],
+    },
+    Disabling: {
+      description: 'A Job disables the compute services of the cordoned nodes.',
+      runs: [jobId],
+      transitions: [{ guard: 'compute services disabled', target: 'Cordoned' }],
+    },
+    Cordoned: {
+      description: 'Nova schedules no instances to the cordoned nodes. Their instances keep running.',
+      category: 'idle',
+      transitions: [{ guard: 'drain started', target: 'Migrating' }],
+    },
+    Migrating: {
+      description: 'A Job migrates the instances to other nodes. The drain waits.',
+      runs: [jobId],
+      progress: drainProgress,
+      transitions: [
+        { guard: 'no instances left', target: 'Drained' },
+        { guard: 'instance cannot move', target: 'Blocked' },
+      ],
+    },
+    Drained: { description: 'The drained nodes have no instances and can be rebooted.', category: 'idle' },
+    Blocked: {
+      description: 'An instance cannot move. The drain waits, and the Job retries the migration.',
+      waitsUntil: 'instance can move',
+      runs: [jobId],
+      progress: (scope: Scope) => ({ ...drainProgress(scope), message: describeBlockedDrain(scope) }),
+    },
+    Enabling: { description: 'A Job enables the compute services that the operator disabled.', runs: [jobId] },
+  },
+});
+
+function drainProgress(scope: Scope): WorkflowProgress {
+  const { draining, drained, reports } = readMaintenance(scope);
+  const nodes = formatNodeList(draining.filter((host) => !drained.includes(host)));
+  const total = reports.reduce((sum, report) => sum + report.total, 0);
+  const moved = reports.reduce((sum, report) => sum + report.total - report.remaining, 0);
+  if (total === 0) return { step: 1, total: 1, message: `Draining ${nodes}: listing the instances` };
+  const message = `Draining ${nodes}: ${moved} of ${total} instances migrated`;
+  return { step: Math.min(moved + 1, total), total, message };
+}
+
+function describeBlockedDrain(scope: Scope): string {
+  return listDrainObstacles(scope).slice(0, 3).join('. ');
+}
+
+/** Returns the maintenance Job, and the objects that make a drain wait until the Job reports an empty node. */
+export function nodeMaintenanceResources<Spec extends LibvirtSpec>(options: {
+  readonly user: number;
+  /** Returns a container that runs a script of the `-config` Secret with credentials for the Nova API. */
+  readonly container: (scope: RenderContext<Spec>, name: string, env: Record<string, string>) => ContainerOptions;
+}): ManagedResource<Spec>[] {
+  const job = jobResource<Spec>({
+    id: jobId,
+    inputs: jobInputs,
+    output: {
+      missingMessage: 'the Job did not report the number of instances on the drained nodes',
+      pattern: jobOutputPatterns.drains,
+    },
+    container: (scope) => {
+      const { lastRun, cordoned, draining, drained, reports } = readMaintenance(scope);
+      const unfinished = jobInputs(scope).draining === '' ? [] : draining.filter((host) => !drained.includes(host));
+      return options.container(scope, jobId, {
+        CORDONED: cordoned.join(','),
+        DRAINING: unfinished.join(','),
+        RECOUNT: jobInputs(scope).recount === lastRun?.['recount'] ? '' : drained.join(','),
+        PREVIOUS_REPORT: formatDrainReport(reports.filter(({ host }) => unfinished.includes(host))),
+        WAIT_SECONDS: String(Math.min(600, Math.floor(scope.settings.jobDeadlineSeconds / 2))),
+      });
+    },
+  });
+  const drainedHosts = (scope: Scope) => readMaintenance(scope).drained;
+  return [
+    {
+      ...job,
+      watches: (scope) => (listComputeHosts(scope).length === 0 ? [] : [allNodes]),
+      observe: (scope) => ({
+        ...withGuardWarning(scope, withRecountTime(scope, withDrainReport(scope, observeJob(scope, job)))),
+        nonBlocking: true,
+        isUnneeded: true,
+      }),
+    },
+    ...drainGuards<Spec>({ hosts: listComputeHosts, drainedHosts, user: options.user }),
+  ];
+}
+
+/**
+ * Returns the inputs of the maintenance Job, which reruns whenever they change. The Job exits each time it has progress
+ * to report, so `round` increases after each run until the draining hosts have no instances.
+ */
+function jobInputs(scope: Scope) {
+  const { lastRun, cordoned, draining } = readMaintenance(scope);
+  const state = scope.workflowState(nodeMaintenance);
+  const needsAnotherRound = state === 'Migrating' || state === 'Blocked';
+  const time = recountTimeEntry.read(scope.checkpoint);
+  const recount = time !== undefined && hasPassed(scope, time) ? String(time) : lastRun?.['recount'];
+  return {
+    ...(recount !== undefined && { recount }),
+    cordoned: toHostListInput(cordoned),
+    draining: needsAnotherRound || state === 'Drained' ? toHostListInput(draining) : '',
+    round: String(Number(lastRun?.['round'] ?? 0) + Number(needsAnotherRound)),
+  };
+}
+
+/** Schedules the next recount while a host is drained. */
+function withRecountTime(scope: Scope, observation: Observation): Observation {
+  const { lastRun, drained } = readMaintenance(scope);
+  if (drained.length === 0) return withEntries(observation, recountTimeEntry.write(undefined));
+  const stored = recountTimeEntry.read(scope.checkpoint);
+  const time = stored === undefined || String(stored) === lastRun?.['recount'] ? scope.now + recountIntervalMs : stored;
+  if (hasPassed(scope, time)) return observation;
+  const requeueAt = Math.min(time, observation.requeueAt ?? Infinity);
+  return withEntries({ ...observation, requeueAt }, recountTimeEntry.write(time));
+}
+
+function observeJob<Spec extends LibvirtSpec>(scope: RenderContext<Spec>, job: ManagedResource<Spec>): Observation {
+  const involvedObject = { kind: job.type.kind, name: job.name(scope) };
+  if (scope.workflowState(nodeMaintenance) === 'Idle')
+    return { health: 'ready', completed: true, ...unneeded, message: 'No compute node is cordoned', involvedObject };
+  if (readMaintenance(scope).isIncomplete) {
+    const [message, requeueAt] = ['The operator is listing the Nodes', scope.now + 1000];
+    return { health: 'progressing', completed: false, reason: 'Waiting', message, involvedObject, requeueAt };
+  }
+  const observation = job.observe(scope);
+  const live = getLiveJob(scope, jobId);
+  if (observation.reason === 'OldRunActive' && live !== undefined && !hasSameHosts(scope, live.metadata.annotations))
+    return { ...observation, ...deleteJobForRerun(live, 'a compute node was cordoned, drained or uncordoned') };
+  // Record the first maintenance Job in the checkpoint before creating it. The Job may disable a compute service and
+  // then fail. This record makes the operator enable that service again when the node is uncordoned.
+  if (observation.action?.verb === 'create' && readMaintenance(scope).lastRun === undefined)
+    return {
+      ...observation,
+      action: { ...observation.action, writeAhead: { jobs: { [jobId]: invalidateJobRun({}) } } },
+    };
+  return observation;
+}
+
+function hasSameHosts(scope: Scope, annotations: Readonly<Record<string, string>> = {}): boolean {
+  const [running, desired] = [parseJobInputs(annotations[Annotation.key]), jobInputs(scope)];
+  return running?.['cordoned'] === desired.cordoned && running['draining'] === desired.draining;
+}
+
+/**
+ * Saves the latest drain reports in the checkpoint, in place of the Job's output. Sets `NodesDrainable` to False if the Job fails or an
+ * instance cannot move. The report of an uncordoned host is dropped immediately, so that the next drain does not rely
+ * on an outdated report of zero instances.
+ */
+function withDrainReport(scope: Scope, observation: Observation): Observation {
+  const { checkpointPatch, health, reason, message } = observation;
+  const { reports } = readMaintenance(scope);
+  const latest = parseDrainReport(checkpointPatch?.jobOutputs?.[jobId]);
+  // The report of an empty host is needed until its guard is released. Later runs omit that host.
+  const kept = reports.filter(
+    ({ host, remaining }) => latest.length === 0 || (remaining === 0 && !latest.some((each) => each.host === host)),
+  );
+  const merged = [...latest, ...kept].slice(0, maxReportedHosts).toSorted((a, b) => (a.host < b.host ? -1 : 1));
+  const jobProblem =
+    health === 'failed' || observation.warning === true || observation.stalled === true
+      ? { reason, message }
+      : undefined;
+  const isBlocked = scope.workflowState(nodeMaintenance) === 'Blocked';
+  const problem =
+    jobProblem ?? (isBlocked ? { reason: 'DrainBlocked', message: describeBlockedDrain(scope) } : undefined);
+  return {
+    ...withEntries(
+      { ...observation, checkpointPatch: { ...checkpointPatch, jobOutputs: {} } },
+      drainReportsEntry.write(merged.length === 0 ? undefined : merged),
+    ),
+    ...(problem && {
+      condition: { type: 'NodesDrainable', status: 'False', ...problem },
+      events: [{ type: 'Warning', ...problem }],
+    }),
+  };
+}
+
+/**
+ * Sets `NodesDrainable` to False if a drain may not wait for the instances of a ready host. An uncordoned host needs
+ * two ready guard Pods, and a cordoned host needs one until it is empty. A condition that `observation` already has
+ * takes precedence, unless a cordoned host is unguarded.
+ */
+function withGuardWarning(scope: Scope, observation: Observation): Observation {
+  const { cordoned, drained } = readMaintenance(scope);
+  const ready = new Set(listReadyComputeHosts(scope));
+  const hosts = listComputeHosts(scope).filter(
+    (host) => ready.has(host) && !drained.includes(host) && !(cordoned.includes(host) && hasRunningGuard(scope, host)),
+  );
+  const { unguarded, requeueAt } = findUnguardedHosts(scope, hosts);
+  const [taintAdvice = ''] = unguarded.flatMap((host) =>
+    listUntoleratedTaints(scope, host).map(
+      (key) =>
+        `. The Pods do not tolerate the taint ${key} of Node/${host}. To migrate the instances, cordon the node. Otherwise, add a toleration with that key`,
+    ),
+  );
+  const message = `A drain may not wait for the instances of ${formatNodeList(unguarded)}, because fewer than two drain-guard Pods are ready there${taintAdvice}`;
+  const isReported = unguarded.some((host) => observation.condition === undefined || cordoned.includes(host));
+  return {
+    ...observation,
+    ...(isReported && {
+      condition: { type: 'NodesDrainable', status: 'False', reason: 'DrainGuardMissing', message },
+    }),
+    ...(requeueAt !== undefined && { requeueAt: Math.min(requeueAt, observation.requeueAt ?? Infinity) }),
+  };
+}

@@ -1,0 +1,87 @@
+import * as z from 'zod';
+import type { CelValidationRule } from '../../../engine/kind.ts';
+import { imageTagRequiredRules } from '../../pods/images.ts';
+import { messagingSpecFields } from '../../service/messaging.ts';
+import { nodePriorityClassField, nodeRolloutField } from '../../nodes/node-rollout.ts';
+import { dependencyRefField } from '../../config/spec-fields.ts';
+import { patternStringField } from '../../../resources/field-validation.ts';
+import { consoleEndpointField } from './consoles.ts';
+import { novaNodeGroupsField } from './node-groups.ts';
+import { storageFields, storageRules } from './storage.ts';
+import { vendorDataField } from './vendor-data.ts';
+import { nodesStatusField } from '../../nodes/nodes-status-field.ts';
+
+/** The spec fields of Nova, apart from those that all services have. */
+export const novaFields = {
+  ...messagingSpecFields,
+  placementRef: dependencyRefField('Placement', 'placement'),
+  glanceRef: dependencyRefField('Glance', 'glance'),
+  neutronRef: dependencyRefField('Neutron', 'neutron'),
+  virtType: z
+    .enum(['kvm', 'qemu', 'fake'])
+    .default('kvm')
+    .describe(
+      "Virtualization type for instances. The value kvm uses hardware virtualization, and qemu uses software emulation. The value fake uses Nova's fake driver, which runs no virtual machines and is intended for testing. Defaults to kvm.",
+    ),
+  cellName: patternStringField(
+    32,
+    /^[a-z]([-a-z0-9]*[a-z0-9])?$/,
+    'cellName must start with a lowercase letter and contain only a-z, 0-9 and hyphens, such as cell1',
+  )
+    .default('cell1')
+    .describe('Name of the Nova cell. Immutable. Defaults to cell1.'),
+  computeReplicas: z
+    .int()
+    .min(0)
+    .max(32)
+    .optional()
+    .describe(
+      'Number of simulated compute nodes. You can set this field only if virtType is fake. If virtType is kvm or qemu, nova-compute runs on every node that you label with openstack.k8s.io/compute=NAMESPACE.NOVA_NAME. Defaults to 1.',
+    ),
+  ...storageFields,
+  nodeGroups: novaNodeGroupsField,
+  nodeRollout: nodeRolloutField,
+  nodePriorityClassName: nodePriorityClassField,
+  consoleEndpoint: consoleEndpointField,
+  vendorData: vendorDataField,
+};
+
+/** The status fields that are specific to Nova. */
+export const novaStatusFields = {
+  cellUUID: z.string().max(36).optional().describe('UUID of the cell in the Nova API database.'),
+  computes: z
+    .string()
+    .max(16)
+    .optional()
+    .describe('Number of ready compute nodes and total number of compute nodes, such as 2/3.'),
+  nodes: nodesStatusField,
+};
+
+export const novaValidationRules: readonly CelValidationRule[] = [
+  {
+    rule: 'self.cellName == oldSelf.cellName',
+    message:
+      'cellName must not be changed, because the cell is registered under this name in the Nova database. Restore the previous value',
+  },
+  {
+    rule: "self.cellName != 'cell0'",
+    message:
+      'cellName must not be cell0, which Nova reserves for instances that could not be scheduled. Use a different name, such as cell1',
+  },
+  {
+    rule: "self.virtType == 'fake' || !has(self.computeReplicas)",
+    message:
+      'computeReplicas must not be set unless virtType is fake. Remove computeReplicas. With a real hypervisor, nova-compute runs on each node that has the label openstack.k8s.io/compute=NAMESPACE.NOVA_NAME',
+  },
+  {
+    rule: "self.virtType != 'fake' || !has(self.nodeRollout)",
+    message:
+      'nodeRollout must not be set when virtType is fake, because nodeRollout applies to DaemonSets, and simulated compute hosts do not run as a DaemonSet',
+  },
+  ...['nodeGroups', 'nodePriorityClassName'].map((field) => ({
+    rule: `self.virtType != 'fake' || !has(self.${field})`,
+    message: `${field} must not be set when virtType is fake, because simulated compute hosts are not nodes`,
+  })),
+  ...storageRules,
+  ...imageTagRequiredRules('nova-api'),
+];

@@ -1,0 +1,27 @@
+import { asset } from '../../engine/asset.ts';
+import { defineOpenStackService } from '../service/define-service.ts';
+import { cacheConfigSection } from '../config/oslo-config.ts';
+
+export const placementApiPort = 8778;
+
+/** The Placement kind. Placement is the OpenStack service that tracks resource provider inventories and allocations. */
+export const placement = defineOpenStackService({
+  kind: 'Placement',
+  description:
+    'Placement deploys the OpenStack Placement service, which tracks the inventory and usage of compute resources.',
+  image: 'placement-api',
+  uid: 42482,
+  catalog: { type: 'placement' },
+  notificationExchange: false,
+  api: { port: placementApiPort, wsgi: 'placement.wsgi.api:application', healthPath: '/' },
+  database: { section: 'placement_database', sync: ['placement-manage', 'db', 'sync'], rollback: 'supported' },
+  config: {
+    '/etc/placement/placement.conf': (scope) => ({ DEFAULT: { state_path: '/tmp' }, cache: cacheConfigSection(scope) }),
+  },
+  checks: {
+    script: asset(import.meta.url, 'scripts/placement_checks.py'),
+    adminPaths: ['/resource_providers', '/resource_providers/*/inventories', '/resource_providers/*/usages'],
+  },
+  restrictedOptions: [{ access: 'auth_strategy', code: 'pybasedir', wiring: 'tempdir state_path' }],
+  controlPlane: { isRequired: true },
+});

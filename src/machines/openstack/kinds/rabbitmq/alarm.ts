@@ -1,0 +1,26 @@
+import type { ManagedResource } from '../../../engine/managed-resource.ts';
+import { findUnreadyPod, listComponentPods } from '../../../resources/pods/pods.ts';
+
+/** Matches the name of the metric that `readiness_probe.sh` prints during an alarm. */
+const alarmMetric = /\brabbitmq_alarms_[a-z_]+(?= 1)/;
+
+/**
+ * Reports a broker as unavailable during a memory or disk alarm. An alarm on one member blocks the publishers of all
+ * members: https://www.rabbitmq.com/docs/alarms
+ */
+export function withAlarmCheck<Spec>(statefulSet: ManagedResource<Spec>): ManagedResource<Spec> {
+  return {
+    ...statefulSet,
+    observe: (scope) => {
+      const observation = statefulSet.observe(scope);
+      if (observation.health !== 'progressing') return observation;
+      const pod = findUnreadyPod(listComponentPods(scope, statefulSet.id));
+      if (pod?.uid === undefined) return observation;
+      const metric = alarmMetric.exec(scope.lookup.diagnosis(pod.uid) ?? '')?.[0];
+      if (metric === undefined) return observation;
+      const { involvedObject } = pod;
+      const message = `Pod/${involvedObject.name} has a resource alarm (${metric}), so all RabbitMQ members block their publishers`;
+      return { ...observation, reason: 'ResourceAlarm', message, involvedObject, available: false, isTolerated: false };
+    },
+  };
+}
