@@ -60,7 +60,8 @@ function describeFault({ name, service }: CloudFault, check: Pick<Check, 'servic
   return isFailing ? { cause, message } : undefined;
 }
 
-function listDrift({ name, service }: CloudFault, since: string): object[] {
+function listDrift({ name, service }: CloudFault, since: string, now: number): object[] {
+  if (now < Date.parse(since) + failedAfterMs) return [];
   if (name === 'account-disabled') return [{ service, reason: 'Disabled', object: `user ${service}`, since }];
   if (name !== 'endpoint-deleted') return [];
   return [{ service, reason: 'EndpointMissing', object: `public endpoint of ${service}`, since }];
@@ -138,7 +139,8 @@ export class MonitorSimulator {
       );
       for (const { status, since } of checks)
         if (status === 'Failing') queue.addAfter(namespace, Date.parse(since) + failedAfterMs - this.#api.clock.now());
-      const text = JSON.stringify({ checks, drift: [...this.#faults].flatMap((fault) => listDrift(...fault)) });
+      const drift = [...this.#faults].flatMap((fault) => listDrift(...fault, this.#api.clock.now()));
+      const text = JSON.stringify({ checks, drift });
       if (text === stored) continue;
       const data = { ...recordAt(configMap, 'data'), [resultKey]: text };
       this.#api.update(Builtin.ConfigMap, { namespace, name }, (live) => ({ ...live, data }), { manager: 'monitor' });

@@ -10,7 +10,7 @@ import { observeProgress, saveProgress, type ComponentProgress } from './change-
 import { componentResource, hasBeenDeployed, type ControlPlaneComponent } from './component-resource.ts';
 import type { HaRollout } from './ha-rollout.ts';
 import { getFindings, nameOfCheck } from './monitor-findings.ts';
-import { hasFailedCheck } from './monitor-status.ts';
+import { deferToFailedCheck } from './monitor-status.ts';
 import type { ControlPlaneSpec } from './spec.ts';
 import type { ControlPlaneUpgrade } from './upgrade.ts';
 
@@ -198,8 +198,7 @@ export function defineChange(
       return {
         ...observation,
         ...(isEarly && { action: unorderedUpdate }),
-        // A component that has only lost its redundancy must not hide the failed check as the cause.
-        ...(observation.isTolerated === true && hasFailedCheck(scope, components) && { nonBlocking: true }),
+        ...deferToFailedCheck(scope, components, observation),
         checkpointPatch: { ...addEntries(observation.checkpointPatch, { ...saved, ...savePassedChecks(scope) }), digests },
       };
     },

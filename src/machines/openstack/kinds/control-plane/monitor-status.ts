@@ -156,10 +156,16 @@ function assessFindings(scope: Scope, components: Components): Assessment {
   return hasPassed(scope, faultAt) ? { problem, isFault: true } : { problem, isFault: false, requeueAt: faultAt };
 }
 
-/** Returns true if a check counts as a fault of the control plane. */
-export function hasFailedCheck(scope: Scope, components: Components): boolean {
-  const { problem, isFault } = isMonitorEnabled(scope.cr.spec) ? assessFindings(scope, components) : {};
-  return isFault === true && problem?.check !== undefined;
+/** Returns the fields with which the fault of a component stops hiding a failed check as the cause. */
+export function deferToFailedCheck(scope: Scope, components: Components, fault: Observation): Partial<Observation> {
+  if (fault.isFault !== true || !isMonitorEnabled(scope.cr.spec)) return {};
+  const { problem, isFault } = assessFindings(scope, components);
+  if (!isFault || problem?.check === undefined) return {};
+  if (fault.isTolerated === true) return { nonBlocking: true };
+  // A broker with an alarm is also unready, but only the check names the alarm.
+  const { reason, message, involvedObject } = problem;
+  const isSameServer = reason in serverOfCause && involvedObject.name === fault.involvedObject.name;
+  return isSameServer && fault.available === true ? { reason, message, involvedObject, warning: true } : {};
 }
 
 type Report = Pick<Observation, 'condition' | 'requeueAt'>;
