@@ -298,7 +298,8 @@ describe('every kind that RBAC lets the operator write', () => {
       const metadata = { name, namespace, labels: prefix === 'managed' ? managedLabels : {} };
       const roleRef = kind === 'RoleBinding' && { roleRef: { apiGroup: Builtin.Role.group, kind: 'Role', name } };
       if (roleRef) applyAll(object('Role', {}, metadata));
-      const manifest = object(kind, { ...fields[kind], ...roleRef, regarding: { namespace } }, metadata);
+      const rules = kind === 'Role' && { rules: monitorAccess(prefix).role()['rules'] };
+      const manifest = object(kind, { ...fields[kind], ...roleRef, ...rules, regarding: { namespace } }, metadata);
       const path = collectionPath(kind, namespace);
       const results = verbs.includes('create') ? [await create(operator, manifest)] : [];
       const headers = { 'Content-Type': 'application/json' };

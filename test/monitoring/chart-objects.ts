@@ -16,6 +16,10 @@ interface ServiceMonitorSpec {
   readonly endpoints: [{ port: string; honorLabels?: boolean; relabelings: [{ replacement: string }] }];
 }
 
+interface PodMonitorSpec extends Pick<ServiceMonitorSpec, 'selector'> {
+  readonly podMetricsEndpoints: [{ port: string }];
+}
+
 interface Dashboard {
   readonly templating: { readonly list: readonly { type: string; query: string }[] };
   readonly panels: readonly { readonly targets: readonly { expr: string }[] }[];
@@ -23,7 +27,7 @@ interface Dashboard {
 
 /** Renders all monitoring objects of the chart. `args` are additional arguments for Helm. */
 export function renderMonitoring(...args: string[]) {
-  const switches = ['serviceMonitor', 'rabbitmqServiceMonitor', 'prometheusRule', 'dashboard'];
+  const switches = ['serviceMonitor', 'rabbitmqServiceMonitor', 'podMonitor', 'prometheusRule', 'dashboard'];
   const enable = switches.flatMap((name) => ['--set', `monitoring.${name}=true`]);
   const select = ['-n', releaseNamespace, '--show-only', 'templates/monitoring.yaml'];
   const text = runHelm('template', helmReleaseName, chartPath, ...select, ...enable, ...args);
@@ -38,6 +42,7 @@ export function renderMonitoring(...args: string[]) {
     service: find('Service', 'openstack-operator-metrics'),
     operatorMonitor,
     rabbitmqMonitor: find('ServiceMonitor', 'openstack-operator-rabbitmq')['spec'] as ServiceMonitorSpec,
+    podMonitor: find('PodMonitor', 'openstack-operator-monitor')['spec'] as PodMonitorSpec,
     job: operatorMonitor.endpoints[0].relabelings[0].replacement,
     ruleFile,
     rules: ruleFile.groups[0].rules,
