@@ -139,6 +139,10 @@ export class MonitorSimulator {
       );
       for (const { status, since } of checks)
         if (status === 'Failing') queue.addAfter(namespace, Date.parse(since) + failedAfterMs - this.#api.clock.now());
+      for (const since of this.#faults.values()) {
+        const remainingMs = Date.parse(since) + failedAfterMs - this.#api.clock.now();
+        if (remainingMs > 0) queue.addAfter(namespace, remainingMs);
+      }
       const drift = [...this.#faults].flatMap((fault) => listDrift(...fault, this.#api.clock.now()));
       const text = JSON.stringify({ checks, drift });
       if (text === stored) continue;
