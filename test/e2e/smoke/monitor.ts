@@ -5,7 +5,7 @@ import { getRunningContainerId, readSecretData, waitForCondition } from '../supp
 import { freezeContainer, thawContainer } from '../support/containers.ts';
 import { listComponentPods, runControlPlaneSql, waitForStableReady } from '../support/disruption.ts';
 import { requestThroughGateway, type OpenStackResource } from '../support/gateway.ts';
-import { getObject, kubectl, waitFor } from '../support/kubectl.ts';
+import { getObject, kubectl } from '../support/kubectl.ts';
 import {
   controlPlaneName,
   controlPlaneNamespace as namespace,
@@ -54,20 +54,22 @@ export async function expectNoFalseAlarm(): Promise<void> {
 /** With too few permissions, some APIs return empty lists. Each of these samples needs a non-empty one. */
 export async function expectCloudMetrics(): Promise<void> {
   const script = 'exec 3<>/dev/tcp/127.0.0.1/9180; printf "GET /metrics HTTP/1.0\\r\\n\\r\\n" >&3; cat <&3';
-  const metrics = await waitFor(
-    'all collectors to succeed',
-    120,
-    async () => {
-      const text = await exec(`deployment/${monitor}`, 'bash', '-c', script);
-      return text.match(/^openstack_collector_success.* 1\.0$/gm)?.length === 7 && text;
-    },
-    5000,
-  );
-  for (const binary of ['nova-compute', 'cinder-volume', 'ovn-controller'])
-    expect(metrics).toMatch(new RegExp(`^openstack_service_up\\{.*binary="${binary}".*\\} 1`, 'm'));
-  expect(metrics).toMatch(/^openstack_capacity\{resource="VCPU"\} [1-9]/m);
-  expect(metrics).toMatch(/^openstack_volume_pool_free_bytes\{.*\} [1-9]/m);
-  expect(metrics).toMatch(/^openstack_check_passed\{service="nova",check="write"\} 1/m);
+  const patterns = [
+    /^openstack_service_up\{service="nova",binary="nova-compute".*\} 1/m,
+    /^openstack_service_up\{service="cinder",binary="cinder-volume".*\} 1/m,
+    /^openstack_service_up\{service="neutron",binary="ovn-controller".*\} 1/m,
+    /^openstack_capacity\{resource="VCPU"\} [1-9]/m,
+    /^openstack_volume_pool_free_bytes\{.*\} [1-9]/m,
+    /^openstack_instances\{status="error"\} /m,
+    /^openstack_volumes\{status="error"\} /m,
+    /^openstack_check_passed\{service="nova",check="write"\} 1/m,
+  ];
+  const listMissing = async () => {
+    const metrics = await exec(`deployment/${monitor}`, 'bash', '-c', script);
+    return patterns.filter((pattern) => !pattern.test(metrics));
+  };
+  // The first collection can precede the first report of a service. The next one follows after five minutes.
+  await expect.poll(listMissing, { timeout: 480_000, interval: 5000 }).toEqual([]);
 }
 
 /** Uses the metrics credential as an attacker in the monitor's Pod could. */
