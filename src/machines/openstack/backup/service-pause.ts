@@ -139,7 +139,8 @@ export function checkServicesCanStop(scope: Scope, kinds: DataKinds): BlockedRes
 /** The Pod of a Job that cannot start does not terminate either, and could start during the import. */
 function waitForStuckJob(scope: Scope, pods: readonly CachedPod[]): BlockedResult | undefined {
   const pod = pods.find(
-    (each) => KubernetesLabel.job in (each.metadata.labels ?? {}) && each.status?.phase === 'Pending' && findPodFailure([each]),
+    (each) =>
+      KubernetesLabel.job in (each.metadata.labels ?? {}) && each.status?.phase === 'Pending' && findPodFailure([each]),
   );
   if (pod === undefined) return undefined;
   const message = `The restore would have to wait for a Job that cannot start. Fix that cause first: ${findPodFailure([pod])?.message}`;

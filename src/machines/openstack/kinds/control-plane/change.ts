@@ -199,7 +199,10 @@ export function defineChange(
         ...observation,
         ...(isEarly && { action: unorderedUpdate }),
         ...deferToFailedCheck(scope, components, observation),
-        checkpointPatch: { ...addEntries(observation.checkpointPatch, { ...saved, ...savePassedChecks(scope) }), digests },
+        checkpointPatch: {
+          ...addEntries(observation.checkpointPatch, { ...saved, ...savePassedChecks(scope) }),
+          digests,
+        },
       };
     },
   }));
