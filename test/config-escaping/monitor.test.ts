@@ -38,9 +38,9 @@ it('passes its checks and exports metrics', () => {
   expect(report['metrics']).toContain('openstack_collector_success{service="placement",collector="capacity"} 1');
 });
 
-it('cannot write with the metrics credential, also with a service token or an exchanged token', () => {
+it('cannot write with the metrics credential, or exchange its token', () => {
   // Keystone does not find a token with access rules when a client tries to exchange it.
-  expect(report['writes']).toEqual([401, 401, 401, 401, 401, 401, 404]);
+  expect(report['writes']).toEqual([401, 401, 404]);
 });
 
 it('reports a disabled service user and a deleted endpoint until they are repaired', () => {

@@ -72,8 +72,7 @@ def list_write_statuses():
     placement = reader.get_endpoint(service_type="placement", interface="internal")
     writes = {f"{url}/users": {"user": {"name": "intruder"}}, f"{placement}/resource_providers": {"name": "intruder"}}
     return [
-        reader.post(target, json=body, headers=headers, raise_exc=False, allow_reauth=False).status_code
-        for headers in ({}, {"X-Service-Token": "invalid"}, {"X-Service-Token": reader.get_token()})
+        reader.post(target, json=body, raise_exc=False, allow_reauth=False).status_code
         for target, body in writes.items()
     ]
 

@@ -109,7 +109,7 @@ const patches = {
     kinds: ['Glance', 'Keystone'],
     releases: ['2025.1', reviewed],
     reason:
-      'The API skips the access rules of an application credential if the request has the header `X-Service-Token`, even with an invalid token. The read-only credential of the monitor could then write.',
+      'The API does not apply the access rules of an application credential to every request of a user. The read-only credential of the monitor depends on them.',
     targets: [
       'keystonemiddleware.auth_token:BaseAuthProtocol.validate_allowed_request(self, request, token) uses service_token method path',
       'keystonemiddleware.auth_token:BaseAuthProtocol.process_request uses _service_token_roles_required service_token_valid',

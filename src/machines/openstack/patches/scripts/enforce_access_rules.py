@@ -9,7 +9,6 @@ validate_allowed_request = BaseAuthProtocol.validate_allowed_request
 
 
 def validate_unless_sent_by_service(self: Any, request: Any, token: Any) -> None:
-    # Without the option, as in Keystone, the token of any user is a valid service token.
     if request.service_token and not (self._service_token_roles_required and request.service_token_valid):
         request = SimpleNamespace(method=request.method, path=request.path, service_token=None)
     validate_allowed_request(self, request, token)
