@@ -1,10 +1,12 @@
 import { describe, expect, it } from 'vitest';
+import { guestbook } from '../../examples/guestbook.ts';
 import { isReady, createTestCluster } from '../../test/support/test-cluster.ts';
 import { mentioning, mentions } from '../../test/support/messages.ts';
 import { ApiError } from '../kube/errors.ts';
 import { Builtin, qualifiedResourceName } from '../kube/object.ts';
 import { buildCrd } from '../codegen/crd.ts';
 import { kinds } from '../machines/index.ts';
+import { openStackOperator } from '../machines/openstack/operator.ts';
 import { findUnavailableCrds, logUnavailableCrds } from './crd-check.ts';
 import { cacheSyncCheck } from './server/health-checks.ts';
 import { createLogger } from './server/log.ts';
@@ -26,8 +28,17 @@ describe('the CRD check at startup', () => {
     await cloud.clock.advance(1000);
     const unavailable = await findUnavailableCrds(cloud.admin, kinds);
     expect(unavailable).toEqual({ missing: [name], terminating: [] });
-    logUnavailableCrds(log, unavailable);
+    logUnavailableCrds(log, openStackOperator, unavailable);
     expect(lines).toMatchObject([{ level: 'warn', msg: mentioning(name, 'kubectl apply --server-side -k crds/') }]);
+    cloud.world.stop();
+  });
+
+  it('recommends the manifests of an operator that declares no install command', async () => {
+    const { cloud, lines, log } = await createClusterWithLog();
+    logUnavailableCrds(log, guestbook.operator, { missing: ['a'], terminating: ['b'] });
+    const watch = { type: guestbook.type, isSynced: false, isServed: false, lastActivityMs: () => 0 };
+    const messages = [...lines.map(({ msg }) => msg), cacheSyncCheck(guestbook.operator, () => [watch])()];
+    expect(messages).toEqual(Array(3).fill(expect.stringContaining('guestbook-operator manifests')));
     cloud.world.stop();
   });
 
@@ -38,7 +49,7 @@ describe('the CRD check at startup', () => {
     await cloud.clock.advance(1000);
     const unavailable = await findUnavailableCrds(cloud.admin, kinds);
     expect(unavailable).toEqual({ missing: [], terminating: [name] });
-    logUnavailableCrds(log, unavailable);
+    logUnavailableCrds(log, openStackOperator, unavailable);
     expect(lines).toMatchObject([{ level: 'error', msg: expect.stringContaining(name) }]);
     cloud.world.stop();
   });
@@ -47,7 +58,7 @@ describe('the CRD check at startup', () => {
     const { cloud, lines, log } = await createClusterWithLog();
     const get = () => Promise.reject(new ApiError('Forbidden', 'no'));
     expect(await findUnavailableCrds({ ...cloud.admin, get }, kinds)).toEqual({ missing: [], terminating: [] });
-    logUnavailableCrds(log, await findUnavailableCrds(cloud.admin, kinds));
+    logUnavailableCrds(log, openStackOperator, await findUnavailableCrds(cloud.admin, kinds));
     expect(lines).toEqual([]);
     cloud.world.stop();
   });
@@ -57,7 +68,7 @@ describe('the CRD check at startup', () => {
     await cloud.admin.delete(Builtin.CustomResourceDefinition, { name });
     await cloud.clock.advance(1000);
     const operator = await cloud.start({ log });
-    const readinessCheck = cacheSyncCheck(() => operator.caches.reflectors);
+    const readinessCheck = cacheSyncCheck(openStackOperator, () => operator.caches.reflectors);
     await cloud.clock.advance(200_000);
     expect(readinessCheck()).toMatch(mentions(name, 'kubectl apply --server-side -k crds/'));
     expect(lines.filter(({ reason }) => reason?.includes(name))).toHaveLength(1);

@@ -3,9 +3,12 @@ import type { KubeClient } from '../kube/client.ts';
 import { isApiError } from '../kube/errors.ts';
 import { Builtin, qualifiedResourceName } from '../kube/object.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
+import type { OperatorDefinition } from '../machines/engine/operator-definition.ts';
 
-/** The command that installs the operator's CRDs. */
-export const installCrdsCommand = 'kubectl apply --server-side -k crds/';
+/** Returns the command that installs the operator's CRDs. */
+export function getInstallCrdsCommand({ installation }: OperatorDefinition): string {
+  return installation.crds ?? installation.operator;
+}
 
 /**
  * The names of unavailable CRDs. `missing` CRDs are not installed. `terminating` CRDs are being deleted, along with
@@ -41,7 +44,12 @@ async function getCrdState(client: KubeClient, name: string): Promise<'missing' 
  * Logs unavailable CRDs at startup. A missing CRD blocks all reconciliation, and a terminating CRD deletes its custom
  * resources.
  */
-export function logUnavailableCrds(log: Logger, { missing, terminating }: UnavailableCrds): void {
+export function logUnavailableCrds(
+  log: Logger,
+  operator: OperatorDefinition,
+  { missing, terminating }: UnavailableCrds,
+): void {
+  const installCrdsCommand = getInstallCrdsCommand(operator);
   if (missing.length > 0)
     log.warn(
       `Required CRDs are not installed: ${missing.join(', ')}. Reconciliation starts after you install them. In the source directory of this operator version, run: ${installCrdsCommand}`,

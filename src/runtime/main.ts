@@ -202,7 +202,7 @@ async function runProcess(options: RunOperatorOptions): Promise<number> {
       lease: leaseRenewalCheck(elector),
       'etcd-restore': etcdRestoreCheck(operator),
     },
-    readiness: { caches: cacheSyncCheck(reflectors) },
+    readiness: { caches: cacheSyncCheck(definition, reflectors) },
     ...(options.webUi !== undefined && webAddress === undefined ? { mount } : {}),
   }).catch(shutDownAndRethrow);
   const webServer =
@@ -229,7 +229,7 @@ async function runProcess(options: RunOperatorOptions): Promise<number> {
   void leadership
     .then(() => findUnavailableCrds(client, options.kinds))
     .then((unavailableCrds) => {
-      logUnavailableCrds(log, unavailableCrds);
+      logUnavailableCrds(log, definition, unavailableCrds);
       return operator.runAsLeader();
     });
   void leadership.then(() => warnIfSvcNamespaceExists(client, log));

@@ -4,6 +4,7 @@ import { stableText } from '../../test/support/messages.ts';
 import { findForeignFields } from '../kube/foreign-fields.ts';
 import { validateLoopbackHeaders } from '../kube/loopback.ts';
 import { Builtin } from '../kube/object.ts';
+import { openStackOperator } from '../machines/openstack/operator.ts';
 import { logUnavailableCrds } from './crd-check.ts';
 import { cacheSyncCheck, eventLoopLagCheck, leaseRenewalCheck, watchActivityCheck } from './server/health-checks.ts';
 import { createLogger } from './server/log.ts';
@@ -16,8 +17,8 @@ it('health checks and rejected requests', () => {
   const watch = { type: Builtin.Deployment, isSynced: true, isServed: true, lastActivityMs: () => 300_001 };
   expect({
     'idle watch': watchActivityCheck(() => [watch])(),
-    'cache not synced': cacheSyncCheck(() => [{ ...watch, isSynced: false }])(),
-    'type not served': cacheSyncCheck(() => [{ ...watch, isServed: false }])(),
+    'cache not synced': cacheSyncCheck(openStackOperator, () => [{ ...watch, isSynced: false }])(),
+    'type not served': cacheSyncCheck(openStackOperator, () => [{ ...watch, isServed: false }])(),
     'Lease not renewed': leaseRenewalCheck({ sinceRenewalMs: () => 31_000 })(),
     'event loop blocked': eventLoopLagCheck({ lagMs: () => 6_000, stop: () => {} })(),
     'foreign Host header': validateLoopbackHeaders({ host: 'example.com' }),
@@ -36,7 +37,10 @@ it('startup logs', async () => {
   const messages: string[] = [];
   const write = (line: string): void => void messages.push((JSON.parse(line) as { msg: string }).msg);
   const log = createLogger({ clock: cloud.clock, destination: { write } });
-  logUnavailableCrds(log, { missing: ['novas.openstack.k8s.io'], terminating: ['glances.openstack.k8s.io'] });
+  logUnavailableCrds(log, openStackOperator, {
+    missing: ['novas.openstack.k8s.io'],
+    terminating: ['glances.openstack.k8s.io'],
+  });
   await cloud.admin.create(Builtin.Namespace, { apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'svc' } });
   await warnIfSvcNamespaceExists(cloud.admin, log);
   expect(messages).toMatchSnapshot();

@@ -8,7 +8,7 @@ import {
   type CustomResourceStatus,
   type StoredResource,
 } from '../../machines/engine/status/stored-status.ts';
-import { installCrdsCommand } from '../crd-check.ts';
+import { getInstallCrdsCommand } from '../crd-check.ts';
 import { withoutFieldWriters } from '../history/changes.ts';
 import { recordHistory } from '../history/runs.ts';
 import { getControllerRef } from '../../machines/engine/ownership.ts';
@@ -70,7 +70,7 @@ export async function updateStatus(
       if (hasIncompatibleState(kind.operator, written)) {
         const { namespace, name } = cr.metadata;
         const message =
-          `The ${kind.type.kind} CRD has no field status.machine.stateVersion. In the source directory of this operator version, run: ${installCrdsCommand} && ` +
+          `The ${kind.type.kind} CRD has no field status.machine.stateVersion. In the source directory of this operator version, run: ${getInstallCrdsCommand(kind.operator)} && ` +
           `kubectl patch -n ${namespace} ${qualifiedResourceName(kind.type)}/${name} --subresource=status --type=merge -p '{"status":{"machine":{"stateVersion":${kind.operator.stateVersion}}}}'`;
         recorder.record(cr, { type: 'Warning', reason: 'OutdatedCRD', message }, 'Reconcile');
         return { result: 'failed', error: new Error(message), terminal: true };

@@ -3,6 +3,7 @@ import { mentions } from '../../../test/support/messages.ts';
 import { Builtin } from '../../kube/object.ts';
 import type { Clock } from '../../kube/clock.ts';
 import { VirtualClock } from '../../kube/virtual-clock.ts';
+import { openStackOperator } from '../../machines/openstack/operator.ts';
 import {
   cacheSyncCheck,
   eventLoopLagCheck,
@@ -30,13 +31,13 @@ describe('the health checks', () => {
 
   it('name the caches that are not synced', () => {
     const reflectors = [watch(Builtin.Pod, true, 5), watch(Builtin.Deployment, false, 5)];
-    expect(cacheSyncCheck(() => reflectors)()).toMatch(/^(?!.*(pods|kubectl)).*deployments\.apps/);
-    expect(cacheSyncCheck(() => reflectors.slice(0, 1))()).toBeUndefined();
+    expect(cacheSyncCheck(openStackOperator, () => reflectors)()).toMatch(/^(?!.*(pods|kubectl)).*deployments\.apps/);
+    expect(cacheSyncCheck(openStackOperator, () => reflectors.slice(0, 1))()).toBeUndefined();
   });
 
   it('name the types that are not served and the install command, even if they were synced before', () => {
     const reflectors = [watch(Builtin.Pod, false, 5), watch(Builtin.Deployment, true, 5, false)];
-    expect(cacheSyncCheck(() => reflectors)()).toMatch(
+    expect(cacheSyncCheck(openStackOperator, () => reflectors)()).toMatch(
       mentions('deployments.apps', 'kubectl apply --server-side -k crds/'),
     );
   });

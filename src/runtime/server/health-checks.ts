@@ -1,6 +1,7 @@
 import { qualifiedResourceName, type ResourceType } from '../../kube/object.ts';
 import type { Clock } from '../../kube/clock.ts';
-import { installCrdsCommand } from '../crd-check.ts';
+import type { OperatorDefinition } from '../../machines/engine/operator-definition.ts';
+import { getInstallCrdsCommand } from '../crd-check.ts';
 
 /** Returns a human-readable problem, or undefined if the check passes. It must return quickly. */
 export type HealthCheck = () => string | undefined;
@@ -21,10 +22,11 @@ export function watchActivityCheck(reflectors: () => readonly WatchState[], limi
 /**
  * Readiness check that passes when every reflector has completed its initial list and all required types are served.
  */
-export function cacheSyncCheck(reflectors: () => readonly WatchState[]): HealthCheck {
+export function cacheSyncCheck(operator: OperatorDefinition, reflectors: () => readonly WatchState[]): HealthCheck {
   return () => {
     const unserved = reflectors().filter(({ isServed, type }) => !isServed && type.isOptional !== true);
-    if (unserved.length > 0) return `CRDs are not installed: ${resourceNames(unserved)}. Run ${installCrdsCommand}`;
+    if (unserved.length > 0)
+      return `CRDs are not installed: ${resourceNames(unserved)}. Run ${getInstallCrdsCommand(operator)}`;
     const unsynced = reflectors().filter((reflector) => !reflector.isSynced);
     return unsynced.length === 0
       ? undefined
