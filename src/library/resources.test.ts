@@ -13,6 +13,7 @@ import {
   objectResource,
   restrictedPodSpec,
   task,
+  withHold,
   z,
   type KindDefinition,
   type KubeObject,
@@ -95,9 +96,40 @@ describe('objectResource', () => {
     await until();
   });
 
+  it('names a built-in type that the simulated cluster does not serve', async () => {
+    const type: ResourceType = { group: 'batch', version: 'v1', kind: 'CronJob', plural: 'cronjobs', namespaced: true };
+    const kinds = [declare('Shop', [objectResource({ id: 'report', type, desired: () => ({}) })])];
+    await expect(createTestCluster({ kinds })).rejects.toThrow(/does not serve the type CronJob/);
+  });
+
   it.each<ResourceType>([Builtin.Secret, Builtin.Job, Builtin.Namespace])('rejects a $kind', (type) => {
     expect(() => objectResource({ id: 'x', type, desired: () => ({}) })).toThrow(type.kind);
   });
+});
+
+it('a hold reports the update that it postpones', async () => {
+  const held = withHold(config, ({ scope }) =>
+    scope.cr.spec.tag === '2' ? { reason: 'Frozen', message: 'The shop is frozen' } : undefined,
+  );
+  const { get, cr, until, setTag } = await deploy(declare('Shop', [held]));
+  const tag = () => get(Builtin.ConfigMap, 'a-config')?.data?.['tag'];
+  await until();
+  await setTag('2');
+  await until(() => conditionOf(cr(), 'Ready')?.reason === 'Frozen');
+  expect([isReady(cr()), tag()]).toEqual([false, '1']);
+  await setTag('3');
+  await until(() => isReady(cr()) && tag() === '3');
+});
+
+it('a parent is unavailable until its child exists', async () => {
+  const child = childResource({ id: 'db', kind: database, spec: ({ cr }: Scope) => cr.spec });
+  const dependencies = { other: { kind: 'Database', ref: () => 'other' } };
+  const { apply, cr, until } = await deploy(declare('Shop', [child], { dependencies }, ['other']), database);
+  await until(() => cr()?.status?.cause?.name === 'other');
+  expect(conditionOf(cr(), 'Available')?.status).toBe('False');
+  await apply('Database', 'other', { tag: '1' });
+  await until();
+  expect(conditionOf(cr(), 'Available')?.status).toBe('True');
 });
 
 it('a DaemonSet follows the spec', async () => {

@@ -82,7 +82,7 @@ export function childResource<Spec, ChildSpec>(options: {
   readonly spec: (scope: RenderContext<Spec>) => NoInfer<ChildSpec>;
 }): ManagedResource<Spec> {
   const { id, kind } = options;
-  const resource = serverSideAppliedResource<Spec>({
+  const applied = serverSideAppliedResource<Spec>({
     id,
     type: kind.type,
     desired: (scope, self) => ({ object: { ...buildManagedObject(scope, self, id), spec: options.spec(scope) } }),
@@ -105,6 +105,11 @@ export function childResource<Spec, ChildSpec>(options: {
       };
     },
   });
+  // A child that does not exist has no health to assess, and serves no requests.
+  const resource: ManagedResource<Spec> = {
+    ...applied,
+    observe: (scope) => ({ available: false, ...applied.observe(scope) }),
+  };
   if (!('deletionPolicy' in kind.declaration.spec.shape)) return resource;
   return { ...resource, deletionPolicy: (spec) => (spec as { deletionPolicy?: string }).deletionPolicy };
 }
@@ -193,9 +198,16 @@ export function task<Spec, T extends KubeObject>(options: {
   };
 }
 
-/** Postpones the actions of a managed resource while `hold` returns a status. */
-export const withHold: <Spec>(resource: ManagedResource<Spec>, hold: Hold<Spec>) => ManagedResource<Spec> =
-  holds.withHold;
+/**
+ * Postpones the actions of a managed resource while `hold` returns a status. While an action waits, its step is
+ * incomplete, and the custom resource is not Ready.
+ */
+export function withHold<Spec>(resource: ManagedResource<Spec>, hold: Hold<Spec>): ManagedResource<Spec> {
+  return holds.withHold(resource, (pending) => {
+    const report = hold(pending);
+    return report && { health: 'progressing', completed: false, ...report };
+  });
+}
 
 /** Returns true while the Pod template or a Pod of a workload has another image than the desired one. */
 export function hasOutdatedImage<Spec>(scope: RenderContext<Spec>, workload: ManagedResource<Spec>): boolean {
