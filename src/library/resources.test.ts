@@ -96,10 +96,12 @@ describe('objectResource', () => {
     await until();
   });
 
-  it('names a built-in type that the simulated cluster does not serve', async () => {
+  it('manages a type that shares its API group with a type in Builtin', async () => {
     const type: ResourceType = { group: 'batch', version: 'v1', kind: 'CronJob', plural: 'cronjobs', namespaced: true };
-    const kinds = [declare('Shop', [objectResource({ id: 'report', type, desired: () => ({}) })])];
-    await expect(createTestCluster({ kinds })).rejects.toThrow(/does not serve the type CronJob/);
+    const report = objectResource<Spec>({ id: 'report', type, desired: () => ({ spec: { schedule: '@daily' } }) });
+    const { get, until } = await deploy(declare('Shop', [report]));
+    await until();
+    expect(get(type, 'a-report')?.['spec']).toEqual({ schedule: '@daily' });
   });
 
   it.each<ResourceType>([Builtin.Secret, Builtin.Job, Builtin.Namespace])('rejects a $kind', (type) => {

@@ -36,9 +36,12 @@ export function listManagedTypes(kinds: readonly KindDefinition[]): ResourceType
 }
 
 /** Returns true for a required type that neither the operator nor the simulated cluster defines. It needs a stub CRD. */
-export function isThirdPartyType(kinds: readonly KindDefinition[], { group, isOptional }: ResourceType): boolean {
+export function isThirdPartyType(kinds: readonly KindDefinition[], { group, kind, isOptional }: ResourceType): boolean {
   return (
-    !isOptional && [...kinds.map(({ type }) => type), ...Object.values(Builtin)].every((type) => type.group !== group)
+    !isOptional &&
+    [...kinds.map(({ type }) => type), ...Object.values(Builtin)].every(
+      (type) => type.group !== group || type.kind !== kind,
+    )
   );
 }
 

@@ -59,19 +59,11 @@ export async function createTestCluster(options: TestClusterOptions): Promise<Te
   return cluster;
 }
 
-/**
- * Returns permissive CRDs for the managed types of other projects, such as a ServiceMonitor.
- *
- * @throws Error if the simulated cluster cannot serve a required type. The operator would never start to reconcile.
- */
+/** Returns permissive CRDs for the managed types of other projects, such as a ServiceMonitor. */
 export function listStubCrds(kinds: readonly KindDefinition[]): KubeObject[] {
-  const types = listManagedTypes(kinds);
-  const builtInGroups = new Set(Object.values(Builtin).map(({ group }) => group));
-  const missing = types.find(
-    ({ group, kind, isOptional }) => !isOptional && builtInGroups.has(group) && !(kind in Builtin),
-  );
-  if (missing !== undefined) throw new Error(`The simulated cluster does not serve the type ${missing.kind}`);
-  return types.filter((type) => isThirdPartyType(kinds, type)).map(buildStubCrd);
+  return listManagedTypes(kinds)
+    .filter((type) => isThirdPartyType(kinds, type))
+    .map(buildStubCrd);
 }
 
 /** Returns the CRD of a kind. It is frozen, so that all clusters share it and its compiled schema. */
