@@ -101,7 +101,7 @@ describe('data', () => {
     checkpoint: { dataID: 'old-uid' },
     dependencies: { database: readyMariaDbWithStatus({ dataID: 'new-uid' }) },
   };
-  const df = 'echo "/dev/x 10485760 1 409600 1% /data"';
+  const df = 'echo Filesystem; echo "/dev/x 10485760 1 409600 1% /data"';
 
   snapshotMessages({
     'replaced volume': () => observe(volume, { ...replaced, objects: [claim()] }).message,

@@ -18,6 +18,7 @@ import os
 import re
 import signal
 import socket
+import ssl
 import sys
 import threading
 import time
@@ -256,7 +257,8 @@ class Monitor:
             previous = self.outcomes.get((service, name)) or self.inherited.get((service, name))
             outcome = self.outcomes[service, name] = next_outcome(previous, outcome, self.settings["failureSeconds"])
             if previous is None or (previous.status, previous.cause) != (outcome.status, outcome.cause):
-                print(service, name, outcome.status, outcome.cause or "", outcome.message or "")
+                # One write keeps the lines of different threads apart.
+                sys.stdout.write(f"{service} {name} {outcome.status} {outcome.cause or ''} {outcome.message or ''}\n")
                 self.changed.set()
             # Each attempt of the rare instance check leaves rows behind.
             retry = period / 6 if name == "instance" and outcome.status != "Unknown" else RETRY_SECONDS
@@ -445,7 +447,12 @@ def connect_to_config_map(name: str) -> Callable[[Optional[str]], dict[str, str]
     host, port = os.environ["KUBERNETES_SERVICE_HOST"], os.environ["KUBERNETES_SERVICE_PORT"]
     origin = f"https://[{host}]:{port}" if ":" in host else f"https://{host}:{port}"
     url = f"{origin}/api/v1/namespaces/{(directory / 'namespace').read_text()}/configmaps/{name}"
-    session = requests.Session()
+    # Python 3.13 rejects a CA without a key usage extension. Some clusters have such a CA, and kubectl accepts it.
+    context = ssl.create_default_context(cafile=directory / "ca.crt")
+    context.verify_flags &= ~ssl.VERIFY_X509_STRICT
+    session, adapter = requests.Session(), requests.adapters.HTTPAdapter()
+    adapter.init_poolmanager(1, 1, ssl_context=context)
+    session.mount(origin, adapter)
 
     def exchange(result: Optional[str]) -> dict[str, str]:
         # The kubelet renews the token.
