@@ -102,7 +102,7 @@ describe('the catalog entry of a service', () => {
     }
   });
 
-  it('reverts manual changes and removes duplicate endpoints', async () => {
+  it('reverts changed URLs and removes duplicate endpoints, but does not enable a disabled service', async () => {
     await runEndpointCreate();
     const placementService = keystone.services.find(({ type }) => type === 'placement')!;
     placementService['enabled'] = false;
@@ -110,7 +110,7 @@ describe('the catalog entry of a service', () => {
     keystone.endpoints.push({ ...first, id: 'double' }, { ...first, id: 'elsewhere', region_id: 'RegionTwo' });
     others.forEach((endpoint) => (endpoint['url'] = 'http://old'));
     expect(await runEndpointCreate()).toMatchObject({ code: 0 });
-    expect(placementService['enabled']).toBe(true);
+    expect(placementService['enabled']).toBe(false);
     const endpoints = keystone.endpoints.filter((endpoint) => endpoint['service_id'] === placementService.id);
     expect(endpoints.map((endpoint) => [endpoint['interface'], endpoint['region_id'], endpoint['url']])).toEqual([
       ['internal', 'RegionOne', url],
