@@ -86,20 +86,19 @@ export async function expectReadOnlyMetricsCredential(): Promise<void> {
   const token = response.get('X-Subject-Token') ?? '';
   await send('GET', 'nova/v2.1/os-services', { headers: { 'X-Auth-Token': token } });
 
+  // The requests have no body, because an API can reset the connection if it rejects a request without reading it.
   const requests = [
-    ['POST', 'keystone/v3/users', { user: { name: 'intruder' } }],
-    ['POST', 'nova/v2.1/flavors', { flavor: { name: 'intruder', ram: 1, vcpus: 1, disk: 1 } }],
-    ['POST', 'neutron/v2.0/networks', { network: {} }],
-    ['POST', 'cinder/v3/volumes', { volume: { size: 1 } }],
-    ['POST', 'placement/resource_providers', { name: 'intruder' }],
-    ['POST', 'glance/v2/images', {}],
+    ['POST', 'keystone/v3/users'],
+    ['POST', 'nova/v2.1/flavors'],
+    ['POST', 'neutron/v2.0/networks'],
+    ['POST', 'cinder/v3/volumes'],
+    ['POST', 'placement/resource_providers'],
+    ['POST', 'glance/v2/images'],
     ['GET', 'barbican/v1/secrets'],
     ['GET', 'keystone/v3/credentials'],
   ] as const;
-  for (const [method, path, body] of requests) {
-    const request = send(method, path, { ...(body && { body }), headers: { 'X-Auth-Token': token } });
-    await expect.soft(request, path).rejects.toThrow(/HTTP 40[13]/);
-  }
+  for (const [method, path] of requests)
+    await expect.soft(send(method, path, { headers: { 'X-Auth-Token': token } }), path).rejects.toThrow(/HTTP 40[13]/);
   await expect(logIn({ methods: ['password'], password: { user: { ...user, password: secret } } })).rejects.toThrow(
     '401',
   );

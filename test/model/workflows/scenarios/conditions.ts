@@ -63,10 +63,10 @@ export function badEdit(change: object, revert: object, blocker: RegExp, setUp?:
   return { start, blocker };
 }
 
-const missingImage = (section: string, image: string) =>
+const missingImage = (section: string, image: string, release?: string) =>
   badEdit(
-    { [section]: { image: `quay.io/openstack.kolla/${image}` } },
-    { [section]: { image: null } },
+    { [section]: { image: `quay.io/openstack.kolla/${image}`, release } },
+    { [section]: { image: null, ...(release && { release: null }) } },
     /spec\.image/,
     ({ world }) =>
       world.overridePodBehavior((pod) => JSON.stringify(pod['spec']).includes(image), { imageMissing: true }),
@@ -170,7 +170,7 @@ export const conditions = {
     blocker: /Glance/,
   },
   // A restore stops this service, unlike MariaDB.
-  'a held Keystone image': missingImage('keystone', `keystone:${oldRelease}-missing`),
+  'a held Barbican image': missingImage('barbican', `barbican-api:${oldRelease}-missing`, oldRelease),
 } satisfies Record<string, LastingCondition>;
 
 const hasSucceeded = (run: WorkflowRun, kind: string) => () => run.cr(kind).status?.state === 'Succeeded';
@@ -334,7 +334,7 @@ const stalls: Readonly<Record<ConditionName, readonly OperationName[]>> = {
   'a held Nova selector': [...serviceChanges, 'node rollout'],
   'a rejected Keystone option': serviceChanges,
   'a held MariaDB image': ['upgrade', 'infrastructure upgrade', 'HA conversion'],
-  'a held Keystone image': serviceChanges,
+  'a held Barbican image': serviceChanges,
   'an invalid spec': [...serviceChanges, 'edit', 'node rollout', 'infrastructure upgrade', 'cluster scale-down'],
   'a missing Secret': [...serviceChanges, 'key rotation', 'backup', 'restore', 'database CA rollover'],
   'rejected Pod creation': (Object.keys(operations) as OperationName[]).filter(
