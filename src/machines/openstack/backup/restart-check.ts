@@ -1,8 +1,10 @@
 /** Checks that the services could start again before a restore stops them. */
 
+import * as z from 'zod';
 import { findMisfit } from '../../../kube/node-fit.ts';
 import { Builtin, ofType } from '../../../kube/object.ts';
 import { Label } from '../../engine/annotations.ts';
+import { defineEntry, withEntries } from '../../engine/checkpoint-entry.ts';
 import type { ManagedResource } from '../../engine/managed-resource.ts';
 import { cachedPerContext } from '../../engine/render-context.ts';
 import type { StoredResource } from '../../engine/status/stored-status.ts';
@@ -15,6 +17,9 @@ import type { RestoreScope as Scope, RestoreSpec } from './restore-spec.ts';
 import { listDeploymentsToStop } from './service-pause.ts';
 
 const holdReasons = ['ChangeHeld', 'ExtraConfigInvalid', 'PolicyInvalid', 'InvalidSpec'];
+
+/** Set once the check has passed. A new operator process repeats the dry runs without returning to an earlier state. */
+const passedEntry = defineEntry('restart-check', 'resource', z.literal(true));
 
 /** Returns a dry run for each Deployment that has a working Pod. The others cannot get worse. */
 const listDryRuns = cachedPerContext((scope: Scope, kinds: DataKinds) =>
@@ -46,11 +51,12 @@ export function checkServicesCanRestart(scope: Scope, kinds: DataKinds): Blocked
 
   const nodes = scope.lookup.query(allNodes)?.flatMap((node) => ofType(Builtin.Node, node) ?? []) ?? [];
   for (const { service, deployment, template, verdict } of listDryRuns(scope, kinds)) {
-    if (verdict === undefined || scope.lookup.isLoading?.(allNodes) === true)
+    const isPending = verdict === undefined || scope.lookup.isLoading?.(allNodes) === true;
+    if (isPending && passedEntry.read(scope.checkpoint) === undefined)
       return waitFor(scope, deployment, `The operator is checking that ${describeObject(deployment)} can start a Pod`);
     const causes = [
       ['scheduling', nodes.length === 0 ? undefined : findMisfit(template.spec ?? {}, nodes)?.message],
-      ['admission', verdict.rejection && `the API server rejects it: ${truncateMessage(verdict.rejection, 400)}`],
+      ['admission', verdict?.rejection && `the API server rejects it: ${truncateMessage(verdict.rejection, 400)}`],
     ] as const;
     const [check, cause] = causes.find(([name, text]) => text && !isCheckSkipped(scope, name, service)) ?? [];
     if (cause === undefined) continue;
@@ -69,9 +75,10 @@ export function withRestartCheck(task: ManagedResource<RestoreSpec>, kinds: Data
   return {
     ...task,
     watches: () => [allNodes],
-    observe: (scope) => ({
-      ...task.observe(scope),
-      pendingDiagnosis: listDryRuns(scope, kinds).map(({ pendingDiagnosis }) => pendingDiagnosis),
-    }),
+    observe: (scope) => {
+      const pendingDiagnosis = listDryRuns(scope, kinds).map((each) => each.pendingDiagnosis);
+      const observation = { ...task.observe(scope), pendingDiagnosis };
+      return withEntries(observation, passedEntry.write(observation.completed || undefined));
+    },
   };
 }

@@ -10,7 +10,7 @@ import { isSettled } from '../../engine/status/dependencies.ts';
 import type { StoredResource } from '../../engine/status/stored-status.ts';
 import { generatedSecret, passwordGenerator, secretDigest } from '../../resources/data/secret.ts';
 import { jobResource } from '../../resources/jobs/job.ts';
-import type { ContainerMount } from '../../resources/pods/pod-spec.ts';
+import type { ContainerMount, PodScheduling } from '../../resources/pods/pod-spec.ts';
 import { findUnsettled } from '../../resources/unsettled.ts';
 import { caFileName } from '../tls/server-tls.ts';
 import type { TlsSpec } from '../tls/tls-spec.ts';
@@ -28,7 +28,7 @@ interface Account {
   readonly accessRules?: readonly { readonly service: string; readonly method: string; readonly path: string }[];
 }
 
-export type KeystoneResource = StoredResource<KeystoneSpec & TlsSpec, { dataID?: string }>;
+export type KeystoneResource = StoredResource<KeystoneSpec & TlsSpec & PodScheduling, { dataID?: string }>;
 
 interface AccountsOptions<Spec> {
   /** The prefix of the name suffixes `-password`, `-config` and `-account`. `<id>-password` is the rotation target. */

@@ -201,9 +201,10 @@ function describeService(scope: Scope, kind: OpenStackServiceKind) {
 }
 
 function buildPodSpec(scope: Scope, config: ContainerMount) {
-  const { nodeSelector, tolerations } = scope.cr.spec;
   const probe = (path: string) => ({ httpGet: { path, port: metricsPort, scheme: 'HTTP' }, timeoutSeconds: 5 });
   const [identity, result] = [getIdentity(scope), managedResourceName(scope, monitorResultId)];
+  // Keystone has accepted these settings. A selector of the control plane may still be held.
+  const { nodeSelector, tolerations } = identity?.keystone.spec ?? {};
   const pod = restrictedPodSpec(scope, {
     name: monitorId,
     image: identity?.image ?? '',
