@@ -291,6 +291,7 @@ describe('OpenStackRestore', () => {
     const cloud = await startCloud();
     const { cr, override, until, world } = cloud;
     const listVersions = () => world.api.store.list(Builtin.Deployment).map(({ metadata }) => metadata.resourceVersion);
+    await until(() => cloud.get(Builtin.Deployment, 'c-monitor')?.status?.availableReplicas === 1);
     const before = listVersions();
     override('check', check);
     await cloud.restore('r');
