@@ -66,11 +66,13 @@ async function submitPod(client: KubeClient, workload: Workload) {
     name: claim.metadata?.name,
     persistentVolumeClaim: { claimName: name },
   }));
+  // The API server rejects a Pod whose ServiceAccount does not exist, and the operator has not created it yet.
+  const { serviceAccountName: _, serviceAccount: __, ...podSpec } = { ...spec };
   const pod = {
     apiVersion: 'v1',
     kind: 'Pod',
     metadata: { name: podName, namespace, labels: metadata?.labels ?? {}, annotations: metadata?.annotations ?? {} },
-    spec: { ...spec, volumes: [...(spec?.volumes ?? []), ...claimVolumes] },
+    spec: { ...podSpec, volumes: [...(spec?.volumes ?? []), ...claimVolumes] },
   };
   try {
     await client.create(Builtin.Pod, pod, { dryRun: true });
