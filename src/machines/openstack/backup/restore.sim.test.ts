@@ -112,14 +112,16 @@ it('the final undo backup runs after the services have stopped, and its failure 
   expect(cr(kind, 'r')?.status?.['undoBackupID']).toMatch(/^r-undo-final-/);
 });
 
-it('the services report no fault of their own while they start after a restore', async () => {
+it('the services report no fault while their stopped Deployments start after a restore', async () => {
   const cloud = await startCloud();
   const degraded = new Set<string | undefined>();
   await backUp(cloud);
   for (const each of ['Keystone', 'Glance', 'Placement', 'Neutron', 'Nova'])
     cloud.world.api.store.subscribe(cloud.typeOf(each), ({ object }) => {
       const condition = conditionOf(object, 'Degraded');
-      if (condition && condition.reason !== 'DependencyNotReady') degraded.add(`${each}: ${condition.message}`);
+      // The restore also deletes the Pod of nova-compute, which Nova reports like any other lost Pod.
+      if (condition === undefined || condition.message.startsWith('StatefulSet/c-nova-compute')) return;
+      if (condition.reason !== 'DependencyNotReady') degraded.add(`${each}: ${condition.message}`);
     });
   await restore(cloud, 'r', { backupRef: 'b', backupCurrentState: false });
   expect([...degraded]).toEqual([]);
