@@ -409,8 +409,7 @@ export function registerControlPlaneScenarios(
 
     it('keeps data with the Retain policy, and a new control plane with the same name re-adopts it', async () => {
       const ctx = await readyControlPlane();
-      // The passwords of the monitor protect no data, so they are not retained.
-      const { 'cloud-monitor-password': _, ...secrets } = await ctx.generatedSecretData();
+      const secrets = await ctx.generatedSecretData();
       const claims = (await ctx.list('PersistentVolumeClaim')).map(({ metadata }) => metadata.uid).sort();
       await ctx.delete('OpenStackControlPlane', 'cloud');
       await ctx.waitFor(
@@ -422,10 +421,7 @@ export function registerControlPlaneScenarios(
       expect(await ctx.generatedSecretData()).toEqual(secrets);
       await ctx.create('OpenStackControlPlane', 'cloud', { spec: minimalControlPlaneSpec });
       await waitForControlPlaneReady(ctx);
-      expect(await ctx.generatedSecretData()).toEqual({
-        ...secrets,
-        'cloud-monitor-password': expect.anything() as unknown,
-      });
+      expect(await ctx.generatedSecretData()).toEqual(secrets);
       expect((await ctx.list('PersistentVolumeClaim')).map(({ metadata }) => metadata.uid).sort()).toEqual(claims);
       expect(Object.keys(await ctx.jobUids())).toEqual(['cloud-monitor-account']);
     });

@@ -66,7 +66,6 @@ export function defineAccounts<Spec>({ id, accounts, identity, inputs, files }: 
   const passwords = generatedSecret<Spec>({
     id: passwordId,
     keys: Object.fromEntries(clouds.map((cloud) => [cloud, passwordGenerator(32)])),
-    retain: false,
     rotate: { target: passwordId },
   });
   const waitForKeystone = (resource: ManagedResource<Spec>, scope: RenderContext<Spec>) => {

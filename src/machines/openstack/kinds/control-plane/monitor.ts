@@ -161,9 +161,16 @@ function resultResources(kinds: readonly OpenStackServiceKind[]): ManagedResourc
     subjects: [{ kind: Builtin.ServiceAccount.kind, name, namespace }],
   }));
   return [
-    declare(monitorResultId, Builtin.ConfigMap, (scope) => ({
-      data: { [monitorSettingsKey]: JSON.stringify(buildSettings(scope, kinds)) },
-    })),
+    withHold(
+      declare(monitorResultId, Builtin.ConfigMap, (scope) => ({
+        data: { [monitorSettingsKey]: JSON.stringify(buildSettings(scope, kinds)) },
+      })),
+      // The settings would omit a service that has lost its status.
+      waitingFor(({ scope }) => {
+        const services = kinds.map((kind) => getComponent(scope, kind, kind.service.name));
+        return services.some((live) => live && !readStatusCheckpoint(live)) ? 'the status of each service' : undefined;
+      }),
+    ),
     declare('monitor-service-account', Builtin.ServiceAccount, () => ({ automountServiceAccountToken: false })),
     role,
     // The API server rejects a binding to a Role that does not exist.
