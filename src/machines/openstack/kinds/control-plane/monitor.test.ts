@@ -60,14 +60,14 @@ it('checks an added service without a restart of the monitor', async () => {
   expect(listPodIDs()).toEqual(pods);
 });
 
-it('deletes all objects of a disabled monitor, and recreates them when it is enabled again', async () => {
+it('keeps only the passwords of a disabled monitor, and recreates the rest when it is enabled again', async () => {
   const { cr, world, patch, waitFor, waitForChecks } = await startCloud();
   const listObjects = () =>
     Object.values<ResourceType>(Builtin)
       .flatMap((type) => (type === Builtin.Event ? [] : world.api.store.list(type)))
-      .filter(({ metadata }) => metadata.name.startsWith('c-monitor'));
+      .flatMap(({ metadata: { name } }) => (name.startsWith('c-monitor') ? name : []));
   await patch({ spec: { monitor: { enabled: false } } });
-  await waitFor(() => listObjects().length === 0 && isReady(cr(kind, 'c')));
+  await waitFor(() => listObjects().join() === 'c-monitor-password' && isReady(cr(kind, 'c')));
   await patch({ spec: { monitor: null } });
   await waitForChecks();
 });
