@@ -67,10 +67,16 @@ export async function applyAndStartTraffic(timeoutSeconds: number, spec: object)
   await applyControlPlane(spec);
   addReportRow(`all is Ready ${formatElapsedSeconds(start, await waitForStableReady(600))} s after it was applied`);
   await ensureTestImage();
+  await restartTraffic(timeoutSeconds);
+}
+
+/** Starts the requests of a project member with a new token. */
+export async function restartTraffic(timeoutSeconds: number): Promise<void> {
   await stopTrafficGenerator(controlPlaneNamespace);
   await startTrafficGenerator(controlPlaneNamespace, `${controlPlaneName}-keystone`, {
     nodeName: 'node1',
     writes: true,
+    role: 'member',
     timeoutSeconds,
   });
 }

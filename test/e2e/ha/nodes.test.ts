@@ -4,9 +4,18 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
 import { everyNthInNightly, isOnDemand } from '../../support/tier.ts';
 import type { KubeObject } from '../../../src/kube/object.ts';
-import { waitForLeaderPod, operatorNamespace, getResourceVersions } from '../support/cluster.ts';
+import { runKubectlPlugin } from '../../support/plugin.ts';
+import {
+  crashOperatorPod,
+  getResourceVersions,
+  listStartedJobNames,
+  operatorNamespace,
+  waitForCondition,
+  waitForLeaderPod,
+} from '../support/cluster.ts';
+import { createNetwork } from '../support/control-plane.ts';
 import { dumpClusterState } from '../support/dump.ts';
-import { getObject, kubectl, listObjects, waitFor, kubectlTimeoutFlag } from '../support/kubectl.ts';
+import { getObject, kubectl, listObjects, readClusterInfo, waitFor, kubectlTimeoutFlag } from '../support/kubectl.ts';
 import {
   crashPodContainer,
   persistentDataQuery,
@@ -16,7 +25,16 @@ import {
   readPersistentState,
 } from '../support/disruption.ts';
 import { stopTrafficGenerator } from '../support/requests.ts';
-import { applyControlPlane, controlPlaneNamespace, controlPlaneName } from '../support/minimal-control-plane.ts';
+import {
+  applyControlPlane,
+  controlPlaneNamespace,
+  controlPlaneName,
+  controlPlaneRef,
+  expectedVerifyResults,
+  runVerifyCommand,
+} from '../support/minimal-control-plane.ts';
+import { applyBackupSchedule } from '../support/reference-cloud.ts';
+import { expectAccurateDowntime } from './downtime.ts';
 import {
   deployHaControlPlane,
   killContainerProcesses,
@@ -26,6 +44,7 @@ import {
   haTestBaseSpec,
   finishHaTests,
   addReportRow,
+  restartTraffic,
 } from './harness.ts';
 import { powerFailure, runNodeJoinScript, volumeLoss, workerNodeNumbers } from './faults.ts';
 
@@ -33,7 +52,8 @@ const sampledFaults = everyNthInNightly(3, ['partition', 'disconnect', 'drain'])
 const clusters = ['mariadb', 'rabbitmq', 'ovn-nb-db', 'ovn-sb-db'].map((cluster) => `${controlPlaneName}-${cluster}`);
 
 // Four nodes share the CPU of one host, so responses can be slow while Pods start.
-beforeAll(() => deployHaControlPlane(60));
+const requestTimeoutSeconds = 60;
+beforeAll(() => deployHaControlPlane(requestTimeoutSeconds));
 afterAll(finishHaTests);
 beforeEach(({ onTestFailed }) => {
   onTestFailed(async () => console.log(await dumpClusterState([controlPlaneNamespace])), 120_000);
@@ -53,6 +73,11 @@ it('derives the RabbitMQ memory watermark from the container memory limit', asyn
   expect(
     Number(await kubectl(['exec', '-n', controlPlaneNamespace, `${controlPlaneName}-rabbitmq-1`, '--', ...query])),
   ).toBe(Math.floor(0.6 * 2 ** 30));
+});
+
+it('passes verify and all checks of the monitor', async () => {
+  await waitForCondition(controlPlaneNamespace, controlPlaneRef, 'ChecksPassing', 300);
+  expect(await runVerifyCommand()).toEqual(expectedVerifyResults);
 });
 
 it('writes nothing in the steady state', async () => {
@@ -138,6 +163,16 @@ it('stays available when any node loses power for five minutes, including the no
   if (isOnDemand) await expectFaultsTolerated(otherNodes.map((node) => powerFailure(node, 300)));
 });
 
+it('records the downtime that a member sees when the node of the Galera writer loses power', async () => {
+  const client = ['mariadb', '--defaults-file=/etc/mariadb/admin.cnf', '-BNe', 'SELECT @@wsrep_node_name'];
+  const writer = await kubectl(['exec', '-n', controlPlaneNamespace, `${controlPlaneName}-mariadb-0`, '--', ...client]);
+  const node = nodeOf(await getObject(controlPlaneNamespace, 'pod', writer.trim()));
+  await waitForAllChecksToPass(Date.now());
+  const start = Date.now();
+  await expectFaultsTolerated([powerFailure(Number(node.replace('node', '')), 180)]);
+  await expectAccurateDowntime(start);
+});
+
 it.runIf(sampledFaults.includes('disconnect'))(
   'stays available when a node is disconnected from the network',
   async () => {
@@ -175,6 +210,33 @@ it('recovers automatically after all nodes lose power simultaneously', async () 
   expect(await readPersistentState()).toEqual(before);
   for (const member of [1, 2])
     expect(await runControlPlaneSql(persistentDataQuery, member), `member ${member}`).toBe(before.data);
+});
+
+it('imports a backup once if the operator crashes during the restore, and records the downtime', async () => {
+  const runPlugin = (...args: string[]) =>
+    runKubectlPlugin(readClusterInfo().kubeconfig, ...args, '-n', controlPlaneNamespace);
+  const listImports = async () =>
+    (await listStartedJobNames(controlPlaneNamespace)).filter((job) => job.endsWith('-import'));
+  await applyBackupSchedule(controlPlaneNamespace);
+  const { backupID } = JSON.parse(await runPlugin('backup', '-o', 'json')) as { backupID: string };
+  const later = await createNetwork('later');
+  await waitForAllChecksToPass(Date.now());
+
+  const start = Date.now();
+  const crashOperator = async (): Promise<void> => {
+    await waitFor('the import to start', 600, async () => (await listImports()).length > 0, 1000);
+    await crashOperatorPod(await waitForLeaderPod());
+  };
+  await Promise.all([runPlugin('restore', '--yes', '--no-backup', backupID), crashOperator()]);
+  addReportRow(`restore: Ready again after ${formatElapsedSeconds(start, await waitForStableReady(600))} s`);
+  await waitForCondition(controlPlaneNamespace, controlPlaneRef, 'ChecksPassing', 300);
+  // This check validates a token from before the restore, which stays invalid.
+  expect(await expectAccurateDowntime(start, ['keystone'])).toBeGreaterThan(0);
+  expect(await listImports()).toHaveLength(1);
+  const query = `SELECT id FROM ${controlPlaneName}_neutron__neutron.networks WHERE id = '${later}'`;
+  for (const member of [0, 1, 2]) expect(await runControlPlaneSql(query, member)).toBe('');
+  await restartTraffic(requestTimeoutSeconds);
+  expect(await runVerifyCommand()).toEqual(expectedVerifyResults);
 });
 
 it('has identical data on each Galera member after all writes', async () => {

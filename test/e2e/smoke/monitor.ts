@@ -1,6 +1,8 @@
 /** Tests the monitor of the reference cloud: its result, its credentials, and faults that only it can see. */
+import { setTimeout as pause } from 'node:timers/promises';
 import { expect } from 'vitest';
 import { monitorResultKey, type MonitorResult } from '../../../src/machines/openstack/monitor/result.ts';
+import { conditionOf } from '../../support/test-cluster.ts';
 import { getRunningContainerId, readSecretData, waitForCondition } from '../support/cluster.ts';
 import { freezeContainer, thawContainer } from '../support/containers.ts';
 import { listComponentPods, runControlPlaneSql, waitForStableReady } from '../support/disruption.ts';
@@ -45,10 +47,22 @@ export async function expectPassingChecks(): Promise<void> {
   await waitForCondition(namespace, controlPlaneRef, 'ChecksPassing', 120);
 }
 
-/** Fails if the current Pod of the monitor has ever confirmed a failure. */
-export async function expectNoFalseAlarm(): Promise<void> {
-  await expectPassingChecks();
-  expect(await kubectl(['logs', '-n', namespace, `deployment/${monitor}`])).not.toMatch(/^\w+ [\w-]+ Failed/m);
+/** Fails if the control plane reports a failed check or is Degraded during `operation`, or before all checks pass again. */
+export async function expectNoFalseAlarmDuring(operation: () => Promise<unknown>): Promise<void> {
+  const alarms = new Set<string>();
+  let isRunning = true;
+  const watch = async (): Promise<void> => {
+    for (; isRunning; await pause(2000)) {
+      const controlPlane = await getObject(namespace, 'oscp', controlPlaneName);
+      for (const [type, status] of Object.entries({ ChecksPassing: 'False', Degraded: 'True' })) {
+        const condition = conditionOf(controlPlane, type);
+        if (condition?.status === status) alarms.add(`${type}=${status}: ${condition.message}`);
+      }
+    }
+  };
+  const run = operation().then(expectPassingChecks);
+  await Promise.all([run.finally(() => (isRunning = false)), watch()]);
+  expect([...alarms]).toEqual([]);
 }
 
 /** With too few permissions, some APIs return empty lists. Each of these samples needs a non-empty one. */

@@ -51,7 +51,7 @@ import { runTempest } from '../support/tempest.ts';
 import {
   expectCloudMetrics,
   expectFaultsReported,
-  expectNoFalseAlarm,
+  expectNoFalseAlarmDuring,
   expectPassingChecks,
   expectReadOnlyMetricsCredential,
   silentFaults,
@@ -324,7 +324,7 @@ describe('The reference cloud', () => {
     const expectIntactWorkload = await createWorkload(cloud);
     await runScheduledBackup();
     await startTraffic();
-    await expectRecoveryFrom({
+    const upgrade = {
       description: `upgrade from ${defaultRelease} to ${next}`,
       change: () => applyAsPlanned({ release: next }),
       reruns: [
@@ -337,10 +337,10 @@ describe('The reference cloud', () => {
         'nova-online-migrations',
       ],
       timeoutSeconds: 400,
-    });
+    };
+    await expectNoFalseAlarmDuring(() => expectRecoveryFrom(upgrade));
     await stopTrafficGenerator(namespace);
     await expectIntactWorkload();
-    await expectNoFalseAlarm();
     await expectNoPodFailures();
   });
 
@@ -348,12 +348,14 @@ describe('The reference cloud', () => {
     const expectIntactWorkload = await createWorkload(cloud);
     const backupID = await runScheduledBackup();
     const later = await cloud.member.json('POST', 'network/v2.0/networks', { network: {} });
-    for (const [service, target] of Object.entries({ barbican: 'kek', glance: 'app-credential', heat: 'broker-user' }))
-      await rotateSecretAndWait(service, service, target, `${service}-${target}`);
-    await rotateMonitorPassword();
-    await waitForStableReady(300);
+    const targets = { barbican: 'kek', glance: 'app-credential', heat: 'broker-user' };
+    await expectNoFalseAlarmDuring(async () => {
+      for (const [service, target] of Object.entries(targets))
+        await rotateSecretAndWait(service, service, target, `${service}-${target}`);
+      await rotateMonitorPassword();
+      await waitForStableReady(300);
+    });
     await expectIntactWorkload();
-    await expectNoFalseAlarm();
     await restoreAndLogIn(backupID);
     await expectPassingChecks();
     expect(await getObject(namespace, 'oscp', controlPlaneName)).toMatchObject({

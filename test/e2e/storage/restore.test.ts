@@ -4,7 +4,6 @@ import { execFileSync } from 'node:child_process';
 import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import type { StoredResource } from '../../../src/machines/engine/status/stored-status.ts';
 import { spawnKubectlPlugin } from '../../support/plugin.ts';
-import { buildBackupSecrets, readReferenceCloud } from '../../support/reference-cloud.ts';
 import { conditionOf } from '../../support/test-cluster.ts';
 import {
   addFloatingIP,
@@ -25,9 +24,8 @@ import {
 import { listLibvirtPods } from '../guest/libvirt.ts';
 import { readSecretData, waitForCondition } from '../support/cluster.ts';
 import { dumpClusterState } from '../support/dump.ts';
-import { applyObject, getObject, kubectl, listObjects, readClusterInfo, waitFor } from '../support/kubectl.ts';
-import { runClusterScript } from '../support/node.ts';
-import { dailyScheduleAt } from '../support/reference-cloud.ts';
+import { getObject, kubectl, listObjects, readClusterInfo, waitFor } from '../support/kubectl.ts';
+import { applyBackupSchedule } from '../support/reference-cloud.ts';
 import { create, ensureCephCloud, getServer, liveMigrate, waitForStatus } from './guest-cloud.ts';
 
 const [firstNode, secondNode] = computeNodes;
@@ -95,16 +93,8 @@ async function createOutsideGroup(): Promise<string> {
   return id;
 }
 
-async function prepareBackups(): Promise<void> {
-  for (const secret of buildBackupSecrets(namespace)) await applyObject(secret);
-  const { schedule } = readReferenceCloud();
-  Object.assign(schedule.spec, { schedule: dailyScheduleAt(Date.now() + 12 * 3_600_000) });
-  Object.assign((schedule.spec['storage'] as { s3: object }).s3, { endpoint: runClusterScript('s3.sh').trim() });
-  await applyObject({ ...schedule, metadata: { ...schedule.metadata, namespace } });
-}
-
 async function changeCloudAfterBackup() {
-  await prepareBackups();
+  await applyBackupSchedule(namespace);
   await createOutsideGroup();
   const closed = await createInNeutron('security_group', { name: 'closed' });
   const [moved, repaired, started, filtered] = await Promise.all([

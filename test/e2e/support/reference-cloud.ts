@@ -42,6 +42,18 @@ export function dailyScheduleAt(time: number): string {
   return `${new Date(time).getUTCMinutes()} ${new Date(time).getUTCHours()} * * *`;
 }
 
+/** No scheduled Job may start by chance during a test. */
+const distantSchedule = (): string => dailyScheduleAt(Date.now() + 12 * 3_600_000);
+
+/** Starts the S3 server, and applies the backup schedule of the reference cloud with its Secrets. */
+export async function applyBackupSchedule(target: string, checkout = '.'): Promise<void> {
+  for (const secret of buildBackupSecrets(target)) await applyObject(secret);
+  const { schedule } = readReferenceCloud(checkout);
+  Object.assign(schedule.spec, { schedule: distantSchedule() });
+  Object.assign((schedule.spec['storage'] as { s3: object }).s3, { endpoint: runClusterScript('s3.sh').trim() });
+  await applyObject({ ...schedule, metadata: { ...schedule.metadata, namespace: target } });
+}
+
 interface ReferenceCloudOptions {
   /** The operator version to install. Its image must be loaded. */
   readonly checkout?: string;
@@ -62,17 +74,11 @@ export async function deployReferenceCloud(options: ReferenceCloudOptions = {}):
   installChart(checkout, chartValues);
   await createRestrictedNamespace(namespace);
   const ceph = await startCeph(namespace);
-  for (const object of buildBackupSecrets(namespace)) await applyObject(object);
-
-  const { controlPlane, schedule } = readReferenceCloud(checkout);
-  // No scheduled Job may start by chance during a test.
-  const later = dailyScheduleAt(Date.now() + 12 * 3_600_000);
-  Object.assign(controlPlane.spec['housekeeping'] as object, { schedule: later });
+  const { controlPlane } = readReferenceCloud(checkout);
+  Object.assign(controlPlane.spec['housekeeping'] as object, { schedule: distantSchedule() });
   Object.assign(controlPlane.spec, { ceph: ceph.spec }, await prepare?.());
-  Object.assign(schedule.spec, { schedule: later });
-  Object.assign((schedule.spec['storage'] as { s3: object }).s3, { endpoint: runClusterScript('s3.sh').trim() });
-  for (const object of [controlPlane, schedule])
-    await applyObject({ ...object, metadata: { ...object.metadata, namespace } });
+  await applyObject({ ...controlPlane, metadata: { ...controlPlane.metadata, namespace } });
+  await applyBackupSchedule(namespace, checkout);
   await waitForCondition(namespace, controlPlaneRef, 'Ready', 400);
   await waitForStableReady(180);
   return connectToReferenceCloud(ceph);
