@@ -106,6 +106,22 @@ with contextlib.redirect_stdout(sys.stderr):
     )
     record("repaired", 0)
 
+    # A killed monitor leaves its credential behind.
+    user_id = find("users", "name=openstack-monitor")["id"]
+    leftover = {"user_id": user_id, "type": "openstack-monitor", "blob": "left"}
+    leftover_id = admin.post(f"{url}/credentials", json={"credential": leftover}).json()["credential"]["id"]
+    config_map["settings.json"] = json.dumps({**given["settings"], "round": 7})
+    deadline = time.monotonic() + 180
+    while "round" not in json.loads(config_map["result.json"]) and time.monotonic() < deadline:
+        time.sleep(0.2)
+    status = admin.get(f"{url}/credentials/{leftover_id}", raise_exc=False).status_code
+    report["round"] = [json.loads(config_map["result.json"]).get("round"), status]
+
+    endpoint = find("endpoints", "interface=public&service_id=" + find("services", "type=identity")["id"])
+    admin.patch(f"{url}/endpoints/{endpoint['id']}", json={"endpoint": {"url": "https://keystone.invalid/v3"}})
+    record("ownEndpoint", 1)
+
     set_enabled("openstack-monitor", False)
-    record("lockedOut", 6)
+    set_enabled("admin", False)
+    record("lockedOut", 8)
 print(json.dumps(report))

@@ -25,6 +25,8 @@ interface ClusterFaultCase {
   readonly target: string;
   /** A spec change, for a fault that affects only new Pods or objects. */
   readonly change?: object;
+  /** A second fault that keeps the operator from repairing the first. */
+  readonly sustainedBy?: string;
   /** A resource that the fault must make unhealthy or keep busy. */
   readonly affects: string;
 }
@@ -40,7 +42,7 @@ const clusterFaults: Readonly<Record<Exclude<FaultName, ApiFault | 'ceph-fail'>,
   'broker-alarm': { target: '', affects: controlPlane },
   'service-errors': { target: 'nova', affects: controlPlane },
   'account-disabled': { target: 'placement', affects: controlPlane },
-  'endpoint-deleted': { target: 'keystone', affects: controlPlane },
+  'endpoint-deleted': { target: 'keystone', sustainedBy: 'job-hang:cloud-keystone-bootstrap', affects: controlPlane },
   'image-missing': { target: 'cloud-keystone-api', change: scaleKeystone, affects: keystone },
   'pod-crash': { target: 'cloud-keystone-api', affects: keystone },
   'pod-oom': { target: 'cloud-mariadb-server', affects: 'MariaDB/cloud-mariadb' },
@@ -70,12 +72,13 @@ const apiFaults: Readonly<Record<ApiFault, { readonly isCrashDetected: boolean }
 
 it.each(Object.entries(clusterFaults))(
   'all views agree during the fault %s',
-  async (name, { target, change, affects }) => {
+  async (name, { target, change, sustainedBy, affects }) => {
     const cloud = await createReadyCluster([['OpenStackControlPlane', 'cloud', spec]]);
     const api = await serveApi(cloud);
     const pages = await startTestWebServer(cloud, (await cloud.start()).view, loopbackAuthenticator);
     onTestFinished(() => pages.close());
     cloud.world.faults.inject(`${name}:${target}`);
+    if (sustainedBy !== undefined) cloud.world.faults.inject(sustainedBy);
     if (change !== undefined) await cloud.apply('OpenStackControlPlane', 'cloud', { ...spec, ...change });
     for (const ms of [5_000, 90_000]) {
       await cloud.clock.advance(ms);

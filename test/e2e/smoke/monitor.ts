@@ -29,11 +29,11 @@ async function readResult(): Promise<string[]> {
 
 const passedChecks = Object.entries({
   barbican: 'catalog read write',
-  cinder: 'catalog read queue',
+  cinder: 'catalog read write queue',
   glance: 'catalog read write',
-  heat: 'catalog read',
+  heat: 'catalog read write',
   horizon: 'read',
-  keystone: 'login catalog read',
+  keystone: 'login catalog read write',
   neutron: 'catalog read write ovn',
   nova: 'catalog read write queue',
   placement: 'catalog read',

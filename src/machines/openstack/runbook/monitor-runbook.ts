@@ -6,7 +6,7 @@ const shell = 'kubectl openstack shell -n $NS -- openstack';
 
 const repairAdvice = {
   description:
-    'An endpoint, user or role that the operator created in Keystone is missing or has changed. The operator reruns the registration Job of the service, at most three times in 24 hours. To request another run, set the annotation `openstack.k8s.io/repair`. Keystone itself always needs this request, because its Job also enables a disabled `admin` user.',
+    'An endpoint, user or role that the operator created in Keystone is missing or has changed. The operator reruns the registration Job of the service, at most three times in 24 hours. To request another run, set the annotation `openstack.k8s.io/repair`.',
   commands: [
     `${shell} endpoint list`,
     'kubectl -n $NS annotate --overwrite $OBJECT openstack.k8s.io/repair=request-$(date +%s)',

@@ -61,7 +61,6 @@ it.each([
   ['broker-alarm', 'BrokerAlarm', 'exec statefulset/c-rabbitmq'],
   ['account-disabled:placement', 'AccountDisabled', 'user set --enable'],
   ['service-errors:nova', 'CheckFailed', 'logs -n default nova/c-nova'],
-  ['endpoint-deleted:keystone', 'EndpointMissing', 'annotate --overwrite keystone/c-keystone'],
 ])('reports the fault %s as an outage with the reason %s, and restarts nothing', async (fault, reason, command) => {
   const { world, clock, cloud, statusOf, waitForReady, listFaults, cli } = await startCloud();
   const listPods = () => world.api.store.list(Builtin.Pod).map(({ metadata }) => metadata.uid);
@@ -115,16 +114,16 @@ it('writes no status while the checks pass', async () => {
   expect(cloud().metadata.resourceVersion).toBe(resourceVersion);
 });
 
-it('recreates a deleted endpoint', async () => {
+it.each(['glance', 'keystone'])('recreates a deleted endpoint of %s', async (service) => {
   const { world, statusOf, waitFor, waitForReady } = await startCloud();
-  world.faults.inject('endpoint-deleted:glance');
+  world.faults.inject(`endpoint-deleted:${service}`);
   await waitFor(() => statusOf('Degraded') === 'True');
   await waitForReady();
   expect(statusOf('ChecksPassing')).toBe('True');
 });
 
 it('repairs the endpoints of a service at most three times a day', async () => {
-  const { world, clock } = await startCloud();
+  const { world, clock, cli } = await startCloud();
   let runs = 0;
   world.api.store.subscribe(Builtin.Job, ({ type, object }) => {
     if (type === 'ADDED' && object.metadata.name === 'c-glance-endpoint-create') runs++;
@@ -135,6 +134,7 @@ it('repairs the endpoints of a service at most three times a day', async () => {
     await clock.advance(20 * minuteMs);
   }
   expect(runs).toBe(3);
+  expect(await cli('why')).toContain('annotate --overwrite glance/c-glance');
   await clock.advance(24 * 60 * minuteMs);
   expect(runs).toBe(4);
 });

@@ -208,14 +208,14 @@ function reportUnknown(scope: Scope, findings: Findings | undefined): Report {
 
 /**
  * Requests another run of a service's registration Job. The annotation lists the times of the recent requests, so the
- * limit survives the loss of the status. Keystone is excluded, because its bootstrap enables a disabled admin user.
+ * limit survives the loss of the status.
  */
 function requestRepair(scope: Scope, components: Components): Pick<Observation, 'action' | 'requeueAt'> {
   const { drift = [] } = getFindings(scope) ?? {};
   const dueTimes: number[] = [];
   for (const { id, kind } of components) {
     const found = drift.find(({ service, reason }) => service === id && reason !== 'Disabled');
-    const live = found && id !== 'keystone' ? getComponent(scope, kind, id) : undefined;
+    const live = found && getComponent(scope, kind, id);
     if (found === undefined || live === undefined || !isSettled(live)) continue;
     const requests = (live.metadata.annotations?.[Annotation.repair] ?? '')
       .split(',')
@@ -260,7 +260,8 @@ export function withFindings(
     if (!isMonitorEnabled(scope.cr.spec)) return withEntries(observation, incidentEntry.write(undefined));
     const { problem, isFault, requeueAt } = assessFindings(scope, components);
     const report = reportChecks(scope, components);
-    const repair = isFault ? requestRepair(scope, components) : {};
+    // Drift can be the reason why a component is unavailable, for example without an endpoint of Keystone.
+    const repair = isFault || problem === undefined ? requestRepair(scope, components) : {};
     const next = Math.min(
       ...[requeueAt, ...[observation, report, repair].map((each) => each.requeueAt)].map((time) => time ?? Infinity),
     );

@@ -1,9 +1,10 @@
-"""The checks of Cinder. It has no write check, because a volume would take space in the storage backend."""
+"""The checks of Cinder."""
 
+import time
 from collections.abc import Iterator
 from typing import Any
 
-from cloud_checks import CheckError, Context, Sample, collected, list_down, monitored, sample_services
+from cloud_checks import CheckError, Context, Sample, collected, ensure_one, list_down, monitored, sample_services
 
 VOLUME_STATUSES = ("attaching", "available", "creating", "deleting", "detaching", "error", "error_deleting", "in-use")
 
@@ -20,6 +21,28 @@ def list_pools(context: Context) -> Any:
 @monitored("cinder", "read")
 def read_volumes(context: Context) -> None:
     context.member.get("block-storage", "/volumes?limit=1")
+
+
+@monitored("cinder", "write", every=3)
+def update_volume(context: Context) -> None:
+    """The RBD image of the volume stays empty. The update needs no backend, so it also works in the status error."""
+
+    def call(method: str, path: str, **options: Any) -> Any:
+        return context.member.call("block-storage", method, "/volumes" + path, **options)
+
+    def delete(volume: Any) -> None:
+        if volume["status"] in ("available", "error"):
+            call("DELETE", f"/{volume['id']}")
+
+    volumes = call("GET", "/detail", params={"name": context.name}).json()["volumes"]
+    found = [each for each in volumes if each["status"] != "deleting"]
+    if found and found[0]["status"] == "error" and context.may_replace(86_400):
+        delete(found.pop(0))
+    body = {"volume": {"name": context.name, "size": 1}}
+    volume = ensure_one(found, lambda: call("POST", "", json=body).json()["volume"], delete)
+    # Cinder rejects updates during a migration that an administrator has locked.
+    if volume["status"] != "maintenance":
+        call("PUT", f"/{volume['id']}", json={"volume": {"description": f"Checked at {int(time.time())}"}})
 
 
 @monitored("cinder", "queue")

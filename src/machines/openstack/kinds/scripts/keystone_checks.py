@@ -11,6 +11,18 @@ def read_projects(context: Context) -> None:
     context.member.get("identity", "/auth/projects")
 
 
+@monitored("keystone", "write", every=3)
+def create_credential(context: Context) -> None:
+    """Needs the credential key. The row is deleted at once, so that no rotation or restore depends on its key."""
+    member = context.member
+    fields = {"user_id": member.find_user_id(), "type": context.name}
+    for leftover in member.get("identity", "/credentials", params=fields)["credentials"]:
+        member.call("identity", "DELETE", f"/credentials/{leftover['id']}")
+    body = {"credential": {**fields, "project_id": member.find_project_id(), "blob": "This value is not secret"}}
+    created = member.call("identity", "POST", "/credentials", json=body).json()["credential"]
+    member.call("identity", "DELETE", f"/credentials/{created['id']}")
+
+
 def find_keystone_drift(context: Context) -> Iterator[tuple[str, str, str]]:
     """Yields the service, the reason and the object for each difference from what the operator has registered."""
 
@@ -42,8 +54,13 @@ def find_keystone_drift(context: Context) -> Iterator[tuple[str, str, str]]:
     catalog = list_all("services")
     endpoints = [each for each in list_all("endpoints") if each["region_id"] == context.admin.region]
     for service in context.settings["services"]:
-        for api in service.get("apis", []):
-            yield from ((service["name"], *drift) for drift in compare_catalog_entry(api, catalog, endpoints))
+        name, apis = service["name"], service.get("apis", [])
+        found = [drift for api in apis for drift in compare_catalog_entry(api, catalog, endpoints)]
+        # The repair of Keystone's own endpoints would enable this user, so the report of the user replaces theirs.
+        if name == "keystone" and found:
+            admins = list_all("users", name="admin", domain_id="default")
+            found = [("Disabled", "user admin") for each in admins if not each["enabled"]] or found
+        yield from ((name, *drift) for drift in found)
         if "roles" in service:
             yield from check_account(service["name"], service["name"], "service", service["roles"])
     if context.service["isMemberRejected"]:

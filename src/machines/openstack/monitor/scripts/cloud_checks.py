@@ -38,6 +38,9 @@ class Client:
     def find_project_id(self) -> str:
         return str(self.session.get_project_id())
 
+    def find_user_id(self) -> str:
+        return str(self.session.get_user_id())
+
     def find_url(self, service: str) -> str:
         """Skips version discovery, because Barbican's version document links to the public endpoint."""
         return str(self.session.get_endpoint(service_type=service, interface="internal", region_name=self.region))
@@ -68,9 +71,9 @@ class Context:
     settings: dict[str, Any] = field(default_factory=dict)
     replaced_at: float = float("-inf")
 
-    def may_replace(self) -> bool:
-        """Allows a check to replace a broken object once an hour, because each replacement leaves rows behind."""
-        if time.monotonic() < self.replaced_at + 3600:
+    def may_replace(self, seconds: float = 3600) -> bool:
+        """Allows a check to replace a broken object once per period, because each replacement leaves rows behind."""
+        if time.monotonic() < self.replaced_at + seconds:
             return False
         self.replaced_at = time.monotonic()
         return True

@@ -7,6 +7,7 @@ result.ts defines the result. The key `settings.json` of the same ConfigMap is a
   instance        {image, flavor, interval}. Optional.
   readinessPath   The path at which an API reports the state of its database.
   broker          {host, port} of RabbitMQ's metrics. Optional.
+  round           Optional. A new value repeats the login, and then the other checks. The result then has this value.
 
 Each check runs in its own thread, so a hanging API delays neither the other checks nor the result.
 """
@@ -85,6 +86,9 @@ class Account(Client):
 
     def find_project_id(self) -> str:
         return str(self.require_token().project_id)
+
+    def find_user_id(self) -> str:
+        return str(self.require_token().user_id)
 
     def find_url(self, service: str) -> str:
         self.require_token()
@@ -171,6 +175,10 @@ class Monitor:
         self.drift_seen_at = 0.0
         self.samples: dict[tuple[str, str], list[Sample]] = {}
         self.server_problems: dict[str, tuple[float, Optional[str]]] = {}
+        # A requested round starts after the next login. Each check records the round in which its last attempt began.
+        self.requested_round: Optional[int] = None
+        self.started_round: Optional[int] = None
+        self.rounds: dict[tuple[str, str], Optional[int]] = {}
         self.changed = threading.Event()
         self.synced_at = float("-inf")
 
@@ -243,6 +251,7 @@ class Monitor:
 
         def attempt() -> float:
             context.service, context.settings = self.find_service(service), self.settings
+            current_round = self.requested_round if name == "login" else self.started_round
             outcome, start = Outcome("Passed", time.time()), time.monotonic()
             try:
                 function(context)
@@ -260,11 +269,27 @@ class Monitor:
                 # One write keeps the lines of different threads apart.
                 sys.stdout.write(f"{service} {name} {outcome.status} {outcome.cause or ''} {outcome.message or ''}\n")
                 self.changed.set()
+            self.record_round(service, name, current_round)
             # Each attempt of the rare instance check leaves rows behind.
             retry = period / 6 if name == "instance" and outcome.status != "Unknown" else RETRY_SECONDS
             return period if outcome.status == "Passed" else min(period, retry)
 
         return attempt
+
+    def record_round(self, service: str, name: str, value: Optional[int]) -> None:
+        if self.rounds.get((service, name)) == value:
+            return
+        self.rounds[service, name] = value
+        if name == "login":
+            self.started_round = value
+            for key, task in list(self.tasks.items()):
+                if key[0] == "check" and key[2] not in ("login", "instance"):
+                    task.wake.set()
+        self.changed.set()
+
+    def find_completed_round(self) -> Optional[int]:
+        rounds = {self.rounds.get((service, name)) for service, name, *_ in self.list_checks() if name != "instance"}
+        return rounds.pop() if len(rounds) == 1 else None
 
     def diagnose(self, service: dict[str, Any], check_name: str, error: Exception) -> tuple[str, str]:
         """Returns the cause and the message of a failure. A problem that a server reports precedes the symptom."""
@@ -370,7 +395,8 @@ class Monitor:
         return [(service, name, self.outcomes.get((service, name))) for service, name, *_ in self.list_checks()]
 
     def build_result(self) -> dict[str, Any]:
-        checks = []
+        # Read the round first, so that no outcome is older than it.
+        checks, completed = [], omit_none({"round": self.find_completed_round()})
         for service, name, outcome in self.list_outcomes():
             inherited = self.inherited.get((service, name))
             if outcome := outcome or (inherited if inherited and inherited.status == "Failed" else None):
@@ -382,7 +408,7 @@ class Monitor:
             for (service, reason, subject), since in self.drift.items()
             if self.drift_seen_at - since >= self.settings["failureSeconds"]
         ]
-        return {"checks": checks, "drift": drift[:32]}
+        return {"checks": checks, "drift": drift[:32], **completed}
 
     def render_metrics(self) -> str:
         samples = [
@@ -421,7 +447,11 @@ class Monitor:
                 if not self.settings and stored:
                     with contextlib.suppress(ValueError, LookupError, TypeError):
                         self.inherit(json.loads(stored))
-                if (settings := json.loads(data["settings.json"])) != self.settings:
+                settings = json.loads(data["settings.json"])
+                if (requested := settings.pop("round", self.requested_round)) != self.requested_round:
+                    self.requested_round = requested
+                    self.member.renewal_requested.set()
+                if settings != self.settings:
                     self.configure(settings)
                 if is_started and stored == result:
                     self.synced_at = time.monotonic()
