@@ -50,6 +50,12 @@ it('passes with the right settings, and exits on SIGTERM', async () => {
   expect(await exitCode).toBe(0);
 });
 
+it('exits after one check in a Job, and reports the bucket of another installation', async () => {
+  const claim = (INSTALLATION: string) =>
+    startCheck({ CHECK_ONCE: 'true', OWNER_MARKER: 'once', INSTALLATION }).exitCode;
+  expect([await claim('original'), await claim('copy')]).toEqual([0, storeInUseExitCode]);
+});
+
 it('uses the bucket of another installation only after a takeover', async () => {
   const check = async (INSTALLATION: string, TAKE_OVER_FROM = '') => {
     const { child, exitCode, isReady } = startCheck({ OWNER_MARKER: 'contested', INSTALLATION, TAKE_OVER_FROM });

@@ -143,7 +143,10 @@ const actionGates: Readonly<Record<string, ActionGate>> = {
   // configuration is unknown.
   unknownConfig: {
     isTriggeredBy: ({ managed, observation }) =>
-      managed.type.kind === 'Secret' && managed.verb === 'apply' && observation.health === 'blocked',
+      managed.type.kind === 'Secret' &&
+      managed.verb === 'apply' &&
+      managed.checksSpec !== true &&
+      observation.health === 'blocked',
     appliesTo: isRollout,
   },
   // While a Secret holds an invalid value, do not rewrite the configuration or start Pods. The rendered configuration

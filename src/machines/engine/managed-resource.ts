@@ -203,7 +203,8 @@ export interface Observation {
   readonly isFault?: boolean;
   /**
    * True if the object has applied its desired state, and only a minority of its Pods has a fault that no change has
-   * caused. The custom resource is not Ready, but no other work waits for it.
+   * caused. A Job sets it if its previous result stays usable. The custom resource is not Ready, but no other work
+   * waits for it.
    */
   readonly isTolerated?: boolean;
   /** True if Pods have disappeared unexpectedly. */

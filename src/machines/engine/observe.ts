@@ -483,8 +483,8 @@ function updateAttempts(
 ): FailedJobAttempts {
   const next: Record<string, FailedJobAttempts[string]> = {};
   for (const { managed, observation } of observedResources) {
-    const { completed, jobInputs, failures } = observation;
-    if (completed || jobInputs === undefined) continue;
+    const { completed, isTolerated, jobInputs, failures } = observation;
+    if ((completed && isTolerated !== true) || jobInputs === undefined) continue;
     const recorded = previous[managed.id];
     if (failures !== undefined) next[managed.id] = { key: jobInputs, failures };
     else if (recorded?.key === jobInputs) next[managed.id] = recorded;

@@ -4,7 +4,7 @@ import { memoizeByIdentity, memoizeRecent } from '../../kube/memoize.ts';
 import type { KubeObject } from '../../kube/object.ts';
 import type { CustomResource } from './custom-resource.ts';
 import type { KeyedDigestFn } from './digest.ts';
-import { getRawSpec } from './kind.ts';
+import { getRawSpec, parseSpec, type KindDefinition } from './kind.ts';
 import type { AcceptedRevision } from './status/accepted-revision.ts';
 import type { StoredResource } from './status/stored-status.ts';
 import { compressJson, decompressJson } from '../../kube/compressed-json.ts';
@@ -103,6 +103,26 @@ export function recoverRevision(
 function isSpecAccepted(cr: StoredResource): boolean {
   const isObserved = (cr.status?.observedGeneration ?? 0) >= (cr.metadata.generation ?? 0);
   return isObserved && getStoredRevision(cr)?.isOutdated !== true;
+}
+
+/**
+ * Returns the spec of a parsed custom resource and, until that spec is accepted, the spec of its stored revision. The
+ * signature is not verified, so use the result only to keep objects.
+ */
+export function listSpecsInUse(kind: KindDefinition, cr: CustomResource<unknown>): readonly (typeof cr.spec)[] {
+  const stored = isSpecAccepted(cr) ? undefined : getStoredRevision(cr);
+  const raw = stored && parseStoredSpec(stored.spec);
+  const accepted = raw && parseSpec(kind, raw);
+  return typeof accepted === 'object' ? [cr.spec, accepted] : [cr.spec];
+}
+
+function parseStoredSpec(text: string): object | undefined {
+  try {
+    return parseRevision(text);
+  } catch {
+    // An unsigned revision can be any text.
+    return undefined;
+  }
 }
 
 /** Returns a custom resource as other resources must read it: with its accepted spec, until a newer one is accepted. */

@@ -22,6 +22,7 @@ import {
   classifyChangeForDependents,
   type ChangeSignificance,
 } from './predicates.ts';
+import { getStoredRevision, listSpecsInUse } from '../../machines/engine/revision.ts';
 import { parseCustomResource, declaredSecretNames, dependentsOf } from './snapshot.ts';
 
 /** How often a custom resource with a terminal error is retried when no watch event arrives. */
@@ -91,6 +92,8 @@ export class Controller {
     const object = updated ?? old;
     if (object === undefined) return;
     yield [reconcileKey(kind.declaration.kind, object), 'significant'];
+    if (old !== undefined && getStoredRevision(old)?.spec !== getStoredRevision(object)?.spec)
+      yield* this.#terminatingDependencies(kind, old);
     const significance = classifyChangeForDependents(kind, old, updated);
     if (significance === 'none') return;
     yield [ownerReconcileKey(this.#options.kinds, object), significance];
@@ -99,11 +102,13 @@ export class Controller {
     if (significance === 'significant') yield [findNotifiedKey(kind, object), significance];
     if (resourceGenerationFingerprint(old) === resourceGenerationFingerprint(updated)) return;
     for (const key of this.#terminatingChildren(object)) yield [key, 'significant'];
-    // Enqueue this resource's terminating dependencies. Their deletion waits for their dependents, so this change may
-    // unblock it.
-    for (const version of [old, updated])
-      if (version !== undefined)
-        for (const key of this.#dependencies(kind, version)) if (this.#isTerminating(key)) yield [key, 'significant'];
+    for (const version of [old, updated]) yield* this.#terminatingDependencies(kind, version);
+  }
+
+  /** The deletion of a dependency waits for its dependents, so a change of their spec or revision may unblock it. */
+  *#terminatingDependencies(kind: KindDefinition, object: KubeObject | undefined): Iterable<AffectedResource> {
+    if (object === undefined) return;
+    for (const key of this.#dependencies(kind, object)) if (this.#isTerminating(key)) yield [key, 'significant'];
   }
 
   /** Enqueues a custom resource. Only a watch event can be delayed. */
@@ -252,10 +257,11 @@ export class Controller {
   *#dependencies(kind: KindDefinition, object: KubeObject): Iterable<string> {
     const parsed = parseCustomResource(kind, object);
     if (typeof parsed === 'string') return;
-    for (const dependency of Object.values(kind.plan.dependencies ?? {})) {
-      const name = dependency.ref(parsed.spec);
-      if (name !== undefined) yield `${dependency.kind}/${object.metadata.namespace ?? ''}/${name}`;
-    }
+    for (const spec of listSpecsInUse(kind, parsed))
+      for (const dependency of Object.values(kind.plan.dependencies ?? {})) {
+        const name = dependency.ref(spec);
+        if (name !== undefined) yield `${dependency.kind}/${object.metadata.namespace ?? ''}/${name}`;
+      }
     for (const name of declaredSecretNames(kind, parsed, 'require')) {
       const secret = this.#options.caches.get(Builtin.Secret, { namespace: object.metadata.namespace ?? '', name });
       const owner = secret === undefined ? undefined : ownerReconcileKey(this.#options.kinds, secret);

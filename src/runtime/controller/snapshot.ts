@@ -11,7 +11,7 @@ import {
   emptyCheckpoint,
 } from '../../machines/engine/checkpoint.ts';
 import { getControllerRef, isAdoptionAuthorized } from '../../machines/engine/ownership.ts';
-import { withAcceptedSpec, getStoredRevision } from '../../machines/engine/revision.ts';
+import { withAcceptedSpec, getStoredRevision, listSpecsInUse } from '../../machines/engine/revision.ts';
 import { isRecordedInStatus, ownershipSignature, checkpointSignature } from '../../machines/engine/signature.ts';
 import type { CustomResource } from '../../machines/engine/custom-resource.ts';
 import {
@@ -339,7 +339,8 @@ function findReferrer(
       // Resources that this one controls are deleted with it, so they do not block its deletion.
       const isSelfOrControlled = [other.metadata.uid, getControllerRef(other)?.uid].includes(cr.metadata.uid);
       if (typeof parsed === 'string' || isSelfOrControlled) continue;
-      const isReferenced = dependencies.some((dependency) => dependency.ref(parsed.spec) === cr.metadata.name);
+      const specs = listSpecsInUse(dependentKind, parsed);
+      const isReferenced = dependencies.some(({ ref }) => specs.some((spec) => ref(spec) === cr.metadata.name));
       if (
         !isReferenced &&
         !(

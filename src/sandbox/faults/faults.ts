@@ -149,12 +149,11 @@ export class SandboxFaultInjector {
     const [, exitCode] = Object.entries(cephExitCodes).find(([name]) => name === cause) ?? [];
     if (exitCode === undefined)
       throw badRequestError(`Unknown cause '${cause}'. Valid causes: ${formatNames(Object.keys(cephExitCodes))}`);
-    return this.#overridePods('ceph-check', {
-      crash: true,
-      neverReady: true,
-      exitCode,
-      log: 'Simulated failure (sandbox fault ceph-fail)',
-    });
+    const behavior = { crash: true, neverReady: true, exitCode, log: 'Simulated failure (sandbox fault ceph-fail)' };
+    const cleanups = ['ceph-check', 'ceph-claim'].map((component) => this.#overridePods(component, behavior));
+    return () => {
+      for (const stop of cleanups) stop();
+    };
   }
 
   /** Evicts the component's Pods. A node that has evicted a Pod accepts no new Pods until the fault is cleared. */

@@ -119,8 +119,8 @@ export function createJobOrderChecker(ctx: InvariantContext): InvariantChecker {
     const step = Object.values(kind.plan.steps).find(({ resources }) =>
       resources.some(({ id }) => id === componentOf(object)),
     );
-    // The Ceph check connects only to Ceph, and the other checks connect to nothing.
-    const required = ['ceph-check', 'policy-check', 'config-check', 'image-check'].includes(componentOf(object))
+    // The storage checks connect only to the storage, and the other checks connect to nothing.
+    const required = /^((ceph|policy|config|image)-check|(ceph|s3)-claim)$/.test(componentOf(object))
       ? []
       : requiredDependencies[category];
     const declared = (step?.dependsOn ?? []).map((dependency) => kind.plan.dependencies?.[dependency]?.kind ?? '');

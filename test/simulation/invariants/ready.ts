@@ -226,6 +226,8 @@ export function createReadinessVerifier(ctx: InvariantContext): ReadinessVerifie
       return Boolean(
         getPath(cr, 'spec', 'messageQueue', 'secretName') ?? getPath(cr, 'spec', 'notifications', 'external'),
       );
+    // These Jobs exist only during a change of the storage.
+    if (id === 'ceph-claim' || id === 's3-claim') return false;
     if (id === 'notifications-setup') return getPath(cr, 'spec', 'notifications') !== undefined;
     // The object store has its own condition, which does not affect Ready (ADR 81).
     if (id === 'object-store') return false;

@@ -276,7 +276,7 @@ export function defineBackup(kinds: DataKinds): KindDefinition {
           .boolean()
           .optional()
           .describe(
-            'Set if the backup contains only the encryption keys, because the database is external. Such a backup does not count for the BackedUp condition.',
+            'Set if the backup contains only the encryption keys, because the database is external. The BackedUp condition also needs a recorded backup of that database.',
           ),
         partlyMigrated: z
           .array(z.string().max(64))

@@ -20,11 +20,11 @@ import {
   requireMariaDB,
   type DataKinds,
 } from './cloud.ts';
+import { getKeyChangeTime } from '../database/key-changes.ts';
 import { backupKeys, s3Credentials } from './containers.ts';
 import { backupFields, keepField, minimalCommonSpec } from '../../openstack/backup/spec.ts';
-import { Annotation, openStackOperator } from '../../openstack/operator.ts';
+import { openStackOperator } from '../../openstack/operator.ts';
 import { defineEntry } from '../../engine/checkpoint-entry.ts';
-import { Builtin } from '../../../kube/object.ts';
 
 const spec = z.strictObject({
   schedule: cronScheduleField.describe('Times of the backups, as a cron expression in UTC, such as 0 2 * * *.'),
@@ -102,8 +102,7 @@ function findDueKeyBackup(scope: Scope, kinds: DataKinds, newest: string): strin
   if (scope.cr.spec.suspend || !isKeysOnly(scope)) return undefined;
   const times = listServices(scope, kinds)
     .flatMap(listKeySecrets)
-    .map(({ name }) => scope.lookup.get(Builtin.Secret, { namespace: scope.namespace, name })?.metadata)
-    .map((metadata) => Date.parse(metadata?.annotations?.[Annotation.rotatedAt] ?? metadata?.creationTimestamp ?? ''));
+    .map(({ name }) => getKeyChangeTime(scope, name));
   const isDue = times.some((time) => time + keyBackupDelayMs <= scope.now && suffixFor(time) >= newest);
   return isDue ? suffixFor(scope.now) : undefined;
 }

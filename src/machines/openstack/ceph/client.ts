@@ -103,11 +103,31 @@ export function defineCephClient<Spec extends CephSpec & PodScheduling>(
       .map(({ user, keyring }) => [`/etc/ceph/ceph.client.${user}.keyring`, keyring]);
     return isEnabled(spec) ? { [cephConfigPath]: 'ceph.conf', ...Object.fromEntries(keyrings) } : {};
   };
+  const files: CephClient<Spec>['files'] = ({ cr: { spec } }) => {
+    if (spec.ceph === undefined) return {};
+    const keyrings = listUsers(spec).map((each) => [
+      each.keyring,
+      [`[client.${each.user}]\nkey = `, cephKeyRef(each), '\n'],
+    ]);
+    return { 'ceph.conf': [renderCephConfig(spec.ceph)], ...Object.fromEntries(keyrings) };
+  };
+  const configBlocker = (scope: RenderContext<Spec>) => checkStorageChange(scope, options.locations);
 
-  const { check, hasPassed, holdUntilChecked } = defineStorageCheck<Spec>({
+  const { secrets, check, claim, hasPassed, holdUntilChecked } = defineStorageCheck<Spec>({
     id: cephCheckId,
     system: 'Ceph',
     isEnabled,
+    address: settings,
+    secrets: Object.keys(options.users).map((field) =>
+      userSecret<Spec>({
+        id: `${field}-key`,
+        name: (spec) => listUsers(spec).find((user) => user.field === field)?.secretName,
+        key: 'userKey',
+        field: `${field}.secretName`,
+      }),
+    ),
+    files,
+    configBlocker,
     image: options.image,
     uid: options.uid,
     script: cephCheckScript,
@@ -137,25 +157,12 @@ export function defineCephClient<Spec extends CephSpec & PodScheduling>(
   };
 
   return {
-    secrets: Object.keys(options.users).map((field) =>
-      userSecret<Spec>({
-        id: `${field}-key`,
-        name: (spec) => listUsers(spec).find((user) => user.field === field)?.secretName,
-        key: 'userKey',
-        field: `${field}.secretName`,
-      }),
-    ),
+    secrets,
     check: { ...check, observe },
-    files: ({ cr: { spec } }) => {
-      if (spec.ceph === undefined) return {};
-      const keyrings = listUsers(spec).map((each) => [
-        each.keyring,
-        [`[client.${each.user}]\nkey = `, cephKeyRef(each), '\n'],
-      ]);
-      return { 'ceph.conf': [renderCephConfig(spec.ceph)], ...Object.fromEntries(keyrings) };
-    },
+    claim,
+    files,
     mountedFiles,
-    configBlocker: (scope) => checkStorageChange(scope, options.locations),
+    configBlocker,
     holdUntilChecked,
   };
 }

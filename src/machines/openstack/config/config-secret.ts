@@ -36,6 +36,8 @@ export function configSecret<Spec>(options: {
   readonly files: (scope: RenderContext<Spec>) => FileTemplates;
   /** Returns the reason why the files cannot be rendered yet, or undefined if they can. */
   readonly blocker?: (scope: RenderContext<Spec>) => UndeterminedState | undefined;
+  /** Set if the Secret must not contain the CA bundles that the service trusts. */
+  readonly omitsTrustedCAs?: true;
 }): ManagedResource<Spec> {
   const secret = serverSideAppliedResource<Spec, Secret>({
     id: options.id,
@@ -43,7 +45,7 @@ export function configSecret<Spec>(options: {
     desired: (scope, self) => {
       const blocked = options.blocker?.(scope);
       if (blocked !== undefined) return blocked;
-      const files = getFiles(scope, options.files as BuildFiles);
+      const files = options.omitsTrustedCAs ? options.files(scope) : getFiles(scope, options.files as BuildFiles);
       const refs = Object.values(files).flatMap(listSecretRefs);
       const missing = refs.find((ref) => secretDigest(scope, ref) === undefined || isDamagedPem(scope, ref));
       if (missing !== undefined) {
@@ -119,6 +121,10 @@ export function configSourceDigest<Spec>(
   return sourceDigestOf(buildFiles as BuildFiles)(scope, names?.join('/'));
 }
 
+/** Omits the origin of a broker URL, because the Pods must not restart when `listExternalBrokers` selects its copy. */
+const describeSource = ({ secret, key, encoding }: SecretValueRef): string[] =>
+  encoding === 'broker' || encoding === 'brokerWithoutQuery' ? [encoding] : [secret, key, encoding];
+
 type BuildFiles = (scope: RenderContext<unknown>) => FileTemplates;
 
 const sourceDigestOf = memoizeByIdentity((buildFiles: BuildFiles) =>
@@ -130,9 +136,7 @@ const sourceDigestOf = memoizeByIdentity((buildFiles: BuildFiles) =>
       isCAFileName(name) ? callsApis || name !== caFileName('apis') : (names?.includes(name) ?? true);
     const includedFiles = Object.entries(files).filter(([name]) => isIncluded(name));
     const withDigest = (segment: SecretTemplate[number]): unknown =>
-      typeof segment === 'string'
-        ? segment
-        : [segment.secret, segment.key, segment.encoding, secretDigest(scope, segment)];
+      typeof segment === 'string' ? segment : [...describeSource(segment), secretDigest(scope, segment)];
     const spec = scope.cr.spec as TlsSpec;
     // Clients cache the Keystone catalog, so they must restart when its URL scheme changes.
     const tlsInputs = spec.tls?.mode === undefined ? [] : [callsApis && catalogCacheKey(spec)];

@@ -18,6 +18,8 @@ declare module '../../engine/secret-template.ts' {
     readonly broker: SecretEncoding;
     /** An oslo.messaging URL in an oslo.config value that continues with a query. */
     readonly brokerWithoutQuery: SecretEncoding;
+    /** A copy of the value, with the same digest. */
+    readonly verbatim: SecretEncoding;
     /** The base64-encoded key of a Ceph user. */
     readonly cephx: SecretEncoding;
     /** A client secret in double quotes in an Apache configuration file. */
@@ -35,6 +37,7 @@ export const secretEncodings = {
     validate: (value) => validateNoQuery(value) ?? validateBrokerUrl(value),
     escape: escapeIniValue,
   },
+  verbatim: {},
   cephx: { validate: validateCephKey },
   apache: { validate: (value) => validateLine(value) ?? validateApacheValue(value), escape: escapeDoubleQuoted },
 } satisfies Record<string, SecretEncoding>;

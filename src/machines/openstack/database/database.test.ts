@@ -278,6 +278,7 @@ describe('the db-create Job', () => {
     const entries = {
       'data/database-instance': '"uid-of-job"',
       'data/database-server': JSON.stringify(scope.dependency('database').name),
+      'resource/database-address': JSON.stringify({ host: 'mariadb.ns.svc', port: 3306 }),
     };
     const handledRequests = { acceptedData: 'nothing' };
     expect(observation.checkpointPatch).toEqual({

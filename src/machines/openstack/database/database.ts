@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { Builtin } from '../../../kube/object.ts';
-import type { ManagedResource, FileTemplates } from '../../engine/managed-resource.ts';
+import type { ManagedResource, FileTemplates, Observation } from '../../engine/managed-resource.ts';
 import {
   isInvalidatedForNewData,
   isJobRunInvalidated,
@@ -35,7 +35,7 @@ import { secretDigest, userSecret, generatedSecret, passwordGenerator } from '..
 import { dependencyImage } from '../pods/images.ts';
 import { dependencyServers } from '../pods/server-addresses.ts';
 import type { IniSections } from '../config/secret-encodings.ts';
-import { defineEntry } from '../../engine/checkpoint-entry.ts';
+import { defineEntry, withEntries } from '../../engine/checkpoint-entry.ts';
 
 export const mysqlUid = 42434;
 
@@ -64,6 +64,15 @@ export interface DatabaseSpec {
   readonly database: { readonly secretName?: string | undefined };
 }
 
+/** The address at which `db-create` last succeeded. The Pods keep it until that Job has claimed an external successor. */
+const claimedAddressEntry = defineEntry('database-address', 'resource', z.object({ host: z.string(), port: z.int() }));
+
+function getRequestedAddress<Spec>(scope: RenderContext<Spec>): Pick<ServiceDatabase, 'host' | 'port'> {
+  const { host = `${scope.dependency('database').name}.${scope.namespace}.svc`, port = mysqlPort } =
+    getExternalServer(scope) ?? {};
+  return { host, port };
+}
+
 /**
  * Returns the connection details of a custom resource's databases. `baseNames` are the standard database names, such as
  * `nova` and `nova_api`. A resource that is named after its service uses them unchanged. Any other resource uses
@@ -85,8 +94,7 @@ export function getServiceDatabase<Spec extends DatabaseSpec>(
       : { secret: userSecretName, providedBy: 'user' as const };
   const previousPassword = { ...source, key: previousPasswordKey, encoding: 'sql' } as const;
   return {
-    host: external?.host ?? `${scope.dependency('database').name}.${scope.namespace}.svc`,
-    port: external?.port ?? mysqlPort,
+    ...((external && claimedAddressEntry.read(scope.checkpoint)) ?? getRequestedAddress(scope)),
     isExternal: external !== undefined,
     user: external !== undefined && user.length > maxExternalUserLength ? scope.name.replaceAll('-', '_') : user,
     names: usesBaseNames ? names : names.map((name) => qualifiedDatabaseName(scope.name, name)),
@@ -399,9 +407,20 @@ export function databaseCreateJob<Spec extends DatabaseSpec>(
       },
     }),
   });
-  const observe = (scope: RenderContext<Spec>) =>
-    getExternalServer(scope) === undefined ? job.observe(scope) : withStoreOwner(scope, job.id, job.observe(scope));
+  const observe = (scope: RenderContext<Spec>) => {
+    const observation = recordClaimedAddress(scope, job.observe(scope));
+    return getExternalServer(scope) === undefined ? observation : withStoreOwner(scope, job.id, observation);
+  };
   return { ...job, observe };
+}
+
+function recordClaimedAddress<Spec extends DatabaseSpec>(scope: RenderContext<Spec>, job: Observation): Observation {
+  if (!job.completed || !isDataIDOfServer(getDatabaseDataID(scope) ?? '', getExternalServer(scope))) return job;
+  const [requested, { host, port }] = [getRequestedAddress(scope), getServiceDatabase(scope)];
+  const recorded = withEntries(job, claimedAddressEntry.write(requested));
+  // The configuration changes only after the checkpoint has the address. No migration may start before that.
+  const isInUse = host === requested.host && port === requested.port;
+  return isInUse ? recorded : { ...recorded, completed: false, requeueAt: scope.now + 1000 };
 }
 
 const databaseInstanceEntry = defineEntry('database-instance', 'data', z.string());

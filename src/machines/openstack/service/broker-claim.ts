@@ -1,61 +1,90 @@
 import { asset, withPythonModules } from '../../engine/asset.ts';
-import { type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
+import type { ManagedResource, Observation } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { secretDigest } from '../../resources/data/secret.ts';
-import { jobResource } from '../../resources/jobs/job.ts';
-import { optionalResource } from '../../resources/optional-resource.ts';
-import type { MessagingSpec } from './messaging.ts';
-import type { NotificationsSpec } from './notifications.ts';
-import { configFileMounts, kollaVenvBinary } from './service-container.ts';
-import { storeOwnerEnv, storeOwnerModule, withStoreOwner } from './store-owner.ts';
+import { entriesForComponent } from '../config/component-config.ts';
+import { renderOsloConfig, type ExtraConfigEntry } from '../config/oslo-config.ts';
+import { caFileName, caFilePath, externalCARef } from '../tls/server-tls.ts';
+import { brokerClaimId as id, isRunning, listExternalBrokers } from './external-brokers.ts';
+import { notificationsQuery, type NotificationsSpec } from './notifications.ts';
+import { kollaVenvBinary } from './service-container.ts';
+import { defineStoreClaim } from './store-claim.ts';
+import { storeOwnerEnv, storeOwnerModule } from './store-owner.ts';
 
-const id = 'broker-claim';
-const configPath = `/etc/${id}/service.conf`;
+type ClaimSpec = NotificationsSpec & { readonly extraConfig: readonly ExtraConfigEntry[] };
+
+const configKey = 'service.conf';
+const configPath = `/etc/${id}/${configKey}`;
 
 export const brokerClaimScript = withPythonModules(storeOwnerModule, asset(import.meta.url, 'scripts/claim_broker.py'));
 
-function listExternalBrokers({ cr, kind, name }: RenderContext<unknown>) {
-  const { messageQueue, notifications } = cr.spec as Partial<MessagingSpec> & NotificationsSpec;
-  // Clouds with different names can share a virtual host for notifications. For RPC, they would share their queues.
-  return [
-    { purpose: 'RPC', secret: messageQueue?.secretName, marker: `owner.${kind.toLowerCase()}` },
-    { purpose: 'notifications', secret: notifications?.external?.secretName, marker: `owner.${name}` },
-  ].flatMap(({ secret, ...broker }) => (secret === undefined ? [] : { ...broker, secret }));
+/** Renders only the options of the connections. The other options can need Secrets that a held spec does not get. */
+function renderFiles(scope: RenderContext<ClaimSpec>, configFile: string) {
+  const { spec } = scope.cr;
+  const sections = listExternalBrokers(scope).map(({ purpose, requested }) =>
+    purpose === 'RPC'
+      ? ['DEFAULT', { transport_url: [requested] }]
+      : ['oslo_messaging_notifications', { transport_url: [requested, notificationsQuery(spec)] }],
+  );
+  const entries = entriesForComponent(spec.extraConfig, {}).filter(({ section }) => /^oslo_messaging/i.test(section));
+  const ca = externalCARef(scope, 'notifications');
+  return {
+    [configKey]: renderOsloConfig(configFile, entries, Object.fromEntries(sections)),
+    ...(ca && { [caFileName('notifications')]: [ca] }),
+  };
+}
+
+const hasUsableUrls = (scope: RenderContext<unknown>): boolean =>
+  listExternalBrokers(scope).every(({ usable }) => usable !== undefined);
+
+/** No other work of a running service waits for the Job while the service has its previous URLs. */
+function assess(scope: RenderContext<unknown>, observation: Observation): Observation {
+  if (!isRunning(scope)) return observation;
+  if (hasUsableUrls(scope))
+    return observation.completed ? observation : { ...observation, completed: true, isTolerated: true };
+  // The configuration changes only after the checkpoint has the result.
+  return observation.completed ? { ...observation, completed: false, requeueAt: scope.now + 1000 } : observation;
 }
 
 /**
  * Declares the Job `-broker-claim`, which marks the external brokers of a service as its own (ADR 105). It belongs in a
  * step before those whose Pods use a broker.
  *
- * @param options `configFile` is the key of the main oslo.config file in the `-config` Secret.
+ * @param options `configFile` is the name of the main oslo.config file.
  */
-export function brokerClaimJob<Spec>(options: {
+export function defineBrokerClaim<Spec extends ClaimSpec>(options: {
   readonly image: (scope: RenderContext<Spec>) => string;
   readonly uid: number;
   readonly configFile: string;
-}): ManagedResource<Spec> {
-  const job = jobResource<Spec>({
+  readonly secrets: readonly ManagedResource<Spec>[];
+}) {
+  const { blocker, ...resources } = defineStoreClaim<Spec>({
     id,
+    secrets: options.secrets,
+    isNeeded: (scope) => listExternalBrokers(scope).length > 0,
+    files: (scope) => renderFiles(scope, options.configFile),
+    mountedFiles: (scope) => ({
+      [configPath]: configKey,
+      ...(externalCARef(scope, 'notifications') && { [caFilePath('notifications')]: caFileName('notifications') }),
+    }),
     inputs: (scope) => {
-      const urls = listExternalBrokers(scope).map(({ purpose, secret }) => [
-        purpose,
-        secretDigest(scope, { secret, key: 'transport_url', providedBy: 'user' }) ?? '',
-      ]);
+      const urls = listExternalBrokers(scope).map((each) => [each.purpose, secretDigest(scope, each.requested) ?? '']);
       return { ...Object.fromEntries(urls), ...storeOwnerEnv(scope) };
     },
     container: (scope) => {
-      const markers = listExternalBrokers(scope).map(({ purpose, marker }) => `${purpose}=${marker}`);
+      // Clouds with different names can share a virtual host for notifications. For RPC, they would share their queues.
+      const markers = listExternalBrokers(scope).map(
+        ({ purpose }) => `${purpose}=owner.${purpose === 'RPC' ? scope.kind.toLowerCase() : scope.name}`,
+      );
       return {
         image: options.image(scope),
         user: options.uid,
         command: [kollaVenvBinary('python3'), '-c', brokerClaimScript, configPath, ...markers],
         servers: [],
         env: storeOwnerEnv(scope),
-        mounts: configFileMounts(scope, { [configPath]: options.configFile }),
       };
     },
+    assess,
   });
-  return optionalResource({ ...job, observe: (scope) => withStoreOwner(scope, id, job.observe(scope)) }, (scope) =>
-    listExternalBrokers(scope).length > 0 ? undefined : { ...unneeded, message: 'The service uses no external broker' },
-  );
+  return { ...resources, blocker: (scope: RenderContext<Spec>) => (hasUsableUrls(scope) ? undefined : blocker(scope)) };
 }

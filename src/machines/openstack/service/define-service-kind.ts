@@ -29,7 +29,8 @@ import { auditJob, type AuditOptions } from './audit.ts';
 import { cacheClientEnv } from './cache.ts';
 import type { StorageClient } from './storage-check.ts';
 import { addImageCheck } from '../../resources/workloads/image-check.ts';
-import { brokerClaimJob } from './broker-claim.ts';
+import { defineBrokerClaim } from './broker-claim.ts';
+import { brokerUrlFiles } from './external-brokers.ts';
 import { checkedConfigResources } from './config-check.ts';
 import { configSecret, nodeConfigSecretId } from '../config/config-secret.ts';
 import { applicationCredential } from '../credentials/application-credential.ts';
@@ -48,6 +49,7 @@ import {
   getServiceDatabase,
 } from '../database/database.ts';
 import { dbSyncJob, dbSyncJobId, type SchemaMigrationOptions } from '../database/db-sync.ts';
+import { recordKeyChange } from '../database/key-changes.ts';
 import { getExternalServerPort } from '../database/external-server.ts';
 import { extraConfigField, type ExtraConfigRule } from '../config/extra-config.ts';
 import type { RestrictedOptions } from '../config/forbidden-options.ts';
@@ -372,12 +374,14 @@ function withHoldsAndUpgrade(
   { storage = [], migration, upgrade, credentialUsers }: ServiceKindOptions<BaseServiceSpec>,
   steps: ReconcilePlan<BaseServiceSpec>['steps'],
 ) {
+  const declared = Object.values(steps).flatMap(({ resources }) => resources);
+  const keys = declared.filter(({ encryptsData }) => encryptsData);
   // Node agents have no database password, and a check of an external server has no `desiredImage`.
-  const databaseClients = Object.values(steps)
-    .flatMap(({ resources }) => resources)
-    .filter(({ type, desiredImage }) => type.kind === 'Deployment' && desiredImage !== undefined);
+  const databaseClients = declared.filter(
+    ({ type, desiredImage }) => type.kind === 'Deployment' && desiredImage !== undefined,
+  );
   const hold = (resource: ManagedResource<BaseServiceSpec>) => {
-    if (resource.encryptsData === true) return lockKeyRotation(resource);
+    if (resource.encryptsData === true) return recordKeyChange(lockKeyRotation(resource), keys);
     const isClient = resource.desiredImage !== undefined && credentialUsers.some(({ id }) => id === resource.id);
     return isClient
       ? storage.reduce((held, client) => client.holdUntilChecked(held), resource)
@@ -416,9 +420,16 @@ function buildStandardSteps(
   const criticalDependencies = Object.entries(options.dependencies ?? {}).filter(([, { critical }]) => critical);
   const createJob = databaseCreateJob<BaseServiceSpec>({ baseNames: migration.baseNames ?? [] });
   const syncJob = dbSyncJob(migration, blockIfRejected);
+  const usesBroker = 'messaging' in standardDependencies || 'notifications' in standardDependencies;
+  const [configFile] = options.configFileNames;
+  const checkOptions = { service: entry.name, image: migration.image, uid: options.uid };
+  const brokerSecrets = [...messaging.secrets, ...notificationsIntegration(options).secrets];
+  const brokerClaims = usesBroker ? [defineBrokerClaim({ ...checkOptions, configFile, secrets: brokerSecrets })] : [];
+  const claims = [...storage.map(({ claim }) => claim), ...brokerClaims];
   const blocker = (scope: RenderContext<BaseServiceSpec>) =>
     (isKeystoneClient ? checkKeystoneExists(scope) : undefined) ??
     storage.map((client) => client.configBlocker?.(scope)).find(Boolean) ??
+    claims.map((claim) => claim.blocker(scope)).find(Boolean) ??
     checkDatabaseAddress(scope) ??
     options.configBlocker?.(scope);
   const config = configSecret<BaseServiceSpec>({
@@ -426,6 +437,7 @@ function buildStandardSteps(
     files: (scope) => ({
       ...options.files?.(scope),
       ...(isKeystoneClient && catalogJobFiles(scope, entry)),
+      ...brokerUrlFiles(scope),
       ...databaseSqlFiles(getServiceDatabase(scope, migration.baseNames)),
     }),
     blocker,
@@ -436,9 +448,6 @@ function buildStandardSteps(
     catalogRegistrationJob(entry),
     waitingFor(({ scope }) => findUnsettled(scope, [config]) && `Secret/${config.name(scope)} to be updated`),
   );
-  const usesBroker = 'messaging' in standardDependencies || 'notifications' in standardDependencies;
-  const [configFile] = options.configFileNames;
-  const checkOptions = { service: entry.name, image: migration.image, uid: options.uid };
   return {
     SecretsReady: {
       description:
@@ -448,14 +457,15 @@ function buildStandardSteps(
       resources: [
         ingressNetworkPolicy(),
         ...databasePasswordSecrets<BaseServiceSpec>(),
-        ...messaging.secrets,
-        ...notificationsIntegration(options).secrets,
+        ...brokerSecrets,
         ...storage.flatMap(({ secrets }) => secrets),
         ...(isKeystoneClient ? [servicePasswordSecret<BaseServiceSpec>()] : []),
         ...context.credentialRotation.secrets,
         ...(options.secrets ?? []),
         ...apiCertificateResources(workload, ...(options.api.otherServices ?? [])),
         ...httpProxySecrets,
+        ...claims.map(({ input }) => input),
+        ...storage.map(({ claim }) => claim.job),
         ...checkedConfigResources([config, ...nodeConfigSecrets(options, blocker)], checkOptions),
         ...policyResources({ ...checkOptions, workloads: options.credentialUsers }),
         ...(options.housekeeping ? [housekeepingJob(options.housekeeping, [createJob, syncJob])] : []),
@@ -466,7 +476,7 @@ function buildStandardSteps(
       description: `The ${migration.baseNames === undefined ? 'database' : 'databases'} and the database user exist in MariaDB, and the user's password matches the password in the Secret.`,
       completeWhen: 'db-create Job succeeded',
       dependsOn: ['database'],
-      resources: [createJob, ...(usesBroker ? [brokerClaimJob({ ...checkOptions, configFile })] : [])],
+      resources: [createJob, ...brokerClaims.map(({ job }) => job)],
     },
     DBSynced: {
       description: 'The database schema is migrated to the version that the image requires.',

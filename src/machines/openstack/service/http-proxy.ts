@@ -13,18 +13,22 @@ const id = 'http-proxy';
 
 const credentialRef = (secret: string, key: string) => ({ secret, key, providedBy: 'user', encoding: 'url' }) as const;
 
-function proxyFiles({ cr }: Scope): FileTemplates {
-  const { url = '', secretName = '' } = httpProxyOf(cr) ?? {};
+/** Returns the proxy URL with its credentials as a file, if it has any. */
+export function proxyFiles({ cr }: Scope): FileTemplates {
+  const { url = '', secretName } = httpProxyOf(cr) ?? {};
+  if (secretName === undefined) return {};
   const [user, password] = [credentialRef(secretName, 'username'), credentialRef(secretName, 'password')];
   return { url: ['http://', user, ':', password, `@${url.slice('http://'.length)}`] };
 }
+
+export const proxyCredentials = httpProxyCredentials<unknown>(({ cr }) => httpProxyOf(cr));
 
 /**
  * The user's Secret, and the Secret `-http-proxy` with the percent-encoded credentials. The `-config` Secret cannot hold
  * them, because the config-check Job runs before that Secret is written.
  */
 export const httpProxySecrets: readonly ManagedResource<unknown>[] = [
-  ...httpProxyCredentials(({ cr }) => httpProxyOf(cr)),
+  ...proxyCredentials,
   optionalResource(configSecret({ id, files: proxyFiles }), ({ cr }) =>
     httpProxyOf(cr)?.secretName === undefined
       ? { ...unneeded, message: 'spec.httpProxy.secretName is not set' }
@@ -32,8 +36,12 @@ export const httpProxySecrets: readonly ManagedResource<unknown>[] = [
   ),
 ];
 
-/** Adds the proxy variables to `env`. Returns `env` unchanged if the spec has no proxy. */
-export function withHttpProxy(scope: Scope, env?: PodDefaults['env']): PodDefaults['env'] {
+/**
+ * Adds the proxy variables to `env`. Returns `env` unchanged if the spec has no proxy.
+ *
+ * @param secretId The name suffix of the Secret that has `proxyFiles`.
+ */
+export function withHttpProxy(scope: Scope, env?: PodDefaults['env'], secretId = id): PodDefaults['env'] {
   const proxy = httpProxyOf(scope.cr);
   if (proxy === undefined) return env;
   const { secretName } = proxy;
@@ -41,7 +49,7 @@ export function withHttpProxy(scope: Scope, env?: PodDefaults['env']): PodDefaul
   const digests = ['username', 'password'].map((key) => secretDigest(scope, credentialRef(secretName, key)));
   return {
     ...env,
-    ...httpProxyEnv(proxy, { secret: managedResourceName(scope, id), key: 'url' }),
+    ...httpProxyEnv(proxy, { secret: managedResourceName(scope, secretId), key: 'url' }),
     // No program reads this variable. It restarts the Pods when the credentials change.
     PROXY_CREDENTIALS_DIGEST: scope.digest(digests.join()),
   };

@@ -10,6 +10,7 @@ import { credentialTimestamp } from '../credentials/credential.ts';
 import { dependencyRefField } from '../config/spec-fields.ts';
 import { clusterClientTimeouts } from '../config/timeouts.ts';
 import type { IniSections } from '../config/secret-encodings.ts';
+import { getExternalBrokerUrl } from './external-brokers.ts';
 
 /** The spec fields of a service that uses RabbitMQ. */
 export const messagingSpecFields = {
@@ -100,9 +101,8 @@ export function messagingTransportUrl<Spec extends MessagingSpec>(
   { vhost = scope.name }: BrokerAccess,
   role = 'service',
 ): SecretTemplate {
-  const { secretName } = scope.cr.spec.messageQueue;
-  if (secretName !== undefined)
-    return [{ secret: secretName, key: 'transport_url', providedBy: 'user', encoding: 'broker' }];
+  const external = getExternalBrokerUrl(scope, 'RPC');
+  if (external !== undefined) return [external];
   const { name } = scope.dependency('messaging');
   const hostPart = `@${name}.${scope.namespace}.svc:${amqpsPort}/`;
   const { name: user, key } = currentBrokerLogin(scope, role);

@@ -11,7 +11,8 @@ import { caFilePath } from '../tls/server-tls.ts';
 import type { IniSections } from '../config/secret-encodings.ts';
 import { dependencyRefField } from '../config/spec-fields.ts';
 import { serviceAddress } from '../pods/server-addresses.ts';
-import { amqpsPort, type MessagingSpec } from './messaging.ts';
+import { getExternalBrokerUrl } from './external-brokers.ts';
+import { amqpsPort } from './messaging.ts';
 
 /** The virtual host in an operator-managed RabbitMQ. It is also the name suffix of the publishers' Secret. */
 export const notificationsVhost = 'notifications';
@@ -61,12 +62,6 @@ export const notificationsDependency: Dependency<NotificationsSpec> = {
   isAdmitted: (broker) => 'notifications' in broker,
 };
 
-/** Returns the names of the Secrets with the URLs of the external brokers for RPC and for notifications. */
-export function externalBrokerSecrets(spec: unknown): readonly string[] {
-  const { messageQueue, notifications } = spec as Partial<MessagingSpec> & NotificationsSpec;
-  return [messageQueue?.secretName ?? [], notifications?.external?.secretName ?? []].flat();
-}
-
 /** The user-provided Secret of an external broker. */
 export const externalNotificationsSecrets: readonly ManagedResource<NotificationsSpec>[] = [
   userSecret<NotificationsSpec>({
@@ -97,21 +92,24 @@ export function notificationsSection(
   const { notifications } = scope.cr.spec as NotificationsSpec;
   if (notifications === undefined) return own ?? { driver: 'noop' };
   const ownDriver = own?.['driver'];
-  // Options in the query override `[oslo_messaging_rabbit]`, which describes the broker for RPC.
-  const tls = notifications.external?.tls === false ? 'false' : `true&ssl_ca_file=${caFilePath('notifications')}`;
-  const query = `?rabbit_quorum_queue=true&rabbit_transient_quorum_queue=true&ssl=${tls}`;
   return {
     ...own,
     driver: { each: [...new Set([...(typeof ownDriver === 'string' ? [ownDriver] : []), 'messagingv2'])] },
-    transport_url: [...brokerUrl(scope, exchange, notifications.external?.secretName), query],
+    transport_url: [...brokerUrl(scope, exchange), notificationsQuery({ notifications })],
     // By default, a request blocks until the broker returns. One retry replaces a connection that the broker closed.
     retry: 1,
   };
 }
 
-function brokerUrl(scope: RenderContext<unknown>, exchange: string, externalSecret?: string): SecretTemplate {
-  if (externalSecret !== undefined)
-    return [{ secret: externalSecret, key: 'transport_url', providedBy: 'user', encoding: 'brokerWithoutQuery' }];
+/** Returns the query of the URL. Its options override `[oslo_messaging_rabbit]`, which describes the broker for RPC. */
+export function notificationsQuery({ notifications }: NotificationsSpec): string {
+  const tls = notifications?.external?.tls === false ? 'false' : `true&ssl_ca_file=${caFilePath('notifications')}`;
+  return `?rabbit_quorum_queue=true&rabbit_transient_quorum_queue=true&ssl=${tls}`;
+}
+
+function brokerUrl(scope: RenderContext<unknown>, exchange: string): SecretTemplate {
+  const external = getExternalBrokerUrl(scope, 'notifications');
+  if (external !== undefined) return [external];
   const { kind, name } = scope.dependency('notifications');
   const { name: user, key } = publisherLogin(exchange);
   return [

@@ -1,8 +1,11 @@
 /** Declares the Deployment that repeatedly checks a service's access to external storage, such as Ceph or S3. */
 
-import { isSameInputValue } from '../../engine/checkpoint.ts';
+import { Builtin } from '../../../kube/object.ts';
+import { isProvisioned, isSameInputValue } from '../../engine/checkpoint.ts';
+import { unkeyedHash } from '../../engine/digest.ts';
 import { waitingFor, withHold } from '../../engine/holds.ts';
-import type { ManagedResource, Observation } from '../../engine/managed-resource.ts';
+import type { FileTemplates, ManagedResource, Observation } from '../../engine/managed-resource.ts';
+import { ownedObjectExists } from '../../engine/ownership.ts';
 import { cachedPerContext, managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { asset, withPythonModules } from '../../engine/asset.ts';
 import type { UndeterminedState } from '../../resources/applied-resource.ts';
@@ -15,9 +18,11 @@ import {
   type ContainerOptions,
   type PodScheduling,
 } from '../../resources/pods/pod-spec.ts';
+import { listComponentPods } from '../../resources/pods/pods.ts';
 import { diagnoseExitCode, type CheckFailure } from '../../resources/workloads/check-failure.ts';
 import { deploymentResource } from '../../resources/workloads/workload.ts';
 import { kollaVenvBinary } from './service-container.ts';
+import { defineStoreClaim } from './store-claim.ts';
 import { getInstallationID, storeOwnerEnv, storeOwnerModule, withStoreOwner } from './store-owner.ts';
 
 interface StorageCheckOptions<Spec> {
@@ -26,6 +31,14 @@ interface StorageCheckOptions<Spec> {
   /** The name of the storage system in status messages, such as `Ceph`. */
   readonly system: string;
   readonly isEnabled: (spec: Spec) => boolean;
+  /** Returns the settings that select the storage, as JSON data. A running service claims it again if they change. */
+  readonly address: (spec: Spec) => unknown;
+  /** The user-provided Secrets that hold the keys. */
+  readonly secrets: readonly ManagedResource<Spec>[];
+  /** Returns the files that `mountedFiles` refers to. */
+  readonly files: (scope: RenderContext<Spec>) => FileTemplates;
+  /** See `StorageClient`. The storage is not claimed before the confirmation. */
+  readonly configBlocker: (scope: RenderContext<Spec>) => UndeterminedState | undefined;
   readonly image: (scope: RenderContext<Spec>) => string;
   readonly uid: number;
   /** A Python program from `withCheckLoop`. Before it writes, it must claim the object that `$OWNER_MARKER` names. */
@@ -45,6 +58,12 @@ export interface StorageClient<Spec> {
   readonly secrets: readonly ManagedResource<Spec>[];
   /** The Deployment whose Pod is ready while the check passes. */
   readonly check: ManagedResource<Spec>;
+  /** Runs the check once with the newest spec, before the configuration of a running service names other storage. */
+  readonly claim: {
+    readonly input: ManagedResource<Spec>;
+    readonly job: ManagedResource<Spec>;
+    readonly blocker: (scope: RenderContext<Spec>) => UndeterminedState | undefined;
+  };
   /**
    * Wraps `resource` so that it is not created or updated until the check has passed once with the current settings
    * and keys. A later outage of the storage does not delay updates.
@@ -57,7 +76,7 @@ export interface StorageClient<Spec> {
   readonly configBlocker?: (scope: RenderContext<Spec>) => UndeterminedState | undefined;
 }
 
-interface StorageCheck<Spec> extends Pick<StorageClient<Spec>, 'check' | 'holdUntilChecked'> {
+interface StorageCheck<Spec> extends Pick<StorageClient<Spec>, 'secrets' | 'check' | 'claim' | 'holdUntilChecked'> {
   /** Returns true if the check is disabled, or has passed once with the current settings and keys. */
   readonly hasPassed: (scope: RenderContext<Spec>) => boolean;
 }
@@ -77,21 +96,33 @@ export function defineStorageCheck<Spec extends PodScheduling>(options: StorageC
   const isRecorded = (scope: RenderContext<Spec>): boolean =>
     scope.checkpoint.digests[ownerKey] === getInstallationID(scope) &&
     isSameInputValue(scope.checkpoint.digests[id], digest(scope));
-  const hasPassed = (scope: RenderContext<Spec>): boolean => {
-    if (!isEnabled(scope.cr.spec) || isRecorded(scope)) return true;
+  const isPassing = (scope: RenderContext<Spec>): boolean => {
     const { health, action } = observeDeployment(scope);
     return health === 'ready' && action === undefined;
   };
+  const hasPassed = (scope: RenderContext<Spec>): boolean =>
+    !isEnabled(scope.cr.spec) || isRecorded(scope) || isPassing(scope);
+  const addressKey = `${id}/@address`;
+  const needsClaim = cachedPerContext(
+    (scope: RenderContext<Spec>): boolean =>
+      isEnabled(scope.cr.spec) &&
+      scope.checkpoint.digests[addressKey] !== hashAddress(scope, options) &&
+      hasClients(scope) &&
+      !isPassing(scope),
+  );
   const observe = (scope: RenderContext<Spec>): Observation => {
     const observation = observeDeployment(scope);
     if (!hasPassed(scope)) return observation;
     const { checkpointPatch: patch } = observation;
     const [passed, owner] = isEnabled(scope.cr.spec) ? [digest(scope), getInstallationID(scope)] : [];
-    const digests = { ...patch?.digests, [id]: passed, [ownerKey]: owner };
+    const address = isPassing(scope) && { [addressKey]: passed && hashAddress(scope, options) };
+    const digests = { ...patch?.digests, [id]: passed, [ownerKey]: owner, ...address };
     return { ...observation, checkpointPatch: { ...patch, digests } };
   };
   return {
+    secrets: options.secrets,
     check: { ...deployment, observe },
+    claim: defineStorageClaim(options, needsClaim),
     hasPassed,
     holdUntilChecked: (resource) =>
       wrapWithInstances(resource, (each) =>
@@ -107,6 +138,59 @@ export function defineStorageCheck<Spec extends PodScheduling>(options: StorageC
   };
 }
 
+const hashAddress = <Spec>({ cr }: RenderContext<Spec>, { address }: StorageCheckOptions<Spec>): string =>
+  unkeyedHash(JSON.stringify(address(cr.spec)));
+
+/** A first deployment needs no claim, because it starts its Pods only after the check has passed. */
+function hasClients(scope: RenderContext<unknown>): boolean {
+  const api = { id: 'api', type: Builtin.Deployment, retain: false, name: managedResourceName(scope, 'api') };
+  return isProvisioned(scope.checkpoint, scope.cr) || ownedObjectExists(scope, api);
+}
+
+function checkContainer<Spec extends PodScheduling>(scope: RenderContext<Spec>, options: StorageCheckOptions<Spec>) {
+  return {
+    image: options.image(scope),
+    user: options.uid,
+    command: [kollaVenvBinary('python3'), '-c', options.script],
+    servers: [],
+    env: { ...options.env(scope), ...storeOwnerEnv(scope), OWNER_MARKER: `openstack-operator-owner-${scope.name}` },
+    requests: minimalResourceRequests,
+    // Ignore `spec.resources`, which is sized for the service's own Pods and not for this small check.
+    scheduling: { ...scope.cr.spec, resources: undefined },
+  };
+}
+
+/** The Deployment cannot check the newest spec, because it reads the `-config` Secret and takes part in upgrades. */
+function defineStorageClaim<Spec extends PodScheduling>(
+  options: StorageCheckOptions<Spec>,
+  isNeeded: (scope: RenderContext<Spec>) => boolean,
+): StorageClient<Spec>['claim'] {
+  const id = `${options.system.toLowerCase()}-claim`;
+  const { input, job, blocker } = defineStoreClaim<Spec>({
+    ...options,
+    id,
+    isNeeded,
+    inputs: (scope) => {
+      const blocked = options.configBlocker(scope)?.unknown;
+      if (blocked !== undefined) return { blocked };
+      return { address: hashAddress(scope, options), settings: options.digest(scope), ...storeOwnerEnv(scope) };
+    },
+    container: (scope) => {
+      const container = checkContainer(scope, options);
+      return { ...container, env: { ...container.env, CHECK_ONCE: 'true' } };
+    },
+    assess: (scope, observation) => {
+      if (observation.reason !== 'JobFailed') return observation;
+      const statuses = listComponentPods(scope, id).flatMap(({ status }) => status?.containerStatuses ?? []);
+      const exitCode = statuses.find(({ name }) => name === id)?.state?.terminated?.exitCode ?? 0;
+      const { isTransient, ...failure } = options.describeExitCode(scope.cr.spec, exitCode) ?? {};
+      return { ...observation, ...failure, ...('reason' in failure && isTransient !== true && { stalled: true }) };
+    },
+  });
+  const isWaiting = (scope: RenderContext<Spec>) => scope.isSpecChecked !== true && !job.observe(scope).completed;
+  return { input, job, blocker: (scope) => (isWaiting(scope) ? blocker(scope) : undefined) };
+}
+
 function checkDeployment<Spec extends PodScheduling>(options: StorageCheckOptions<Spec>): ManagedResource<Spec> {
   const deployment = deploymentResource<Spec>({
     id: options.id,
@@ -118,17 +202,10 @@ function checkDeployment<Spec extends PodScheduling>(options: StorageCheckOption
       const secret = managedResourceName(scope, 'config');
       const files = Object.entries(options.mountedFiles(scope)).map(([path, file]) => ({ path, secret, file }));
       return restrictedPodSpec(scope, {
+        ...checkContainer(scope, options),
         name: options.id,
-        image: options.image(scope),
-        user: options.uid,
-        command: [kollaVenvBinary('python3'), '-c', options.script],
-        servers: [],
-        env: { ...options.env(scope), ...storeOwnerEnv(scope), OWNER_MARKER: `openstack-operator-owner-${scope.name}` },
         mounts: [...files, { path: '/tmp', empty: true }],
         ...passedCheckReadiness,
-        requests: minimalResourceRequests,
-        // Ignore `spec.resources`, which is sized for the service's own Pods and not for this small check.
-        scheduling: { ...scope.cr.spec, resources: undefined },
       });
     },
   });

@@ -13,9 +13,9 @@ import {
   type ResourceManifest,
 } from '../../../../test/support/test-cluster.ts';
 import { isGate } from '../../../../test/support/tier.ts';
-import { Builtin, refOf, type KubeObject, type Pod } from '../../../kube/object.ts';
+import { Builtin, refOf, type KubeObject, type Pod, type Secret } from '../../../kube/object.ts';
 import { Label } from '../../engine/annotations.ts';
-import { Annotation } from '../operator.ts';
+import { Annotation, defaultOperatorConfig } from '../operator.ts';
 import { storeInUseExitCode as exitCode } from './store-owner.ts';
 
 const secretName = 'stores';
@@ -40,11 +40,11 @@ function listClaims(pod: KubeObject): (string | undefined)[] {
 }
 
 /** Deploys a resource. Its stores then reject the Pods of other installations, as the real programs do. */
-async function deploy([kind, name, spec]: ResourceManifest) {
+async function deploy([kind, name, spec]: ResourceManifest, settings = defaultOperatorConfig) {
   const cluster = await createReadyCluster([...keystoneStack, externalMariaDB], { secrets: [secret] });
   const { admin, clock, world, typeOf } = cluster;
   await createCephKeySecrets(admin, namespace);
-  const operator = await cluster.start();
+  const operator = await cluster.start({ settings });
   onTestFinished(() => {
     operator.kill();
     world.stop();
@@ -146,14 +146,113 @@ it('a service keeps its stores when it is recreated, and when its Secret is rege
   await service.untilReady();
 });
 
-it('a running service keeps its Pods when it is pointed at the broker of another installation', async () => {
-  const service = await deploy(['Glance', 'service', { s3 }]);
-  const generation = () => service.get(Builtin.Deployment, 'keystone-api')?.metadata.generation;
-  const before = generation();
-  await service.apply('Keystone', 'keystone', { notifications: { external: { secretName } } });
-  await service.until(() => conditionOf(service.cr('Keystone', 'keystone'), 'Ready')?.reason === 'StoreInUse');
+const readFiles = (config: Secret | undefined) =>
+  Object.values(config?.data ?? {})
+    .map(atob)
+    .join('');
+const otherID = '00000000-0000-4000-8000-000000000000';
+const foreignUrl = 'rabbit://user:broker-password@foreign.example.org:5673/cloud';
+const foreignSecret = {
+  ...secret,
+  metadata: { namespace, name: 'foreign' },
+  stringData: { ...stringData, transport_url: foreignUrl, username: 'user' },
+};
+const foreignAddress = /(= |@)foreign\b/;
+const withProxy = { httpProxy: { url: 'http://proxy.example.org:3128', secretName: 'foreign' } };
+
+it.each([
+  { change: 'its bucket', kind: 'Glance', spec: { s3 }, edit: { s3: { ...s3, bucket: 'foreign' }, ...withProxy } },
+  {
+    change: 'its pool and its release',
+    kind: 'Glance',
+    spec: { ceph: testCeph, rbd: {}, release: '2025.2' },
+    edit: { rbd: { pool: 'foreign' }, release: '2026.1' },
+  },
+  {
+    change: 'its RPC broker',
+    kind: 'Heat',
+    spec: { messageQueue: { secretName } },
+    edit: { messageQueue: { secretName: 'foreign' } },
+  },
+  {
+    change: 'its notifications',
+    kind: 'Glance',
+    spec: {},
+    edit: { notifications: { external: { secretName: 'foreign' } } },
+  },
+  { change: 'the URL in its Secret', kind: 'Heat', spec: { messageQueue: { secretName } } },
+])('a running service keeps its configuration if $change selects a foreign store', async ({ kind, spec, edit }) => {
+  const service = await deploy([kind, 'service', spec]);
+  const { admin, get, world, until } = service;
+  const annotate = (annotations: object) =>
+    admin.mergePatch(service.typeOf(kind), { namespace, name: 'service' }, { metadata: { annotations } });
+  const readConfig = () => readFiles(get(Builtin.Secret, 'service-config'));
+  const readPolicy = () => get(Builtin.NetworkPolicy, 'service-egress')?.spec;
+  const readUID = (job: string) => get(Builtin.Job, `service-${job}`)?.metadata.uid;
+  const usesStore = (pod: KubeObject) => /-(claim|check)$/.test(pod.metadata.labels?.[Label.component] ?? '');
+  const isRejected = (pod: KubeObject) =>
+    usesStore(pod) && listClaims(pod).length > 0 && !listClaims(pod).includes(otherID);
+  const failure = { exitCode, log: `The store belongs to the installation ${otherID}`, crash: true, neverReady: true };
+  const [egress, generation] = [readPolicy()?.egress, get(Builtin.Deployment, 'service-api')?.metadata.generation];
+  const runningPods = service.listPods().map(({ metadata }) => metadata.uid);
+  world.overridePodBehavior((pod) => isRejected(pod) && !runningPods.includes(pod.metadata.uid), failure);
+
+  await admin.create(Builtin.Secret, foreignSecret);
+  if (edit === undefined)
+    await admin.mergePatch(Builtin.Secret, refOf(secret), { stringData: { transport_url: foreignUrl } });
+  else {
+    const { metadata } = await service.apply(kind, 'service', { ...spec, ...edit });
+    await annotate({ [Annotation.acceptStorageChange]: String(metadata.generation) });
+  }
+  await until(() => conditionOf(service.cr(kind, 'service'), 'Ready')?.reason === 'StoreInUse');
+  expect(readConfig()).not.toMatch(foreignAddress);
+  expect(get(Builtin.Deployment, 'service-api')?.metadata.generation).toBe(generation);
+  expect(readPolicy()?.egress).toEqual(egress);
+  const claim = service.listComponents().find((each) => each.endsWith('-claim'));
+  expect(readPolicy()?.podSelector?.matchExpressions).toMatchObject([
+    { operator: 'NotIn', values: expect.arrayContaining([claim]) },
+  ]);
+
+  const revocation = readUID('app-credential-revoke');
+  await annotate({ [Annotation.rotate]: 'app-credential=1' });
+  await until(() => ![revocation, undefined].includes(readUID('app-credential-revoke')));
+  expect(readConfig()).not.toMatch(foreignAddress);
+
+  await annotate({ [Annotation.takeOverFrom]: otherID });
+  await service.untilReady();
+  expect(readConfig()).toMatch(foreignAddress);
+});
+
+it.skipIf(isGate)(
+  'the compute nodes keep their configuration if the Secret of Nova names a foreign broker',
+  async () => {
+    const [kind, name, minimal] = minimalControlPlane;
+    const nova = { virtType: 'fake', messageQueue: { secretName } };
+    const cloud = await deploy([kind, name, { ...minimal, nova }], { ...defaultOperatorConfig, allowPrivileged: true });
+    const readConfig = () => readFiles(cloud.get(Builtin.Secret, `${name}-nova-node-config`));
+    cloud.world.overridePodBehavior(({ metadata }) => metadata.name.includes('broker-claim'), {
+      exitCode,
+      crash: true,
+    });
+    await cloud.admin.mergePatch(Builtin.Secret, refOf(secret), { stringData: { transport_url: foreignUrl } });
+    await cloud.until(() => conditionOf(cloud.cr('Nova', `${name}-nova`), 'Ready')?.reason === 'StoreInUse');
+    expect(readConfig()).toContain(stringData.transport_url);
+  },
+);
+
+it('a RabbitMQ is not deleted while the move to a foreign broker is held', async () => {
+  const service = await deploy(['RabbitMQ', 'rabbitmq', {}]);
+  const { admin, apply, cr, until } = service;
+  await apply('Heat', 'heat', {});
+  await until(() => isReady(cr('Heat', 'heat')));
+  await apply('Heat', 'heat', { messageQueue: { secretName } });
+  await admin.delete(service.typeOf('RabbitMQ'), { namespace, name: 'rabbitmq' });
+  await until(() => conditionOf(cr('Heat', 'heat'), 'Ready')?.reason === 'StoreInUse');
   await service.clock.advance(120_000);
-  expect(generation()).toBe(before);
+  expect(service.get(Builtin.StatefulSet, 'rabbitmq')).toBeDefined();
+  const annotations = { [Annotation.takeOverFrom]: service.owner };
+  await admin.mergePatch(service.typeOf('Heat'), { namespace, name: 'heat' }, { metadata: { annotations } });
+  await until(() => isReady(cr('Heat', 'heat')) && cr('RabbitMQ', 'rabbitmq') === undefined);
 });
 
 it.skipIf(isGate)('one annotation on a control plane takes over the stores of all components', async () => {

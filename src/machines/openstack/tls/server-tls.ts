@@ -69,7 +69,10 @@ function hasServerCA<Spec>(scope: RenderContext<Spec>, dependency: ServerDepende
 }
 
 /** Returns the CA of an external server that the spec names, such as in `spec.notifications.external`. */
-function externalCARef<Spec>({ cr }: RenderContext<Spec>, dependency: ServerDependency): SecretValueRef | undefined {
+export function externalCARef<Spec>(
+  { cr }: RenderContext<Spec>,
+  dependency: ServerDependency,
+): SecretValueRef | undefined {
   const spec = cr.spec as Partial<Record<ServerDependency, { external?: { secretName: string; tls: boolean } }>>;
   const { external } = spec[dependency] ?? {};
   if (external?.tls !== true) return undefined;

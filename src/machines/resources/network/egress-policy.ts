@@ -25,31 +25,36 @@ const tcp = (port: number) => ({ protocol: 'TCP', port });
 const dnsPorts = [53, 5353];
 
 /** The external stores of a service. */
-interface StoreAccess<Spec> {
+export interface StoreAccess<Spec> {
   readonly rules: (spec: Spec) => readonly object[];
   /** Returns true while Pods can still use the stores of an earlier spec. The policy then keeps its existing rules. */
   readonly hasOutdatedPods: (scope: RenderContext<Spec>) => boolean;
 }
 
+interface EgressOptions<Spec> {
+  /** Returns the names of Secrets with a `transport_url`. The Pods may reach its ports at any address. */
+  readonly brokerSecrets?: (scope: RenderContext<Spec>) => readonly string[];
+  /** The components whose Pods the policy does not select. */
+  readonly exemptComponents?: readonly string[];
+  readonly stores?: StoreAccess<Spec> | undefined;
+}
+
 /**
  * Declares the NetworkPolicy `-egress` of a service that fetches user-supplied URLs. Its Pods can reach only
  * DNS, the operator's Pods in the namespace, `spec.httpProxy`, and web servers with a public IPv4 address.
- *
- * @param brokerSecrets Returns the names of Secrets with a `transport_url`. The Pods may reach its ports at any address.
  */
-export function egressNetworkPolicy<Spec>(
-  brokerSecrets: (spec: Spec) => readonly string[] = () => [],
-  stores?: StoreAccess<Spec>,
-): ManagedResource<Spec> {
+export function egressNetworkPolicy<Spec>(options: EgressOptions<Spec> = {}): ManagedResource<Spec> {
+  const { brokerSecrets = () => [], exemptComponents: values, stores } = options;
+  const exemption = values && { matchExpressions: [{ key: Label.component, operator: 'NotIn', values }] };
   const resource = serverSideAppliedResource<Spec>({
     id: 'egress',
     type: Builtin.NetworkPolicy,
     desired: (scope, self) => {
       const proxy = httpProxyOf(scope.cr);
-      const brokerPorts = brokerSecrets(scope.cr.spec).flatMap(
+      const brokerPorts = brokerSecrets(scope).flatMap(
         (name) =>
           scope.lookup.get(Builtin.Secret, { namespace: scope.namespace, name })?.transportPorts ??
-          // The Pods keep their configuration while the Secret is missing or invalid, so they still need their ports.
+          // The Pods keep their configuration while the URL is missing, invalid or held, so they still need their ports.
           listOpenPorts(scope, self.name(scope)),
       );
       const openPorts = new Set([...dnsPorts, ...(scope.podDefaults().externalPorts ?? []), ...brokerPorts]);
@@ -65,7 +70,7 @@ export function egressNetworkPolicy<Spec>(
       const isObsolete = (live: object) => !rules.some((rule) => isSemanticallyEqual(rule, live));
       const obsolete = stores ? listLiveRules(scope, self.name(scope)).filter(isObsolete) : [];
       const egress = obsolete.length > 0 && stores?.hasOutdatedPods(scope) ? [...rules, ...obsolete] : rules;
-      const spec = { podSelector: ownPodsSelector(scope), policyTypes: ['Egress'], egress };
+      const spec = { podSelector: { ...ownPodsSelector(scope), ...exemption }, policyTypes: ['Egress'], egress };
       return { object: { ...buildManagedObject(scope, self, self.id), spec } };
     },
   });

@@ -13,10 +13,9 @@ import { patchScript } from '../../patches/load.ts';
 import { imageTagRequiredRules } from '../../pods/images.ts';
 import { defineOpenStackService } from '../../service/define-service.ts';
 import { messagingProbePorts, type MessagingSpec } from '../../service/messaging.ts';
-import { externalBrokerSecrets } from '../../service/notifications.ts';
+import { serviceEgressPolicy } from '../../service/egress.ts';
 import { kollaVenvBinary, tcpConnectedProbes, withRelaxedPythonGc } from '../../service/service-container.ts';
 import { jobResource } from '../../../resources/jobs/job.ts';
-import { egressNetworkPolicy } from '../../../resources/network/egress-policy.ts';
 import { infrequentReadiness, type ContainerOptions } from '../../../resources/pods/pod-spec.ts';
 import { findUnsettled } from '../../../resources/unsettled.ts';
 import { apiCAFileOption } from '../../tls/api-tls.ts';
@@ -175,7 +174,7 @@ export const designate = defineOpenStackService({
       // The workers transfer secondary zones from addresses that users provide.
       SecretsReady: {
         ...SecretsReady,
-        resources: [egressNetworkPolicy(externalBrokerSecrets), ...SecretsReady.resources],
+        resources: [serviceEgressPolicy(), ...SecretsReady.resources],
       },
       ...earlierSteps,
       PoolConfigured: {

@@ -1,8 +1,7 @@
 /** The egress policy of Glance, which must also allow its image stores (ADR 81). */
 
 import type { ManagedResource } from '../../../engine/managed-resource.ts';
-import { externalBrokerSecrets } from '../../service/notifications.ts';
-import { egressNetworkPolicy } from '../../../resources/network/egress-policy.ts';
+import { serviceEgressPolicy } from '../../service/egress.ts';
 import { serverEgressRule } from '../../../resources/network/http-proxy.ts';
 import { findOutdated } from '../../../resources/workloads/outdated.ts';
 import type { GlanceSpec } from './spec.ts';
@@ -33,7 +32,7 @@ function s3Rules(endpoint: string): object[] {
 
 export function glanceEgressPolicy(deployed: readonly ManagedResource<GlanceSpec>[]): ManagedResource<GlanceSpec> {
   const api = deployed.filter(({ id }) => id === 'api');
-  return egressNetworkPolicy<GlanceSpec>(externalBrokerSecrets, {
+  return serviceEgressPolicy<GlanceSpec>({
     rules: ({ ceph, s3 }) => [...(ceph ? [cephRule(ceph.monitors)] : []), ...(s3 ? s3Rules(s3.endpoint) : [])],
     hasOutdatedPods: (scope) => findOutdated(scope, api) !== undefined,
   });

@@ -11,6 +11,8 @@ import type { CheckFailure } from '../../../resources/workloads/check-failure.ts
 import { desiredRelease } from '../../upgrade/releases.ts';
 import { secretDigest, userSecret } from '../../../resources/data/secret.ts';
 import type { ContainerOptions } from '../../../resources/pods/pod-spec.ts';
+import { checkStorageChange } from '../../ceph/storage-change.ts';
+import { imageLocations } from './locations.ts';
 import { glanceUid, type GlanceSpec } from './spec.ts';
 import { definePolicyDefaults } from '../../service/policy.ts';
 
@@ -136,24 +138,25 @@ export const s3CheckScript = withCheckLoop(
 );
 
 /** The Secret of the S3 store, and the Deployment `-s3-check`. Glance's own health check does not contact S3. */
-export const glanceS3 = {
+export const glanceS3 = defineStorageCheck<GlanceSpec>({
   secrets: Object.entries(keysById).map(([id, key]) =>
     userSecret<GlanceSpec>({ id, name: ({ s3 }) => s3?.secretName, key, field: 's3.secretName' }),
   ),
-  ...defineStorageCheck<GlanceSpec>({
-    id: 's3-check',
-    system: 'S3',
-    isEnabled: ({ s3 }) => s3 !== undefined,
-    image: (scope) => imageFor(scope, 'glance-api'),
-    uid: glanceUid,
-    script: s3CheckScript,
-    env: s3ClientEnv,
-    mountedFiles: s3MountedFiles,
-    digest: (scope) => {
-      const { s3 } = scope.cr.spec;
-      const keys = [...Object.values(keysById), 'ca.crt'].map((key) => s3 && secretDigest(scope, secretRef(s3, key)));
-      return scope.digest(JSON.stringify([s3ClientEnv(scope), keys]));
-    },
-    describeExitCode: ({ s3 }, exitCode) => s3 && causes[exitCode / 10]?.(s3),
-  }),
-};
+  id: 's3-check',
+  system: 'S3',
+  isEnabled: ({ s3 }) => s3 !== undefined,
+  address: ({ s3 }) => [s3?.endpoint, s3?.bucket, s3?.secretName],
+  files: s3Files,
+  configBlocker: (scope) => checkStorageChange(scope, imageLocations),
+  image: (scope) => imageFor(scope, 'glance-api'),
+  uid: glanceUid,
+  script: s3CheckScript,
+  env: s3ClientEnv,
+  mountedFiles: s3MountedFiles,
+  digest: (scope) => {
+    const { s3 } = scope.cr.spec;
+    const keys = [...Object.values(keysById), 'ca.crt'].map((key) => s3 && secretDigest(scope, secretRef(s3, key)));
+    return scope.digest(JSON.stringify([s3ClientEnv(scope), keys]));
+  },
+  describeExitCode: ({ s3 }, exitCode) => s3 && causes[exitCode / 10]?.(s3),
+});

@@ -6,11 +6,11 @@ import { managedResourceName, type RenderContext } from '../../../engine/render-
 import type { AuditOptions } from '../../service/audit.ts';
 import { configFileMounts } from '../../service/service-container.ts';
 import { cephConfigPath, defineCephClient, radosTimeoutSeconds } from '../../ceph/client.ts';
-import { rbdLocation } from '../../ceph/storage-change.ts';
 import { imageFor } from '../../pods/images.ts';
 import type { IniSections } from '../../config/secret-encodings.ts';
 import { parseQuantity } from '../../../../kube/quantity.ts';
 import { importMethods, isConvertedToRaw } from './image-import.ts';
+import { imageLocations } from './locations.ts';
 import { glanceS3, s3ClientEnv, s3ClientModule, s3MountedFiles, s3Sections } from './s3.ts';
 import { glanceUid, usesFileStore, type GlanceSpec as Spec } from './spec.ts';
 
@@ -21,15 +21,7 @@ export const glanceCeph = defineCephClient<Spec>({
   users: { rbd: ({ rbd }) => rbd && { ...rbd, pools: [rbd.pool] } },
   image: (scope) => imageFor(scope, 'glance-api'),
   uid: glanceUid,
-  locations: {
-    contents: 'images',
-    initial: 'pvc',
-    list: (spec) => [
-      ...(usesFileStore(spec) ? ['pvc'] : []),
-      ...(spec.ceph && spec.rbd ? [rbdLocation(spec.ceph.fsid, spec.rbd.pool)] : []),
-      ...(spec.s3 ? [`s3://${spec.s3.endpoint.replace(/^https?:\/\//, '')}/${spec.s3.bucket}`] : []),
-    ],
-  },
+  locations: imageLocations,
   otherChecks: [glanceS3],
 });
 

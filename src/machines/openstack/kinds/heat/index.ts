@@ -11,12 +11,11 @@ import { middlewareSections } from '../../config/component-config.ts';
 import { getKeystoneRegion, keystoneAuthOptions, keystoneDependencyUrl } from '../../service/identity.ts';
 import { imageTagRequiredRules } from '../../pods/images.ts';
 import { messagingProbePorts, type MessagingSpec } from '../../service/messaging.ts';
-import { externalBrokerSecrets } from '../../service/notifications.ts';
+import { serviceEgressPolicy } from '../../service/egress.ts';
 import { tcpConnectedProbes, withRelaxedPythonGc } from '../../service/service-container.ts';
 import { generatedSecret, passwordGenerator } from '../../../resources/data/secret.ts';
 import { apiCAFileOption } from '../../tls/api-tls.ts';
 import { iniTemplate, type IniSections } from '../../config/secret-encodings.ts';
-import { egressNetworkPolicy } from '../../../resources/network/egress-policy.ts';
 
 const loadPolicyScript = asset(import.meta.url, 'scripts/load_policy.py');
 const purgeEngineRecords = databaseScriptCommand(asset(import.meta.url, 'scripts/purge_engine_records.py'));
@@ -81,7 +80,7 @@ function heatSections(scope: RenderContext<BaseServiceSpec>): IniSections {
 }
 
 /** Heat fetches templates from user-supplied URLs. */
-const egressPolicy = egressNetworkPolicy<BaseServiceSpec>(externalBrokerSecrets);
+const egressPolicy = serviceEgressPolicy<BaseServiceSpec>();
 
 /** The Heat kind. Heat is the OpenStack Orchestration service, which creates stacks of resources from templates. */
 export const heat = defineOpenStackService({

@@ -2,10 +2,12 @@ import * as z from 'zod';
 import { defineEntry, withEntries } from '../../../engine/checkpoint-entry.ts';
 import type { ManagedResource } from '../../../engine/managed-resource.ts';
 import { getControllerRef } from '../../../engine/ownership.ts';
-import type { StoredResource } from '../../../engine/status/stored-status.ts';
+import { readStatusCheckpoint, type StoredResource } from '../../../engine/status/stored-status.ts';
 import type { ConditionInput } from '../../../engine/kind.ts';
 import type { RenderContext } from '../../../engine/render-context.ts';
 import { declaredBackupTime, describeExternalBackup, lastBackupTime, isInFuture } from '../../database/backup-time.ts';
+import { externalServerOf } from '../../database/external-server.ts';
+import { keyChangeEntry } from '../../database/key-changes.ts';
 import { backupJob } from '../../database/database-lock.ts';
 import { durationField } from '../../../resources/field-validation.ts';
 import { durationToSeconds } from '../../../../kube/time.ts';
@@ -21,19 +23,23 @@ const hourMs = 3_600_000;
 /** The time of the latest verified OpenStackBackup, which a user can delete while its stored backup remains. */
 export const lastBackupEntry = defineEntry('last-backup', 'resource', z.string());
 
+/** The same time for an external server, whose OpenStackBackups contain only the keys. */
+const lastKeyBackupEntry = defineEntry('last-key-backup', 'resource', z.string());
+
 /** Returns the time of the latest verified backup since this MariaDB was created. An earlier one may hold other data. */
-function findLatestBackup({ cr, name, lookup, checkpoint, now }: RenderContext<unknown>): string | undefined {
+function findLatestBackup(scope: RenderContext<unknown>, entry: typeof lastBackupEntry): string | undefined {
+  const { cr, name, lookup, checkpoint, now } = scope;
   const resources: readonly StoredResource<{ controlPlaneRef: string }, { backupTime: string; keysOnly: boolean }>[] =
     lookup.namespaceResources();
   const times = resources
     .filter(({ kind, spec }) => kind === backupJob.kind && `${spec?.controlPlaneRef}-mariadb` === name)
     // An undo backup holds data that is about to be replaced. It must not start an upgrade that waits for a backup.
     .filter((backup) => getControllerRef(backup)?.kind !== 'OpenStackRestore')
-    .filter(({ status }) => status?.keysOnly !== true)
+    .filter(({ status }) => (status?.keysOnly === true) === (entry === lastKeyBackupEntry))
     .flatMap(({ status }) => status?.backupTime ?? [])
     .filter((time) => time >= (cr.metadata.creationTimestamp ?? ''));
   // A time in the future would hide all later backups.
-  return [...times, lastBackupEntry.read(checkpoint) ?? []]
+  return [...times, entry.read(checkpoint) ?? []]
     .flat()
     .filter((time) => !isInFuture(Date.parse(time), now))
     .sort()
@@ -44,17 +50,26 @@ function findLatestBackup({ cr, name, lookup, checkpoint, now }: RenderContext<u
 export function recordLatestBackup<Spec>(resource: ManagedResource<Spec>): ManagedResource<Spec> {
   return {
     ...resource,
-    observe: (scope) => withEntries(resource.observe(scope), lastBackupEntry.write(findLatestBackup(scope))),
+    observe: (scope) => {
+      const entry = externalServerOf(scope.cr) === undefined ? lastBackupEntry : lastKeyBackupEntry;
+      return withEntries(resource.observe(scope), entry.write(findLatestBackup(scope, entry)));
+    },
   };
 }
 
+/** Returns a service with keys that no backup contains. Without a control plane, no OpenStackBackup is possible. */
+function findUnsavedKeys({ cr, name, checkpoint, lookup }: RenderContext<unknown>): StoredResource | undefined {
+  if (externalServerOf(cr) === undefined || getControllerRef(cr)?.kind !== 'OpenStackControlPlane') return undefined;
+  const savedAt = Date.parse(lastKeyBackupEntry.read(checkpoint) ?? '') || 0;
+  const resources: readonly StoredResource<{ mariadbRef?: string }>[] = lookup.namespaceResources();
+  return resources.find(
+    (each) => each.spec?.mariadbRef === name && (keyChangeEntry.read(readStatusCheckpoint(each)) ?? 0) > savedAt,
+  );
+}
+
 /** Returns the `BackedUp` condition. */
-export function backedUpCondition({
-  cr,
-  checkpoint,
-  now,
-  namespace,
-}: RenderContext<{ readonly backupMaxAge: string }>): ConditionInput {
+export function backedUpCondition(scope: RenderContext<{ readonly backupMaxAge: string }>): ConditionInput {
+  const { cr, checkpoint, now, namespace } = scope;
   const type = 'BackedUp';
   const advice =
     describeExternalBackup(cr) ??
@@ -75,6 +90,12 @@ export function backedUpCondition({
     const message = `${latest}, more than ${cr.spec.backupMaxAge} ago. ${advice}`;
     return { type, status: 'False', reason: 'BackupExpired', message };
   }
-  const requeueAt = Math.min(expiresAt, now + 24 * hourMs);
+  const service = findUnsavedKeys(scope);
+  if (service !== undefined) {
+    const message = `No backup contains the current encryption keys of ${service.kind}/${service.metadata.name}. Create an OpenStackBackup or an OpenStackBackupSchedule in the namespace ${namespace}`;
+    return { type, status: 'False', reason: 'KeysNotBackedUp', message, requeueAt: expiresAt };
+  }
+  // A rotation in a service does not trigger a reconcile of its MariaDB.
+  const requeueAt = Math.min(expiresAt, now + (externalServerOf(cr) === undefined ? 24 * hourMs : 5 * 60_000));
   return { type, status: 'True', reason: 'BackupRecorded', message: `${latest}.`, requeueAt };
 }

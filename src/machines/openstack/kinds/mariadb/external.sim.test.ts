@@ -22,6 +22,7 @@ import { isGate } from '../../../../../test/support/tier.ts';
 import { Builtin, type KubeObject } from '../../../../kube/object.ts';
 import { Label } from '../../../engine/annotations.ts';
 import { Annotation } from '../../operator.ts';
+import { storeInUseExitCode } from '../../service/store-owner.ts';
 
 const external = { host: 'db.example.org', port: 3316, user: 'admin', secretName: 'db', caSecretName: 'db' };
 const [firstCA, secondCA] = [(await createTestCa()).certificate, (await createTestCa()).certificate];
@@ -148,17 +149,26 @@ describe('A MariaDB with an external server', () => {
     expect(readFile('database.crt').trim()).toBe(secondCA.trim());
   });
 
-  it('gives the services a new address only after it is confirmed', async () => {
+  it('gives the services a new address only after it is confirmed and claimed', async () => {
     const cloud = await start(externalStack);
+    const migration = cloud.get(Builtin.Job, 'keystone-db-sync')?.metadata.uid;
     const [generation, [, owner]] = [cloud.apiGeneration(), cloud.jobArguments('keystone-db-create')];
     await cloud.apply('MariaDB', 'mariadb', { external: { ...external, host: 'new.example.org' } });
     expect(await cloud.untilReason('MariaDB', 'mariadb', 'DataReplaced')).toContain('new.example.org:3316');
     await cloud.untilReason('Keystone', 'keystone', 'DataReplaced');
     expect(cloud.readFile('keystone.conf')).toContain('@db.example.org:');
     expect(cloud.apiGeneration()).toBe(generation);
+    const disown = cloud.world.overridePodBehavior(({ metadata }) => metadata.name.includes('db-create'), {
+      crash: true,
+      exitCode: storeInUseExitCode,
+    });
     await cloud.accept('restored');
-    await cloud.untilReady();
+    await cloud.untilReason('Keystone', 'keystone', 'StoreInUse');
+    expect(cloud.readFile('keystone.conf')).toContain('@db.example.org:');
+    disown();
+    await cloud.until(() => cloud.get(Builtin.Job, 'keystone-db-sync')?.metadata.uid !== migration);
     expect(cloud.readFile('keystone.conf')).toContain('@new.example.org:');
+    await cloud.untilReady();
     expect(cloud.jobArguments('keystone-db-create')[1]).toBe(owner);
   });
 
@@ -267,6 +277,21 @@ describe('A control plane with an external database', () => {
     await confirmRestore(admin, typeOf('OpenStackRestore'), { namespace, name: 'r' });
     await until(() => isReady(cr('OpenStackRestore', 'r')));
     expect([readKeys(), get(Builtin.Job, 'r-import')]).toEqual([original, undefined]);
+  });
+
+  it('is BackedUp only while a backup contains the current keys', async () => {
+    const { admin, apply, clock, cr, patch, until } = await start(controlPlane);
+    const reason = () => conditionOf(cr('OpenStackControlPlane', name), 'BackedUp')?.reason;
+    const annotate = (kind: string, annotations: object) =>
+      patch(kind, `${name}-${kind.toLowerCase()}`, { metadata: { annotations } });
+    await createBackupObjects(admin);
+    await annotate('MariaDB', { [Annotation.backedUpAt]: new Date(clock.now()).toISOString() });
+    await until(() => reason() !== 'NoBackupRecorded');
+    expect(reason()).toBe('KeysNotBackedUp');
+    await apply('OpenStackBackup', 'a', { ...backupSpec, controlPlaneRef: name });
+    await until(() => reason() === 'BackupRecorded');
+    await annotate('Keystone', { [Annotation.rotate]: 'credential-keys=1' });
+    await until(() => reason() === 'KeysNotBackedUp');
   });
 
   it.skipIf(isGate)('restores the keys into a new cloud whose Barbican cannot start without them', async () => {

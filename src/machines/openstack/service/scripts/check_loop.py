@@ -2,9 +2,10 @@
 
 The operator reads only the Pod's status, so the loop reports a new problem by exiting with the code
 10 * cause + index. After the restart, it keeps running while the problem is unchanged. It therefore notices a repair
-without waiting for the kubelet's back-off.
+without waiting for the kubelet's back-off. With $CHECK_ONCE, it exits after the first check that passes.
 """
 
+import os
 import signal
 import sys
 import tempfile
@@ -36,6 +37,8 @@ def run_checks(find_problem: Callable[[], Optional[CheckError]]) -> int:
     while not stopping.is_set():
         problem = find_problem()
         code = 10 * problem.cause + problem.index if problem else None
+        if code is None and os.getenv("CHECK_ONCE"):
+            return 0
         if code is None:
             reported = None
             passed_file.touch()
@@ -45,4 +48,5 @@ def run_checks(find_problem: Callable[[], Optional[CheckError]]) -> int:
             return code
         previous = code
         stopping.wait(INTERVAL_SECONDS if code is None else RETRY_SECONDS)
-    return 0
+    # An interrupted Job must not count as a success.
+    return 1 if os.getenv("CHECK_ONCE") else 0

@@ -1,0 +1,12 @@
+import { rbdLocation, type StorageLocations } from '../../ceph/storage-change.ts';
+import { usesFileStore, type GlanceSpec } from './spec.ts';
+
+export const imageLocations: StorageLocations<GlanceSpec> = {
+  contents: 'images',
+  initial: 'pvc',
+  list: (spec) => [
+    ...(usesFileStore(spec) ? ['pvc'] : []),
+    ...(spec.ceph && spec.rbd ? [rbdLocation(spec.ceph.fsid, spec.rbd.pool)] : []),
+    ...(spec.s3 ? [`s3://${spec.s3.endpoint.replace(/^https?:\/\//, '')}/${spec.s3.bucket}`] : []),
+  ],
+};

@@ -1,0 +1,91 @@
+/** A Job claims an external store before the configuration of the service names it (ADR 105). */
+
+import { waitingFor, withHold } from '../../engine/holds.ts';
+import { type FileTemplates, type ManagedResource, type Observation, unneeded } from '../../engine/managed-resource.ts';
+import type { JobInputs } from '../../engine/checkpoint.ts';
+import type { RenderContext } from '../../engine/render-context.ts';
+import type { UndeterminedState } from '../../resources/applied-resource.ts';
+import { jobResource, type BlockedResult } from '../../resources/jobs/job.ts';
+import { optionalResource } from '../../resources/optional-resource.ts';
+import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
+import { findUnsettled } from '../../resources/unsettled.ts';
+import { configSecret } from '../config/config-secret.ts';
+import { proxyCredentials, proxyFiles, withHttpProxy } from './http-proxy.ts';
+import { withStoreOwner } from './store-owner.ts';
+
+interface StoreClaimOptions<Spec> {
+  /** The name suffix of the Job. An egress policy exempts the Pods that `storeClaimIds` lists. */
+  readonly id: string;
+  readonly isNeeded: (scope: RenderContext<Spec>) => boolean;
+  /** The user-provided Secrets that the Job reads. */
+  readonly secrets: readonly ManagedResource<Spec>[];
+  readonly files: (scope: RenderContext<Spec>) => FileTemplates;
+  /** Maps each mount path to a key of `files`. */
+  readonly mountedFiles: (scope: RenderContext<Spec>) => Readonly<Record<string, string>>;
+  readonly inputs: (scope: RenderContext<Spec>) => JobInputs | BlockedResult;
+  readonly container: (scope: RenderContext<Spec>) => Omit<ContainerOptions, 'name' | 'mounts'>;
+  /** Adjusts the observation of the Job. */
+  readonly assess: (scope: RenderContext<Spec>, observation: Observation) => Observation;
+}
+
+/**
+ * Declares the Job and the Secret `-<id>-config` with its files. Both check the newest spec, so the service keeps its
+ * accepted revision until the Job has completed. The Secret belongs in the first step.
+ */
+export function defineStoreClaim<Spec>(options: StoreClaimOptions<Spec>) {
+  const { id } = options;
+  const secrets = [...options.secrets, ...proxyCredentials];
+  const rendered = configSecret<Spec>({
+    id: `${id}-config`,
+    files: (scope) => ({ ...options.files(scope), ...proxyFiles(scope) }),
+    omitsTrustedCAs: true,
+  });
+  const input: ManagedResource<Spec> = {
+    ...rendered,
+    // The accepted revision neither watches nor reports the Secrets that only the newest spec names.
+    observe: (scope) => ({
+      ...(secrets.map((each) => each.observe(scope)).find(({ completed }) => !completed) ?? rendered.observe(scope)),
+      watches: secrets.flatMap((each) => each.watches?.(scope) ?? []),
+    }),
+  };
+  const run = withHold(
+    jobResource<Spec>({
+      id,
+      inputs: options.inputs,
+      container: (scope) => {
+        const secret = input.name(scope);
+        const files = Object.entries(options.mountedFiles(scope)).map(([path, file]) => ({ path, secret, file }));
+        const container = options.container(scope);
+        const env = { ...container.env, ...withHttpProxy(scope, {}, input.id) };
+        return { ...container, env, mounts: [...files, { path: '/tmp', empty: true }] };
+      },
+    }),
+    waitingFor(({ scope }) => findUnsettled(scope, [input]) && `Secret/${input.name(scope)} to be updated`),
+  );
+  const whileNeeded = (resource: ManagedResource<Spec>): ManagedResource<Spec> => ({
+    ...optionalResource(resource, (scope) =>
+      options.isNeeded(scope) ? undefined : { ...unneeded, message: 'No external store needs to be claimed' },
+    ),
+    checksSpec: true,
+  });
+  const job = whileNeeded({
+    ...run,
+    observe: (scope) => withStoreOwner(scope, id, options.assess(scope, run.observe(scope))),
+  });
+  const observe = (scope: RenderContext<Spec>): Observation => {
+    const observation = job.observe(scope);
+    // Another installation can take the store over before the spec names it again.
+    const isObsolete = observation.isUnneeded === true && id in scope.checkpoint.jobs;
+    return isObsolete ? { ...observation, checkpointPatch: { jobs: { [id]: undefined } } } : observation;
+  };
+  return {
+    input: whileNeeded(input),
+    job: { ...job, observe },
+    /** Keeps the configuration if the service has no accepted revision, or if the spec is not the cause. */
+    blocker: (scope: RenderContext<Spec>): UndeterminedState => {
+      const involvedObject = { kind: 'Job', name: run.name(scope) };
+      const message = `The configuration is waiting for Job/${involvedObject.name} to claim the external store`;
+      return { unknown: { reason: 'Waiting', message, involvedObject } };
+    },
+  };
+}
