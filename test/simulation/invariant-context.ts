@@ -183,8 +183,8 @@ export function isDatabaseJob({ plan, managedResources }: KindDefinition, id: st
   return usesDatabase && isJob && !catalogJobIds.includes(id) && !apiOnlyJobId.test(id);
 }
 
-/** These Jobs call at most Keystone, RabbitMQ or the Nova API. They do not open the database of the service. */
-const apiOnlyJobId = /^(app-credential-|broker-|node-user-|node-maintenance|policy-check|config-check|image-check)/;
+/** These Jobs call at most Keystone, RabbitMQ, the storage or the Nova API. They do not open the service's database. */
+const apiOnlyJobId = /^(app-credential-|broker-|node-user-|node-maintenance|(policy|config|image)-check|\w+-claim)/;
 
 const catalogJobIds: readonly string[] = ['endpoint-create', 'endpoint-remove'];
 
