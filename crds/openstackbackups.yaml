@@ -672,7 +672,7 @@ spec:
                   type: string
                   maxLength: 64
                 keysOnly:
-                  description: Set if the backup contains only the encryption keys, because the database is external. Such a backup does not count for the BackedUp condition.
+                  description: Set if the backup contains only the encryption keys, because the database is external. The BackedUp condition also needs a recorded backup of that database.
                   type: boolean
                 partlyMigrated:
                   description: Services whose schema may be partly migrated in this backup, because a failed upgrade was rolled back.
