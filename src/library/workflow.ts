@@ -1,4 +1,4 @@
-import type { Hold as EngineHold, ManagedResource } from '../machines/engine/managed-resource.ts';
+import type { ManagedResource } from '../machines/engine/managed-resource.ts';
 import * as engine from '../machines/engine/workflow.ts';
 import type { Hold } from './observation.ts';
 
@@ -33,14 +33,8 @@ export function defineWorkflow<Spec, State extends string, GuardName extends str
   declaration: WorkflowDeclaration<Spec, State, GuardName>,
 ): engine.Workflow<Spec, State, GuardName> {
   const entries = Object.entries<StateDeclaration<Spec, State, GuardName>>(declaration.states);
-  const reserves: EngineHold<Spec> = ({ scope, declarationId, observation: { involvedObject } }) => {
-    if (scope.workflowState(declaration) === entries[0]?.[0]) return undefined;
-    const names = entries.flatMap(([name, { runs }]) => (runs?.some(({ id }) => id === declarationId) ? name : []));
-    const message = `${involvedObject.kind}/${involvedObject.name} changes only in the state ${names.join(' or ')} of the workflow ${declaration.name}`;
-    return { reason: 'Waiting', message };
-  };
   const states = Object.fromEntries(
     entries.map(([name, { runs, ...state }]) => [name, { ...state, ...(runs && { runs: runs.map(({ id }) => id) }) }]),
   );
-  return engine.defineWorkflow({ ...declaration, states: states as never, reserves });
+  return engine.defineWorkflow({ ...declaration, states: states as never });
 }

@@ -62,6 +62,17 @@ export function holdUntilClaimed<Spec>(use: LockUse<Spec>): Hold<Spec> {
   return holdForLock(use, (scope) => claimLock(scope, use).wait);
 }
 
+/** Returns the default of `Workflow.reserves`. */
+function reserveWhileActive(workflow: Workflow<unknown>): Hold<unknown> {
+  return ({ scope, declarationId, observation: { involvedObject } }) => {
+    const states = Object.entries(workflow.states);
+    if (scope.workflowState(workflow) === states[0]?.[0]) return undefined;
+    const names = states.flatMap(([name, { runs }]) => (runs?.includes(declarationId) ? name : []));
+    const message = `${involvedObject.kind}/${involvedObject.name} changes only in the state ${names.join(' or ')} of the workflow ${workflow.name}`;
+    return { reason: 'Waiting', message };
+  };
+}
+
 /**
  * Applies the current workflow states to the action of a resource. The first hold that applies withholds the action.
  * Otherwise, the action is assigned to the first workflow whose state runs the resource, if there is one.
@@ -80,7 +91,8 @@ export function applyWorkflows(
     const held = Object.values(holds).reduce(apply, current);
     if (runsResource(state) === true)
       return apply({ workflow: workflow.name, ...held }, lock && holdUntilClaimed(lock));
-    return Object.values(workflow.states).some(runsResource) ? apply(held, workflow.reserves) : held;
+    if (workflow.reserves === 'nothing' || !Object.values(workflow.states).some(runsResource)) return held;
+    return apply(held, workflow.reserves ?? reserveWhileActive(workflow));
   }, observation);
 }
 

@@ -28,9 +28,11 @@ export interface Workflow<Spec, State extends string = string, GuardName extends
   readonly states: Readonly<Record<State, WorkflowState<NoInfer<State>, NoInfer<GuardName>, Spec>>>;
   /**
    * Selects the actions that may run only in a state that lists their resource in `runs`, such as the update to a new
-   * image. All other actions of those resources, such as the repair of drift, run in any state.
+   * image. All other actions of those resources, such as the repair of drift, run in any state. By default, all actions
+   * are reserved while the workflow is not in its first state. Use `nothing` if the resources derive their desired state
+   * from the workflow, so that no action can come too early.
    */
-  readonly reserves?: Hold<Spec>;
+  readonly reserves?: Hold<Spec> | 'nothing';
   /** The type under which the history lists this workflow. Defaults to `Upgrade` or `Change`, depending on `activity`. */
   readonly runType?: 'Rotation';
   /** Returns the software version that an upgrade leads to, as the history shows it. */
@@ -68,8 +70,8 @@ export interface WorkflowState<State extends string, GuardName extends string, S
    */
   readonly waitsUntil?: string;
   /**
-   * The IDs of the managed resources whose actions this state invokes. The order of the reconcile steps still applies,
-   * and a paused custom resource runs nothing.
+   * The IDs of the managed resources whose actions this state invokes. The other states hold them back (see
+   * `reserves`). The order of the reconcile steps still applies, and a paused custom resource runs nothing.
    */
   readonly runs?: readonly string[];
   /** The holds that apply in this state, keyed by a name for what they hold back, such as `workloads`. */

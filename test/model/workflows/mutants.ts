@@ -30,9 +30,9 @@ export function generateWorkflowMutants(workflow: Workflow<unknown>): WorkflowMu
   );
 }
 
-/** Returns one mutant for each hold of a workflow, and one without `reserves`. */
+/** Returns one mutant for each hold of a workflow, and one that reserves nothing. */
 export function generateHoldMutants(workflow: Workflow<unknown>): WorkflowMutant[] {
-  const { reserves, ...withoutReserves } = workflow;
+  const withoutReserves = { ...workflow, reserves: 'nothing' } as const;
   const states = Object.entries(workflow.states);
   const names = new Set(states.flatMap(([, { holds = {} }]) => Object.keys(holds)));
   const withoutHold = (name: string): WorkflowMutant => ({
@@ -47,7 +47,7 @@ export function generateHoldMutants(workflow: Workflow<unknown>): WorkflowMutant
   });
   return [
     ...[...names].map(withoutHold),
-    ...(reserves ? [{ name: 'reserves removed', from: '', workflow: withoutReserves }] : []),
+    ...(workflow.reserves === 'nothing' ? [] : [{ name: 'reserves removed', from: '', workflow: withoutReserves }]),
   ];
 }
 

@@ -224,6 +224,7 @@ export function defineHaRollout(
     name: haRolloutName,
     description: 'Switches the components of a running control plane to high availability, one at a time.',
     activity: 'Progressing',
+    reserves: 'nothing',
     guards: {
       'HA conversion pending': ifHa((scope) => kinds.some((kind) => isPending(scope, kind))),
       'services pinned': ifHa((scope) =>

@@ -424,6 +424,7 @@ function buildWorkflow(
     name: upgradeWorkflowName,
     description: 'Upgrades or rolls back the OpenStack services, one at a time.',
     activity: 'Upgrading',
+    reserves: 'nothing',
     targetVersion: targetRelease,
     isRefused: (scope) =>
       listProgress(scope).some(({ state, isAtTarget }) => isAtTarget && state === releaseRejectedState),

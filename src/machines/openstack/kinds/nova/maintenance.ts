@@ -123,6 +123,7 @@ export const nodeMaintenance = defineWorkflow({
   name: 'NodeMaintenance',
   description: 'Disables cordoned compute nodes, and moves their instances to other nodes during a drain.',
   activity: 'Progressing',
+  reserves: 'nothing',
   guards: {
     'compute node cordoned': (scope: Scope) => hostGuard(readMaintenance(scope).cordoned, 'cordoned'),
     'compute services disabled': (scope: Scope) => readMaintenance(scope).areDisabled,
