@@ -46,7 +46,7 @@ export interface SandboxOptions {
   readonly quiet?: boolean;
   /** Additional example commands to print with the URL of the web UI. */
   readonly commands?: readonly string[];
-  /** Creates an additional page of the web UI. The printed URL opens that page. */
+  /** Creates an additional page of the web UI. The root URL redirects to that page. */
   readonly createExtension?: (world: SimulatedCluster, clock: SkippableClock) => WebUiExtension;
 }
 
@@ -108,8 +108,9 @@ export async function runSandbox(options: SandboxOptions): Promise<number> {
         // The web UI needs no authentication, because it listens only on loopback and the sandbox holds no real
         // secrets.
         webUi: {
-          mount: (app, view, client) =>
-            mountWebUiAndApi(app, {
+          mount: (app, view, client) => {
+            if (extension !== undefined) app.get('/', (_request, response) => response.redirect(extension.link.href));
+            return mountWebUiAndApi(app, {
               view,
               clock,
               authenticate: loopbackAuthenticator,
@@ -118,11 +119,11 @@ export async function runSandbox(options: SandboxOptions): Promise<number> {
               dryRunFor: () => createDryRunPatch(client),
               epoch: createEpoch(clock),
               extension,
-            }),
+            });
+          },
         },
         onListening: (url) => {
-          const printUsage = (): void =>
-            void process.stdout.write(formatUsage(url + (extension?.link.href ?? ''), nextCommands));
+          const printUsage = (): void => void process.stdout.write(formatUsage(url, nextCommands));
           printUsage();
           printStateChanges(world, kinds, printProgress);
           applyAll(world, manifests, printProgress).then(

@@ -19,7 +19,7 @@ import { renderResourcePage } from './pages/resource.ts';
 import { renderResourceListPage } from './pages/list.ts';
 import { renderStateMachinePage, renderStateMachineListPage } from './pages/machine.ts';
 import { renderOverviewPage } from './pages/overview.ts';
-import { renderHtmlDocument, type NavLink, type PageQuery, type WebPage } from './pages/page.ts';
+import { overviewPath, renderHtmlDocument, type NavLink, type PageQuery, type WebPage } from './pages/page.ts';
 import type { Planner } from './preview.ts';
 import { sendTextResponse } from './send.ts';
 import { ResourceChangeStream } from './stream.ts';
@@ -90,7 +90,8 @@ export function mountWebUiAndApi(app: Express, options: WebUiOptions): { close: 
       await sendPage(request, response, page, listVisibleNamespaces(context, authorizer));
     });
   };
-  addPage('/', (authorizer, query) => renderOverviewPage(context, authorizer, query['namespace']));
+  for (const path of ['/', overviewPath])
+    addPage(path, (authorizer, query) => renderOverviewPage(context, authorizer, query['namespace']));
   addPage('/statemachines', () => renderStateMachineListPage(context));
   addPage('/statemachines/:kind', (authorizer, query, request) =>
     renderStateMachinePage(context, authorizer, String(request.params['kind']), query),

@@ -51,6 +51,9 @@ it('shows a control plane starting up, including which service blocks it and why
       /\d s {2}[^\d/\n]*\b10\b.*Ready\n[^]*Web UI: http[^]*export KUBECONFIG=/.test(sandbox.output),
     );
     expect(new Set(sandbox.output.match(/http:\S+/g)).size).toBe(1);
+    const webUi = new URL(/http:\S+/.exec(sandbox.output)?.[0] ?? '').origin;
+    expect(await (await fetch(webUi)).text()).toContain('<title>Workbench');
+    expect(await (await fetch(`${webUi}/overview`)).text()).toContain('<title>Overview');
     expect(sandbox.output).not.toMatch(/\d s {2}.{90}/);
   } finally {
     rmSync(folder, { recursive: true });

@@ -1,7 +1,7 @@
 import type { HttpProblemError } from '../api/problem.ts';
 import { html } from '../../markup/html.ts';
 import { renderIcon } from './components.ts';
-import type { WebPage } from './page.ts';
+import { overviewPath, type WebPage } from './page.ts';
 import type { IconName } from './icon-shapes.ts';
 
 const iconsByStatus: Readonly<Record<number, IconName>> = { 403: 'lock', 404: 'search-x' };
@@ -11,7 +11,7 @@ export function renderErrorPage({ status, title, message }: HttpProblemError): W
     <span class="empty-icon">${renderIcon(iconsByStatus[status] ?? 'triangle-alert')}</span>
     <h1>${title}</h1>
     <p>${message}</p>
-    <a class="button primary" href="/">Go to the overview</a>
+    <a class="button primary" href="${overviewPath}">Go to the overview</a>
   </div>`;
   return { title, path: '', body };
 }

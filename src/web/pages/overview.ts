@@ -31,7 +31,7 @@ import {
   withQuery,
 } from './components.ts';
 import { renderIncidentCard, renderResourceChip } from './incident.ts';
-import type { WebPage } from './page.ts';
+import { overviewPath, type WebPage } from './page.ts';
 import { describeDowntime, renderAvailabilityTimeline } from './timeline.ts';
 import { renderWorkflowProgress } from './workflows.ts';
 
@@ -53,7 +53,7 @@ export function renderOverviewPage(
 ): WebPage {
   const { view } = context;
   const now = view.now();
-  const page = { title: 'Overview', path: '/', streamQuery: withQuery('', { namespace }) };
+  const page = { title: 'Overview', path: overviewPath, streamQuery: withQuery('', { namespace }) };
   const all = listVisibleSummaries(context, authorizer, { namespace });
   if (all.length === 0 && !view.isSynced()) return { ...page, reloadAfterSeconds: 2, body: renderLoading() };
   if (all.length === 0) return { ...page, body: renderNoResources(view.kinds, authorizer, namespace) };

@@ -54,8 +54,11 @@ interface Shell {
   readonly extension: { readonly link: NavLink; readonly notice: string; getClockOffsetMs(): number } | undefined;
 }
 
+/** `/` also shows the overview, except in the sandbox, where it opens the workbench. */
+export const overviewPath = '/overview';
+
 const navLinks: readonly NavLink[] = [
-  { href: '/', label: 'Overview', icon: 'layout-dashboard', isNamespaced: true },
+  { href: overviewPath, label: 'Overview', icon: 'layout-dashboard', isNamespaced: true },
   { href: '/resources', label: 'Resources', icon: 'boxes', isNamespaced: true },
   { href: '/dependencies', label: 'Dependencies', icon: 'network', isNamespaced: true },
   { href: '/activity', label: 'Activity', icon: 'history', isNamespaced: true },
@@ -136,7 +139,7 @@ function renderNamespaceFilter(section: NavLink | undefined, { namespaces, query
   return html`<form
     class="namespace-filter"
     method="get"
-    action="${isNamespaced ? section.href : '/'}"
+    action="${isNamespaced ? section.href : overviewPath}"
     data-auto-submit
   >
     ${isNamespaced && renderHiddenFields(filters)}
