@@ -122,7 +122,7 @@ it('shows which transitions a passing model test has taken', async () => {
   });
 });
 
-it('shows the state in which a failed workflow test is stuck', async () => {
+it('shows the shortest run of a failed workflow test, and the state in which it is stuck', async () => {
   vi.stubEnv('MODEL_REPORT_DIR', reportDir);
   const upgrade = guestbook.plan.workflows![0]!;
   const kind = defineKind(
@@ -138,7 +138,9 @@ it('shows the state in which a failed workflow test is stuck', async () => {
   const { problems } = await replayWorkflow(listWorkflows([kind], [scenario])[0]!, false);
   await withReport(/\(report: (.+)\)$/.exec(problems[0] ?? '')?.[1] ?? '', async (page) => {
     expect(await readShown(page, '.fields')).toEqual(['spec.version: 1 2']);
-    expect(await readShown(page, '.by-test button')).toContainEqual(expect.stringContaining('Operator restart'));
+    const actions = await readShown(page, '.by-test button');
+    expect(actions).toContainEqual(expect.stringContaining('upgrade'));
+    expect(actions).not.toContainEqual(expect.stringContaining('Operator restart'));
     await page.locator('.failure button').click();
     expect(await readShown(page, '.step-details')).toEqual([expect.stringContaining('Does not converge')]);
     expect(await readCurrentStates(page)).toContain('Upgrade.Stopping');

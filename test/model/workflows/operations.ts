@@ -6,7 +6,7 @@ import type { StoredResource } from '../../../src/machines/engine/status/stored-
 import { conditionOf } from '../../support/test-cluster.ts';
 import { getKindByName } from '../suite.ts';
 import { withSetupOf } from './overlaps.ts';
-import { runReplay, startReplay, stopInNewStates, type Replay } from './replay.ts';
+import { FailedRuns, runReplay, startReplay, stopInNewStates, type Replay } from './replay.ts';
 import type { ScenarioAction } from './scenario.ts';
 import { backup, cloudWorkflows, operations, restore, type CloudChange } from './scenarios/operations.ts';
 import { whilePaused } from './scenarios/rotation.ts';
@@ -129,10 +129,10 @@ async function execute(
   earlier: readonly string[],
   check: (run: WorkflowRun) => string[],
 ): Promise<OperationReport> {
-  const problems = [...earlier];
+  const failures = new FailedRuns();
   for (const { title, run } of runs) {
     const finished = await run();
-    problems.push(...finished.report(title, check(finished)).map((problem) => `${title}: ${problem}`));
+    failures.add(title, finished, check(finished));
   }
-  return { runs: runs.length, problems };
+  return { runs: runs.length, problems: [...earlier, ...failures.report()] };
 }

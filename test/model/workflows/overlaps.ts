@@ -1,6 +1,6 @@
 import { stateCategory } from '../../../src/machines/engine/workflow.ts';
 import { mergeSpecs } from '../../../src/testing/model/specs.ts';
-import { runReplay, startReplay, stopInNewStates, type WorkflowUnderTest } from './replay.ts';
+import { FailedRuns, runReplay, startReplay, stopInNewStates, type WorkflowUnderTest } from './replay.ts';
 import type { WorkflowScenario } from './scenario.ts';
 import { defaultTimeoutMs, type RunSnapshot } from './workflow-run.ts';
 
@@ -43,7 +43,9 @@ export async function replayPair(
       if (stateCategory(first.workflow, state) !== 'idle') snapshots.set(state, snapshot);
     },
   });
-  const problems = firstRun.report(first.title);
+  const failures = new FailedRuns();
+  failures.add(first.title, firstRun);
+  const problems: string[] = [];
   if (snapshots.size === 0) problems.push(`${first.title} does not start`);
   const activeStates = Object.keys(second.workflow.states).filter(
     (state) => stateCategory(second.workflow, state) !== 'idle',
@@ -51,13 +53,11 @@ export async function replayPair(
   let hasSecondStarted = false;
   for (const state of selectStates([...snapshots.keys()])) {
     const run = await runReplay({ ...replay, from: snapshots.get(state)!, action: inner.start });
-    problems.push(
-      ...run.report(`${second.title} during ${first.title}, in ${state}`).map((problem) => `in ${state}: ${problem}`),
-    );
+    failures.add(`${second.title} during ${first.title}, in ${state}`, run);
     hasSecondStarted ||= activeStates.some((active) => run.states.has(`${second.title}.${active}`));
   }
   if (!hasSecondStarted) problems.push(`${second.title} never starts. Correct its scenario, or set neverDuring`);
-  return problems;
+  return [...failures.report(), ...problems];
 }
 
 /** Returns the scenario `outer` with an initial cluster in which `inner` can also start. */

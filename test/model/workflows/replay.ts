@@ -68,6 +68,25 @@ export async function runReplay(
   }
 }
 
+/** Collects the failed runs of one test, in order to report the shortest one. */
+export class FailedRuns {
+  readonly #failures: { readonly title: string; readonly run: WorkflowRun; readonly problems: readonly string[] }[] =
+    [];
+
+  add(title: string, run: WorkflowRun, problems = run.problems): void {
+    if (problems.length > 0) this.#failures.push({ title, run, problems });
+  }
+
+  /** Returns the problems of all runs, with the shortest run first. Only that run gets an HTML report. */
+  report(): string[] {
+    return this.#failures
+      .toSorted(({ run: { length: a } }, { run: { length: b } }) => a.actions - b.actions || a.changes - b.changes)
+      .flatMap(({ title, run, problems }, index) =>
+        (index === 0 ? run.report(title, problems) : problems).map((problem) => `${title}: ${problem}`),
+      );
+  }
+}
+
 /** The spec fields that apply unless a scenario overrides them. The fake driver needs no compute nodes. */
 const baseSpecs: Readonly<Record<string, object>> = {
   Cinder: { ceph: testCeph },
@@ -152,13 +171,11 @@ export async function replayWorkflow(subject: WorkflowUnderTest, isExhaustive: b
   const { workflow, scenarios, kinds } = subject;
   const paths = generatePaths(workflow);
   const unreachable = new Set(scenarios.flatMap((scenario) => Object.keys(scenario.unreachable ?? {})));
-  const problems: string[] = [];
+  const failures = new FailedRuns();
   const covered = new Set<string>();
   const stops: Stop[] = [];
   const replays: Replay[] = [];
   const untried: { readonly stop: Stop; readonly replay: Replay; readonly isRetry?: true }[] = [];
-  const collect = (title: string, run: WorkflowRun): void =>
-    void problems.push(...run.report(title).map((problem) => `${title}: ${problem}`));
 
   /** Runs a replay and stops in each state that is new to the scenario. Returns false if the run ended early. */
   async function explore(scenario: WorkflowScenario, replay: Replay, goals: readonly string[] = []): Promise<boolean> {
@@ -174,11 +191,13 @@ export async function replayWorkflow(subject: WorkflowUnderTest, isExhaustive: b
     };
     const inOneRun = interruptions.slice(0, isExhaustive ? 1 : 2);
     const run = await stopInNewStates(replay, { known, interruptions: inOneRun, onSnapshot, shouldAbort });
-    collect(replay.title, run);
+    failures.add(replay.title, run);
+    if (run.problems.length > 0 && stops.length > stopCount)
+      failures.add(`${replay.title}, without interruptions`, await runReplay(replay));
     for (const transition of run.transitions) covered.add(transition);
     if (isExhaustive && stops.length > stopCount)
       for (const other of interruptions.slice(1))
-        collect(`${replay.title}, ${other}`, await stopInNewStates(replay, { known, interruptions: [other] }));
+        failures.add(`${replay.title}, ${other}`, await stopInNewStates(replay, { known, interruptions: [other] }));
     if (shouldAbort(run)) return false;
     replays.push(replay);
     return true;
@@ -203,6 +222,7 @@ export async function replayWorkflow(subject: WorkflowUnderTest, isExhaustive: b
   }
 
   const missing = listMissing().map(({ name }) => name);
+  const problems = failures.report();
   problems.push(
     ...missing
       .filter((name) => !unreachable.has(name))

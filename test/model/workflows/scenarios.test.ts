@@ -73,11 +73,10 @@ describe('the generated tests of the example kind', () => {
     expect(await problemsOf({}, { ...upgrade, guards })).toContainEqual(expect.stringContaining('status deletion'));
   });
 
-  it('fail if the workflow does not finish', async () => {
+  it('fail if the workflow does not finish, and list the shortest run first', async () => {
     const guards = { ...upgrade.guards, 'server stopped': () => false };
-    expect(await problemsOf({ actions: {} }, { ...upgrade, guards })).toContainEqual(
-      expect.stringContaining('does not converge'),
-    );
+    const [first] = await problemsOf({ actions: {} }, { ...upgrade, guards });
+    expect(first).toContain('upgrade, without interruptions: does not converge');
   });
 
   it('detect every mutant, but not a change that affects only the status', async () => {

@@ -179,6 +179,12 @@ export class WorkflowRun implements ScenarioCluster {
     return [...this.#monitor.violations];
   }
 
+  /** The number of test actions, and the number of changes up to the first violation of an invariant. */
+  get length(): { readonly actions: number; readonly changes: number } {
+    const changes = this.#changesUntilViolation;
+    return { actions: this.#actions.filter(({ position }) => position <= changes).length, changes };
+  }
+
   /**
    * Returns the problems of the finished run. If there are any and `MODEL_REPORT_DIR` is set, it writes an HTML report,
    * and appends the path of that file to the first problem.
