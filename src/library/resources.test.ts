@@ -6,6 +6,7 @@ import {
   childResource,
   daemonSetResource,
   defineKind,
+  defineOperation,
   defineOperator,
   defineWorkflow,
   deploymentResource,
@@ -13,6 +14,7 @@ import {
   objectResource,
   restrictedPodSpec,
   task,
+  userSecret,
   withHold,
   z,
   type KindDefinition,
@@ -21,6 +23,8 @@ import {
   type RenderContext,
   type ResourceType,
 } from '../index.ts';
+import { createEmptyCopy } from '../plan/cluster-copy.ts';
+import { createPlan } from '../plan/plan.ts';
 import { assertModel, conditionOf, createTestCluster, isReady, runModelTest } from '../testing/index.ts';
 
 const settings = { imagePrefix: 'example.com' };
@@ -57,6 +61,7 @@ const config = objectResource({
   desired: ({ cr }: Scope) => ({ data: { tag: cr.spec.tag } }),
 });
 const database = declare('Database', [server('server')]);
+const account = userSecret<Spec>({ id: 'account', name: ({ tag }) => `key-${tag}`, key: 'key.json', field: 'tag' });
 const ref = (name: string) => ({ namespace: 'default', name });
 
 /** Creates the resource `a` of the first kind. */
@@ -192,6 +197,44 @@ it('a workflow changes a resource only in the state that runs it', async () => {
   await until(() => generations()[1] === 2);
 });
 
+describe('userSecret', () => {
+  it('accepts any key and a value with several lines, and can restart a workload', async () => {
+    const digest = ({ lookup }: Scope) => lookup.get(Builtin.Secret, ref('key-1'))?.digests['key.json'];
+    const web = deploymentResource<Spec>({ id: 'web', replicas: () => 1, image, pod, config: digest });
+    const { admin, get, cr, until } = await deploy(declare('Shop', [account, web]));
+    const write = (stringData: Record<string, string>) =>
+      admin.apply(Builtin.Secret, { apiVersion: 'v1', kind: 'Secret', metadata: ref('key-1'), stringData });
+    await write({ other: 'a' });
+    await until(() => cr()?.status?.cause?.reason === 'SecretKeyNotFound');
+    await write({ 'key.json': '{\n}\n' });
+    await until();
+    const pods = () => JSON.stringify(get(Builtin.Deployment, 'a-web')?.spec?.template);
+    const before = pods();
+    await write({ 'key.json': '{}' });
+    await until(() => pods() !== before);
+  });
+
+  it('is assumed to have its key in a plan without a cluster', async () => {
+    const copy = createEmptyCopy({
+      namespace: 'default',
+      operatorNamespace: 'operator',
+      settings: operator.settings,
+      time: 1e12,
+    });
+    const object = { apiVersion: 'example.com/v1', kind: 'Shop', metadata: ref('a'), spec: { tag: '1' } };
+    const plan = await createPlan([declare('Shop', [account])], { copy, changes: [{ verb: 'apply', object }] });
+    expect(plan.result).toBe('Change');
+  });
+});
+
+it('an operation rejects a managed resource with the ID of its record', () => {
+  const declaration = { operator, kind: 'Config', plural: 'configs', description: 'A test kind.', spec };
+  const stages = [{ Done: { description: 'Done.', resources: [config] } }];
+  expect(() => defineOperation(declaration, { version: 1, startDeadline: () => '1m', checks: {}, stages })).toThrow(
+    /'config' is reserved/,
+  );
+});
+
 describe('the model test', () => {
   const options = { spec: { tag: '1' }, transitionsOnly: true };
 
@@ -200,6 +243,12 @@ describe('the model test', () => {
   });
 
   it('covers a kind without a workload', () => assertModel(declare('Shop', [config]), options));
+
+  it('restores a required field that names a Secret', () => {
+    const login = userSecret<Spec>({ id: 'login', name: ({ tag }) => tag, key: 'token', field: 'tag' });
+    const secret = { apiVersion: 'v1', kind: 'Secret', metadata: { name: '1' }, stringData: { token: 'a' } };
+    return assertModel(declare('Shop', [login]), { ...options, objects: [secret] });
+  });
 
   it('covers a child resource with a required field', () => {
     const child = childResource({ id: 'db', kind: database, spec: ({ cr }: Scope) => cr.spec });

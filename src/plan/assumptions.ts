@@ -3,6 +3,7 @@ import { generatePrivateKeyPem, issueCertificate } from '../effects/certificate.
 import { isObject } from '../kube/difference.ts';
 import { apiVersionOf, Builtin, ofType, type KubeObject, type ResourceType } from '../kube/object.ts';
 import { Label } from '../machines/engine/annotations.ts';
+import type { KindDefinition } from '../machines/engine/kind.ts';
 import { userSecretKeys } from '../machines/engine/render-context.ts';
 import type { StoredResource } from '../machines/engine/status/stored-status.ts';
 import type { SandboxApi } from '../sandbox/api/api.ts';
@@ -31,9 +32,12 @@ export class Assumptions {
   readonly #api: SandboxApi;
   readonly #copy: ClusterCopy;
   readonly #key: string;
+  readonly #secretKeys: readonly string[];
   #ca: Promise<string> | undefined;
 
-  constructor(api: SandboxApi, copy: ClusterCopy) {
+  constructor(api: SandboxApi, copy: ClusterCopy, kinds: readonly KindDefinition[]) {
+    const resources = kinds.flatMap((kind) => kind.managedResources);
+    this.#secretKeys = [...userSecretKeys, ...resources.flatMap(({ requiredKey }) => requiredKey ?? [])];
     [this.#api, this.#copy, this.#key] = [api, copy, generatePrivateKeyPem(api.random, 'ECDSA-P256')];
     for (const kind of copy.unknownKinds) this.used.add(unknownKindAssumptions[kind] ?? '');
   }
@@ -108,7 +112,7 @@ export class Assumptions {
     const ca = await this.#getCA();
     const password = `A${Buffer.from(this.#api.random.bytes(20)).toString('hex')}`;
     const stringData = {
-      ...Object.fromEntries(userSecretKeys.map((key) => [key, key.includes('.') ? ca : password])),
+      ...Object.fromEntries(this.#secretKeys.map((key) => [key, key.includes('.') ? ca : password])),
       transport_url: `rabbit://user:${password}@broker:5672/`,
       'tls.crt': ca,
       'tls.key': this.#key,

@@ -102,7 +102,7 @@ export class Simulation {
     for (const name of [copy.namespace, copy.operatorNamespace])
       if (api.find(Builtin.Namespace, { name }) === undefined)
         api.create(Builtin.Namespace, { apiVersion: 'v1', kind: 'Namespace', metadata: { name, labels } });
-    this.assumptions = new Assumptions(api, copy);
+    this.assumptions = new Assumptions(api, copy, kinds);
     this.assumptions.provideFor(copy.objects);
     api.store.subscribe(undefined, (event) => {
       if (event.resource !== Builtin.Event) this.#events.push(event);

@@ -82,6 +82,8 @@ export interface ManagedResource<Spec> {
   readonly rotationRestarts?: 'self' | 'dependents' | undefined;
   /** The key of a Secret under which the old password stays valid while the Pods restart. */
   readonly previousPasswordKey?: string | undefined;
+  /** The key that a user-provided Secret must contain. */
+  readonly requiredKey?: string;
   /** Returns the objects that this resource reads but does not own. The operator starts a watch for each entry. */
   readonly watches?: (scope: RenderContext<Spec>) => readonly ExternalWatch[];
 }

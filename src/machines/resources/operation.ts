@@ -60,6 +60,11 @@ export function defineOperation<S extends z.ZodObject>(
   const entries = [checks, ...stages].flatMap((steps, stage) =>
     Object.entries(steps).map(([name, step]) => ({ name, step, stage })),
   );
+  const clash = entries.flatMap(({ step }) => step.resources).find(({ id }) => records.some((own) => own.id === id));
+  if (clash !== undefined)
+    throw new Error(
+      `The ID '${clash.id}' is reserved for the progress record of the operation ${kind}. Use another ID`,
+    );
   const message =
     'spec must not change, because this resource runs only once. Delete the resource and create a new one';
   return defineKind(

@@ -19,13 +19,16 @@ export interface ModelKind extends KindDefinition {
 
 /** Builds a custom resource from the kind's fixture or minimal spec. `spec` is merged on top. */
 export function buildCustomResource(kind: ModelKind, namespace: string, name: string, spec: Spec = {}): KubeObject {
-  const base = kind.fixture?.spec ?? kind.declaration.minimalSpec ?? {};
   return {
     apiVersion: apiVersionOf(kind.type),
     kind: kind.declaration.kind,
     metadata: { namespace, name },
-    spec: mergeSpecs(base, spec),
+    spec: mergeSpecs(getBaseSpec(kind), spec),
   };
+}
+
+function getBaseSpec(kind: ModelKind): object {
+  return kind.fixture?.spec ?? kind.declaration.minimalSpec ?? {};
 }
 
 /** A manifest that a model test applies. The test sets the namespace. */
@@ -103,7 +106,7 @@ export function hasDeletionPolicy(kind: KindDefinition): boolean {
 
 /**
  * Finds the spec field that points `resource` at an existing object, such as a user's Secret. Returns two merge
- * patches: one sets the field to `name`, and one unsets it. Returns undefined if there is no such field.
+ * patches: one sets the field to `name`, and one undoes that. Returns undefined if there is no such field.
  */
 export function findReferencePatch(
   kind: KindDefinition,
@@ -117,11 +120,15 @@ export function findReferencePatch(
     const isReferenced = resource
       .watches?.(emptyRenderContext(kind, cr))
       .some((watch) => 'ref' in watch && watch.ref.name === name);
-    // To unset the reference, remove its whole top-level spec field. Sibling fields may be invalid without the
-    // reference.
-    if (isReferenced === true) return { set, unset: nested(path.slice(0, 1), null), field: path.join('.') };
+    if (isReferenced === true) return { set, unset: buildUndoPatch(getBaseSpec(kind), path), field: path.join('.') };
   }
   return undefined;
+}
+
+/** Returns the merge patch that restores the field at `path`. It also removes the parents that `original` lacks. */
+function buildUndoPatch(original: object, [name = '', ...rest]: readonly string[]): Spec {
+  const value: unknown = Reflect.get(original, name);
+  return { [name]: isObject(value) ? buildUndoPatch(value, rest) : (value ?? null) };
 }
 
 interface Schema {

@@ -13,7 +13,7 @@ import {
   managedResourceName,
   matchesSecretDigest,
   hasMultipleRotationTargets,
-  type userSecretKeys,
+  userSecretKeys,
   type RenderContext,
   type CachedSecret,
 } from '../../engine/render-context.ts';
@@ -440,13 +440,20 @@ export function rotateAction<Spec>(
 export function userSecret<Spec>(options: {
   readonly id: string;
   readonly name: (spec: Spec, scope: RenderContext<Spec>) => string | undefined;
-  readonly key: (typeof userSecretKeys)[number];
+  /**
+   * The value of a key in `userSecretKeys`, such as `password`, must be one line of text, or PEM if the key names such a
+   * file. Any other key can have any value, but is found only among the first 64 keys of the Secret.
+   */
+  readonly key: string;
+  /** The path of the spec field that names the Secret, for messages. */
   readonly field: string;
 }): ManagedResource<Spec> {
+  const hasKnownFormat = userSecretKeys.some((key) => key === options.key);
   return {
     id: options.id,
     type: Builtin.Secret,
     verb: 'require',
+    requiredKey: options.key,
     retain: true,
     name: (scope) => options.name(scope.cr.spec, scope) ?? '',
     watches: (scope) => {
@@ -478,7 +485,7 @@ export function userSecret<Spec>(options: {
         const message = `Secret/${name} (spec.${options.field}) has no key '${options.key}'. Add the key to the Secret`;
         return { health: 'blocked', completed: false, reason: 'SecretKeyNotFound', message, involvedObject };
       }
-      if (live.invalidKeys?.includes(options.key) === true) {
+      if (hasKnownFormat && live.invalidKeys?.includes(options.key) === true) {
         const problem =
           options.key === 'ca.crt' || options.key.endsWith('.pem')
             ? `is not in PEM format, or is truncated. Store the complete ${options.key === 'ca.crt' ? 'certificates' : 'key'} with the BEGIN and END lines`
