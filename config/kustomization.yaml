@@ -9,6 +9,7 @@ apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
   - rbac/generated.yaml
+  - rbac/planner.yaml
   - rbac/viewer.yaml
   - admission/deletion.yaml
   - admission/images.yaml

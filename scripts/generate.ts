@@ -18,7 +18,13 @@ import { isOpenStackService } from '../src/machines/openstack/service/service-de
 import { buildSecretAdmissionPolicy } from '../src/codegen/secret-policy.ts';
 import { buildCrd } from '../src/codegen/crd.ts';
 import { buildImageAdmissionPolicy } from '../src/codegen/image-policy.ts';
-import { leaderElectionRules, operatorNamespaceRules, buildRbacRules, type PolicyRule } from '../src/codegen/rbac.ts';
+import {
+  leaderElectionRules,
+  operatorNamespaceRules,
+  buildPlannerRoles,
+  buildRbacRules,
+  type PolicyRule,
+} from '../src/codegen/rbac.ts';
 import { renderPortReference } from '../src/codegen/port-reference.ts';
 import { updateApiImageTable } from './service-images.ts';
 import { renderCrdReference } from '../src/codegen/crd-reference.ts';
@@ -97,6 +103,7 @@ files.set(
     ],
   }),
 );
+files.set('config/rbac/planner.yaml', toYaml(...buildPlannerRoles(openStackOperator, name, labels)));
 const readerMetadata = { name: `${name}-reader`, labels };
 files.set(
   'config/namespaced/reader.yaml',

@@ -3,7 +3,7 @@ import type { KubeObject } from '../kube/object.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
 import { getOperatorOf } from '../machines/engine/operator-definition.ts';
 import { buildCrd } from './crd.ts';
-import { buildRbacRules, operatorNamespaceRules, type PolicyRule } from './rbac.ts';
+import { buildPlannerRoles, buildRbacRules, operatorNamespaceRules, type PolicyRule } from './rbac.ts';
 
 export interface ManifestOptions {
   /** An image whose entry point calls `runCli`. Without it, there is no Deployment, for an operator that runs elsewhere. */
@@ -41,6 +41,7 @@ export function buildManifests(kinds: readonly KindDefinition[], options: Manife
       metadata: { name: `${name}-viewer`, labels: { [`${rbac}/aggregate-to-view`]: 'true' } },
       rules: [{ apiGroups: [group], resources: kinds.map(({ type }) => type.plural), verbs: ['get', 'list', 'watch'] }],
     },
+    ...buildPlannerRoles(operator, namespace),
     ...(image === undefined ? [] : [buildDeployment(name, namespace, image)]),
   ];
 }

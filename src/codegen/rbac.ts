@@ -1,4 +1,10 @@
-import { Builtin, PersistentVolume, qualifiedResourceName, type ResourceType } from '../kube/object.ts';
+import {
+  Builtin,
+  PersistentVolume,
+  qualifiedResourceName,
+  type KubeObject,
+  type ResourceType,
+} from '../kube/object.ts';
 import type { ManagedResource } from '../machines/engine/managed-resource.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
 import { getOperatorOf, type OperatorDefinition } from '../machines/engine/operator-definition.ts';
@@ -130,3 +136,34 @@ export const operatorNamespaceRules = (operator: OperatorDefinition): readonly P
     verbs: ['get', 'list', 'watch'],
   },
 ];
+
+/**
+ * Returns the roles for `plan --remote`, without bindings. The ClusterRole permits plans in the namespace in which it
+ * is bound. The Role permits connections to the operator, which authenticates each request.
+ */
+export function buildPlannerRoles(
+  { name, group }: OperatorDefinition,
+  namespace: string,
+  labels: Record<string, string> = {},
+): KubeObject[] {
+  const apiVersion = 'rbac.authorization.k8s.io/v1';
+  return [
+    {
+      apiVersion,
+      kind: 'ClusterRole',
+      metadata: { name: `${name}-planner`, labels },
+      rules: [{ apiGroups: [group], resources: ['plans'], verbs: ['list'] }],
+    },
+    {
+      apiVersion,
+      kind: 'Role',
+      metadata: { name: `${name}-port-forward`, namespace, labels },
+      rules: [
+        { apiGroups: [''], resources: ['pods'], verbs: ['list'] },
+        { apiGroups: [''], resources: ['pods/portforward'], verbs: ['get', 'create'] },
+        // The Lease identifies the standby replica.
+        { apiGroups: ['coordination.k8s.io'], resources: ['leases'], resourceNames: [name], verbs: ['get'] },
+      ],
+    },
+  ];
+}

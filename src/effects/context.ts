@@ -2,6 +2,7 @@ import type { KubeClient } from '../kube/client.ts';
 import type { KubeObject, ResourceType } from '../kube/object.ts';
 import type { Random } from '../kube/clock.ts';
 import type { KeyedDigestFn } from '../machines/engine/digest.ts';
+import type { FileTemplates } from '../machines/engine/managed-resource.ts';
 import type { OperatorDefinition } from '../machines/engine/operator-definition.ts';
 
 /** Dependencies passed to every effect: API client, cache and random source. */
@@ -19,6 +20,8 @@ export interface EffectContext {
   readonly signal: AbortSignal;
   /** Returns true if the observed custom resource still matches the version on the API server. */
   readonly isOwnerUpToDate?: () => Promise<boolean>;
+  /** Receives the templates of an object whose files are rendered. They contain references instead of Secret values. */
+  readonly onRender?: ((object: KubeObject, files: FileTemplates) => void) | undefined;
 }
 
 /**

@@ -33,6 +33,7 @@ export async function renderObjectFiles(
     data[name] = Buffer.from(content).toString('base64');
     digests[name] = digest(data[name]);
   }
+  ctx.onRender?.(object, files);
   const annotations = {
     ...object.metadata.annotations,
     [ctx.operator.annotations.content]: secretContentDigest({ digest }, { digests }),

@@ -7,9 +7,9 @@ import { ManagedFieldsTracker, type FieldManager } from '../sandbox/apply/manage
 import { mergeAppliedConfig } from '../sandbox/apply/merge.ts';
 import { recordAt } from '../sandbox/json.ts';
 import type { ServedResourceType } from '../sandbox/store/registry.ts';
+import { buildApplyPatch } from './client-side-patch.ts';
 import { compareObjects } from './differences.ts';
 import {
-  buildApplyPatch,
   buildPatchBetween,
   describeObject,
   lastAppliedAnnotation,
@@ -22,7 +22,8 @@ import type { AppliedChange, Simulation } from './simulation.ts';
 
 /** The API server that would receive the manifests, and the way in which the user applies them. */
 export interface ApplyTarget {
-  readonly client: Pick<KubeClient, 'create' | 'apply' | 'mergePatch'>;
+  /** If omitted, the simulated API server runs the dry runs. */
+  readonly client?: Pick<KubeClient, 'create' | 'apply' | 'mergePatch'>;
   /** The options of `kubectl apply --server-side`. Undefined for a client-side apply. */
   readonly serverSide: { readonly fieldManager: string; readonly force: boolean } | undefined;
 }
@@ -46,16 +47,18 @@ export async function applyDryRunResults(
   changes: readonly Change[],
   target: ApplyTarget,
 ): Promise<{ applied: AppliedChange[]; warnings: string[] }> {
+  const { client, serverSide } = target;
   const [resolved, warnings, rejections]: [Change[], string[], string[]] = [[...changes], [], []];
   for (const [index, change] of changes.entries()) {
     const input = findApplyInput(simulation, change);
     if (input === undefined) continue;
     const name = describeObject(change.object);
-    const simulate = () => simulateApply(simulation, input, target.serverSide?.fieldManager);
+    const simulate = () => simulateApply(simulation, input, serverSide?.fieldManager);
     // The simulation creates the Namespace if the copy lacks it, so a patch would not match the real one.
     const isAssumed = input.live && !simulation.copy.objects.some((object) => describeObject(object) === name);
     try {
-      const result = await (isAssumed ? simulate() : dryRunApply(target, input)).catch((error: unknown) => {
+      const dryRun = isAssumed || client === undefined ? simulate() : dryRunApply({ client, serverSide }, input);
+      const result = await dryRun.catch((error: unknown) => {
         if (!isApiError(error) || !isDryRunUnavailable(error, change.object)) throw error;
         warnings.push(
           `The API server could not check ${name} in a dry run, so the plan ignores admission policies and field conflicts: ${error.message}`,
@@ -63,7 +66,7 @@ export async function applyDryRunResults(
         return simulate();
       });
       resolved[index] = { ...change, result };
-      warnings.push(...(await compareApplyModes(simulation, input, target.serverSide?.fieldManager)));
+      warnings.push(...(await compareApplyModes(simulation, input, serverSide?.fieldManager)));
     } catch (error) {
       if (!isApiError(error)) throw error;
       const isConflict = error.causes.some(({ reason }) => reason === 'FieldManagerConflict');
@@ -73,15 +76,16 @@ export async function applyDryRunResults(
   }
   if (rejections.length === 0) return { applied: simulation.apply(resolved), warnings };
   // The simulation performs a client-side apply of the rejected manifests. Its error lists each invalid field.
-  if (target.serverSide === undefined) simulation.apply(resolved);
+  if (serverSide === undefined) simulation.apply(resolved);
   throw new PlanError(rejections.join('\n'));
 }
 
-/** Returns undefined for other verbs, and for an object that the simulation ignores or reports as malformed. */
+/** Returns undefined for other verbs, and for an object that the simulation ignores, assumes or reports as malformed. */
 function findApplyInput(simulation: Simulation, { verb, object }: Change): ApplyInput | undefined {
   const { api } = simulation.world;
   const type = api.registry.byKind(object.apiVersion, object.kind);
   if (verb !== 'apply' || type === undefined || !simulation.isSupported(object)) return undefined;
+  if (type.kind !== 'Namespace' && simulation.copy.unknownKinds.includes(type.kind)) return undefined;
   if (object.kind === 'Secret' && validateSecret(object).length > 0) return undefined;
   const ref = { name: object.metadata.name, ...(type.namespaced && { namespace: simulation.copy.namespace }) };
   const live = api.find(type, ref);
@@ -97,13 +101,14 @@ function isDryRunUnavailable({ reason, message }: ApiError, { kind }: KubeObject
 
 /** Follows `applyOneObject` in k8s.io/kubectl/pkg/cmd/apply (Kubernetes 1.36). */
 async function dryRunApply(
-  { client, serverSide }: ApplyTarget,
-  { served: { type, topology }, live, manifest }: ApplyInput,
+  { client, serverSide }: Required<ApplyTarget>,
+  { served, live, manifest }: ApplyInput,
 ): Promise<KubeObject> {
+  const { type, topology } = served;
   const dryRun = true;
   if (serverSide === undefined)
     return live
-      ? client.mergePatch(type, refOf(live), buildApplyPatch(live, manifest), { dryRun })
+      ? client.mergePatch(type, refOf(live), buildApplyPatch(served, live, manifest), { dryRun })
       : client.create(type, manifest, { dryRun });
 
   const applied = await client.apply(type, manifest, { ...serverSide, dryRun });

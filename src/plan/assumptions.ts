@@ -1,7 +1,7 @@
 /** Stands in for what a plan cannot observe: other controllers, the results of programs, and unknown objects. */
 import { generatePrivateKeyPem, issueCertificate } from '../effects/certificate.ts';
 import { isObject } from '../kube/difference.ts';
-import { apiVersionOf, Builtin, ofType, type KubeObject, type ResourceType } from '../kube/object.ts';
+import { apiVersionOf, Builtin, ofType, type KubeObject, type ObjectRef, type ResourceType } from '../kube/object.ts';
 import { Label } from '../machines/engine/annotations.ts';
 import { userSecretKeys } from '../machines/engine/render-context.ts';
 import type { StoredResource } from '../machines/engine/status/stored-status.ts';
@@ -11,6 +11,7 @@ import type { PodBehavior } from '../sandbox/nodes/behavior.ts';
 import { markNodeReady, matchesNodeSelection } from '../sandbox/nodes/nodes.ts';
 import type { StoreEvent } from '../sandbox/store/store.ts';
 import type { ClusterCopy } from './cluster-copy.ts';
+import { lastAppliedAnnotation } from './manifests.ts';
 
 const unknownKindAssumptions: Readonly<Record<string, string>> = {
   Namespace: 'The namespace allows privileged Pods.',
@@ -51,6 +52,18 @@ export class Assumptions {
     const resources = objects.filter(({ apiVersion }) => !/^((apps|batch)\/)?v1$/.test(apiVersion));
     // Five is the size of the largest cluster.
     for (const selector of [{}, ...findFields(resources, 'nodeSelector')]) this.#ensureNodes(selector, 5);
+  }
+
+  /** Creates the Secrets whose content is unknown. A Secret that exists keeps its values. */
+  async provideSecrets(): Promise<void> {
+    for (const name of this.#copy.assumedSecrets ?? []) await this.#createUserSecret(name);
+  }
+
+  /** Deletes an assumed StorageClass that a manifest is about to define, because its fields are immutable. */
+  withdraw(type: ResourceType, ref: ObjectRef): void {
+    if (type !== Builtin.StorageClass || !this.#copy.unknownKinds.includes(type.kind)) return;
+    const live = this.#api.find(type, ref);
+    if (live && live.metadata.annotations?.[lastAppliedAnnotation] === undefined) this.#api.delete(type, ref);
   }
 
   /** Reacts to a change of an object as the controllers outside the operator would. */

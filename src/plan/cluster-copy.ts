@@ -20,6 +20,8 @@ export interface ClusterCopy {
   readonly missingKinds: readonly string[];
   /** The kinds that were not read. The simulation creates suitable Namespaces, Nodes, StorageClasses and Secrets. */
   readonly unknownKinds: readonly string[];
+  /** The names of Secrets with unknown content. The simulation gives valid values to those that `objects` lacks. */
+  readonly assumedSecrets?: readonly string[];
 }
 
 export type CopyOptions = Pick<ClusterCopy, 'namespace' | 'operatorNamespace' | 'settings' | 'time'>;
@@ -33,6 +35,14 @@ export function createEmptyCopy(options: CopyOptions): ClusterCopy {
 export function listManagedTypes(kinds: readonly KindDefinition[]): ResourceType[] {
   const types = [...kinds, ...kinds.flatMap((kind) => kind.managedResources)].map(({ type }) => type);
   return [...new Map(types.map((type) => [type.kind, type])).values()];
+}
+
+/** The types that a copy contains for the whole cluster. */
+export const clusterTypes: readonly ResourceType[] = [Builtin.Node, Builtin.StorageClass];
+
+/** Returns the types that a copy contains for its namespace. */
+export function listNamespacedTypes(kinds: readonly KindDefinition[]): ResourceType[] {
+  return [...listManagedTypes(kinds), Builtin.ReplicaSet, Builtin.Pod];
 }
 
 /** Returns true for a required type that neither the operator nor the simulated cluster defines. It needs a stub CRD. */
@@ -78,12 +88,12 @@ export async function readClusterCopy(
     }
     if (bytes > maxBytes)
       throw new PlanError(
-        `The cluster is too large to copy, because it exceeds ${maxBytes} bytes. Run the plan with the kubectl plugin.`,
+        `The cluster is too large to copy, because it exceeds ${maxBytes} bytes. Run the plan with the kubectl plugin, without --remote.`,
       );
   };
   await copy(Builtin.Namespace, { fieldSelector: `metadata.name=${namespace}` });
-  for (const type of [Builtin.Node, Builtin.StorageClass]) await copy(type, {});
-  for (const type of [...listManagedTypes(kinds), Builtin.ReplicaSet, Builtin.Pod]) await copy(type, { namespace });
+  for (const type of clusterTypes) await copy(type, {});
+  for (const type of listNamespacedTypes(kinds)) await copy(type, { namespace });
   await copy(Builtin.Pod, { fieldSelector: `metadata.namespace!=${namespace},status.phase=Running` });
 
   // The simulation would start from the stale status of such a resource.
@@ -91,18 +101,26 @@ export async function readClusterCopy(
     (each) => each.apiVersion.startsWith(`${operator.group}/`) && hasIncompatibleState(operator, each),
   );
   if (incompatible !== undefined) throw new PlanError(describeIncompatibleState(operator, incompatible));
-  if (objects.some(({ metadata }) => metadata.labels?.[Label.managedBy] === operator.name)) {
-    const ref = { namespace: operatorNamespace, name: operator.digestKeySecret };
-    try {
-      objects.push(await client.get(Builtin.Secret, ref));
-    } catch (error) {
-      if (!isApiError(error, 'Forbidden', 'NotFound')) throw error;
-      throw new PlanError(
-        `A plan needs Secret/${ref.name} in the namespace ${ref.namespace}, because the operator recognizes its objects with that key: ${error.message}. Without access to it, use the Preview tab of the web UI, or compare two manifests with --from.`,
-      );
-    }
-  }
+  if (objects.some(({ metadata }) => metadata.labels?.[Label.managedBy] === operator.name))
+    objects.push(await readDigestKey(client, kinds, operatorNamespace));
   return { ...options, objects, missingKinds, unknownKinds };
+}
+
+/** @throws PlanError if the Secret does not exist, or if the client may not read it. */
+export async function readDigestKey(
+  client: Pick<KubeClient, 'get'>,
+  kinds: readonly KindDefinition[],
+  namespace: string,
+): Promise<KubeObject> {
+  const name = getOperatorOf(kinds).digestKeySecret;
+  try {
+    return await client.get(Builtin.Secret, { namespace, name });
+  } catch (error) {
+    if (!isApiError(error, 'Forbidden', 'NotFound')) throw error;
+    throw new PlanError(
+      `A plan needs Secret/${name} in the namespace ${namespace}, because the operator recognizes its objects with that key: ${error.message}. Without access to it, use --remote, or compare two manifests with --from.`,
+    );
+  }
 }
 
 /** Drops large fields that cannot affect a plan. The Pod of another application keeps only what the scheduler reads. */

@@ -1,8 +1,9 @@
 /** Compares objects and configuration files. No result contains a Secret value. */
 import { isEmptyValue, isObject } from '../kube/difference.ts';
 import { Builtin, ofType, type KubeObject } from '../kube/object.ts';
+import type { FileTemplates } from '../machines/engine/managed-resource.ts';
 import type { OperatorDefinition } from '../machines/engine/operator-definition.ts';
-import { validateValue } from '../machines/engine/secret-template.ts';
+import { validateValue, type SecretTemplate } from '../machines/engine/secret-template.ts';
 import { isJsonEqual } from '../sandbox/json.ts';
 import { withoutServerFields } from './manifests.ts';
 import type { Plan } from './schema.ts';
@@ -56,8 +57,18 @@ export function listSecretValues(operator: OperatorDefinition, objects: readonly
   return [...new Set(values)].toSorted((a, b) => b.length - a.length);
 }
 
-/** Returns the removed and added lines of each changed file in a rendered Secret, below their INI section. */
-export function compareFiles(before: KubeObject, after: KubeObject, secretValues: readonly string[]) {
+/**
+ * Returns the removed and added lines of each changed file in a rendered Secret, below their INI section.
+ *
+ * @param templates The templates of `after`. They locate its Secret values, so text from a manifest is not masked if it
+ * equals such a value. That mask would confirm a guess.
+ */
+export function compareFiles(
+  before: KubeObject,
+  after: KubeObject,
+  secretValues: readonly string[],
+  templates: FileTemplates = {},
+) {
   const [oldFiles, newFiles] = [dataOf(before), dataOf(after)];
   return Object.keys({ ...oldFiles, ...newFiles })
     .filter((file) => oldFiles[file] !== newFiles[file])
@@ -66,7 +77,7 @@ export function compareFiles(before: KubeObject, after: KubeObject, secretValues
       if (!(file in oldFiles)) return { file, diff: ['+ (new file)'] };
       if (!(file in newFiles)) return { file, diff: ['- (removed file)'] };
       if ((oldText + newText).includes('-----BEGIN')) return { file, diff: [`- ${mask}`, `+ ${mask}`] };
-      return { file, diff: compareLines(oldText, newText, secretValues) };
+      return { file, diff: compareLines(oldText, newText, secretValues, templates[file]) };
     });
 }
 
@@ -88,15 +99,33 @@ export function listMaskedFiles(secret: KubeObject, secretValues: readonly strin
   });
 }
 
-function compareLines(oldText: string, newText: string, secretValues: readonly string[]): string[] {
+/** Maps each line of a rendered file to its masked form. Without a matching template, it searches for the values. */
+function maskLines(text: string, secretValues: readonly string[], template?: SecretTemplate): Map<string, string> {
+  const lines = text.split('\n');
+  const masked =
+    template
+      ?.map((part) => (typeof part === 'string' ? part : mask))
+      .join('')
+      .split('\n') ?? [];
+  const isAligned = masked.length === lines.length;
+  return new Map(lines.map((line, index) => [line, isAligned ? masked[index]! : maskValues(line, secretValues)]));
+}
+
+function compareLines(
+  oldText: string,
+  newText: string,
+  secretValues: readonly string[],
+  template: SecretTemplate | undefined,
+): string[] {
+  const maskedNewLines = maskLines(newText, secretValues, template);
   // The old file can contain a value that no Secret has any more. Such a value is recognized by its position.
-  const prefixes = maskValues(newText, secretValues)
-    .split('\n')
-    .flatMap((line) => (line.includes(mask) ? line.slice(0, line.indexOf(mask)) : []));
+  const prefixes = [...maskedNewLines.values()].flatMap((line) =>
+    line.includes(mask) ? line.slice(0, line.indexOf(mask)) : [],
+  );
   const maskLine = (line: string): string => {
     const option = maskSensitiveOption(line);
     if (option !== undefined) return option;
-    const masked = maskUrls(maskValues(line, secretValues));
+    const masked = maskUrls(maskedNewLines.get(line) ?? maskValues(line, secretValues));
     const prefix = prefixes.find((each) => masked.startsWith(each) && !masked.startsWith(each + mask));
     return prefix === undefined ? masked : prefix + mask;
   };

@@ -16,7 +16,8 @@ export interface Change {
 export const describeObject = ({ kind, metadata }: KubeObject): string => `${kind}/${metadata.name}`;
 
 /**
- * Parses YAML or JSON documents, and expands Lists. Like kubectl, it uses YAML 1.1 without timestamps.
+ * Parses YAML or JSON documents, and expands Lists. Like kubectl, it uses YAML 1.1 without timestamps, and the last of
+ * two equal keys. It omits a hook with a generated name.
  *
  * @throws PlanError with the position of each error. It does not quote the file, which can contain Secrets.
  */
@@ -26,6 +27,7 @@ export function parseManifests(text: string, file: string): KubeObject[] {
     version: '1.1',
     customTags: (tags) => tags.filter((tag) => typeof tag === 'string' || !tag.tag.endsWith('timestamp')),
     lineCounter,
+    uniqueKeys: false,
     prettyErrors: false,
   });
   const at = (offset: number): string => `${file}:${lineCounter.linePos(offset).line}`;
@@ -45,13 +47,26 @@ export function parseManifests(text: string, file: string): KubeObject[] {
       },
     });
     const value: unknown = problems.length > earlier ? null : document.toJS();
-    const items = [(isObject(value) && value['kind'] === 'List' ? value['items'] : value) ?? []].flat();
+    const items = expandLists(value).filter((item) => isManifest(item) || !isHook(item));
     if (!items.every(isManifest))
       problems.push(`${at(document.range[0])}: each object must have apiVersion, kind and metadata.name`);
     return items.filter(isManifest);
   });
   if (problems.length > 0) throw new PlanError(problems.join('\n'));
   return objects;
+}
+
+function expandLists(value: unknown): unknown[] {
+  const isList =
+    isObject(value) && (value['kind'] === 'List' || (/List$/.test(String(value['kind'])) && 'items' in value));
+  if (isList) return expandLists(value['items']);
+  return Array.isArray(value) ? value.flatMap(expandLists) : value === null || value === undefined ? [] : [value];
+}
+
+/** Returns true for a hook of Helm or Argo CD. */
+export function isHook(value: unknown): boolean {
+  const annotations = isObject(value) && isObject(value['metadata']) && value['metadata']['annotations'];
+  return isObject(annotations) && ('helm.sh/hook' in annotations || 'argocd.argoproj.io/hook' in annotations);
 }
 
 function isManifest(value: unknown): value is KubeObject {
@@ -97,27 +112,6 @@ export function toAppliedManifest(object: KubeObject, ref: ObjectRef, live: Kube
       metadata[field] = { ...Object.fromEntries(tracking), ...manifest.metadata[field] };
   }
   return { ...manifest, metadata };
-}
-
-/**
- * Returns the merge patch of a client-side `kubectl apply`. It removes the fields that the last-applied annotation has
- * and the manifest omits. Field managers have no effect on it.
- *
- * @throws PlanError if the annotation is not valid JSON.
- */
-export function buildApplyPatch(live: KubeObject, manifest: KubeObject): KubeObject {
-  let lastApplied: KubeObject;
-  try {
-    lastApplied = { metadata: {}, ...JSON.parse(live.metadata.annotations?.[lastAppliedAnnotation] || '{}') };
-  } catch {
-    // The SyntaxError quotes the annotation, which can contain Secret values.
-    throw new PlanError(
-      `${describeObject(live)}: the annotation ${lastAppliedAnnotation} is not valid JSON. Replace it with kubectl apply set-last-applied`,
-    );
-  }
-  const previous = toAppliedManifest(lastApplied, { name: live.metadata.name }, undefined);
-  // kubectl always sends its own annotation, so it never removes the annotations as a whole.
-  return withRemovals(previous, { ...manifest, metadata: { annotations: {}, ...manifest.metadata } }) as KubeObject;
 }
 
 /** Returns the merge patch that turns `before` into `after`, except for the fields that the server sets. */

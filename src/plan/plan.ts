@@ -15,6 +15,7 @@ import { compareObjects } from './differences.ts';
 import { describeObject, withRemovals, type Change } from './manifests.ts';
 import { getAvailability, Recorder } from './recorder.ts';
 import { PlanError, type Finding, type Plan } from './schema.ts';
+import { describeIgnoredObjects } from './selection.ts';
 import { Simulation, type AppliedChange } from './simulation.ts';
 
 export interface PlanRequest {
@@ -22,7 +23,7 @@ export interface PlanRequest {
   readonly changes: readonly Change[];
   /** Manifests that are deployed to the copy first. The plan starts from the result. */
   readonly baseline?: readonly KubeObject[];
-  /** The real API server. If set, the plan simulates the objects that its dry runs return. */
+  /** The API server and the apply mode. If set, the plan simulates the objects that the dry runs return. */
   readonly target?: ApplyTarget;
   /** Checks the objects that the simulation created or changed against the real cluster. */
   readonly verify?: (objects: readonly KubeObject[]) => Promise<Pick<Plan, 'holds' | 'warnings'>>;
@@ -110,14 +111,14 @@ async function deployBaseline(simulation: Simulation, baseline: readonly KubeObj
 }
 
 function listWarnings(simulation: Simulation, changes: readonly Change[], applied: readonly AppliedChange[]): string[] {
-  const ignored = changes.flatMap(({ object }) => (simulation.isSupported(object) ? [] : describeObject(object)));
+  const ignored = changes.flatMap(({ object }) => (simulation.isSupported(object) ? [] : [object]));
   const owned = applied.flatMap(({ before }) => {
     const owner = before && getControllerRef(before);
     return owner
       ? `${owner.kind}/${owner.name} manages ${describeObject(before)}, and reverts the fields that it sets.`
       : [];
   });
-  return ignored.length === 0 ? owned : [...owned, `The plan ignores ${ignored.join(', ')}.`];
+  return [...owned, ...describeIgnoredObjects(simulation.kinds, ignored)];
 }
 
 function listSpecWarnings({ kinds, world }: Simulation): Set<string> {

@@ -3,6 +3,7 @@ import { asWorkload, type KubeObject } from '../kube/object.ts';
 import { Label } from '../machines/engine/annotations.ts';
 import { changedJobInputs, parseJobInputs, stripInvalidationMarker } from '../machines/engine/checkpoint.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
+import type { FileTemplates } from '../machines/engine/managed-resource.ts';
 import { getOperatorOf, type OperatorDefinition } from '../machines/engine/operator-definition.ts';
 import {
   readStatusCheckpoint,
@@ -30,6 +31,7 @@ export class Recorder {
   readonly #operator: OperatorDefinition;
   /** The objects at the start, by `Kind/name`. */
   readonly #initial: ReadonlyMap<string, KubeObject>;
+  readonly #templates = new Map<string, FileTemplates>();
   readonly #jobs = new Map<string, KubeObject>();
   readonly #workloads = new Map<string, { started: number; stopped: number }>();
   readonly #downtime = new Map<string, string>();
@@ -42,6 +44,9 @@ export class Recorder {
   readonly onTransition = (cr: KubeObject, { workflow, from, to }: TransitionRecord): void => {
     if (workflow === undefined) for (const state of [from, to]) this.#visit(cr, state);
   };
+
+  readonly onRender = (object: KubeObject, files: FileTemplates): void =>
+    void this.#templates.set(describeObject(object), files);
 
   onEvent({ type, object, previous }: StoreEvent): void {
     const name = describeObject(object);
@@ -96,7 +101,7 @@ export class Recorder {
       files: [],
     };
     for (const name of this.#workloads.keys()) this.#addWorkload(effects, name, final.get(name));
-    for (const job of this.#jobs.values()) this.#addJob(effects, job);
+    for (const job of this.#jobs.values()) if (this.#ownerOf(job)) this.#addJob(effects, job);
     for (const [name, object] of this.#initial) {
       const isRunning = object.kind === 'Job' && recordsAt(object, 'status', 'conditions').length === 0;
       if (isRunning && !this.#jobs.has(name) && this.#ownerOf(object)) this.#addImpact(effects, object);
@@ -109,7 +114,12 @@ export class Recorder {
       // The input of a check repeats the manifest.
       if (isCheck(object)) continue;
       if (before && after && isRendered(this.#operator, after))
-        effects.files.push(...compareFiles(before, after, secretValues).map((file) => ({ ...owner.names, ...file })));
+        effects.files.push(
+          ...compareFiles(before, after, secretValues, this.#templates.get(name)).map((file) => ({
+            ...owner.names,
+            ...file,
+          })),
+        );
       else
         this.#addObject(effects, object, before === undefined ? 'create' : after === undefined ? 'delete' : 'update');
     }

@@ -20,10 +20,10 @@ import { unknownMetadata } from '../sandbox/schema/custom-resource.ts';
 import type { StoreEvent } from '../sandbox/store/store.ts';
 import { seededRandom } from '../sandbox/test-fixtures.ts';
 import { Assumptions, assumeStorageResult, buildStubCrd } from './assumptions.ts';
+import { buildApplyPatch } from './client-side-patch.ts';
 import { isThirdPartyType, listManagedTypes, type ClusterCopy } from './cluster-copy.ts';
 import { PodDurations } from './durations.ts';
 import {
-  buildApplyPatch,
   buildPatchBetween,
   describeObject,
   lastAppliedAnnotation,
@@ -34,6 +34,7 @@ import {
 } from './manifests.ts';
 import { RolloutShortcut } from './rollout-shortcut.ts';
 import { PlanError } from './schema.ts';
+import { isOwnResource, isPlanInput, isSecret } from './selection.ts';
 
 /** The result of a `Change`. `before` is undefined for a new object, and `after` for a deleted one. */
 export interface AppliedChange {
@@ -41,6 +42,10 @@ export interface AppliedChange {
   readonly request: KubeObject;
   readonly before: KubeObject | undefined;
   readonly after: KubeObject | undefined;
+}
+
+interface Observer extends Pick<OperatorOptions, 'onTransition' | 'onRender'> {
+  onEvent(event: StoreEvent): void;
 }
 
 const crdOf = memoizeByIdentity((kind: KindDefinition): KubeObject => deepFreeze(cloneJson(buildCrd(kind))));
@@ -72,7 +77,7 @@ export class Simulation {
   readonly #clock: VirtualClock;
   readonly #events: StoreEvent[] = [];
   #operator: Operator | undefined;
-  #onTransition: OperatorOptions['onTransition'];
+  #observer: Observer | undefined;
   /** The virtual time of the last change, or the time at which the last Pod will have started. */
   #busyUntil = 0;
 
@@ -125,18 +130,12 @@ export class Simulation {
       .filter(({ status }) => status?.conditions?.find(({ type }) => type === 'Ready')?.status !== 'True');
   }
 
-  /** Returns true if `apply` supports the object. It supports the custom resources, Secrets and the Namespace. */
-  isSupported({ apiVersion, kind, metadata }: KubeObject): boolean {
-    // A missing or misspelled group is an error. The MariaDB of another operator is not.
-    const isOwnKind = this.kinds.some(
-      ({ type }) =>
-        type.kind === kind && (apiVersion === type.version || apiVersion.split(/[./]/)[0] === type.group.split('.')[0]),
-    );
+  /** Returns true if `apply` writes the object, or reports it as invalid. It ignores all other objects. */
+  isSupported(object: KubeObject): boolean {
+    const isServed = this.world.api.registry.byKind(object.apiVersion, object.kind) !== undefined;
     return (
-      isOwnKind ||
-      apiVersion.startsWith(getOperatorOf(this.kinds).group) ||
-      kind === 'Secret' ||
-      (kind === 'Namespace' && metadata.name === this.copy.namespace)
+      isPlanInput(this.kinds, this.copy.namespace, object) &&
+      (isServed || isOwnResource(this.kinds, object) || isSecret(object))
     );
   }
 
@@ -181,6 +180,7 @@ export class Simulation {
       return [];
     }
     const ref = { name: object.metadata.name, ...(type.namespaced && { namespace: this.copy.namespace }) };
+    if (verb === 'apply') this.assumptions.withdraw(type, ref);
     const before = api.find(type, ref);
     const manifest = toAppliedManifest(object, ref, before);
     if (verb === 'delete') {
@@ -204,7 +204,7 @@ export class Simulation {
       const after = api.create(type, { ...manifest, metadata: { ...manifest.metadata, annotations } }, options);
       return [{ request: manifest, before, after }];
     }
-    const patch = verb === 'patch' ? manifest : buildApplyPatch(before, manifest);
+    const patch = verb === 'patch' ? manifest : buildApplyPatch(api.registry.find(type), before, manifest);
     return [{ request: manifest, before, after: api.mergePatch(type, ref, patch, options) }];
   }
 
@@ -213,15 +213,13 @@ export class Simulation {
    *
    * @throws PlanError if the changes do not end.
    */
-  async run(observer?: {
-    onEvent(event: StoreEvent): void;
-    onTransition: OperatorOptions['onTransition'];
-  }): Promise<number> {
+  async run(observer?: Observer): Promise<number> {
     const clock = this.#clock;
     const start = (this.#busyUntil = clock.monotonic());
     const writes = new Map<string, number>();
     const shortcut = new RolloutShortcut(this.world, (pod) => stopMs + this.durations.of(pod));
-    this.#onTransition = observer?.onTransition;
+    this.#observer = observer;
+    await this.assumptions.provideSecrets();
     this.#operator ??= await this.#startOperator();
     const remainingMs = (): number =>
       this.#busyUntil + quietMs[this.listUnready().length === 0 ? 'ready' : 'blocked'] - clock.monotonic();
@@ -260,7 +258,8 @@ export class Simulation {
       namespace: copy.namespace,
       ownNamespace: copy.operatorNamespace,
       log: pino({ level: 'silent' }),
-      onTransition: (...args) => this.#onTransition?.(...args),
+      onTransition: (...args) => this.#observer?.onTransition?.(...args),
+      onRender: (...args) => this.#observer?.onRender?.(...args),
     });
     void operator.runAsLeader();
     return operator;

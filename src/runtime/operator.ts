@@ -1,5 +1,6 @@
 import type { Logger } from 'pino';
 import { effectActors, provideActors, type EffectActors } from '../effects/actors.ts';
+import type { EffectContext } from '../effects/context.ts';
 import type { KubeClient } from '../kube/client.ts';
 import { isApiError, isNamespaceTerminatingError, TerminalError } from '../kube/errors.ts';
 import type { KubeObject } from '../kube/object.ts';
@@ -59,6 +60,7 @@ export interface OperatorOptions {
   readonly observe?: typeof observeCustomResource;
   /** Called for every state transition of a custom resource. By default, the transition is logged. */
   readonly onTransition?: (cr: KubeObject, transition: TransitionRecord) => void;
+  readonly onRender?: EffectContext['onRender'];
 }
 
 /** Callbacks that feed the metrics. */
@@ -182,6 +184,7 @@ export async function createOperator(options: OperatorOptions): Promise<Operator
       },
     }),
     effectContext: {
+      onRender: options.onRender,
       operator,
       client: versionCheckingClient,
       random,

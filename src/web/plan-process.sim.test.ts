@@ -4,7 +4,7 @@ import { defaultOperatorConfig as settings } from '../machines/openstack/operato
 import { createEmptyCopy } from '../plan/cluster-copy.ts';
 import { createProcessPlanner } from './plan-process.ts';
 
-function plan(freeMiB: number, spec: object) {
+function plan(getFreeMiB: () => number, spec: object) {
   const copy = createEmptyCopy({
     namespace: 'cloud',
     operatorNamespace: 'operator',
@@ -12,15 +12,20 @@ function plan(freeMiB: number, spec: object) {
     time: Date.UTC(2026, 0),
   });
   const object = { apiVersion: 'openstack.k8s.io/v1alpha1', kind: 'Memcached', metadata: { name: 'cache' }, spec };
-  const planner = createProcessPlanner('src/plan-main.ts', () => freeMiB * 2 ** 20);
+  const planner = createProcessPlanner('src/plan-main.ts', () => getFreeMiB() * 2 ** 20);
   return planner(kinds, { copy, changes: [{ verb: 'apply', object }] }, new AbortController().signal);
 }
 
 it('returns the plan or the error of the child process', async () => {
-  expect(await plan(256, {})).toMatchObject({ workloads: [{ action: 'create', resource: 'Memcached/cache' }] });
-  await expect(plan(256, { replicas: -1 })).rejects.toThrow('spec.replicas');
+  expect(await plan(() => 256, {})).toMatchObject({ workloads: [{ action: 'create', resource: 'Memcached/cache' }] });
+  await expect(plan(() => 256, { replicas: -1 })).rejects.toThrow('spec.replicas');
 });
 
 it('starts no process if the container has too little free memory', async () => {
-  await expect(plan(150, {})).rejects.toThrow('memory limit');
+  await expect(plan(() => 150, {})).rejects.toThrow('memory limit');
+});
+
+it('kills the process if the operator grows and the container approaches its limit', async () => {
+  const freeMiB = [1024];
+  await expect(plan(() => freeMiB.pop() ?? 40, {})).rejects.toThrow('needs more memory');
 });

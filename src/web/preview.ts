@@ -1,10 +1,11 @@
+import { getHeapStatistics } from 'node:v8';
 import type { Request } from 'express';
 import * as z from 'zod';
 import { isObject } from '../kube/difference.ts';
 import { isApiError } from '../kube/errors.ts';
 import { Builtin, refOf, type KubeObject } from '../kube/object.ts';
 import { parseSpec, type KindDefinition } from '../machines/engine/kind.ts';
-import { listManagedTypes, readClusterCopy } from '../plan/cluster-copy.ts';
+import { listManagedTypes, readClusterCopy, type ClusterCopy } from '../plan/cluster-copy.ts';
 import type { PlanRequest } from '../plan/plan.ts';
 import { PlanError, type Finding, type Plan } from '../plan/schema.ts';
 import type { OperatorView } from '../runtime/server/operator-view.ts';
@@ -26,8 +27,10 @@ interface PreviewContext {
 }
 
 export const maxPlanMs = 300_000;
-export const useThePlugin = 'You can also run the plan on your own computer with the kubectl plugin.';
+export const useThePlugin = 'You can also run the plan on your own computer with the kubectl plugin, without --remote.';
 const maxCopyBytes = 12_000_000;
+/** The heap that one byte of a copy can need, as parsed objects and as the input of the planner. It includes a reserve. */
+const heapPerCopiedByte = 8;
 
 /** The web UIs that are computing a plan. Each computes one at a time, which bounds its memory. */
 const busyContexts = new WeakSet<PreviewContext>();
@@ -46,9 +49,8 @@ export async function previewChange(
 ): Promise<Plan> {
   const { view } = context;
   const { name, namespace = '' } = cr.metadata;
-  const disconnect = new AbortController();
-  request.setTimeout(2 * maxPlanMs).res?.on('close', () => disconnect.abort());
-  const changed = await dryRunSpecChange(context.dryRunFor(request), kind, cr, spec, disconnect.signal);
+  const signal = abortOnDisconnect(request);
+  const changed = await dryRunSpecChange(context.dryRunFor(request), kind, cr, spec, signal);
   const hidden = await listHiddenKinds(view, authorizer, namespace);
   const known = listReferences(kind, cr).map(String);
   for (const reference of listReferences(kind, changed))
@@ -56,21 +58,38 @@ export async function previewChange(
       throw new PlanError(
         `The new spec references a different ${reference[0]}. To preview it, you need permission to list ${reference[0]} objects in namespace ${namespace}.`,
       );
+  const object = { apiVersion: cr.apiVersion, kind: cr.kind, metadata: { name }, spec };
+  const changes = [{ verb: 'patch', object, result: changed }] as const;
+  return hideKinds(await planOnCopy(context, namespace, signal, (copy) => ({ copy, changes })), hidden);
+}
+
+/** Keeps the connection open for the duration of a plan. Returns a signal that aborts when it closes. */
+export function abortOnDisconnect(request: Request): AbortSignal {
+  const disconnect = new AbortController();
+  request.setTimeout(2 * maxPlanMs).res?.on('close', () => disconnect.abort());
+  return disconnect.signal;
+}
+
+/**
+ * Copies a namespace with the permissions of the operator, and computes the plan that `buildRequest` describes.
+ *
+ * @throws `PlanError` if no plan is possible, and a 503 `HttpProblemError` while another plan runs.
+ */
+export async function planOnCopy(
+  context: PreviewContext,
+  namespace: string,
+  signal: AbortSignal,
+  buildRequest: (copy: ClusterCopy) => PlanRequest | Promise<PlanRequest>,
+): Promise<Plan> {
   if (busyContexts.has(context))
-    throw new HttpProblemError(503, 'Service unavailable', 'Another preview is running. Try again in a few seconds.');
+    throw new HttpProblemError(503, 'Service unavailable', 'Another plan is running. Try again in a few seconds.');
   busyContexts.add(context);
   try {
+    const { view } = context;
     const { client, ...operator } = view.environment;
-    const copy = await readClusterCopy(client, view.kinds, { ...operator, namespace, time: view.now() }, maxCopyBytes);
-    const object = { apiVersion: cr.apiVersion, kind: cr.kind, metadata: { name }, spec };
-    return hideKinds(
-      await context.planner(
-        view.kinds,
-        { copy, changes: [{ verb: 'patch', object, result: changed }] },
-        disconnect.signal,
-      ),
-      hidden,
-    );
+    const maxBytes = Math.min(maxCopyBytes, Math.floor(getHeapStatistics().total_available_size / heapPerCopiedByte));
+    const copy = await readClusterCopy(client, view.kinds, { ...operator, namespace, time: view.now() }, maxBytes);
+    return await context.planner(view.kinds, await buildRequest(copy), signal);
   } finally {
     busyContexts.delete(context);
   }

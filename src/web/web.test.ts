@@ -300,7 +300,7 @@ describe('the HTTP API', () => {
     const paths = Object.keys(body['paths'] as object);
     expect(paths).toContain('/api/v1/resources/{kind}/{namespace}/{name}/why');
     for (const path of paths.filter(
-      (each) => !each.endsWith('/stream') && !each.endsWith('/whatif') && !each.includes('{hash}'),
+      (each) => !each.endsWith('/stream') && !/\/(whatif|plans)\b/.test(each) && !each.includes('{hash}'),
     )) {
       const concretePath = path
         .replace('{kind}', 'Keystone')

@@ -1,5 +1,8 @@
-import { execFileSync } from 'node:child_process';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { execFileSync, spawnSync } from 'node:child_process';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { createLogReader } from '../../src/runtime/client/pod-log.ts';
 import { kinds } from '../../src/machines/index.ts';
 import { HttpKubeClient } from '../../src/runtime/client/client.ts';
@@ -11,6 +14,7 @@ import { createClusterAuthenticator } from '../../src/web/access/cluster-access.
 import { dryRunAsRequestUser, readLogsAsRequestUser } from '../../src/web/access/in-cluster.ts';
 import { createPlan } from '../../src/plan/plan.ts';
 import { mountWebUiAndApi } from '../../src/web/web.ts';
+import { spawnKubectlPluginWithInput } from '../support/plugin.ts';
 import { silentLogger } from '../support/test-cluster.ts';
 import { applyAll, kubectl } from './kubectl.ts';
 import { testClusterEnv } from './operator.ts';
@@ -182,5 +186,65 @@ describe('the web UI on a real API server', () => {
     // This user can list Memcached resources in all namespaces, but cannot list Events.
     const hidden = await get('/api/v1/resources/Memcached/web-one/cache/events', 'all');
     expect(JSON.parse(hidden.text)).toEqual({ items: [], hidden: ['Event'] });
+  });
+});
+
+describe('a CI job with only the roles for plans', () => {
+  const account = 'web-one:ci';
+  beforeAll(() => {
+    kubectl('create', 'serviceaccount', 'ci', '-n', 'web-one');
+    for (const [namespace, role] of [
+      ['web-one', '--clusterrole=openstack-operator-planner'],
+      ['openstack-operator', '--role=openstack-operator-port-forward'],
+    ] as const)
+      kubectl('create', 'rolebinding', 'web-ci', '-n', namespace, role, `--serviceaccount=${account}`);
+  });
+  afterAll(() => void kubectl('delete', 'rolebinding', 'web-ci', '-n', 'openstack-operator'));
+
+  function plan(namespace: string, ...flags: string[]) {
+    const folder = mkdtempSync(join(tmpdir(), 'plan-'));
+    onTestFinished(() => rmSync(folder, { recursive: true }));
+    const config = JSON.parse(kubectl('config', 'view', '--minify', '--flatten', '-o', 'json')) as {
+      users: [{ user: object }];
+    };
+    config.users[0].user = { token: kubectl('create', 'token', 'ci', '-n', 'web-one').trim() };
+    const kubeconfig = join(folder, 'kubeconfig');
+    writeFileSync(kubeconfig, JSON.stringify(config), { mode: 0o600 });
+    const spec = { podLabels: { team: 'a' } };
+    const manifest = { apiVersion: 'openstack.k8s.io/v1alpha1', kind: 'Memcached', metadata: { name: 'cache' }, spec };
+    const args = ['plan', '-n', namespace, '-f', '-', '-o', 'json', ...flags];
+    return spawnKubectlPluginWithInput(kubeconfig, args, JSON.stringify(manifest)).exited;
+  }
+  // The simulated nodes cannot forward a port.
+  const remote = () => ['--remote', '--own-token', `--operator-port=${server.port}`];
+
+  it('plans a change through the operator, and changes nothing', async () => {
+    const { code, stdout, stderr } = await plan('web-one', ...remote());
+    expect({ code, stderr }).toEqual({ code: 1, stderr: '' });
+    expect(JSON.parse(stdout)).toMatchObject({
+      changes: [{ object: 'Memcached/cache', action: 'update', fields: [{ path: 'spec.podLabels.team', after: 'a' }] }],
+    });
+    expect(kubectl('get', 'memcached', 'cache', '-n', 'web-one', '-o', 'jsonpath={.metadata.generation}')).toBe('1');
+  });
+
+  it('cannot plan in another namespace', async () => {
+    expect(await plan('web-two', ...remote())).toMatchObject({
+      code: 3,
+      stderr: expect.stringContaining('openstack-operator-planner'),
+    });
+  });
+
+  it.each([
+    ['yes', 'openstack-operator', 'list pods'],
+    ['yes', 'openstack-operator', 'get pods --subresource=portforward'],
+    ['yes', 'openstack-operator', 'create pods --subresource=portforward'],
+    ['yes', 'openstack-operator', 'get leases/openstack-operator'],
+    ['no', 'openstack-operator', 'get secrets'],
+    ['no', 'web-one', 'list secrets'],
+    ['no', 'web-one', 'patch memcacheds'],
+  ])('gets the answer %s in the namespace %s for: %s', (answer, namespace, request) => {
+    const args = ['auth', 'can-i', ...request.split(' '), '-n', namespace, `--as=system:serviceaccount:${account}`];
+    const { stdout } = spawnSync(testClusterEnv('KUBECTL'), ['--kubeconfig', testClusterEnv('KUBECONFIG'), ...args]);
+    expect(String(stdout).trim()).toBe(answer);
   });
 });

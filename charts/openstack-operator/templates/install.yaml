@@ -2,7 +2,7 @@
 {{- $values := include "openstack-operator.values" . | fromYaml -}}
 {{- $files := list "namespaced/generated.yaml" }}
 {{- if eq $values.scope "Cluster" }}
-{{- $files = list "rbac/generated.yaml" "rbac/viewer.yaml" "admission/deletion.yaml" "admission/images.yaml" "admission/secrets.yaml" "policy/account.yaml" "policy/namespaces.yaml" "policy/status.yaml" }}
+{{- $files = list "rbac/generated.yaml" "rbac/planner.yaml" "rbac/viewer.yaml" "admission/deletion.yaml" "admission/images.yaml" "admission/secrets.yaml" "policy/account.yaml" "policy/namespaces.yaml" "policy/status.yaml" }}
 {{- end }}
 {{- $files = concat $files (list "operator/allowed-images.yaml" "operator/deployment.yaml") }}
 {{- if $values.networkPolicy }}

@@ -12,7 +12,7 @@ import type { Simulation } from '../../plan/simulation.ts';
 import { UsageError } from '../../usage-error.ts';
 import { CommandError, type CommandContext, type CommandDefinition } from '../command.ts';
 import { defaultOperatorNamespace } from '../openstack-installation.ts';
-import { filesOption, readManifests, selectNamespace } from './plan/input.ts';
+import { filesOption, readManifests, selectCloudObjects, selectNamespace } from './plan/input.ts';
 import { parseOperatorConfig } from './plan/openstack.ts';
 
 interface Flags {
@@ -69,7 +69,7 @@ async function printImages(
   });
   try {
     for (const manifests of stages) {
-      await deploy(simulation, manifests);
+      await deploy(simulation, selectCloudObjects(cli.kinds, copy.namespace, manifests));
       for (const image of listBackupImages(simulation)) images.add(image);
     }
   } finally {
@@ -85,8 +85,8 @@ async function printImages(
 
 /** @throws CommandError if a resource does not become Ready, because the list would then be incomplete. */
 async function deploy(simulation: Simulation, manifests: readonly KubeObject[]): Promise<void> {
-  // The labels of a Namespace could disable the node agents, and a restore cannot complete without its storage.
-  const skipped = ['Namespace', ...simulation.kinds.flatMap(({ type, plan }) => (plan.operation ? type.kind : []))];
+  // A restore cannot complete without its storage.
+  const skipped = simulation.kinds.flatMap(({ type, plan }) => (plan.operation ? type.kind : []));
   const objects = manifests.filter(({ kind }) => !skipped.includes(kind));
   simulation.apply(objects.map((object) => ({ verb: 'apply', object: withoutWaits(object) })));
   await simulation.run();

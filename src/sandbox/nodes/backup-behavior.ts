@@ -95,6 +95,12 @@ const commands: Readonly<Record<string, (call: Call) => PodBehavior>> = {
   },
 };
 
+/** Returns the URL of the folder in `$STORAGE`. The credentials and the order of the fields do not affect it. */
+function identifyBucket(storage = '{}'): string {
+  const { endpoint, bucket, prefix } = JSON.parse(storage) as Record<string, string | undefined>;
+  return [endpoint, bucket, prefix].join('/');
+}
+
 /** The backups of one simulated cluster. */
 export class BackupStorageSimulator {
   #locations: StoredBackups = new Map();
@@ -118,7 +124,7 @@ export class BackupStorageSimulator {
     if (env['BACKUP'] === undefined || !Object.hasOwn(commands, name)) return undefined;
     const volumes = recordsAt(pod, 'spec', 'volumes');
     const claim = volumes.map((volume) => recordAt(volume, 'persistentVolumeClaim')['claimName']).find(Boolean);
-    const location = claim ? `${pod.metadata.namespace}/${claim as string}` : (env['STORAGE'] ?? '');
+    const location = claim ? `${pod.metadata.namespace}/${claim as string}` : identifyBucket(env['STORAGE']);
     const backups = this.#locations.get(location) ?? new Map<string, StoredBackup>();
     this.#locations.set(location, backups);
     const mounts = [main, ...recordsAt(pod, 'spec', 'initContainers')].flatMap((each) =>

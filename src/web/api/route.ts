@@ -11,6 +11,10 @@ export interface ApiRoute {
   readonly description: string;
   readonly query?: z.ZodObject;
   readonly body?: z.ZodObject;
+  /** The size limit of the body in bytes. Defaults to 64 KiB. */
+  readonly maxBodyBytes?: number;
+  /** Rejects if the user may not use the route. It runs before the body is read. */
+  readonly authorize?: (caller: Pick<ApiRequest, 'context' | 'authorizer' | 'params'>) => Promise<void>;
   /** The schema of a JSON response, or the media types of any other response. */
   readonly responseSchema: z.ZodType | readonly string[];
   readonly handle: (apiRequest: ApiRequest) => unknown;

@@ -29,7 +29,9 @@ import {
 import { listRuns } from '../../machines/engine/status/run.ts';
 import { sendTextResponse } from '../send.ts';
 import { Plan, PlanError } from '../../plan/schema.ts';
+import { maxRequestBytes, RemotePlanRequest } from '../../plan/remote-request.ts';
 import { previewChange, PreviewRequest } from '../preview.ts';
+import { authorizePlan, planManifests } from '../remote-plan.ts';
 import { ResourceDiagnosis, diagnoseResource } from '../diagnosis.ts';
 import { getOperatorOf } from '../../machines/engine/operator-definition.ts';
 import { buildOpenApiDocument } from './openapi.ts';
@@ -215,6 +217,16 @@ export const apiRoutes: readonly ApiRoute[] = [
     body: PreviewRequest,
   },
   {
+    method: 'post',
+    path: '/plans/{namespace}',
+    description: 'Plan manifests without access to Secrets. The cluster is not modified.',
+    authorize: authorizePlan,
+    body: RemotePlanRequest,
+    maxBodyBytes: maxRequestBytes,
+    responseSchema: Plan,
+    handle: (input) => planManifests(input, input.body),
+  },
+  {
     method: 'get',
     path: '/dependencies',
     description: 'Get the dependency graph of the resources, including which dependencies are blocking.',
@@ -349,12 +361,13 @@ async function handleRoute(
   request: Request,
   response: Response,
 ): Promise<void> {
+  const params = request.params as Record<string, string>;
+  await route.authorize?.({ context, authorizer, params });
   const query = validateInput(route.query ?? z.strictObject({}), request.query, 'query');
   const body =
     route.body === undefined
       ? undefined
-      : validateInput(route.body, await readJsonBody(request, response), 'request body');
-  const params = request.params as Record<string, string>;
+      : validateInput(route.body, await readJsonBody(request, response, route.maxBodyBytes), 'request body');
   // Use the change stream's version as the ETag if the route reads only the watch cache. Other routes get no such ETag,
   // because their responses can change while the version stays the same.
   if (route.readsOnlyCache === true) {
@@ -377,13 +390,12 @@ async function handleRoute(
   await sendTextResponse(request, response, 'json', JSON.stringify(result));
 }
 
-const readJson = json({ limit: '64kb' });
-
 /**
  * Reads and parses the JSON request body. This function is not Express middleware, because the body must be read only
  * after authentication.
  */
-async function readJsonBody(request: Request, response: Response): Promise<unknown> {
+async function readJsonBody(request: Request, response: Response, limit = 64 * 1024): Promise<unknown> {
+  const readJson = json({ limit });
   await new Promise<void>((resolve, reject) =>
     readJson(request, response, (error?: unknown) => (error === undefined ? resolve() : reject(error as Error))),
   );

@@ -67,6 +67,16 @@ describe('kubectl openstack backup', () => {
     expect((await run('backup list', { readLog })).output).toContain(id);
   });
 
+  it('lists the backups in a bucket whose fields are not in the order of the schema', async () => {
+    const stringData = { accessKeyID: 'id', secretAccessKey: 'key' };
+    const metadata = { namespace, name: 's3' };
+    await cloud.admin.create(Builtin.Secret, { apiVersion: 'v1', kind: 'Secret', metadata, stringData });
+    await addSchedule('s', { storage: { s3: { bucket: 'backups', secretName: 's3', endpoint: 'https://s3.test' } } });
+    const { output } = await run('backup');
+    const id = /Backup (\S+) is verified/.exec(output)?.[1] ?? expect.fail(output);
+    expect((await run('backup list', { readLog })).output).toContain(id);
+  });
+
   it('deletes a confirmed backup, but not the newest one or one that a restore needs', async () => {
     const [old, restored, newest] = [await backUp(), await backUp(), await backUp()];
     await cloud.apply('OpenStackRestore', 'r', { ...restoreSpec, backupID: restored });

@@ -4,8 +4,10 @@ import { Option } from 'commander';
 import { ignoreApiError } from '../../../kube/errors.ts';
 import type { KubeClient } from '../../../kube/client.ts';
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
+import type { KindDefinition } from '../../../machines/engine/kind.ts';
 import { getOperatorOf, type OperatorConfig } from '../../../machines/engine/operator-definition.ts';
 import { parseManifests } from '../../../plan/manifests.ts';
+import { isOwnResource, isPlanInput, isSecret } from '../../../plan/selection.ts';
 import { readLeaderInfo } from '../../../runtime/leader-info.ts';
 import { UsageError } from '../../../usage-error.ts';
 import { version } from '../../../version.ts';
@@ -31,23 +33,55 @@ function readFile(file: string): string {
   }
 }
 
-/** Returns the one namespace of the manifests. As in kubectl, `--namespace` must not contradict them. */
+type NamespaceContext = Pick<CommandContext, 'cli' | 'namespace' | 'hasNamespaceFlag'>;
+
+/**
+ * Returns the namespace of the custom resources, or else that of the Secrets or the Namespace. If the manifests have
+ * several, `--namespace` selects one.
+ *
+ * @throws UsageError if the namespace is ambiguous, or if `--namespace` matches none of these objects.
+ */
 export function selectNamespace(
   manifests: readonly KubeObject[],
-  { cli, namespace = 'default', hasNamespaceFlag }: Pick<CommandContext, 'cli' | 'namespace' | 'hasNamespaceFlag'>,
+  { cli, namespace = 'default', hasNamespaceFlag }: NamespaceContext,
 ): string {
-  const relevant = manifests.filter(
-    ({ apiVersion, kind }) => apiVersion.startsWith(getOperatorOf(cli.kinds).group) || kind === 'Secret',
-  );
-  const names = new Set(relevant.map(({ metadata }) => metadata.namespace ?? namespace));
-  if (relevant.length === 0)
-    for (const { kind, metadata } of manifests) if (kind === 'Namespace') names.add(metadata.name);
-  if (hasNamespaceFlag) names.add(namespace);
-  if (names.size > 1)
+  const namespaceOf = ({ metadata }: KubeObject): string => metadata.namespace || namespace;
+  const groups = [
+    manifests.filter((object) => isOwnResource(cli.kinds, object)).map(namespaceOf),
+    manifests.filter(isSecret).map(namespaceOf),
+    manifests.filter(({ kind }) => kind === 'Namespace').map(({ metadata }) => metadata.name),
+  ];
+  const names = [...new Set(groups.find(({ length }) => length > 0) ?? [namespace])];
+  if (hasNamespaceFlag && !names.includes(namespace))
     throw new UsageError(
-      `The objects must be in one namespace, but the manifests and the flags name ${[...names].join(' and ')}.`,
+      `--namespace is ${namespace}, but the manifests are for the namespace ${names.join(' and ')}. Correct or omit the flag.`,
     );
-  return [...names][0] ?? namespace;
+  if (hasNamespaceFlag) return namespace;
+  if (names.length > 1)
+    throw new UsageError(`The manifests are for the namespaces ${names.join(' and ')}. Select one with --namespace.`);
+  return names[0] ?? namespace;
+}
+
+/** Gives each object without a namespace that of the context, as kubectl does. A cluster-scoped kind ignores it. */
+export function withDefaultNamespace(
+  manifests: readonly KubeObject[],
+  { namespace = 'default' }: NamespaceContext,
+): KubeObject[] {
+  return manifests.map((each) => ({
+    ...each,
+    metadata: { ...each.metadata, namespace: each.metadata.namespace || namespace },
+  }));
+}
+
+/** Returns the custom resources and the Secrets of a namespace, without the objects of other applications. */
+export function selectCloudObjects(
+  kinds: readonly KindDefinition[],
+  namespace: string,
+  manifests: readonly KubeObject[],
+): KubeObject[] {
+  return manifests.filter(
+    (object) => (isOwnResource(kinds, object) || isSecret(object)) && isPlanInput(kinds, namespace, object),
+  );
 }
 
 /** Finds the operator that manages a namespace. `warnings` is not empty if a simulation may differ from that operator. */

@@ -37,6 +37,12 @@ const annotated = (key: string, value: string) => ({
   ...manifest('Keystone'),
   metadata: { name: 'keystone', annotations: { [`openstack.k8s.io/${key}`]: value } },
 });
+const fastClass = {
+  apiVersion: 'storage.k8s.io/v1',
+  kind: 'StorageClass',
+  metadata: { name: 'fast' },
+  provisioner: 'a',
+};
 const newImage = { image: 'quay.io/openstack.kolla/keystone:new' };
 
 function writeManifests(name: string, documents: readonly (object | string)[]): string {
@@ -229,6 +235,59 @@ describe('kubectl openstack plan', () => {
     expect(code).toBe(2);
   });
 
+  it('does not mask an option that equals a password, which would confirm a guess', async () => {
+    const cluster = await createReadyCluster(keystoneStack);
+    await cluster.admin.create(Builtin.Secret, secret('hunter2'));
+    const extraConfig = [{ file: 'keystone.conf', section: 'DEFAULT', key: 'instance_name', value: 'hunter2' }];
+    const { files } = await plan(cluster, [manifest('Keystone', { extraConfig })]);
+    expect(files.flatMap(({ diff }) => diff)).toContain('+ instance_name = hunter2');
+  });
+
+  it('applies a StorageClass and a Job, and ignores the objects of other namespaces and operators', async () => {
+    const cluster = await createReadyCluster(keystoneStack);
+    const database = { ...manifest('MariaDB', { storage: { storageClassName: 'fast' } }), metadata: { name: 'new' } };
+    const template = { spec: { restartPolicy: 'Never', containers: [{ name: 'a', image: 'example.org/a:1' }] } };
+    const { code, changes, warnings } = await plan(
+      cluster,
+      [
+        database,
+        fastClass,
+        { apiVersion: 'batch/v1', kind: 'Job', metadata: { name: 'seed' }, spec: { template } },
+        { ...secret('a'), metadata: { name: 'mine', namespace: 'monitoring' } },
+        { ...manifest('Keystone', newImage), metadata: { name: 'keystone', namespace: 'staging' } },
+        { ...database, apiVersion: 'k8s.mariadb.com/v1alpha1' },
+      ],
+      '-n',
+      'default',
+    );
+    expect(changes.map(({ object }) => object)).toEqual(['MariaDB/new', 'StorageClass/fast', 'Job/seed']);
+    expect(warnings).toContainEqual(expect.stringMatching(/Keystone\/keystone.*staging.*Secret\/mine.*MariaDB\/new/));
+    expect(code).toBe(1);
+  });
+
+  it('keeps a container that a webhook injected into an unchanged Pod', async () => {
+    const cluster = await createReadyCluster(keystoneStack);
+    const pod = (...names: string[]) => ({
+      apiVersion: 'v1',
+      kind: 'Pod',
+      metadata: { name: 'tools', namespace: 'default' },
+      spec: { containers: names.map((name) => ({ name, image: 'example.org/a:1' })) },
+    });
+    await cluster.admin.create(Builtin.Pod, pod('main', 'sidecar'));
+    expect(await plan(cluster, [pod('main')])).toMatchObject({ code: 0 });
+  });
+
+  it.each([
+    [['a', 'b'], []],
+    [['a'], ['-n', 'b']],
+  ])('rejects custom resources in the namespaces %j with the flags %j', async (namespaces, flags) => {
+    const documents = namespaces.map((namespace) => ({ ...manifest('Memcached'), metadata: { name: 'a', namespace } }));
+    expect(await run(await createReadyCluster(keystoneStack), documents, ...flags)).toEqual({
+      code: 3,
+      output: expect.stringContaining('--namespace'),
+    });
+  });
+
   it('uses the settings of the operator, and warns about its version', async () => {
     const cluster = await createReadyCluster(keystoneStack);
     const leader = { version: '9.9.9', settings: { ...defaultOperatorConfig, allowedImages: ['example.org'] } };
@@ -295,6 +354,16 @@ describe('kubectl openstack plan --from', () => {
     expect(await plan(undefined, [...servers, manifest('Keystone', newImage)], '--from', from)).toMatchObject({
       code: 1,
       workloads: [{ action: 'restart' }],
+    });
+  });
+
+  it('replaces an assumed StorageClass with that of the manifests', async () => {
+    const [database = {}] = stack({});
+    expect(
+      await plan(undefined, [database, fastClass], '--from', writeManifests('old.yaml', [database])),
+    ).toMatchObject({
+      code: 1,
+      changes: [{ object: 'StorageClass/fast', action: 'create' }],
     });
   });
 

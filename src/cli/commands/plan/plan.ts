@@ -5,19 +5,23 @@ import { getOperatorOf, type OperatorConfig } from '../../../machines/engine/ope
 import { createEmptyCopy, readClusterCopy } from '../../../plan/cluster-copy.ts';
 import { describeObject, type Change } from '../../../plan/manifests.ts';
 import type { Plan } from '../../../plan/schema.ts';
+import { isPlanInput } from '../../../plan/selection.ts';
 import { UsageError } from '../../../usage-error.ts';
 import { outputOption, toJson, type CommandDefinition } from '../../command.ts';
 import type { CliEnvironment } from '../../environment.ts';
+import { connectionOptions } from '../ui/connection.ts';
 import { formatPlanAsMarkdown, formatPlanAsText } from './format.ts';
-import { filesOption, findOperator, readManifests, selectNamespace } from './input.ts';
+import { filesOption, findOperator, readManifests, selectNamespace, withDefaultNamespace } from './input.ts';
+import { requestRemotePlan, type RemoteFlags } from './remote.ts';
 
 const formats = { text: formatPlanAsText, json: toJson, markdown: formatPlanAsMarkdown };
 const exitCodes: Readonly<Record<Plan['result'], number>> = { NoChange: 0, Change: 1, Disruptive: 2, Held: 4 };
 
-interface Flags {
+interface Flags extends RemoteFlags {
   readonly filename: readonly string[];
   readonly from?: readonly string[];
   readonly delete?: true;
+  readonly remote?: true;
   readonly serverSide?: true;
   readonly fieldManager?: string;
   readonly forceConflicts?: true;
@@ -47,7 +51,7 @@ export const createPlanCommand = ({ operatorFlagsOption, verify }: PlanExtension
     'Run the operator on a simulated copy of the cluster, and show the Jobs, restarts, downtime, irreversible steps and holds that a change would cause. The command changes nothing.\n\n' +
     'The command plans a client-side kubectl apply. If you apply with --server-side, --field-manager or --force-conflicts, pass the same flags.\n\n' +
     'The exit code is 0 for no change, 1 for a change, 2 for a disruptive change, 3 for an error, and 4 for a change that would not complete.\n\n' +
-    "Requires permission to list the custom resources and the objects that they manage, including Secrets, and to get the digest key Secret and the Lease in the operator's namespace. With --from, it needs no cluster.",
+    "Requires permission to list the custom resources and the objects that they manage, including Secrets, and to get the digest key Secret and the Lease in the operator's namespace. With --remote, it needs neither access to Secrets nor write permission. With --from, it needs no cluster.",
   options: [
     filesOption(
       '-f, --filename <file>',
@@ -63,6 +67,11 @@ export const createPlanCommand = ({ operatorFlagsOption, verify }: PlanExtension
       new Option('--field-manager <name>', 'Field manager of the server-side apply. Defaults to kubectl.'),
       new Option('--force-conflicts', 'Let the server-side apply change fields that other field managers own'),
     ].map((option) => option.conflicts(['from', 'delete'])),
+    new Option('--remote', 'Let the operator compute the plan. Requires --own-token or --service-account.').conflicts([
+      'from',
+      'operatorFlags',
+    ]),
+    ...connectionOptions,
     ...(operatorFlagsOption ? [operatorFlagsOption] : []),
     outputOption(...Object.keys(formats)),
   ],
@@ -70,6 +79,7 @@ export const createPlanCommand = ({ operatorFlagsOption, verify }: PlanExtension
     'Plan a change': 'plan -n openstack -f cloud.yaml',
     'Plan a server-side apply': 'plan -n openstack -f cloud.yaml --server-side',
     'Plan a deletion': 'plan -n openstack -f cloud.yaml --delete',
+    'Check a pull request against the live cloud': 'plan -n openstack -f cloud.yaml --remote --own-token -o markdown',
     'Describe a pull request without a cluster': 'plan --from old.yaml -f cloud.yaml -o markdown',
   },
   offline: {
@@ -77,11 +87,14 @@ export const createPlanCommand = ({ operatorFlagsOption, verify }: PlanExtension
     async run(context, flags) {
       const { cli } = context;
       const operator = getOperatorOf(cli.kinds);
-      const [baseline, manifests] = [readManifests(flags.from ?? []), readManifests(flags.filename)];
-      const kept = new Set(manifests.map(describeObject));
-      const removed = flags.delete ? [] : baseline.filter((object) => !kept.has(describeObject(object)));
+      const baseline = withDefaultNamespace(readManifests(flags.from ?? []), context);
+      const manifests = withDefaultNamespace(readManifests(flags.filename), context);
+      const namespace = selectNamespace([...baseline, ...manifests], context);
+      const isApplied = (object: KubeObject): boolean => isPlanInput(cli.kinds, namespace, object);
+      const kept = new Set(manifests.filter(isApplied).map(describeObject));
+      const removed = flags.delete ? [] : baseline.filter((each) => isApplied(each) && !kept.has(describeObject(each)));
       const copy = createEmptyCopy({
-        namespace: selectNamespace([...baseline, ...manifests], context),
+        namespace,
         operatorNamespace: operator.name,
         settings: flags.operatorFlags ?? { ...operator.settings, allowPrivileged: true },
         // A fixed time gives the same plan in every run. Schedules are unlikely to be due soon after this one.
@@ -98,9 +111,15 @@ export const createPlanCommand = ({ operatorFlagsOption, verify }: PlanExtension
       throw new UsageError(
         '--field-manager and --force-conflicts affect only a server-side apply. Add --server-side, or omit them.',
       );
-    const manifests = readManifests(flags.filename);
+    const stray = connectionOptions.find((option) => option.attributeName() in flags);
+    if (stray && !flags.remote) throw new UsageError(`${stray.long} requires --remote. Add --remote, or omit it.`);
+    const manifests = withDefaultNamespace(readManifests(flags.filename), context);
     if (manifests.length === 0) throw new UsageError(`${flags.filename.join(', ')} contains no objects.`);
     const namespace = selectNamespace(manifests, context);
+    if (flags.remote) {
+      const request = { objects: manifests, delete: flags.delete, serverSide: serverSide && { fieldManager, force } };
+      return report(cli, await requestRemotePlan({ ...context, namespace }, request, flags), flags);
+    }
     const { warnings, ...operator } = await findOperator(context, namespace, flags.operatorFlags);
     const copy = await readClusterCopy(client, cli.kinds, { ...operator, namespace, time: cli.clock.now() });
     const request = {

@@ -3,6 +3,7 @@ import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import type { KindDefinition } from '../../../machines/engine/kind.ts';
 import { createEmptyCopy, type CopyOptions } from '../../../plan/cluster-copy.ts';
 import { describeObject } from '../../../plan/manifests.ts';
+import { selectCloudObjects } from '../plan/input.ts';
 import { orPassed, unknown, type Finding } from './result.ts';
 import { defaultClassPlaceholder } from './storage.ts';
 
@@ -29,9 +30,10 @@ export async function renderCloud(
     const { api } = simulation.world;
     for (const { metadata } of api.store.list(Builtin.StorageClass)) api.delete(Builtin.StorageClass, metadata);
     api.create(Builtin.StorageClass, defaultClassPlaceholder);
-    simulation.apply(manifests.filter(({ kind }) => kind !== 'Namespace').map((object) => ({ verb: 'apply', object })));
+    const objects = selectCloudObjects(kinds, options.namespace, manifests);
+    simulation.apply(objects.map((object) => ({ verb: 'apply', object })));
     await simulation.run();
-    const names = new Set(manifests.map(describeObject));
+    const names = new Set(objects.map(describeObject));
     const problems = simulation
       .listUnready()
       .filter((resource) => names.has(describeObject(resource)))

@@ -1,24 +1,16 @@
 import { once } from 'node:events';
-import { createConnection } from 'node:net';
-import type { Duplex } from 'node:stream';
-import { InvalidArgumentError, Option } from 'commander';
-import { Builtin } from '../../../kube/object.ts';
+import { Option } from 'commander';
 import { getOperatorOf } from '../../../machines/engine/operator-definition.ts';
-import { isPodReady } from '../../../machines/resources/pods/pods.ts';
-import { CommandError, ExitCode, yesOption, type CommandContext, type CommandDefinition } from '../../command.ts';
-import { diagnoseOperatorDeployment, getPodSelector } from '../../operator-health.ts';
+import { CommandError, ExitCode, yesOption, type CommandDefinition } from '../../command.ts';
+import { diagnoseOperatorDeployment } from '../../operator-health.ts';
+import { connectionOptions, connectToOperator, parsePort, uiPort, type ConnectionFlags } from './connection.ts';
 import { requestUpstream, startSignInProxy, type Upstream } from './proxy.ts';
 import { selectIdentity, viewerAccount, type SignInFlags } from './token.ts';
 
-interface Flags extends SignInFlags {
+interface Flags extends SignInFlags, ConnectionFlags {
   readonly port: number;
   readonly browser: boolean;
-  readonly operatorNamespace?: string;
-  readonly operatorPort?: number;
 }
-
-/** The port of the web UI in the operator's Pods. */
-const uiPort = 8081;
 
 export const uiCommand: CommandDefinition<Flags> = {
   name: 'ui',
@@ -30,16 +22,7 @@ export const uiCommand: CommandDefinition<Flags> = {
   options: [
     new Option('--port <number>', 'Local port. 0 selects a free port.').argParser(parsePort).default(uiPort),
     new Option('--no-browser', 'Only print the sign-in link'),
-    new Option('--service-account <name>', 'Sign in as this ServiceAccount of the selected namespace'),
-    new Option(
-      '--own-token',
-      'Sign in as yourself, which sends the token of your kubeconfig to the operator',
-    ).conflicts('serviceAccount'),
-    // This namespace receives the user's token, so it must not come from an annotation that other users can write.
-    new Option('--operator-namespace <name>', 'Namespace of the operator. Defaults to the name of the operator.'),
-    new Option('--operator-port <number>', 'Web UI port of an operator that runs on this computer instead of in a Pod')
-      .argParser(parsePort)
-      .conflicts('operatorNamespace'),
+    ...connectionOptions,
     yesOption,
   ],
   examples: { 'Open the web UI': 'ui -n openstack' },
@@ -59,9 +42,7 @@ export const uiCommand: CommandDefinition<Flags> = {
       );
     }
     const { description, getToken } = await selectIdentity(context, flags);
-    const connect = () =>
-      operatorPort === undefined ? connectToOperator(context, operatorNamespace) : connectToLocalOperator(operatorPort);
-    const upstream = { getToken, connect };
+    const upstream = { getToken, connect: () => connectToOperator(context, flags) };
     await checkSignIn(upstream);
     const { signInUrl, close } = await startSignInProxy(upstream, flags.port, operator.command);
     try {
@@ -78,25 +59,6 @@ export const uiCommand: CommandDefinition<Flags> = {
   },
 };
 
-/** Selects the Pod for each connection, so that the session survives a restart of the operator. */
-async function connectToOperator({ cli, client }: CommandContext, namespace: string): Promise<Duplex> {
-  const { items } = await client.list(Builtin.Pod, {
-    namespace,
-    labelSelector: getPodSelector(getOperatorOf(cli.kinds)),
-  });
-  const pod = items.find(isPodReady);
-  if (pod === undefined) throw new CommandError(`No operator Pod is ready in namespace ${namespace}.`);
-  return cli.connectToPod({ namespace, pod: pod.metadata.name }, uiPort);
-}
-
-async function connectToLocalOperator(port: number): Promise<Duplex> {
-  const socket = createConnection(port, '127.0.0.1');
-  await once(socket, 'connect').catch(({ code }: NodeJS.ErrnoException) => {
-    throw new CommandError(`No operator listens on port ${port} (${code}). Start it, or correct --operator-port.`);
-  });
-  return socket;
-}
-
 async function checkSignIn(upstream: Upstream): Promise<void> {
   const response = await requestUpstream(upstream, { path: '/api/v1/resources' }).catch(
     (error: NodeJS.ErrnoException) => {
@@ -111,9 +73,4 @@ async function checkSignIn(upstream: Upstream): Promise<void> {
       ? `The operator rejected the token. If you reach the cluster through an authenticating proxy, use --service-account ${viewerAccount} instead of --own-token.`
       : `The web UI responded with HTTP status ${statusCode}. Check that the operator may create TokenReviews and SubjectAccessReviews.`,
   );
-}
-
-function parsePort(text: string): number {
-  if (/^\d{1,5}$/.test(text) && Number(text) <= 65_535) return Number(text);
-  throw new InvalidArgumentError('Specify a number from 0 to 65535.');
 }
