@@ -143,7 +143,7 @@ it('does not let a request delete the digest key', async () => {
   expect(body).toMatchObject({ result: 'NoChange', warnings: [expect.stringContaining(digestKeySecret)] });
 });
 
-it('shows the old fields of a ConfigMap only to a user who may list ConfigMaps', async () => {
+it('shows the old fields of a ConfigMap only with permission to list ConfigMaps', async () => {
   const configMap = (token: string) => ({ ...secret('other', ''), kind: 'ConfigMap', data: { token } });
   await cloud.admin.create(Builtin.ConfigMap, configMap('old-token'));
   expect((await post([configMap('a')])).body).toMatchObject({ changes: [] });

@@ -1,4 +1,4 @@
-/** Lets the operator compute a plan, for a user who may not read Secrets. */
+/** Lets the operator compute a plan, for a user without access to Secrets. */
 import { Readable } from 'node:stream';
 import { json } from 'node:stream/consumers';
 import { sleep } from '../../../kube/clock.ts';
