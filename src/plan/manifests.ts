@@ -58,7 +58,7 @@ export function parseManifests(text: string, file: string): KubeObject[] {
 
 function expandLists(value: unknown): unknown[] {
   const isList =
-    isObject(value) && (value['kind'] === 'List' || (/List$/.test(String(value['kind'])) && 'items' in value));
+    isObject(value) && (value['kind'] === 'List' || (String(value['kind']).endsWith('List') && 'items' in value));
   if (isList) return expandLists(value['items']);
   return Array.isArray(value) ? value.flatMap(expandLists) : value === null || value === undefined ? [] : [value];
 }

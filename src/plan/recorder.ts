@@ -101,7 +101,7 @@ export class Recorder {
       files: [],
     };
     for (const name of this.#workloads.keys()) this.#addWorkload(effects, name, final.get(name));
-    for (const job of this.#jobs.values()) if (this.#ownerOf(job)) this.#addJob(effects, job);
+    for (const job of this.#jobs.values()) this.#addJob(effects, job);
     for (const [name, object] of this.#initial) {
       const isRunning = object.kind === 'Job' && recordsAt(object, 'status', 'conditions').length === 0;
       if (isRunning && !this.#jobs.has(name) && this.#ownerOf(object)) this.#addImpact(effects, object);
@@ -127,7 +127,9 @@ export class Recorder {
   }
 
   #addJob(effects: Effects, job: KubeObject): void {
-    const { names, kind, id } = this.#ownerOf(job)!;
+    const owner = this.#ownerOf(job);
+    if (owner === undefined) return;
+    const { names, kind, id } = owner;
     const resource = this.#initial.get(names.resource);
     const recorded = resource && readStatusCheckpoint(resource)?.jobs[id];
     const inputs = parseJobInputs(job.metadata.annotations?.[this.#operator.annotations.key]) ?? {};

@@ -76,9 +76,12 @@ async function run(items: readonly object[], ...flags: string[]) {
     connectToPod: async ({ pod }) => {
       result.pods.push(pod);
       const socket = connect(Number(new URL(server.url).port), '127.0.0.1');
-      const { write } = socket;
+      const write = socket.write.bind(socket);
       return Object.assign(socket, {
-        write: (...args: Parameters<typeof write>) => ((result.sent += String(args[0])), write.apply(socket, args)),
+        write: (...args: Parameters<typeof write>) => {
+          result.sent += String(args[0]);
+          return write(...args);
+        },
       });
     },
   });

@@ -65,7 +65,9 @@ async function post(upstream: Upstream, namespace: string, body: string) {
     return { status: response.statusCode, result: isJson ? await json(response) : void response.destroy() };
   } catch (error) {
     if (!['ECONNRESET', 'EPIPE'].includes((error as NodeJS.ErrnoException).code ?? '')) throw error;
-    throw new CommandError('The operator closed the connection. Check your permission to plan, and its flag --web-port.');
+    throw new CommandError(
+      'The operator closed the connection. Check your permission to plan, and its flag --web-port.',
+    );
   }
 }
 
