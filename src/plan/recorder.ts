@@ -3,6 +3,7 @@ import { asWorkload, type KubeObject } from '../kube/object.ts';
 import { Label } from '../machines/engine/annotations.ts';
 import { changedJobInputs, parseJobInputs, stripInvalidationMarker } from '../machines/engine/checkpoint.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
+import type { FileTemplates } from '../machines/engine/managed-resource.ts';
 import { getOperatorOf, type OperatorDefinition } from '../machines/engine/operator-definition.ts';
 import {
   readStatusCheckpoint,
@@ -30,6 +31,7 @@ export class Recorder {
   readonly #operator: OperatorDefinition;
   /** The objects at the start, by `Kind/name`. */
   readonly #initial: ReadonlyMap<string, KubeObject>;
+  readonly #templates = new Map<string, FileTemplates>();
   readonly #jobs = new Map<string, KubeObject>();
   readonly #workloads = new Map<string, { started: number; stopped: number }>();
   readonly #downtime = new Map<string, string>();
@@ -42,6 +44,9 @@ export class Recorder {
   readonly onTransition = (cr: KubeObject, { workflow, from, to }: TransitionRecord): void => {
     if (workflow === undefined) for (const state of [from, to]) this.#visit(cr, state);
   };
+
+  readonly onRender = (object: KubeObject, files: FileTemplates): void =>
+    void this.#templates.set(describeObject(object), files);
 
   onEvent({ type, object, previous }: StoreEvent): void {
     const name = describeObject(object);
@@ -109,7 +114,12 @@ export class Recorder {
       // The input of a check repeats the manifest.
       if (isCheck(object)) continue;
       if (before && after && isRendered(this.#operator, after))
-        effects.files.push(...compareFiles(before, after, secretValues).map((file) => ({ ...owner.names, ...file })));
+        effects.files.push(
+          ...compareFiles(before, after, secretValues, this.#templates.get(name)).map((file) => ({
+            ...owner.names,
+            ...file,
+          })),
+        );
       else
         this.#addObject(effects, object, before === undefined ? 'create' : after === undefined ? 'delete' : 'update');
     }
@@ -117,7 +127,9 @@ export class Recorder {
   }
 
   #addJob(effects: Effects, job: KubeObject): void {
-    const { names, kind, id } = this.#ownerOf(job)!;
+    const owner = this.#ownerOf(job);
+    if (owner === undefined) return;
+    const { names, kind, id } = owner;
     const resource = this.#initial.get(names.resource);
     const recorded = resource && readStatusCheckpoint(resource)?.jobs[id];
     const inputs = parseJobInputs(job.metadata.annotations?.[this.#operator.annotations.key]) ?? {};
