@@ -51,6 +51,7 @@ export interface SimulatedCluster {
   /** Overrides the behavior of matching Pods, including running ones, until the returned function is called. */
   readonly overridePodBehavior: (match: (pod: KubeObject) => boolean, behavior: PodBehavior) => () => void;
   readonly kubelet: Pick<Kubelet, 'loadedCertificates'>;
+  readonly monitor: Pick<MonitorSimulator, 'controller'>;
   /** Starts and stops injected faults. */
   readonly faults: SandboxFaultInjector;
   readonly snapshot: () => SimulatedClusterSnapshot;
@@ -75,9 +76,7 @@ export function startSimulatedCluster(options: SimulatedClusterOptions): Simulat
   const delay = createDelaySampler(resolveDelays(options.delays), options.random, () => speed() / delayFactor());
   const controllerDelayMs = (): number => delay('controller');
   const kubelet = new Kubelet(api, delay, options.behavior);
-  const monitor = new MonitorSimulator(api, options.monitorChecksPods === true);
-  // A copy of a real cluster keeps the result of the real monitor.
-  if (options.isCopy === true) monitor.controller.stop();
+  const monitor = new MonitorSimulator(api, options.monitorChecksPods === true, options.isCopy === true);
   const faults = new SandboxFaultInjector(api, kubelet, monitor);
   const controllers = [
     startNamespaceController(api, controllerDelayMs),
@@ -103,6 +102,7 @@ export function startSimulatedCluster(options: SimulatedClusterOptions): Simulat
     client: (clientOptions) => createSandboxClient(api, clientOptions),
     overridePodBehavior: (match, behavior) => kubelet.overridePodBehavior(match, behavior),
     kubelet,
+    monitor,
     faults,
     snapshot: () => ({ api: api.snapshot(), kubelet: kubelet.snapshot() }),
     restore: (snapshot) => {

@@ -66,12 +66,12 @@ function listDrift({ name, service }: CloudFault, since: string, now: number): o
   return [{ service, reason: 'EndpointMissing', object: `public endpoint of ${service}`, since }];
 }
 
-/** Returns a list in a JSON document of the ConfigMap. The list is empty if a user has damaged the document. */
-function parseList(text: unknown, field: string): readonly JsonObject[] {
+/** Returns a JSON document of the ConfigMap. It is empty if a user has damaged it. */
+function parseDocument(text: unknown): JsonObject {
   try {
-    return recordsAt(JSON.parse(String(text)), field);
+    return recordAt(JSON.parse(String(text)));
   } catch {
-    return [];
+    return {};
   }
 }
 
@@ -80,11 +80,16 @@ export class MonitorSimulator {
   readonly controller: SimulatedController;
   readonly #api: SandboxApi;
   readonly #checksPods: boolean;
+  readonly #isCopy: boolean;
   /** The active faults, with their start times in RFC 3339 format. */
   readonly #faults = new Map<CloudFault, string>();
 
-  /** @param checksPods If true, the checks of a service also fail while it has no ready API Pod. */
-  constructor(api: SandboxApi, checksPods: boolean) {
+  /**
+   * @param checksPods If true, the checks of a service also fail while it has no ready API Pod.
+   * @param isCopy If true, each requested round repeats the findings of the real monitor.
+   */
+  constructor(api: SandboxApi, checksPods: boolean, isCopy: boolean) {
+    this.#isCopy = isCopy;
     this.#api = api;
     this.#checksPods = checksPods;
     const reconcile = (namespace: string, queue: RequeueHandle) => this.#reconcile(namespace, queue);
@@ -128,9 +133,12 @@ export class MonitorSimulator {
       const name = `${labelOf(pod, 'instance')}-monitor-result`;
       const configMap = this.#api.find(Builtin.ConfigMap, { namespace, name });
       if (configMap === undefined) continue;
-      const { [resultKey]: stored, 'settings.json': settings } = recordAt(configMap, 'data');
-      const previous = parseList(stored, 'checks');
-      const services = parseList(settings, 'services').map(({ name, type }) => ({ service: String(name), type }));
+      const { [resultKey]: stored, 'settings.json': settingsText } = recordAt(configMap, 'data');
+      const [result, settings] = [parseDocument(stored), parseDocument(settingsText)];
+      const { round } = settings;
+      if (this.#isCopy && (round === undefined || result['round'] === round)) continue;
+      const previous = recordsAt(result, 'checks');
+      const services = recordsAt(settings, 'services').map(({ name, type }) => ({ service: String(name), type }));
       const checks = services.flatMap(({ service, type }) =>
         [...(checksByService[service] ?? ['read', 'write']), ...(type ? ['catalog'] : [])].map((check) =>
           this.#runCheck({ service, name: check }, pods, previous),
@@ -143,7 +151,7 @@ export class MonitorSimulator {
         if (remainingMs > 0) queue.addAfter(namespace, remainingMs);
       }
       const drift = [...this.#faults].flatMap((fault) => listDrift(...fault, this.#api.clock.now()));
-      const text = JSON.stringify({ checks, drift });
+      const text = JSON.stringify({ ...(this.#isCopy ? result : { checks, drift }), round });
       if (text === stored) continue;
       const data = { ...recordAt(configMap, 'data'), [resultKey]: text };
       this.#api.update(Builtin.ConfigMap, { namespace, name }, (live) => ({ ...live, data }), { manager: 'monitor' });

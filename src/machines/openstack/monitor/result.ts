@@ -65,7 +65,7 @@ const monitorResultSchema = z.object({
   checks: z.array(checkSchema).max(64),
   drift: z.array(driftSchema).max(32),
   /** The last `round` of the settings since which every check, apart from `instance`, has made an attempt. */
-  round: z.number().optional(),
+  round: z.string().max(64).optional(),
 });
 
 export type MonitorResult = z.output<typeof monitorResultSchema>;

@@ -2,15 +2,17 @@
 
 import * as z from 'zod';
 import { addEntries, defineEntry } from '../../../engine/checkpoint-entry.ts';
+import { unkeyedHash } from '../../../engine/digest.ts';
 import type { Hold, ManagedResource, Observation } from '../../../engine/managed-resource.ts';
-import { cachedPerContext, type RenderContext } from '../../../engine/render-context.ts';
+import { cachedPerContext, hasPassed, type RenderContext } from '../../../engine/render-context.ts';
 import { defineWorkflow, type Workflow, type WorkflowGuard, type WorkflowState } from '../../../engine/workflow.ts';
 import { waitingForBackupState } from '../../upgrade/upgrade-workflow.ts';
 import { observeProgress, saveProgress, type ComponentProgress } from './change-progress.ts';
 import { componentResource, hasBeenDeployed, type ControlPlaneComponent } from './component-resource.ts';
 import type { HaRollout } from './ha-rollout.ts';
-import { getFindings, nameOfCheck } from './monitor-findings.ts';
+import { getFindings, nameOfCheck, roundEntry } from './monitor-findings.ts';
 import { deferToFailedCheck } from './monitor-status.ts';
+import { isMonitorEnabled } from './monitor.ts';
 import type { ControlPlaneSpec } from './spec.ts';
 import type { ControlPlaneUpgrade } from './upgrade.ts';
 
@@ -56,6 +58,27 @@ function listPassedChecks(scope: Scope) {
 function findRegression(scope: Scope): string | undefined {
   const failed = getFindings(scope)?.checks.filter(({ status }) => status === 'Failed') ?? [];
   return failed.map(nameOfCheck).find((name) => listPassedChecks(scope).names.includes(name));
+}
+
+/** Covers the delay of the request, a request that times out, and the minute in which a failure is confirmed. */
+const maxRoundMs = 180_000;
+
+const hasFinished = ({ change }: Member): boolean => change?.firstGeneration === 0;
+
+/** Returns the request for new results. Each component that finishes its part of the edit starts another one. */
+function requestRound(scope: Scope, members: readonly Member[]) {
+  const finished = members.filter(hasFinished).map(({ change }) => [change?.lastGeneration, change?.specHash]);
+  if (finished.length === 0 || !isMonitorEnabled(scope.cr.spec)) return undefined;
+  const [id, stored] = [unkeyedHash(JSON.stringify(finished)), roundEntry.read(scope.checkpoint)];
+  return stored?.id === id ? stored : { id, deadline: scope.now + maxRoundMs };
+}
+
+/** Returns true until the monitor has repeated its checks, and has stopped retrying those that passed before. */
+function isRoundOpen(scope: Scope, { id, deadline }: { id: string; deadline: number }): boolean {
+  const findings = getFindings(scope);
+  if (findings === undefined || hasPassed(scope, deadline)) return false;
+  const failing = findings.checks.filter(({ status }) => status === 'Failing').map(nameOfCheck);
+  return findings.round !== id || failing.some((name) => listPassedChecks(scope).names.includes(name));
 }
 
 /** Returns true if the edit with this generation of the control plane must stop at the component. */
@@ -107,9 +130,21 @@ export function defineChange(
   const listMembers = (scope: Scope) => entries.map(({ observe }) => observe(scope));
   const getEdit = cachedPerContext((scope: Scope) => selectEdit(listMembers(scope)));
   const hasQueuedUpdate = cachedPerContext((scope: Scope) => listMembers(scope).some((each) => each.isQueued));
-  const savePassedChecks = cachedPerContext((scope: Scope) =>
-    passedChecksEntry.write(hasQueuedUpdate(scope) ? listPassedChecks(scope) : undefined),
+  const getRound = cachedPerContext((scope: Scope) =>
+    hasQueuedUpdate(scope) ? requestRound(scope, listMembers(scope)) : undefined,
   );
+  const savePassedChecks = cachedPerContext((scope: Scope) => ({
+    ...passedChecksEntry.write(hasQueuedUpdate(scope) ? listPassedChecks(scope) : undefined),
+    ...roundEntry.write(getRound(scope)),
+  }));
+  /** Returns the component whose step stays open until the monitor has checked the cloud again. */
+  const findUnverified = cachedPerContext((scope: Scope) => {
+    const round = getRound(scope);
+    if (round === undefined || !isRoundOpen(scope, round)) return undefined;
+    const members = listMembers(scope);
+    const next = members.findIndex((member) => hasWork(member, getEdit(scope) ?? Infinity));
+    return members[next]?.isQueued === true ? members.slice(0, next).findLast(hasFinished)?.target : undefined;
+  });
 
   const guards: Record<string, WorkflowGuard<ControlPlaneSpec>> = {
     'spec changed': (scope) => (getEdit(scope) ?? findCheckResult(scope) ?? findBackupWait(scope)) !== undefined,
@@ -123,7 +158,8 @@ export function defineChange(
   const updatingStates = entries.map(({ id, kind, resource, observe }, index) => {
     const next = entries[index + 1];
     if (next !== undefined)
-      guards[updatedGuard(kind)] = (scope) => !hasWork(observe(scope), getEdit(scope) ?? Infinity);
+      guards[updatedGuard(kind)] = (scope) =>
+        !hasWork(observe(scope), getEdit(scope) ?? Infinity) && findUnverified(scope)?.kind !== kind;
     const state: WorkflowState<string, string, ControlPlaneSpec> = {
       description: `${kind} checks and applies its part of the edit.`,
       runs: [id],
@@ -136,12 +172,18 @@ export function defineChange(
   const holdQueuedUpdate: Hold<ControlPlaneSpec> = ({ scope, declarationId }) => {
     const member = entries.find(({ id }) => id === declarationId)?.observe(scope);
     if (member?.isQueued !== true || member.unorderedUpdate !== undefined) return undefined;
-    if (member.observation.health !== 'ready') return {};
+    const unverified = findUnverified(scope);
+    const requeue = unverified && { requeueAt: getRound(scope)?.deadline ?? scope.now };
+    if (member.observation.health !== 'ready') return { ...requeue };
     const waiting = { health: 'progressing', reason: 'Waiting' } as const;
     const keeps = `${member.target.kind}/${member.target.name} keeps its previous spec until`;
     if (findCheckResult(scope) !== undefined) return { ...waiting, message: `${keeps} the edit has passed its checks` };
     const regression = findRegression(scope);
     if (regression !== undefined) return { ...waiting, message: `${keeps} the check ${regression} passes again` };
+    if (unverified !== undefined) {
+      const message = `${keeps} the monitor has checked the cloud after the update of ${unverified.kind}/${unverified.name}`;
+      return { ...waiting, ...requeue, message };
+    }
     const awaited = listMembers(scope).find((each) => hasWork(each, getOpenEdit(member) ?? Infinity))?.target;
     const message = `${keeps} ${awaited?.kind}/${awaited?.name} has applied the change and is Ready`;
     return { ...waiting, message, ...(awaited && { involvedObject: awaited }), ...findBackupWait(scope) };

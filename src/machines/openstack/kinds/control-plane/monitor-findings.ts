@@ -1,5 +1,7 @@
 /** Reads the current findings of a control plane's monitor (ADR 107). */
 
+import * as z from 'zod';
+import { defineEntry } from '../../../engine/checkpoint-entry.ts';
 import { cachedPerContext, managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
 import { findPausingRestore } from '../../database/restore-state.ts';
 import { monitorId, readMonitorResult, type MonitorResult } from '../../monitor/result.ts';
@@ -8,7 +10,10 @@ import { sectionOf, type ControlPlaneSpec } from './spec.ts';
 
 type Scope = RenderContext<ControlPlaneSpec>;
 export type Check = MonitorResult['checks'][number];
-export type Findings = Pick<MonitorResult, 'checks' | 'drift'>;
+export type Findings = MonitorResult;
+
+/** The request to repeat all checks after a step of an edit. `id` is the `round` in the settings of the monitor. */
+export const roundEntry = defineEntry('monitor-round', 'resource', z.object({ id: z.string(), deadline: z.number() }));
 
 /** Returns the name that identifies a check within its control plane, such as `nova/write`. */
 export const nameOfCheck = ({ service, name }: Check): string => `${service}/${name}`;
@@ -28,5 +33,5 @@ export const getFindings = cachedPerContext((scope: Scope): Findings | undefined
   const result = isReporting && findRestoreOfCloud(scope) === undefined ? readMonitorResult(scope) : undefined;
   const isEnabled = ({ service }: { readonly service: string }): boolean =>
     service === monitorId || sectionOf(scope.cr.spec, service) !== undefined;
-  return result && { checks: result.checks.filter(isEnabled), drift: result.drift.filter(isEnabled) };
+  return result && { ...result, checks: result.checks.filter(isEnabled), drift: result.drift.filter(isEnabled) };
 });

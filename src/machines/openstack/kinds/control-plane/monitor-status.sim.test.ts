@@ -179,7 +179,6 @@ it.each([
   const running = await startCloud();
   const { world, clock, cloud, patch, waitFor, hasLabel } = running;
   const label = { podLabels: { team: 'a' } };
-  world.overridePodBehavior(({ metadata }) => metadata.labels?.['team'] === 'a', { readyAfterMs: 2 * minuteMs });
   await patch({ spec: { placement: label, nova: label } });
   await waitFor(() => hasLabel('Placement'));
   world.faults.inject('service-errors:placement');
@@ -188,6 +187,26 @@ it.each([
   expect(hasLabel('Nova')).toBe(false);
   await resume(running);
   await waitFor(() => hasLabel('Nova'), minuteMs);
+});
+
+it('waits three minutes at most for new results after a step of an edit', async () => {
+  const { world, clock, cloud, cr, patch, waitFor, hasLabel } = await startCloud();
+  world.monitor.controller.stop();
+  const label = { podLabels: { team: 'a' } };
+  await patch({ spec: { placement: label, nova: label } });
+  await waitFor(() => hasLabel('Placement') && !isResourceNotReady(cr('Placement', 'c-placement')!));
+  await clock.advance(2.9 * minuteMs);
+  expect(cloud().status).toMatchObject({ state: 'Progressing', workflows: [{ state: 'UpdatingPlacement' }] });
+  expect(hasLabel('Nova')).toBe(false);
+  await waitFor(() => hasLabel('Nova'), 0.2 * minuteMs);
+});
+
+it('continues an edit as soon as the monitor has repeated its checks', async () => {
+  const { cr, patch, waitFor, hasLabel } = await startCloud();
+  const label = { podLabels: { team: 'a' } };
+  await patch({ spec: { placement: label, nova: label } });
+  await waitFor(() => hasLabel('Placement') && !isResourceNotReady(cr('Placement', 'c-placement')!));
+  await waitFor(() => hasLabel('Nova'), 5000);
 });
 
 type Cloud = Awaited<ReturnType<typeof startCloud>>;

@@ -36,6 +36,7 @@ import { keystone } from '../keystone/index.ts';
 import { rabbitmq } from '../rabbitmq/index.ts';
 import { hasBeenDeployed } from './component-resource.ts';
 import { getComponent } from './components.ts';
+import { roundEntry } from './monitor-findings.ts';
 import { sectionOf, type ControlPlaneSpec } from './spec.ts';
 
 type Spec = ControlPlaneSpec;
@@ -192,6 +193,7 @@ function buildSettings(scope: Scope, kinds: readonly OpenStackServiceKind[]) {
     readinessPath,
     broker: broker && { host: `${broker}.${scope.namespace}.svc`, port: rabbitmqMetricsPort },
     services: kinds.flatMap((kind) => describeService(scope, kind) ?? []),
+    round: roundEntry.read(scope.checkpoint)?.id,
   };
 }
 

@@ -176,9 +176,9 @@ class Monitor:
         self.samples: dict[tuple[str, str], list[Sample]] = {}
         self.server_problems: dict[str, tuple[float, Optional[str]]] = {}
         # A requested round starts after the next login. Each check records the round in which its last attempt began.
-        self.requested_round: Optional[int] = None
-        self.started_round: Optional[int] = None
-        self.rounds: dict[tuple[str, str], Optional[int]] = {}
+        self.requested_round: Optional[str] = None
+        self.started_round: Optional[str] = None
+        self.rounds: dict[tuple[str, str], Optional[str]] = {}
         self.changed = threading.Event()
         self.synced_at = float("-inf")
 
@@ -276,7 +276,7 @@ class Monitor:
 
         return attempt
 
-    def record_round(self, service: str, name: str, value: Optional[int]) -> None:
+    def record_round(self, service: str, name: str, value: Optional[str]) -> None:
         if self.rounds.get((service, name)) == value:
             return
         self.rounds[service, name] = value
@@ -287,7 +287,7 @@ class Monitor:
                     task.wake.set()
         self.changed.set()
 
-    def find_completed_round(self) -> Optional[int]:
+    def find_completed_round(self) -> Optional[str]:
         rounds = {self.rounds.get((service, name)) for service, name, *_ in self.list_checks() if name != "instance"}
         return rounds.pop() if len(rounds) == 1 else None
 
