@@ -1,4 +1,5 @@
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
+import { isGate } from '../support/tier.ts';
 import {
   checkpointFieldDiffIds,
   existenceDiffIds,
@@ -67,8 +68,9 @@ export const cloudFixtures: readonly KindFixture[] = [
 
 const controlPlane = 'OpenStackControlPlane';
 const cloud = `${controlPlane}/cloud`;
-/** Nothing waits for the monitor, so the number of its restarts in a change would differ between runs. */
-const minimalSpec = { ovnNetwork: {}, nova: { virtType: 'fake' }, monitor: { enabled: false } };
+/** To save time, the gate runs the monitor only in the first deployment. */
+export const monitorOfTier = { enabled: !isGate };
+const minimalSpec = { ovnNetwork: {}, nova: { virtType: 'fake' }, monitor: monitorOfTier };
 
 /** The kinds that an OpenStackControlPlane creates. */
 export const componentKindNames = [

@@ -6,6 +6,7 @@ import * as services from '../../src/machines/openstack/kinds/services.ts';
 import { createCephKeySecrets, withCephIfUsed } from '../support/ceph.ts';
 import { createIdentitySecret, testDirectory } from '../support/identity.ts';
 import { installStubCrd } from '../support/install-crd.ts';
+import { monitorOfTier } from './control-plane-workloads.ts';
 import { buildCoveringArray, type Combination } from './covering-array.ts';
 import { decodeSecretValue, getPath, isConditionTrue } from './invariant-context.ts';
 import type { ScenarioContext, SimulationWorkload } from './workload.ts';
@@ -45,8 +46,7 @@ const buildBaseSpec = ({ glanceOnCeph }: Features) => ({
   deletionPolicy: 'Delete',
   ovnNetwork: {},
   nova: { virtType: 'fake' },
-  // The number of its restarts would differ between runs.
-  monitor: { enabled: false },
+  monitor: monitorOfTier,
   ...(glanceOnCeph && { glance: { rbd: {} } }),
 });
 

@@ -68,3 +68,17 @@ export function checkpointFieldDiffIds(kind: string, name: string, ...paths: rea
 export function revertCounterDiffIds(...objects: readonly string[]): string[] {
   return objects.flatMap((object) => fieldDiffIds(object, `metadata.annotations.${Annotation.restored}`));
 }
+
+/**
+ * The differences that every scenario allows outside the gate. No change waits for the rollout of the monitor, so it can skip or repeat
+ * an intermediate version. Its final objects must still be equal.
+ */
+export const monitorDiffIds = [
+  ...jobRunDiffIds('cloud-monitor-account'),
+  ...fieldDiffIds(
+    'Deployment/cloud-monitor',
+    'metadata.generation',
+    'metadata.annotations.deployment.kubernetes.io/revision',
+    'status.observedGeneration',
+  ),
+];

@@ -1,10 +1,12 @@
 import { inspect } from 'node:util';
 import { seededRandom } from '../../src/sandbox/test-fixtures.ts';
+import { isGate } from '../support/tier.ts';
 import { simulationCampaigns, type CampaignName, type CampaignSampleSize } from './campaigns.ts';
 import { processPauseFaults, type RequestFault, type WatchEventFault } from './faults.ts';
 import { enumerateSingleFaults, singleFaultProfile, type SingleFault } from './single-faults.ts';
 import type { BugInjection } from './operator-replicas.ts';
 import type { InjectedBug } from './injected-bugs/bug.ts';
+import { monitorDiffIds } from './may-differ.ts';
 import { findRunDifferences } from './oracle.ts';
 import { runFaultSchedule, generateFaultSchedule } from './random.ts';
 import { runSimulation, type SimulationReport } from './simulation.ts';
@@ -163,7 +165,7 @@ async function violationsOf(
 ): Promise<string[]> {
   const { always = [], afterLateWrite = [] } = workload.mayDiffer ?? {};
   const hasLateWrite = report.faults.some(({ fault }) => lateWriteFaults.has(fault));
-  const allowed = [...always, ...extra, ...(hasLateWrite ? afterLateWrite : [])];
+  const allowed = [...always, ...extra, ...(isGate ? [] : monitorDiffIds), ...(hasLateWrite ? afterLateWrite : [])];
   const isAllowed = (id: string): boolean => allowed.some((entry) => id === entry || id.startsWith(`${entry}.`));
   const unexpected = findRunDifferences(await baselineOf(workload), report).filter(({ id }) => !isAllowed(id));
   return [
@@ -179,7 +181,8 @@ function formatValue(value: unknown): string {
 }
 
 function commandLine(...args: readonly (string | number)[]): string {
-  return `npx node test/simulation/simulate.ts ${args.map(String).map(quote).join(' ')}`;
+  // The tier determines whether the monitor runs.
+  return `${isGate ? '' : 'TEST_TIER=nightly '}npx node test/simulation/simulate.ts ${args.map(String).map(quote).join(' ')}`;
 }
 
 function quote(arg: string): string {
