@@ -99,7 +99,7 @@ const annotations: Readonly<Record<keyof typeof Annotation, Entry>> = {
     on: 'Services',
     value: newValue,
     description:
-      'Reruns the Job that registers the service in Keystone. The control plane sets it to [repair drift](../operate/monitoring.md#drift-in-keystone). On Keystone, the Job also enables a disabled `admin` user.',
+      'Reruns the Job that registers the service in Keystone. The control plane sets it to [repair drift](../operate/monitoring.md#drift-in-keystone).',
   },
   restore: {
     on: 'MariaDB, its root password Secret and its first PVC',

@@ -54,22 +54,19 @@ it('reports a disabled service user and a deleted endpoint until they are repair
 });
 
 it('repeats all checks on request, and deletes the credential of a killed monitor', () => {
-  expect(report['round']).toEqual([7, 404]);
+  expect(report['round']).toEqual(['a', 404]);
 });
 
-it('reports a changed endpoint of Keystone, unless its repair would enable the admin user', () => {
+it('reports a changed endpoint of Keystone, unless the admin user is disabled', () => {
   expect(report['ownEndpoint']).toEqual(['keystone EndpointChanged public endpoint of identity']);
-  expect(report['lockedOut']).not.toContain('keystone EndpointChanged public endpoint of identity');
+  expect(report['adminDisabled']).toEqual(['keystone Disabled user admin']);
 });
 
 it('reports Unknown while its own user is disabled, which the account Job does not change', async () => {
   expect(report['lockedOut']).toEqual([
-    'keystone Disabled user admin',
     ...['catalog', 'login', 'read', 'write'].map((name) => `keystone ${name} Unknown`),
     'monitor Disabled user openstack-monitor',
     ...['catalog', 'read'].map((name) => `placement ${name} Unknown`),
   ]);
-  // The bootstrap Job enables the admin user again.
-  await cloud.run('keystone-bootstrap');
   await expect(cloud.run('monitor-account')).rejects.toThrow('is disabled');
 });

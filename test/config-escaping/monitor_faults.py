@@ -19,9 +19,14 @@ with open("/etc/openstack/clouds.yaml", encoding="utf-8") as file:
     clouds = json.load(file)["clouds"]
 url, ca = clouds["member"]["auth"]["auth_url"], clouds["member"]["cacert"]
 domains = {"user_domain_id": "default", "project_domain_id": "default"}
-admin = Session(
-    v3.Password(url, username="admin", password=given["adminPassword"], project_name="admin", **domains), verify=ca
-)
+
+
+def log_in(name):
+    auth = v3.Password(url, username=name, password=given["adminPassword"], project_name="admin", **domains)
+    return Session(auth, verify=ca)
+
+
+admin = log_in("admin")
 config_map = {"settings.json": json.dumps(given["settings"])}
 report = {}
 
@@ -48,12 +53,13 @@ def list_problems():
     return sorted(lines + [f"{each['service']} {each['reason']} {each['object']}" for each in result["drift"]])
 
 
-def record(situation, count):
-    """Waits until the monitor reports this number of confirmed problems."""
+def record(situation, count, unlike=None):
+    """Waits until the monitor reports this number of confirmed problems, which must differ from `unlike`."""
     deadline = time.monotonic() + 180
     while time.monotonic() < deadline:
         problems = list_problems()
-        if monitor.is_current() and len(problems) == count and not any("Failing" in each for each in problems):
+        is_confirmed = len(problems) == count and not any("Failing" in each for each in problems)
+        if monitor.is_current() and is_confirmed and problems != unlike:
             break
         time.sleep(0.2)
     report[situation] = problems
@@ -110,7 +116,7 @@ with contextlib.redirect_stdout(sys.stderr):
     user_id = find("users", "name=openstack-monitor")["id"]
     leftover = {"user_id": user_id, "type": "openstack-monitor", "blob": "left"}
     leftover_id = admin.post(f"{url}/credentials", json={"credential": leftover}).json()["credential"]["id"]
-    config_map["settings.json"] = json.dumps({**given["settings"], "round": 7})
+    config_map["settings.json"] = json.dumps({**given["settings"], "round": "a"})
     deadline = time.monotonic() + 180
     while "round" not in json.loads(config_map["result.json"]) and time.monotonic() < deadline:
         time.sleep(0.2)
@@ -121,7 +127,17 @@ with contextlib.redirect_stdout(sys.stderr):
     admin.patch(f"{url}/endpoints/{endpoint['id']}", json={"endpoint": {"url": "https://keystone.invalid/v3"}})
     record("ownEndpoint", 1)
 
-    set_enabled("openstack-monitor", False)
+    # Another administrator must enable the user again.
+    project_id, role_id = find("projects", "name=admin")["id"], find("roles", "name=admin")["id"]
+    other = admin.post(f"{url}/users", json={"user": {"name": "other", "password": given["adminPassword"]}}).json()
+    admin.put(f"{url}/projects/{project_id}/users/{other['user']['id']}/roles/{role_id}")
+    admin = log_in("other")
     set_enabled("admin", False)
-    record("lockedOut", 8)
+    record("adminDisabled", 1, unlike=report["ownEndpoint"])
+    set_enabled("admin", True)
+    admin.patch(f"{url}/endpoints/{endpoint['id']}", json={"endpoint": {"url": endpoint["url"]}})
+    record("restored", 0)
+
+    set_enabled("openstack-monitor", False)
+    record("lockedOut", 7)
 print(json.dumps(report))

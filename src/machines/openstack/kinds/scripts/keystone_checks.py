@@ -56,7 +56,7 @@ def find_keystone_drift(context: Context) -> Iterator[tuple[str, str, str]]:
     for service in context.settings["services"]:
         name, apis = service["name"], service.get("apis", [])
         found = [drift for api in apis for drift in compare_catalog_entry(api, catalog, endpoints)]
-        # The repair of Keystone's own endpoints would enable this user, so the report of the user replaces theirs.
+        # The Job that repairs Keystone's own endpoints fails if this user is disabled, or enables the user.
         if name == "keystone" and found:
             admins = list_all("users", name="admin", domain_id="default")
             found = [("Disabled", "user admin") for each in admins if not each["enabled"]] or found
