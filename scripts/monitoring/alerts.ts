@@ -88,7 +88,7 @@ const alerts: readonly AlertDefinition[] = [
     for: '2m',
     summary: `${resource} is unavailable`,
     meaning:
-      'A service does not handle requests because of a fault, or a check of the monitor keeps failing. The services that require it are also unavailable, but have no alert of their own. The alert does not fire during the first deployment, or if a planned change restarts the only Pod of a service.',
+      'A service does not handle requests because of a fault, or a check of the monitor keeps failing. The services that require it are also unavailable, but have no alert of their own. The alert does not fire during the first deployment, during a restore that is not stalled, or if a planned change restarts the only Pod of a service.',
     steps: [findCause, 'Follow [Troubleshoot a control plane](index.md).'],
   },
   {

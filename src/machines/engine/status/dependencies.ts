@@ -49,7 +49,7 @@ export function dependencyNotReady(
   if (ready === undefined) return blocked(`${objectName} has not been reconciled yet`, true);
   const isCurrent = (ready.observedGeneration ?? 0) >= (metadata.generation ?? 0);
   if (isCurrent && ready.status === 'True') return undefined;
-  const isPlanned = hasOnlyPlannedChanges(status, isDeploymentPlanned);
+  const isPlanned = hasOnlyPlannedChanges(runbook, status, isDeploymentPlanned);
   if (!isCurrent) return blocked(`${objectName} is being updated`, isPlanned);
   return blocked(
     `${objectName} is ${describeProblem(runbook, status, ready.message)}`,
@@ -60,9 +60,14 @@ export function dependencyNotReady(
 
 type DependencyStatus = NonNullable<StoredResource['status']>;
 
-function hasOnlyPlannedChanges({ machine, cause }: DependencyStatus, isDeploymentPlanned: boolean): boolean {
+function hasOnlyPlannedChanges(
+  runbook: Runbook,
+  { machine, cause }: DependencyStatus,
+  isDeploymentPlanned: boolean,
+): boolean {
   const state = provisioningState(machine?.value);
   if (isOperatingState(state)) return state !== 'Degraded';
+  if (state === 'Paused' && runbook[cause?.reason ?? '']?.isPlanned === true) return true;
   return isDeploymentPlanned && cause?.needs !== 'Retry' && cause?.needs !== 'UserAction';
 }
 

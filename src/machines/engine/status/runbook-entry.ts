@@ -2,6 +2,8 @@
 export interface RunbookEntry {
   /** Set if a problem with this condition reason always needs user action, even if the resource is not Stalled. */
   readonly requiresUserAction?: true;
+  /** Set if a resource with this cause is part of a planned change, even if it is paused. It is no fault of its dependents. */
+  readonly isPlanned?: true;
   /** Explains the problem and how to resolve it. */
   readonly description: string;
   /**

@@ -1,10 +1,12 @@
 // @module-tag data-safety
 /** Restores backups that the simulated Jobs have stored, so that the keys, times and writers are those of the cloud. */
 
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import {
   backupSpec,
   checkOutput,
+  confirmRestore,
+  createBackupObjects,
   readKeys,
   readRequest,
   restoreSpec,
@@ -12,6 +14,7 @@ import {
   startCloud,
   type Cloud,
 } from '../../../../test/support/backup-cloud.ts';
+import { startComputeCluster } from '../../../../test/support/compute-cluster.ts';
 import { rejectedLabel, rejectLabeledPods } from '../../../../test/support/pod-admission.ts';
 import { conditionOf, isReady, namespace } from '../../../../test/support/test-cluster.ts';
 import { isGate } from '../../../../test/support/tier.ts';
@@ -102,6 +105,7 @@ it('the final undo backup runs after the services have stopped, and its failure 
   await until(() => job('r-undo-final-upload') !== undefined);
   expect(get(Builtin.Deployment, 'c-keystone-api')?.status?.replicas ?? 0).toBe(0);
   await until(() => cr(kind, 'r')?.status?.cause?.reason === 'FinalUndoBackupFailed');
+  await until(() => cloud.controlPlane()?.status?.state === 'Degraded');
   expect([job('r-import'), cr('MariaDB', 'c-mariadb')?.metadata.annotations?.[Annotation.restore]]).toEqual([
     undefined,
     undefined,
@@ -112,19 +116,60 @@ it('the final undo backup runs after the services have stopped, and its failure 
   expect(cr(kind, 'r')?.status?.['undoBackupID']).toMatch(/^r-undo-final-/);
 });
 
-it('the services report no fault while their stopped Deployments start after a restore', async () => {
+/** Returns a set that collects the faults of all custom resources. */
+function watchFaults({ world }: Pick<Cloud, 'world'>): Set<string> {
+  const faults = new Set<string>();
+  world.api.store.subscribe(undefined, ({ object }) => {
+    const condition = conditionOf(object, 'Degraded');
+    if (condition?.status === 'True') faults.add(`${object.kind}: ${condition.message}`);
+  });
+  return faults;
+}
+
+it('no resource is Degraded during a restore', async () => {
   const cloud = await startCloud();
-  const degraded = new Set<string | undefined>();
   await backUp(cloud);
-  for (const each of ['Keystone', 'Glance', 'Placement', 'Neutron', 'Nova'])
-    cloud.world.api.store.subscribe(cloud.typeOf(each), ({ object }) => {
-      const condition = conditionOf(object, 'Degraded');
-      // The restore also deletes the Pod of nova-compute, which Nova reports like any other lost Pod.
-      if (condition === undefined || condition.message.startsWith('StatefulSet/c-nova-compute')) return;
-      if (condition.reason !== 'DependencyNotReady') degraded.add(`${each}: ${condition.message}`);
-    });
-  await restore(cloud, 'r', { backupRef: 'b', backupCurrentState: false });
-  expect([...degraded]).toEqual([]);
+  const faults = watchFaults(cloud);
+  await cloud.restore('r', { backupRef: 'b', backupCurrentState: false });
+  await cloud.until(() => cloud.job('r-import') !== undefined);
+  expect(conditionOf(cloud.controlPlane(), 'Available')?.status).toBe('False');
+  await cloud.until(() => isReady(cloud.cr(kind, 'r')));
+  await cloud.clock.advance(minute);
+  expect([...faults]).toEqual([]);
+});
+
+it('no resource is Degraded while a restore restarts nova-compute on the nodes', async () => {
+  const cloud = await startComputeCluster({}, ['n1', 'n2']);
+  const { admin, apply, cr, typeOf, waitFor } = cloud;
+  onTestFinished(cloud.stop);
+  await createBackupObjects(admin);
+  await apply('OpenStackBackup', 'b', backupSpec);
+  await waitFor(() => isReady(cr('OpenStackBackup', 'b')));
+  const faults = watchFaults(cloud);
+  cloud.world.overridePodBehavior(({ metadata }) => metadata.labels?.[Label.component] === 'compute-node', {
+    readyAfterMs: minute,
+  });
+  await apply(kind, 'r', {
+    controlPlaneRef: 'c',
+    backupRef: 'b',
+    privateKeySecretName: 'keys',
+    backupCurrentState: false,
+  });
+  await confirmRestore(admin, typeOf(kind), { namespace, name: 'r' });
+  await waitFor(() => isReady(cr(kind, 'r')));
+  await cloud.clock.advance(2 * minute);
+  expect([...faults]).toEqual([]);
+});
+
+it('a Pod that stays unready after its restart by a restore is a fault', async () => {
+  const cloud = await startCloud();
+  await backUp(cloud);
+  await cloud.restore('r', { backupRef: 'b', backupCurrentState: false });
+  await cloud.until(() => cloud.job('r-import') !== undefined);
+  cloud.override('compute', { neverReady: true });
+  await cloud.until(
+    () => conditionOf(cloud.cr('Nova', 'c-nova'), 'Degraded')?.message.includes('c-nova-compute') === true,
+  );
 });
 
 it('a restore pauses the monitor and is planned downtime, and the restart of Memcached is no outage', async () => {

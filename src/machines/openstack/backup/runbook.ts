@@ -23,6 +23,7 @@ export const backupRunbook: Readonly<Record<string, RunbookEntry>> = {
     docsPage: 'operate/backup.md',
   },
   RestoreInProgress: {
+    isPlanned: true,
     description:
       'An OpenStackRestore has stopped the service, and resumes it after the import of the databases. No service starts before the import has finished.',
     commands: ['kubectl -n $NS get openstackrestores'],

@@ -1,8 +1,10 @@
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
+import type { ManagedResource, Observation } from '../../engine/managed-resource.ts';
 import type { PauseCause, PauseContext } from '../../engine/operator-definition.ts';
 import { getControllerRef } from '../../engine/ownership.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import type { StoredResource } from '../../engine/status/stored-status.ts';
+import { isPodReady, isPodTerminating, listComponentPods } from '../../resources/pods/pods.ts';
 
 const kind = 'OpenStackRestore';
 
@@ -35,7 +37,7 @@ export function findPausingRestore({ operator }: PauseContext, service: KubeObje
 }
 
 /** Returns true if a restore of the resource's control plane has imported its data, and has not finished yet. */
-export function isRestoreFinishing({ cr, lookup }: RenderContext<unknown>): boolean {
+function isRestoreFinishing({ cr, lookup }: RenderContext<unknown>): boolean {
   const owner = getControllerRef(cr)?.name;
   const resources: readonly StoredResource<{ controlPlaneRef: string }>[] = lookup.namespaceResources();
   return resources.some(
@@ -45,6 +47,31 @@ export function isRestoreFinishing({ cr, lookup }: RenderContext<unknown>): bool
       !['Succeeded', 'Failed'].includes(state) &&
       conditions.some(({ type, status }) => type === 'Imported' && status === 'True'),
   );
+}
+
+/** A Pod that is still unready this long after its creation is a fault, as in a rollout. */
+const restartDeadlineMs = 600_000;
+
+/** Reports the Pods that a restore deletes as a planned restart. `component` is their label. */
+export function withRestartByRestore<Spec>(
+  resource: ManagedResource<Spec>,
+  component = resource.id,
+): ManagedResource<Spec> {
+  const observe = (scope: RenderContext<Spec>): Observation => {
+    const observation = resource.observe(scope);
+    if (observation.reason !== 'Degraded' || observation.isTolerated === true || !isRestoreFinishing(scope))
+      return observation;
+    const isOverdue = listComponentPods(scope, component).some(
+      (pod) =>
+        !isPodReady(pod) &&
+        !isPodTerminating(pod) &&
+        Date.parse(pod.metadata.creationTimestamp ?? '') + restartDeadlineMs <= scope.now,
+    );
+    // The end of the restore triggers no reconcile.
+    const restart = { reason: 'RollingOut', isFault: false, podsLost: false, requeueAt: scope.now + 5000 };
+    return isOverdue ? observation : { ...observation, ...restart };
+  };
+  return { ...resource, observe };
 }
 
 /**
@@ -62,8 +89,12 @@ export function describeRestore(
   const involvedObject = { kind, name };
   // A new restore with the name of an interrupted one has not claimed the database lock yet.
   if (restore !== undefined && (restore.status === undefined || restore.status.locks !== undefined)) {
-    const message = `${kind}/${name} has stopped the service to restore its database`;
-    return { reason: 'RestoreInProgress', message, involvedObject, requeueAt: now + 5000 };
+    // The downtime is planned only while the restore continues without a user.
+    const isStalled =
+      restore.status?.conditions?.some(({ type, status }) => type === 'Stalled' && status === 'True') === true;
+    const message = `${kind}/${name} has stopped the service to restore its database${isStalled ? ', and is stalled' : ''}`;
+    const reason = isStalled ? 'DependencyNotReady' : 'RestoreInProgress';
+    return { reason, message, involvedObject, requeueAt: now + 5000 };
   }
   const resume = `kubectl openstack resume -n ${cr.metadata.namespace} ${cr.kind.toLowerCase()}/${cr.metadata.name}`;
   const message = isDataIntact

@@ -21,14 +21,14 @@ import {
   releaseField,
   releaseMatchesImageRules,
 } from '../config/spec-fields.ts';
-import { isRestoreFinishing } from '../database/restore-state.ts';
+import { withRestartByRestore } from '../database/restore-state.ts';
 import { imageFor } from '../pods/images.ts';
 import { openStackOperator } from '../operator.ts';
 import { cacheServers, memcachedHosts, memcachedSuffix } from '../service/cache.ts';
 import { withCertificateReload } from '../tls/certificate-reload.ts';
 import { certificateWithDedicatedCA } from '../tls/internal-certificate.ts';
 import { optionalResource, optionalWorkload } from '../../resources/optional-resource.ts';
-import { type ManagedResource, type Observation, unneeded } from '../../engine/managed-resource.ts';
+import { type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
 
 const maxServers = 3;
 
@@ -120,16 +120,9 @@ export const memcached = defineKind(
   },
 );
 
-/** Declares the Deployment of a server. A restore deletes its Pod to empty the cache, which is not a fault. */
+/** Declares the Deployment of a server. A restore deletes its Pod to empty the cache. */
 function serverDeployment(options: Parameters<typeof deploymentResource<Spec>>[0]): ManagedResource<Spec> {
-  const deployment = deploymentResource(options);
-  const observe = (scope: Scope): Observation => {
-    const observation = deployment.observe(scope);
-    if (observation.reason !== 'Degraded' || !isRestoreFinishing(scope)) return observation;
-    // The end of the restore triggers no reconcile.
-    return { ...observation, reason: 'RollingOut', isFault: false, podsLost: false, requeueAt: scope.now + 5000 };
-  };
-  return { ...deployment, observe };
+  return withRestartByRestore(deploymentResource(options));
 }
 
 /**

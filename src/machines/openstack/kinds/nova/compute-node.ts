@@ -18,6 +18,7 @@ import { migrationAddressWrapper } from './migration-network.ts';
 import { computeConfigKey, type ComputeGroupsSpec } from './node-groups.ts';
 import { novaCeph, type StorageSpec } from './storage.ts';
 import { vendorDataConfig, type VendorDataSpec } from './vendor-data.ts';
+import { withRestartByRestore } from '../../database/restore-state.ts';
 import { computeNodeId } from './compute-hosts.ts';
 
 /** The fields of the Nova spec that the compute nodes depend on. */
@@ -60,10 +61,13 @@ export function computeNodeDaemonSet<Spec extends ComputeNodeSpec>(options: {
     suffix: 'compute',
     isEnabled: (spec, group) => getNodeGroup(spec, group).enabled !== false,
     wrap: (resource, group) =>
-      privilegedNodeAgent(withNodeNetworkDiagnosis(resource, computeNodeId, group), {
-        displayName: 'nova-compute',
-        nodeSelector: computeNodeSelector,
-      }),
+      privilegedNodeAgent(
+        withNodeNetworkDiagnosis(withRestartByRestore(resource, computeNodeId), computeNodeId, group),
+        {
+          displayName: 'nova-compute',
+          nodeSelector: computeNodeSelector,
+        },
+      ),
     daemonSet: (group) => ({
       startsAfter: { id: libvirtId },
       image: (scope) => relatedServiceImage(scope, 'nova-api', 'nova-compute'),

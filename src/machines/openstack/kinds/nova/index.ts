@@ -97,6 +97,7 @@ import {
 import { vendorDataConfig } from './vendor-data.ts';
 import { dependencyServers } from '../../pods/server-addresses.ts';
 import { replicasOfComponent } from '../../service/component-replicas.ts';
+import { withRestartByRestore } from '../../database/restore-state.ts';
 import { computeNodeId, listMemberHosts, listNodesWithComputePod, listReadyComputeHosts } from './compute-hosts.ts';
 
 type Spec = ServiceSpec<typeof novaFields>;
@@ -138,7 +139,7 @@ const cellSetupJob: ManagedResource<Spec> = jobResource<Spec>({
   }),
 });
 
-const fakeComputes: ManagedResource<Spec> = statefulSetResource<Spec>({
+const fakeComputeStatefulSet = statefulSetResource<Spec>({
   id: 'compute',
   service: (scope) => managedResourceName(scope, 'compute'),
   replicas: fakeComputeReplicas,
@@ -172,6 +173,7 @@ const fakeComputes: ManagedResource<Spec> = statefulSetResource<Spec>({
     return withFakeChassisSidecar(scope, pod, baseContainer);
   },
 });
+const fakeComputes = withRestartByRestore(fakeComputeStatefulSet);
 
 const libvirtComputes: ManagedResource<Spec> = computeNodeDaemonSet<Spec>({
   files: renderNovaNodeFiles,
