@@ -81,6 +81,8 @@ export class MonitorSimulator {
   readonly #api: SandboxApi;
   readonly #checksPods: boolean;
   readonly #isCopy: boolean;
+  /** The results of the real monitors, by the namespace and the name of their ConfigMap. */
+  readonly #copiedResults = new Map<string, unknown>();
   /** The active faults, with their start times in RFC 3339 format. */
   readonly #faults = new Map<CloudFault, string>();
 
@@ -134,28 +136,37 @@ export class MonitorSimulator {
       const configMap = this.#api.find(Builtin.ConfigMap, { namespace, name });
       if (configMap === undefined) continue;
       const { [resultKey]: stored, 'settings.json': settingsText } = recordAt(configMap, 'data');
-      const [result, settings] = [parseDocument(stored), parseDocument(settingsText)];
-      const { round } = settings;
-      if (this.#isCopy && (round === undefined || result['round'] === round)) continue;
-      const previous = recordsAt(result, 'checks');
-      const services = recordsAt(settings, 'services').map(({ name, type }) => ({ service: String(name), type }));
-      const checks = services.flatMap(({ service, type }) =>
-        [...(checksByService[service] ?? ['read', 'write']), ...(type ? ['catalog'] : [])].map((check) =>
-          this.#runCheck({ service, name: check }, pods, previous),
-        ),
-      );
-      for (const { status, since } of checks)
-        if (status === 'Failing') queue.addAfter(namespace, Date.parse(since) + failedAfterMs - this.#api.clock.now());
-      for (const since of this.#faults.values()) {
-        const remainingMs = Date.parse(since) + failedAfterMs - this.#api.clock.now();
-        if (remainingMs > 0) queue.addAfter(namespace, remainingMs);
-      }
-      const drift = [...this.#faults].flatMap((fault) => listDrift(...fault, this.#api.clock.now()));
-      const text = JSON.stringify({ ...(this.#isCopy ? result : { checks, drift }), round });
+      const settings = parseDocument(settingsText);
+      const text = this.#isCopy
+        ? this.#repeatResult(`${namespace}/${name}`, stored, settings['round'])
+        : JSON.stringify(this.#runChecks(settings, parseDocument(stored), pods, (ms) => queue.addAfter(namespace, ms)));
       if (text === stored) continue;
       const data = { ...recordAt(configMap, 'data'), [resultKey]: text };
       this.#api.update(Builtin.ConfigMap, { namespace, name }, (live) => ({ ...live, data }), { manager: 'monitor' });
     }
+  }
+
+  /** Returns the original result when no round is requested, so that a plan shows no change of the ConfigMap. */
+  #repeatResult(key: string, stored: unknown, round: unknown): unknown {
+    if (!this.#copiedResults.has(key)) this.#copiedResults.set(key, stored);
+    const original = this.#copiedResults.get(key);
+    return round === undefined ? original : JSON.stringify({ ...parseDocument(original), round });
+  }
+
+  #runChecks(settings: JsonObject, last: JsonObject, pods: readonly KubeObject[], requeue: (ms: number) => void) {
+    const [now, previous] = [this.#api.clock.now(), recordsAt(last, 'checks')];
+    const services = recordsAt(settings, 'services').map(({ name, type }) => ({ service: String(name), type }));
+    const checks = services.flatMap(({ service, type }) =>
+      [...(checksByService[service] ?? ['read', 'write']), ...(type ? ['catalog'] : [])].map((check) =>
+        this.#runCheck({ service, name: check }, pods, previous),
+      ),
+    );
+    for (const { status, since } of checks) if (status === 'Failing') requeue(Date.parse(since) + failedAfterMs - now);
+    for (const since of this.#faults.values()) {
+      const remainingMs = Date.parse(since) + failedAfterMs - now;
+      if (remainingMs > 0) requeue(remainingMs);
+    }
+    return { checks, drift: [...this.#faults].flatMap((fault) => listDrift(...fault, now)), round: settings['round'] };
   }
 
   #runCheck(
