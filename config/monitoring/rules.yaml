@@ -31,7 +31,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.kind }}/{{ $labels.name }} in {{ $labels.namespace }} is unavailable"
-          description: A service does not handle requests because of a fault, or a check of the monitor keeps failing. The services that require it are also unavailable, but have no alert of their own. The alert does not fire during the first deployment, or if a planned change restarts the only Pod of a service.
+          description: A service does not handle requests because of a fault, or a check of the monitor keeps failing. The services that require it are also unavailable, but have no alert of their own. The alert does not fire during the first deployment, during a restore that is not stalled, or if a planned change restarts the only Pod of a service.
           runbook_url: docs/troubleshooting/alerts.md#openstackunavailable
       - alert: OpenStackGatewayUnavailable
         expr: |-
