@@ -18,7 +18,8 @@ import {
 import { BackupStorageSimulator, type StoredBackups } from './backup-behavior.ts';
 import { readMountedCertificates, reloadTimeoutMs, type LoadedCertificate } from './certificates.ts';
 import type { DelaySampler } from './delays.ts';
-import { NODE_HOST_IP, buildPodStatus } from './pod-status.ts';
+import { getNodeAddress } from './nodes.ts';
+import { buildPodStatus } from './pod-status.ts';
 import { isMemberCountSecret, emulateComponentBehavior } from './component-behavior.ts';
 import { findContainerConfigError, findVolumeMountError } from './references.ts';
 
@@ -28,6 +29,7 @@ interface SimulatedPod {
   readonly init: readonly SimulatedContainer[];
   readonly main: readonly SimulatedContainer[];
   readonly ip: string;
+  readonly hostIP: string;
   stopAt: number | undefined;
   /** Set if the Pod keeps its status until it is deleted. */
   isFrozen?: boolean;
@@ -232,13 +234,15 @@ export class Kubelet {
     if (simulated?.uid !== uid) {
       const usesHostNetwork = recordAt(pod, 'spec')['hostNetwork'] === true;
       const n = usesHostNetwork ? 0 : this.#allocatedIpCount++;
+      const hostIP = getNodeAddress(this.#api.find(Builtin.Node, { name: String(recordAt(pod, 'spec')['nodeName']) }));
       const initContainers = recordsAt(pod, 'spec', 'initContainers');
       simulated = {
         uid,
         init: initContainers.filter((each) => !isSidecar(each)).map(newSimulatedContainer),
         // A sidecar starts and stops together with the app containers.
         main: [...recordsAt(pod, 'spec', 'containers'), ...initContainers.filter(isSidecar)].map(newSimulatedContainer),
-        ip: usesHostNetwork ? NODE_HOST_IP : `10.244.${Math.floor(n / 254) % 256}.${(n % 254) + 1}`,
+        ip: usesHostNetwork ? hostIP : `10.244.${Math.floor(n / 254) % 256}.${(n % 254) + 1}`,
+        hostIP,
         stopAt: undefined,
       };
       this.#pods.set(key, simulated);
@@ -386,7 +390,7 @@ export class Kubelet {
     const isEvicted = simulated.main.some(({ behavior, state }) => behavior.evicted === true && state === 'terminated');
     if (isEvicted) for (const container of simulated.main) stopContainer(container, now);
     const status = {
-      ...buildPodStatus(pod, simulated.init, simulated.main, now, simulated.ip),
+      ...buildPodStatus(pod, simulated.init, simulated.main, now, simulated),
       ...(isEvicted ? EVICTED_STATUS : {}),
     };
     this.#api.update(Builtin.Pod, pod.metadata, (live) => ({ ...live, status }), { subresource: 'status' });

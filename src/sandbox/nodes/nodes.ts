@@ -8,6 +8,8 @@ import { matchesLabelSelector } from '../store/selector.ts';
 /** The definition of a node in the simulated cluster. */
 export interface SimulatedNode {
   readonly name: string;
+  /** The internal IP address. Defaults to 127.0.0.1. */
+  readonly address?: string;
   readonly labels?: Readonly<Record<string, string>>;
   readonly taints?: readonly { readonly key: string; readonly value?: string; readonly effect: 'NoSchedule' }[];
 }
@@ -25,7 +27,7 @@ export function startNodeController(
     Builtin.Node,
     enqueueObject,
   );
-  for (const { name, labels, taints } of nodes) {
+  for (const { name, labels, taints, address } of nodes) {
     const defaultLabels = {
       'kubernetes.io/hostname': name,
       'kubernetes.io/os': 'linux',
@@ -38,7 +40,7 @@ export function startNodeController(
       spec: taints === undefined ? {} : { taints },
     });
     // Mark each initial node as ready immediately, without waiting for the node controller.
-    markNodeReady(api, created);
+    markNodeReady(api, created, address);
   }
   return controller;
 }
@@ -124,8 +126,14 @@ function reconcile(api: SandboxApi, key: string): void {
 
 const UNSCHEDULABLE_TAINT = { key: 'node.kubernetes.io/unschedulable', effect: 'NoSchedule' };
 
+/** Returns the first internal IP address of a node. A node without one has the loopback address. */
+export function getNodeAddress(node: KubeObject | undefined): string {
+  const internal = recordsAt(node, 'status', 'addresses').find(({ type }) => type === 'InternalIP');
+  return String(internal?.['address'] ?? '127.0.0.1');
+}
+
 /** Writes the node status that a healthy kubelet reports after it starts. */
-export function markNodeReady(api: SandboxApi, node: KubeObject): void {
+export function markNodeReady(api: SandboxApi, node: KubeObject, address = getNodeAddress(node)): void {
   const now = formatTimestamp(api.clock.now());
   const condition = (type: string, status: string, reason: string, message: string): JsonObject => ({
     type,
@@ -138,7 +146,7 @@ export function markNodeReady(api: SandboxApi, node: KubeObject): void {
   const resources = { cpu: '64', memory: '512Gi', 'ephemeral-storage': '1Ti', pods: '1k' };
   const status = {
     addresses: [
-      { type: 'InternalIP', address: '127.0.0.1' },
+      { type: 'InternalIP', address },
       { type: 'Hostname', address: node.metadata.name },
     ],
     capacity: resources,

@@ -4,16 +4,13 @@ import { isSidecar, upsertCondition } from '../controllers/pods.ts';
 import { type JsonObject, recordAt, recordsAt } from '../json.ts';
 import { type SimulatedContainer, buildContainerStatus } from './container.ts';
 
-/** The IP address of every simulated node. */
-export const NODE_HOST_IP = '127.0.0.1';
-
 /** Builds a Pod's status from the state of its containers, as the kubelet does. */
 export function buildPodStatus(
   pod: KubeObject,
   init: readonly SimulatedContainer[],
   main: readonly SimulatedContainer[],
   now: number,
-  ip: string,
+  { ip, hostIP }: { readonly ip: string; readonly hostIP: string },
 ): JsonObject {
   const old = recordAt(pod, 'status');
   const phase = computePhase(pod, init, main);
@@ -53,7 +50,7 @@ export function buildPodStatus(
     ...old,
     phase,
     conditions,
-    hostIP: NODE_HOST_IP,
+    hostIP,
     startTime: old['startTime'] ?? formatTimestamp(now),
     ...(hasStarted ? { podIP: ip, podIPs: [{ ip }] } : {}),
     ...(initStatuses.length === 0 ? {} : { initContainerStatuses: initStatuses }),
