@@ -36,6 +36,12 @@ const annotations: Readonly<Record<keyof typeof Annotation, Entry>> = {
     description:
       'Applies changes that these checks would [hold](../concepts/held-changes.md). On a control plane, it covers all components.',
   },
+  approveChange: {
+    on: 'A control plane, or a Nova or OVNNetwork without one',
+    value: 'The value that `kubectl openstack plan` or the `ChangeHeld` message shows',
+    description:
+      '[Approves one edit](../concepts/held-changes.md#approve-a-lasting-loss) that deletes data or removes a capability. The value has no effect on later edits.',
+  },
   reconcileAt: { on: anyResource, value: newValue, description: 'Triggers an immediate reconcile.' },
   retry: {
     on: 'Custom resources that run Jobs',

@@ -2,6 +2,7 @@ import * as z from 'zod';
 import type { V1JSONSchemaProps } from '@kubernetes/client-node';
 import { type KubeObject, Builtin, ofType, type Wire } from '../kube/object.ts';
 import type { PrinterColumn, KindDefinition, CelValidationRule } from '../machines/engine/kind.ts';
+import { capabilitiesField } from '../machines/engine/status/capability.ts';
 import { buildStatusSchema } from './status-schema.ts';
 
 type Schema = Record<string, unknown>;
@@ -16,10 +17,11 @@ export function buildCrd(kind: KindDefinition): KubeObject {
   const { operator, declaration, type } = kind;
   const { kind: name, plural } = declaration;
   const spec = toStructuralSchema(toSchema(declaration.spec), `${name}.spec`, true);
-  const kindStatusFields =
-    declaration.status === undefined
-      ? {}
-      : propertiesOf(toStructuralSchema(toSchema(declaration.status), `${name}.status`, true));
+  const status = z.object({
+    ...declaration.status?.shape,
+    ...(kind.plan.capabilities && { capabilities: capabilitiesField }),
+  });
+  const kindStatusFields = propertiesOf(toStructuralSchema(toSchema(status), `${name}.status`, true));
   const rules = declaration.rules ?? [];
   const defaultSpec = declaration.minimalSpec === undefined ? declaration.spec.safeParse({}).data : undefined;
   return {

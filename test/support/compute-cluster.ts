@@ -1,6 +1,7 @@
 import { expect } from 'vitest';
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
 import { Label } from '../../src/machines/engine/annotations.ts';
+import { getStoredRevision } from '../../src/machines/engine/revision.ts';
 import { recordAt } from '../../src/sandbox/json.ts';
 import { type DrainTool, startDrain } from './drain.ts';
 import { conditionOf, isReady, namespace, createReadyCluster } from './test-cluster.ts';
@@ -55,6 +56,14 @@ export async function startComputeCluster(spec: object = {}, nodeNames = compute
     patch,
     podsOf,
     change: (changes: object) => patch('OpenStackControlPlane', 'c', { spec: changes }),
+    /** Applies a change that the operator holds because of a lasting loss, and approves it. */
+    changeWithApproval: async (changes: object) => {
+      await patch('OpenStackControlPlane', 'c', { spec: changes });
+      const findApproval = () => getStoredRevision(controlPlane()!)?.approval?.value;
+      await waitFor(() => findApproval() !== undefined);
+      const annotations = { [Annotation.approveChange]: findApproval() };
+      await patch('OpenStackControlPlane', 'c', { metadata: { annotations } });
+    },
     rotate: (kind: string, name: string, target: string) =>
       patch(kind, name, { metadata: { annotations: { [Annotation.rotate]: `${target}=${clock.now()}` } } }),
     /** Returns the nodes where the DaemonSet has a ready, up-to-date Pod. */

@@ -17,6 +17,8 @@ export const annotationKeys = <Additional>(group: string, additional: Additional
     acceptData: `${group}/accept-data`,
     /** On a custom resource or its parent: the checks that do not hold a change, such as `scheduling,image`. */
     skipChecks: `${group}/skip-checks`,
+    /** On a custom resource: approves one edit that is held because it causes a lasting loss. */
+    approveChange: `${group}/approve-change`,
     ...additional,
     /**
      * On a custom resource: the objects to adopt, even without a valid ownership signature. Example:

@@ -42,6 +42,8 @@ export interface ClusterSnapshot {
   readonly unsignedCheckpointEvents?: readonly EventSpec[];
   /** Set while the accepted revision is observed: the `checksSpec` resources, as observed with the newest spec. */
   readonly newestChecks?: readonly ObservedResource[];
+  /** Set while the accepted revision is observed, if the newest spec waits for an approval. */
+  readonly isAwaitingApproval?: boolean;
 }
 
 /** The part of a snapshot from which a `RenderContext` is created. */

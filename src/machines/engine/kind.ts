@@ -8,6 +8,7 @@ import { definePasswordRotation, type PasswordRotation } from './password-rotati
 import type { PodDefaults, RenderContext } from './render-context.ts';
 import type { Workflow } from './workflow.ts';
 import type { LockUse } from './lock.ts';
+import type { Capability } from './status/capability.ts';
 import type { Operation } from './operation.ts';
 import type { OperatorDefinition } from './operator-definition.ts';
 
@@ -109,6 +110,14 @@ export interface ReconcilePlan<Spec, DependencyName extends string = string> {
    */
   readonly checkpointSecret?: string;
   readonly status?: (scope: RenderContext<Spec>) => Record<string, unknown>;
+  /** Returns what the resource offers now, according to its objects. The list appears in the status and in plans. */
+  readonly capabilities?: (scope: RenderContext<Spec>) => readonly Capability[];
+  /**
+   * Returns the `capabilities` as they will be when `scope.cr.spec` is applied and all Pods are ready. An edit needs an
+   * approval if it takes one of them to zero, or removes a member of the type `Data`. Omit a capability if the spec does
+   * not request it, or if its count is unknown. The Nodes are watched if the resource has one of the type `Nodes`.
+   */
+  readonly predictCapabilities?: (scope: RenderContext<Spec>) => readonly Capability[];
   /** Returns the kind-specific conditions, which are added to the common ones. */
   readonly conditions?: (scope: RenderContext<Spec>) => readonly ConditionInput[];
   /**

@@ -93,6 +93,9 @@ export class ObservationCache {
       get isSpecChecked() {
         return field('isSpecChecked') === true;
       },
+      get isAwaitingApproval() {
+        return field('isAwaitingApproval') === true;
+      },
       lookup: this.#trackLookup(),
       getCustomResource,
       dependency: (key) =>

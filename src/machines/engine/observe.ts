@@ -219,7 +219,10 @@ const cachedForKind = <Result>(compute: (scope: RenderContext<unknown>, kind: Ki
   cachedPerContext(compute);
 
 const getKindConditions = cachedForKind((scope, { plan }) => plan.conditions?.(scope) ?? []);
-const getKindStatus = cachedForKind((scope, kind) => ({ ...scaleStatus(kind, scope), ...kind.plan.status?.(scope) }));
+const getKindStatus = cachedForKind((scope, kind) => {
+  const capabilities = kind.plan.capabilities?.(scope) ?? [];
+  return { ...scaleStatus(kind, scope), ...kind.plan.status?.(scope), ...(capabilities.length > 0 && { capabilities }) };
+});
 const getPodDefaults = cachedForKind((scope, { plan }) => plan.podDefaults?.(scope) ?? {});
 const getToleratedImageMessage = cachedForKind((scope, kind) => describeToleratedImage(kind, scope));
 
@@ -403,6 +406,7 @@ export function createRenderContext(
     sign: snapshot.digest,
     namespaceTerminating: snapshot.namespaceTerminating,
     isSpecChecked: snapshot.newestChecks !== undefined,
+    isAwaitingApproval: snapshot.isAwaitingApproval === true,
     pendingRequest: (name) => {
       const value = cr.metadata.annotations?.[kind.operator.annotations[name]];
       return value === undefined || checkpoint.handledRequests[name] === value ? undefined : value;

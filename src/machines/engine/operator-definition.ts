@@ -72,6 +72,8 @@ export interface OperatorDeclaration<Annotations> {
   readonly root?: { readonly kind: string; readonly noun: string; readonly sampleCommand: string };
   /** What users notice when a workload restarts or a Job runs, by `KIND/ID` of its managed resource. A plan lists it. */
   readonly impacts?: Readonly<Record<string, Impact>>;
+  /** Returns one sentence for each insecure setting of a custom resource. A plan lists those that a change adds. */
+  readonly listSecurityRisks?: (cr: KubeObject) => readonly string[];
   /** Returns the release that an image contains, or undefined if it is unknown. The web UI shows it. */
   readonly releaseOfImage?: (image: string) => string | undefined;
   /** Explains why no Pod may use an image, whatever the allow list contains. Returns undefined for all other images. */

@@ -1,5 +1,6 @@
 /** Decides whether the operator reconciles the newest spec or the accepted revision (ADR 94). */
 
+import { checkLosses, heldState } from './approval.ts';
 import { applyCheckpointPatches, isProvisioned } from './checkpoint.ts';
 import type { ClusterSnapshot } from './cluster-snapshot.ts';
 import type { CustomResource } from './custom-resource.ts';
@@ -48,16 +49,38 @@ function observeSelectedSpec(
   const [stored, revision] = [findRevision(kind.operator, cr), createRevision(cluster.digest, cr)];
   if (newest.machineInput.lifecycle === 'deleting') return { ...newest, revision: stored };
   if (revision.spec === stored?.spec) return { ...newest, revision };
+  return observeEdit(kind, cr, cluster, cache, { resources, observed: newest, stored, revision });
+}
+
+/** The observation of a spec that differs from the stored revision. `revision` is the one for that spec. */
+interface Edit {
+  readonly observed: ObservedState;
+  readonly resources: readonly ObservedResource[];
+  readonly stored: AcceptedRevision | undefined;
+  readonly revision: AcceptedRevision;
+}
+
+/** Accepts the edit if it has passed its checks, and otherwise observes the accepted revision. */
+function observeEdit(
+  kind: KindDefinition,
+  cr: CustomResource<unknown>,
+  cluster: ClusterSnapshot,
+  cache: ObservationCache | undefined,
+  { observed, resources, stored, revision }: Edit,
+): ObservedState {
+  const acceptedSpec = readAcceptedSpec({ digest: cluster.digest, operator: kind.operator }, cr);
+  const spec = acceptedSpec && parseSpec(kind, acceptedSpec);
+  const losses = checkLosses(kind, cr, spec, cluster);
+  const newest = { ...observed, watches: [...observed.watches, ...losses.watches] };
   const promoted = isProvisioned(newest.checkpoint, cr) ? { ...newest, revision } : newest;
   const refusal = resources.find(({ observation }) => observation.refusesSpec === true);
-  const unpassed = findUnpassedCheck(kind, cr, resources);
+  const unpassed = losses.blocker ?? findUnpassedCheck(kind, cr, resources);
   let blocker = refusal ?? unpassed;
   if (blocker === undefined) return promoted;
-  const acceptedSpec = readAccepted();
-  const spec = acceptedSpec && parseSpec(kind, acceptedSpec);
   // Without a revision, the holds of the single resources still keep the running Pods.
   if (stored === undefined || typeof spec !== 'object') return newest;
-  const outdated = { spec: stored.spec, signature: stored.signature, isOutdated: true } as const;
+  const { approval } = losses;
+  const outdated = { spec: stored.spec, signature: stored.signature, isOutdated: true, ...(approval && { approval }) };
   // The result of the check arrives within this reconcile, so rendering the accepted revision would be wasted.
   if (blocker.observation.changeHold?.health === 'progressing')
     return { ...newest, actions: new Map(), unorderedActions: [], checkpoint: cluster.checkpoint, revision: outdated };
@@ -65,7 +88,7 @@ function observeSelectedSpec(
   const { resources: kept, ...accepted } = observeSpec(
     kind,
     { ...cr, spec },
-    { ...cluster, newestChecks },
+    { ...cluster, newestChecks, isAwaitingApproval: approval !== undefined },
     cache?.nested,
   );
   // A refusal that also applies to the accepted revision is not caused by the edit.
@@ -160,7 +183,7 @@ function reportUnpassedCheck(
     requeueAt: requeueTimes.length === 0 ? undefined : Math.min(...requeueTimes),
     revision: {
       ...accepted.revision,
-      ...(isSettled(accepted.machineInput) && check.stalled === true && { isReady: true }),
+      ...(isSettled(accepted.machineInput, accepted.revision) && check.stalled === true && { isReady: true }),
     },
   };
 }
@@ -175,6 +198,8 @@ export function holdInvalidSpec(kind: KindDefinition, accepted: ObservedState): 
   return { ...accepted, actions: omitUpgradeActions(kind, accepted), revision };
 }
 
-function isSettled({ steps, activeWorkflows = [] }: MachineInput): boolean {
-  return activeWorkflows.length === 0 && Object.values(steps).every(isStepSettled);
+/** A workflow that only shows the wait for an approval is not a fault of the accepted revision. */
+function isSettled({ steps, activeWorkflows = [] }: MachineInput, revision?: AcceptedRevision): boolean {
+  const running = activeWorkflows.filter(({ state }) => revision?.approval === undefined || state !== heldState);
+  return running.length === 0 && Object.values(steps).every(isStepSettled);
 }

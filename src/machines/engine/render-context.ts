@@ -220,6 +220,8 @@ export interface RenderContext<Spec> {
   readonly namespaceTerminating: boolean;
   /** True if `cr.spec` is the accepted revision. The check Jobs then belong to a newer spec, so do not wait for them. */
   readonly isSpecChecked?: boolean;
+  /** True if `cr.spec` is the accepted revision, because the newest spec would cause a loss that needs an approval. */
+  readonly isAwaitingApproval?: boolean;
   /** Computes a keyed digest of content. The same content has a different digest in each namespace. */
   readonly digest: KeyedDigestFn;
   /**

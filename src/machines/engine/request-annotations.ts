@@ -29,6 +29,11 @@ const listAnnotationFormats = ({
     new RegExp(`^(${skippableChecks.join('|')})(,(${skippableChecks.join('|')}))*$`),
     `Set ${annotations.skipChecks} to one of ${skippableChecks.join(', ')}, or to a list such as "scheduling,image"`,
   ],
+  [
+    annotations.approveChange,
+    /^\d+-[0-9a-f]{8}$/,
+    `Set ${annotations.approveChange} to the value in the plan of the change, or in the status condition whose reason is ChangeHeld`,
+  ],
   ...additional,
   [
     annotations.adopt,

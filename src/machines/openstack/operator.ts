@@ -3,6 +3,7 @@ import { checksConditionType } from '../engine/status/checks.ts';
 import type { StoredResource } from '../engine/status/stored-status.ts';
 import { certificateSecrets } from './tls/certificate-secrets.ts';
 import { secretEncodings } from './config/secret-encodings.ts';
+import { listSecurityRisks } from './config/security-risks.ts';
 import { describeRestore, findPausingRestore, findRestoreOfData } from './database/restore-state.ts';
 import { jobOutputPatterns } from './job-outputs.ts';
 import { explainMissingPin } from './pods/image-tags.ts';
@@ -129,6 +130,7 @@ export const openStackOperator = defineOperator({
       message: 'The backup replaces all databases, and the rebuild of OVN interrupts the traffic of instances',
     },
   },
+  listSecurityRisks,
   releaseOfImage: releaseInImageTag,
   explainRejectedImage: explainMissingPin,
   explainPause: (scope) => {

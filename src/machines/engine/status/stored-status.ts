@@ -3,6 +3,7 @@ import type { CommonSpec } from '../custom-resource.ts';
 import type { Condition, KubeObject } from '../../../kube/object.ts';
 import { readCheckpoint, type Checkpoint } from '../checkpoint.ts';
 import { provisioningState, type PersistedState } from '../machine/state-value.ts';
+import type { Capability } from './capability.ts';
 import type { AcceptedRevision } from './accepted-revision.ts';
 import type { RecorderState, Run } from './run.ts';
 import type { WorkflowStatus } from './workflow-status.ts';
@@ -113,6 +114,8 @@ export interface CustomResourceStatus {
   readonly run?: Run;
   /** The locks that the resource holds or waits for. Omitted if there are none. */
   readonly locks?: readonly LockClaim[];
+  /** What the resource offers now. Omitted if the list is empty. */
+  readonly capabilities?: readonly Capability[];
   readonly machine: MachineStatus;
   /**
    * Identifies the stored data of a kind such as a database. The value changes when the data is replaced, for example

@@ -9,7 +9,7 @@ import { secretDigest, userSecret } from '../../resources/data/secret.ts';
 import { defineStorageCheck, type StorageClient } from '../service/storage-check.ts';
 import { cephCheckScript, describeCephExitCode, type CheckSettings } from './check.ts';
 import type { CephSpec } from './spec.ts';
-import { checkStorageChange, recordStorageLocations, type StorageLocations } from './storage-change.ts';
+import { checkStorageChange, listUsedLocations, recordStorageLocations, type StorageLocations } from './storage-change.ts';
 
 /** A Ceph user of a service, and the pools that it writes to. */
 interface CephUser {
@@ -155,6 +155,7 @@ export function defineCephClient<Spec extends CephSpec & PodScheduling>(
       return { 'ceph.conf': [renderCephConfig(spec.ceph)], ...Object.fromEntries(keyrings) };
     },
     mountedFiles,
+    listLocations: (scope) => listUsedLocations(scope, options.locations),
     configBlocker: (scope) => checkStorageChange(scope, options.locations),
     holdUntilChecked,
   };

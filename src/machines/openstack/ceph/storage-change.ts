@@ -23,7 +23,7 @@ const locationsEntry = defineEntry('storage-locations', 'data', z.array(z.string
 export const rbdLocation = (fsid: string, pool: string): string => `rbd://${fsid}/${pool}`;
 
 /** Returns the storage locations that the service has used, according to its checkpoint. They can hold data. */
-function readRecorded<Spec>({ checkpoint }: RenderContext<Spec>, { initial }: StorageLocations<Spec>): string[] {
+export function listUsedLocations<Spec>({ checkpoint }: RenderContext<Spec>, { initial }: StorageLocations<Spec>): string[] {
   return locationsEntry.read(checkpoint) ?? (checkpoint.provisioned && initial ? [initial] : []);
 }
 
@@ -36,7 +36,7 @@ function findUnconfirmed<Spec>(scope: RenderContext<Spec>, locations: StorageLoc
   const { annotations = {}, generation } = scope.cr.metadata;
   if (annotations[Annotation.acceptStorageChange] === String(generation)) return [];
   const desired = locations.list(scope.cr.spec);
-  return readRecorded(scope, locations).filter((location) => !desired.includes(location));
+  return listUsedLocations(scope, locations).filter((location) => !desired.includes(location));
 }
 
 /**
@@ -68,7 +68,7 @@ export function recordStorageLocations<Spec>(
   isUsable: boolean,
 ): CheckpointPatch {
   if (findUnconfirmed(scope, locations).length > 0) return {};
-  const recorded = readRecorded(scope, locations);
+  const recorded = listUsedLocations(scope, locations);
   const next = locations.list(scope.cr.spec).filter((location) => isUsable || recorded.includes(location));
   const isImplied = locationsEntry.read(scope.checkpoint) === undefined && next.join(' ') === locations.initial;
   return isImplied ? {} : { entries: locationsEntry.write(next) };

@@ -30,6 +30,13 @@ export const insecureOptions: Readonly<Record<string, readonly [value: RegExp, e
   'cors/allowed_origin': [/\*/, 'allows requests from every website'],
 };
 
+/** Returns the option and its effect if the value is insecure. */
+export function describeInsecureOption(section: string, key: string, value: string): string | undefined {
+  const [pattern, effect] = insecureOptions[`${section.toLowerCase()}/${key}`] ?? [];
+  // oslo.config removes quotes and spaces around a value.
+  return pattern?.test(value.replaceAll(/["'\s]/g, '')) ? `[${section}] ${key} ${effect}` : undefined;
+}
+
 interface ExtraConfigSpec {
   readonly extraConfig?: readonly ExtraConfigEntry[];
   readonly nodeGroups?: readonly ExtraConfigSpec[];
@@ -43,11 +50,7 @@ export function insecureOptionConditions({
 }: RenderContext<ExtraConfigSpec>): ConditionInput[] {
   const findings = [spec, ...(spec.nodeGroups ?? [])]
     .flatMap(({ extraConfig = [] }) => extraConfig)
-    .flatMap(({ section, key, value = '' }) => {
-      const [pattern, effect] = insecureOptions[`${section.toLowerCase()}/${key}`] ?? [];
-      // oslo.config removes quotes and spaces around a value.
-      return pattern?.test(value.replaceAll(/["'\s]/g, '')) ? [`[${section}] ${key} ${effect}`] : [];
-    });
+    .flatMap(({ section, key, value = '' }) => describeInsecureOption(section, key, value) ?? []);
   if (findings.length === 0) return [];
   const message = `The extraConfig of ${kind}/${name} weakens security: ${[...new Set(findings)].join(', ')}. Remove each option that you do not need`;
   return [{ type: extraConfigSecureConditionType, status: 'False', reason: 'InsecureOptions', message }];

@@ -20,11 +20,15 @@ export function nodeRoleLabel(role: NodeRole, namespace: string, name: string): 
 }
 
 /** Returns the Nodes whose label for `role` names this custom resource. It is empty unless the Nodes are watched. */
-export const listLabeledNodes = cachedPerContext((scope: RenderContext<unknown>, role: NodeRole) => {
-  const label = Object.entries(nodeRoleLabel(role, scope.namespace, scope.name));
-  const nodes = scope.lookup.query(allNodes) ?? [];
-  return nodes.filter(({ metadata }) => label.every(([key, value]) => metadata.labels?.[key] === value));
-});
+export const listLabeledNodes = cachedPerContext(
+  (scope: RenderContext<unknown>, role: NodeRole) => findLabeledNodes(scope, role, scope.name) ?? [],
+);
+
+/** Returns the Nodes whose label for `role` names the custom resource `name`, or undefined if they are not watched. */
+export function findLabeledNodes({ lookup, namespace }: RenderContext<unknown>, role: NodeRole, name: string) {
+  const label = Object.entries(nodeRoleLabel(role, namespace, name));
+  return lookup.query(allNodes)?.filter(({ metadata }) => label.every(([key, value]) => metadata.labels?.[key] === value));
+}
 
 /** Returns the names of this custom resource's DaemonSets that select a node. */
 export function listAgentsWithNodes({ lookup, cr }: RenderContext<unknown>): string[] {

@@ -291,7 +291,7 @@ describe('a rollout with maxUnavailable 100%', () => {
       const selector = {
         matchExpressions: [{ key: 'kubernetes.io/hostname', operator: 'In', values: ['n1', ...groups.east] }],
       };
-      await cloud.change({ nodeGroups: [{ ...nodeGroups[0], selector }, nodeGroups[1]] });
+      await cloud.changeWithApproval({ nodeGroups: [{ ...nodeGroups[0], selector }, nodeGroups[1]] });
       await cloud.waitFor(() => cloud.updatedNodes(eastController).length === 3 && isReady(cloud.controlPlane()));
     }
 
@@ -353,7 +353,7 @@ describe('a rollout with maxUnavailable 100%', () => {
 
     it('completes an upgrade that waits for a rollout of ovn-controller when a gateway is lost', async () => {
       const selector = { matchExpressions: [{ key: 'kubernetes.io/hostname', operator: 'In', values: nodes }] };
-      await cloud.change({ nodeGroups: [{ ...nodeGroups[0], selector }] });
+      await cloud.changeWithApproval({ nodeGroups: [{ ...nodeGroups[0], selector }] });
       await cloud.waitFor(() => cloud.updatedNodes(eastController).length === 5 && isReady(cloud.controlPlane()));
       await cloud.change({ nodeGroups: [{ ...nodeGroups[0], selector, availabilityZone: 'east' }] });
       await cloud.waitFor(() => cloud.updatedNodes(eastController).length === 1);
@@ -419,7 +419,7 @@ describe('a rollout with maxUnavailable 100%', () => {
       const selector = {
         matchExpressions: [{ key: 'kubernetes.io/hostname', operator: 'In', values: ['n1', ...groups.east] }],
       };
-      await cloud.change({ nodeGroups: [{ ...nodeGroups[0], selector }, nodeGroups[1]] });
+      await cloud.changeWithApproval({ nodeGroups: [{ ...nodeGroups[0], selector }, nodeGroups[1]] });
       await cloud.waitFor(() => cloud.updatedNodes(eastController).includes('n1'));
       expect(cloud.updatedNodes(ovs)).not.toEqual(nodes);
     });

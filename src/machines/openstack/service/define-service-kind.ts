@@ -11,6 +11,7 @@ import {
 } from '../../engine/kind.ts';
 import { type FileTemplates, type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
+import { buildCapability } from '../../engine/status/capability.ts';
 import type { UndeterminedState } from '../../resources/applied-resource.ts';
 import { findUnsettled } from '../../resources/unsettled.ts';
 import { lockKeyRotation, migrationResources } from '../database/database-lock.ts';
@@ -125,7 +126,7 @@ export interface ServiceKindContext<Spec> {
 /** The options that `defineOpenStackService` and `defineServiceKind` share. */
 export interface CommonServiceOptions<Spec, Context> extends Pick<
   ReconcilePlan<Spec>,
-  'dependencies' | 'allowFrom' | 'conditions' | 'status' | 'workflows'
+  'dependencies' | 'allowFrom' | 'conditions' | 'status' | 'workflows' | 'capabilities' | 'predictCapabilities'
 > {
   /**
    * The kind, such as `Placement`. The limit is 11 characters, because a control plane names each service resource
@@ -322,6 +323,7 @@ export function defineServiceKind<Fields extends z.ZodRawShape = {}, Status exte
       scaleTarget: workload,
       api: { port, ...omitUndefined({ hasLongTransfers }) },
       ...omitUndefined({ allowFrom: options.allowFrom }),
+      ...capabilityHooks(options),
       checkpointSecret: 'db-password',
       dependencies,
       steps: upgrade.steps,
@@ -495,6 +497,16 @@ function credentialRotationFor(
   standard: readonly RotatableCredential<BaseServiceSpec>[],
 ): CredentialRotation<BaseServiceSpec> {
   return defineCredentialRotation([...standard, ...credentials], credentialUsers);
+}
+
+/** Adds the storage backends to the service's own capabilities. */
+function capabilityHooks({ kind, storage, capabilities, predictCapabilities }: ServiceKindOptions<BaseServiceSpec>) {
+  const withStorage = (scope: RenderContext<BaseServiceSpec>) => {
+    const locations = storage?.flatMap((client) => client.listLocations?.(scope) ?? []) ?? [];
+    const backends = buildCapability(`Storage backends of ${kind}`, 'Service', locations);
+    return [...(capabilities?.(scope) ?? []), ...(backends.count > 0 ? [backends] : [])];
+  };
+  return omitUndefined({ capabilities: storage === undefined ? capabilities : withStorage, predictCapabilities });
 }
 
 function scalingFields({ scalableComponents: names = [] }: ServiceKindOptions<BaseServiceSpec>) {

@@ -41,6 +41,8 @@ interface StorageCheckOptions<Spec> {
 
 /** The objects with which a service verifies its access to external storage. */
 export interface StorageClient<Spec> {
+  /** Returns the IDs of the storage locations that the service uses now. */
+  readonly listLocations?: (scope: RenderContext<Spec>) => readonly string[];
   /** The user-provided Secrets that hold the keys. */
   readonly secrets: readonly ManagedResource<Spec>[];
   /** The Deployment whose Pod is ready while the check passes. */

@@ -7,6 +7,8 @@ import { Builtin, refOf, type KubeObject } from '../../../../kube/object.ts';
 import { readStoredStatus } from '../../../engine/status/stored-status.ts';
 import { specRelease } from '../../upgrade/releases.ts';
 import type { TlsSpec } from '../../tls/tls-spec.ts';
+import { getStoredRevision } from '../../../engine/revision.ts';
+import { Annotation } from '../../operator.ts';
 
 const base = { ovnNetwork: {}, nova: { virtType: 'fake' } };
 const endpoints = { public: { domains: ['example.org'], service: { type: 'NodePort' } } };
@@ -168,10 +170,15 @@ describe('Barbican in a control plane', () => {
     expect(readKek()).toBe(kek);
   });
 
-  it('loses its data when a section with deletionPolicy Delete is removed', async () => {
+  it('loses its data when a section with deletionPolicy Delete is removed with an approval', async () => {
     const { cluster, deploy, readKek, waitForRemoval } = await start();
     await deploy({ ...base, barbican: { deletionPolicy: 'Delete' } });
     await cluster.apply('OpenStackControlPlane', 'cloud', base);
+    const findApproval = () => getStoredRevision(cluster.cr('OpenStackControlPlane', 'cloud')!)?.approval;
+    expect(await cluster.clock.advanceUntil(() => findApproval() !== undefined)).toBe(true);
+    expect(readKek()).not.toBe('');
+    const annotations = { [Annotation.approveChange]: findApproval()!.value };
+    await cluster.apply('OpenStackControlPlane', 'cloud', base, { annotations });
     expect(await waitForRemoval()).toEqual({ wasDropped: true });
     expect(readKek()).toBe('');
   });

@@ -1,6 +1,7 @@
 /** The `Change` workflow, which checks an edit of the control plane and applies it one component at a time (ADR 99). */
 
 import * as z from 'zod';
+import { heldState } from '../../../engine/approval.ts';
 import { addEntries, defineEntry } from '../../../engine/checkpoint-entry.ts';
 import type { Hold, ManagedResource, Observation } from '../../../engine/managed-resource.ts';
 import { cachedPerContext, type RenderContext } from '../../../engine/render-context.ts';
@@ -111,9 +112,14 @@ export function defineChange(
     passedChecksEntry.write(hasQueuedUpdate(scope) ? listPassedChecks(scope) : undefined),
   );
 
+  const hasAcceptedEdit = (scope: Scope): boolean =>
+    (getEdit(scope) ?? findCheckResult(scope) ?? findBackupWait(scope)) !== undefined;
+
   const guards: Record<string, WorkflowGuard<ControlPlaneSpec>> = {
-    'spec changed': (scope) => (getEdit(scope) ?? findCheckResult(scope) ?? findBackupWait(scope)) !== undefined,
-    'a check failed': (scope) => findCheckResult(scope) === 'failed',
+    'spec changed': (scope) => hasAcceptedEdit(scope) || scope.isAwaitingApproval === true,
+    // An edit that was accepted earlier finishes first.
+    'a check failed': (scope) =>
+      findCheckResult(scope) === 'failed' || (scope.isAwaitingApproval === true && !hasAcceptedEdit(scope)),
     'monitor reports a new failure': (scope) =>
       findRegression(scope) !== undefined &&
       listMembers(scope).find((member) => hasWork(member, getEdit(scope) ?? Infinity))?.isQueued === true,
@@ -161,7 +167,7 @@ export function defineChange(
       Checking: {
         description: 'The operator checks the settings that apply to several components, such as high availability.',
         transitions: [
-          { guard: 'a check failed', target: 'Held' },
+          { guard: 'a check failed', target: heldState },
           { guard: 'monitor reports a new failure', target: 'PausedByMonitor' },
           { guard: 'checks passed', target: waitingForBackupState },
         ],
@@ -171,8 +177,8 @@ export function defineChange(
         transitions: [{ guard: 'backup exists or not required', target: updatingState(entries[0]?.kind ?? '') }],
       },
       ...Object.fromEntries(updatingStates),
-      Held: {
-        description: 'The edit has failed a check. The components keep their specs.',
+      [heldState]: {
+        description: 'The edit has failed a check or needs an approval. The components keep their specs.',
         category: 'fault',
         waitsUntil: 'edit corrected',
       },

@@ -23,6 +23,7 @@ import { mariadb } from '../mariadb/index.ts';
 import { nova } from '../nova/index.ts';
 import { ovnNetwork } from '../ovn/index.ts';
 import { backendTlsResources } from './backend-tls.ts';
+import { defineCapabilities } from './capabilities.ts';
 import { describeChange } from './change-progress.ts';
 import { defineChange } from './change.ts';
 import { componentStatusSchema, getComponentStatus, type ControlPlaneComponent } from './component-resource.ts';
@@ -168,7 +169,7 @@ export function defineControlPlane(services: readonly OpenStackServiceKind[]): K
       minimalSpec: { ovnNetwork: {} } as {},
       maxNameLength: 20,
       status: statusSchema,
-      aggregatedStatusFields: ['publicEndpoint', 'release', 'rollback', 'progress', 'computes', 'checks', 'services'],
+      aggregatedStatusFields: ['publicEndpoint', 'release', 'rollback', 'progress', 'computes', 'checks', 'services', 'capabilities'],
       columns: [
         { name: 'Release', jsonPath: '.status.release' },
         { name: 'Services', jsonPath: '.status.progress' },
@@ -222,6 +223,7 @@ export function defineControlPlane(services: readonly OpenStackServiceKind[]): K
           resources: [...publicEndpointResources(apis), ...backendTlsResources(apis)],
         },
       },
+      ...defineCapabilities(components, apis),
       conditions: (scope) => [
         ...copyCondition(getComponent(scope, nova, 'nova'), 'ComputesAvailable'),
         ...copyCondition(getComponent(scope, nova, 'nova'), 'NodesDrainable'),

@@ -264,6 +264,18 @@ function publishedUrls(scope: RenderContext<ControlPlaneTlsSpec>, api: PublicApi
   return [urlInSpec(resource, api), inCatalog].flatMap((url) => URL.parse(url ?? '') ?? []);
 }
 
+/** Returns the published URLs of the exposed APIs, and the same URLs with each other hostname that is routed. */
+export function listPublicUrls(scope: RenderContext<ControlPlaneTlsSpec>, apis: readonly PublicApi[]): string[] {
+  return apis.flatMap((api) => {
+    const url = URL.parse(urlInSpec(getApiResource(scope, api), api) ?? '');
+    if (url === null) return [];
+    const routed = listAllExposureSlots(scope, api).flatMap(({ method, live }) =>
+      live === undefined ? [] : [url.hostname, ...method.hosts(live)],
+    );
+    return routed.map((host) => url.origin.replace(`//${url.hostname}`, `//${host}`));
+  });
+}
+
 function desiredSecret(scope: RenderContext<ControlPlaneTlsSpec>, api: PublicApi): string | undefined {
   const { scheme, ingress } = desiredPublicEndpoints(scope);
   return scheme === 'http' ? undefined : (ingress?.secretName ?? managedResourceName(scope, `${api.id}-tls`));

@@ -47,6 +47,7 @@ import { perReplicaVolumes } from '../../../resources/data/volume.ts';
 import { deploymentResource } from '../../../resources/workloads/workload.ts';
 import { findUnfinishedRollout } from '../../../resources/workloads/outdated.ts';
 import { novaAudit } from './audit.ts';
+import { listNovaCapabilities, predictNovaCapabilities } from './capabilities.ts';
 import { withCellCheck } from './cell-check.ts';
 import { allNodes } from './drain-tools.ts';
 import { novaBrokerAccess } from './broker-access.ts';
@@ -354,6 +355,8 @@ export const nova = defineServiceKind({
       ],
     },
   }),
+  capabilities: (scope) => listNovaCapabilities(scope, listUnusableComputes(scope)),
+  predictCapabilities: (scope) => predictNovaCapabilities(scope, scope.name, scope.cr.spec),
   conditions: (scope) => [computesAvailableCondition(scope), ...directSnapshotsConditions(scope)],
   status: (scope) => ({
     ...computeStatus(scope),

@@ -16,6 +16,7 @@ import { nodeAvailabilityCondition, countReadyNodes, toNodesStatus } from '../..
 import { nodeAgentsStep } from '../../nodes/node-agent.ts';
 import { ovnNodeAgentResources } from './node-agents.ts';
 import { defineNodeRollout } from '../../nodes/rollout-workflow.ts';
+import { listOvnCapabilities, predictOvnCapabilities } from './capabilities.ts';
 import { defineGatewayRollout } from './gateway-rollout.ts';
 import { gatewayConditions, listUnusableChassis, openVSwitchAgent } from './node-network.ts';
 import { ovnNetworkValidationRules, ovnNetworkSpecSchema as spec } from './spec.ts';
@@ -273,6 +274,8 @@ export const ovnNetwork = defineKind(
       nodes: [southboundDb.port],
     },
     steps,
+    capabilities: listOvnCapabilities,
+    predictCapabilities: (scope) => predictOvnCapabilities(scope, scope.name, scope.cr.spec),
     conditions: (scope) => [chassisAvailableCondition(scope), ...gatewayConditions(scope)],
     workflows: [
       upgrade,

@@ -1,0 +1,93 @@
+/** Holds an edit that deletes data or removes a capability as a side effect, until a user approves it (ADR 112). */
+
+import { isObject } from '../../kube/difference.ts';
+import { Builtin } from '../../kube/object.ts';
+import type { ClusterSnapshot } from './cluster-snapshot.ts';
+import type { CustomResource } from './custom-resource.ts';
+import { unkeyedHash } from './digest.ts';
+import type { ObservedResource } from './holds.ts';
+import type { KindDefinition } from './kind.ts';
+import type { ExternalWatch, HoldReport, Observation } from './managed-resource.ts';
+import { createRenderContext } from './observe.ts';
+import { getControllerRef } from './ownership.ts';
+import { maxListedLosses, type RequiredApproval } from './status/accepted-revision.ts';
+import { describeLoss, listLostMembers, type Capability } from './status/capability.ts';
+
+interface LossCheck {
+  readonly watches: readonly ExternalWatch[];
+  /** Set if the edit must not be accepted yet. The hold is reported on the first managed resource of the kind. */
+  readonly blocker?: ObservedResource;
+  readonly approval?: RequiredApproval;
+}
+
+/** The workflow state that shows a held edit. A workflow can enter it while `scope.isAwaitingApproval` is set. */
+export const heldState = 'Held';
+
+const allNodes = { type: Builtin.Node };
+
+/**
+ * Compares the capabilities that the accepted and the newest spec give the same cluster. A failed node therefore cannot
+ * cause a hold. A child resource is not checked, because its parent has checked the edit.
+ */
+export function checkLosses(
+  kind: KindDefinition,
+  cr: CustomResource<unknown>,
+  acceptedSpec: object | string | undefined,
+  cluster: ClusterSnapshot,
+): LossCheck {
+  const { capabilities, predictCapabilities } = kind.plan;
+  const isChild = getControllerRef(cr)?.apiVersion === cr.apiVersion;
+  if (capabilities === undefined || predictCapabilities === undefined || isChild) return { watches: [] };
+  if (typeof acceptedSpec !== 'object') return { watches: [] };
+  const [key, value] = [kind.operator.annotations.approveChange, computeApproval(cr)];
+  if (cr.metadata.annotations?.[key] === value) return { watches: [] };
+
+  const scopeOf = (spec: CustomResource<unknown>['spec']) =>
+    createRenderContext(kind, { ...cr, spec }, cluster, cluster.checkpoint);
+  const accepted = scopeOf(acceptedSpec);
+  const existing = capabilities(accepted);
+  const watches = existing.some(({ type }) => type === 'Nodes') ? [allNodes] : [];
+  if (watches.length > 0 && cluster.lookup.isLoading?.(allNodes) === true) {
+    const message = 'The operator is listing the Nodes to check the change';
+    const hold = { health: 'progressing', reason: 'Waiting', message, requeueAt: cluster.now + 1000 } as const;
+    return { watches, blocker: toBlocker(kind, cr, hold, watches) };
+  }
+  const losses = listLosses(
+    predictCapabilities(accepted).filter(({ name }) => existing.some((each) => each.name === name)),
+    predictCapabilities(scopeOf(cr.spec)),
+  ).slice(0, maxListedLosses);
+  if (losses.length === 0) return { watches };
+  const message =
+    `A change is held because it would cause a lasting loss. ${losses.join('. ')}. Correct or revert the change. ` +
+    `To apply it anyway, annotate ${cr.kind}/${cr.metadata.name} with ${key}=${value}`;
+  const hold = { health: 'blocked', stalled: true, reason: 'ChangeHeld', message } as const;
+  return { watches, blocker: toBlocker(kind, cr, hold, watches), approval: { value, losses } };
+}
+
+function listLosses(accepted: readonly Capability[], newest: readonly Capability[]): string[] {
+  return accepted.flatMap((before) => {
+    const after = newest.find(({ name }) => name === before.name);
+    // The newest spec no longer requests the capability, so the removal is explicit.
+    if (after === undefined) return [];
+    const lost = listLostMembers(before, after);
+    const isLoss = before.type === 'Data' ? lost.length > 0 : before.count > 0 && after.count === 0;
+    return isLoss ? describeLoss(before.name, before.count, after.count, lost) : [];
+  });
+}
+
+/**
+ * Returns the value that approves this spec at this generation. A plan can compute it before the edit is applied. Each
+ * later edit has another generation, even if it repeats this one. The value is not a credential, so it needs no key.
+ */
+function computeApproval({ metadata: { uid, generation }, spec }: CustomResource<unknown>): string {
+  const sortKeys = (_: string, value: unknown) =>
+    isObject(value) ? Object.fromEntries(Object.entries(value).toSorted(([a], [b]) => (a < b ? -1 : 1))) : value;
+  return `${generation}-${unkeyedHash(JSON.stringify([uid, spec], sortKeys))}`;
+}
+
+function toBlocker(kind: KindDefinition, cr: CustomResource<unknown>, changeHold: HoldReport & Pick<Observation, 'health' | 'reason' | 'message'>, watches: LossCheck['watches']): ObservedResource {
+  const managed = kind.managedResources[0]!;
+  const involvedObject = { kind: cr.kind, name: cr.metadata.name };
+  const observation = { ...changeHold, completed: false, involvedObject, changeHold, watches };
+  return { declarationId: managed.id, managed, observation };
+}

@@ -1,0 +1,39 @@
+/** The compute hosts that Nova offers (ADR 112). */
+
+import type { RenderContext } from '../../../engine/render-context.ts';
+import { buildCapability, type Capability } from '../../../engine/status/capability.ts';
+import { isPodReady, listComponentPods } from '../../../resources/pods/pods.ts';
+import { findLabeledNodes } from '../../nodes/node-agent.ts';
+import type { UnusableNodes } from '../../nodes/node-availability.ts';
+import { defaultGroupName, getNodeGroup, listGroupsOfNode } from '../../nodes/node-groups.ts';
+import { listNodesWithComputePod, listReadyComputeHosts } from './compute-hosts.ts';
+import type { ComputeGroupsSpec } from './node-groups.ts';
+
+type Spec = ComputeGroupsSpec & { readonly virtType?: string };
+
+const computeNodes = 'Compute nodes';
+/** A larger cloud reports only the count, so that the size of the status does not grow with the cloud. */
+const maxNamedHosts = 16;
+
+/** Returns the hosts that can run instances now. The list is empty if there is no host in any state. */
+export function listNovaCapabilities(scope: RenderContext<Spec>, unusable: readonly UnusableNodes[]): Capability[] {
+  if (scope.cr.spec.virtType === 'fake') {
+    const pods = listComponentPods(scope, 'compute');
+    const count = pods.filter(isPodReady).length;
+    return pods.length === 0 ? [] : [buildCapability('Simulated compute hosts', 'Service', count)];
+  }
+  if (listNodesWithComputePod(scope).length === 0) return [];
+  const excluded = new Set(unusable.flatMap(({ nodes }) => nodes));
+  const usable = listReadyComputeHosts(scope).filter((node) => !excluded.has(node));
+  return [buildCapability(computeNodes, 'Nodes', usable.length > maxNamedHosts ? usable.length : usable)];
+}
+
+/** Returns the compute nodes of the Nova `name` after it has applied `spec`. The list is empty if `spec` wants none. */
+export function predictNovaCapabilities(scope: RenderContext<unknown>, name: string, spec: Spec): Capability[] {
+  const isEnabled = (group: string): boolean => getNodeGroup(spec, group).enabled !== false;
+  const groups = [defaultGroupName, ...(spec.nodeGroups ?? []).map((group) => group.name)];
+  const labeled = findLabeledNodes(scope, 'compute', name);
+  if (labeled === undefined || spec.virtType === 'fake' || !groups.some(isEnabled)) return [];
+  const nodes = labeled.filter(({ metadata }) => listGroupsOfNode(spec, metadata.labels).some(isEnabled));
+  return [buildCapability(computeNodes, 'Nodes', nodes.length)];
+}
