@@ -3,18 +3,20 @@ import { specWarningReasons } from '../diagnosis/warnings.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
 import { getOperatorOf } from '../machines/engine/operator-definition.ts';
 import { getControllerRef } from '../machines/engine/ownership.ts';
+import { getStoredRevision } from '../machines/engine/revision.ts';
 import {
   readStoredStatus,
   readStatusCheckpoint,
   type StoredResource,
 } from '../machines/engine/status/stored-status.ts';
-import { recordAt } from '../sandbox/json.ts';
+import { recordAt, recordsAt } from '../sandbox/json.ts';
 import { applyDryRunResults, type ApplyTarget } from './apply.ts';
+import { getAvailability } from './capabilities.ts';
 import type { ClusterCopy } from './cluster-copy.ts';
 import { compareObjects } from './differences.ts';
 import { describeObject, withRemovals, type Change } from './manifests.ts';
-import { getAvailability, Recorder } from './recorder.ts';
-import { PlanError, type Finding, type Plan } from './schema.ts';
+import { Recorder } from './recorder.ts';
+import { listLastingLosses, PlanError, type Finding, type Plan } from './schema.ts';
 import { Simulation, type AppliedChange } from './simulation.ts';
 
 export interface PlanRequest {
@@ -42,6 +44,7 @@ export async function createPlan(
     if (baseline !== undefined) await deployBaseline(simulation, baseline);
     const recorder = new Recorder(kinds, simulation.listObjects());
     const earlierHolds = listHolds(simulation);
+    const earlierGenerations = listGenerations(simulation);
     const earlierReleases = listReleases(simulation);
     const { applied, warnings } = target
       ? await applyDryRunResults(simulation, changes, target)
@@ -50,14 +53,15 @@ export async function createPlan(
     if (hasUnavailableApi(simulation))
       warnings.push('An API is already unavailable. The plan lists only additional downtime.');
 
-    const elapsedMs = await simulation.run(recorder);
-    const effects = recorder.summarize(simulation.listObjects());
+    const { elapsedMs, effects, approvals } = await simulateChange(simulation, recorder, baseline !== undefined);
     const targets = new Set(changes.map(({ object }) => describeObject(object)));
     const allHolds = listHolds(simulation);
-    // An earlier problem matters only if it belongs to a resource in the manifests.
-    const holds = allHolds.filter(
-      (hold) => !isAmong(earlierHolds, hold) || hold.owners.some((name) => targets.has(name)),
-    );
+    const isOwn = ({ owners }: Hold): boolean => owners.some((name) => targets.has(name));
+    // An earlier problem matters only if it belongs to a resource in the manifests, and can delay the change.
+    const isFinished = applied.flatMap(describeChange).length > 0 && hasFinishedChange(simulation, earlierGenerations, effects);
+    const holds = allHolds.filter((hold) => !isAmong(earlierHolds, hold) || (isOwn(hold) && !isFinished));
+    for (const { resource, message } of allHolds.filter((hold) => isOwn(hold) && !holds.includes(hold)))
+      warnings.push(`${resource} is not Ready, and the change does not repair it: ${message}`);
     const changed = new Set([...effects.workloads, ...effects.otherObjects].map(({ object }) => object));
     const checks = await verify?.(simulation.listObjects().filter((object) => changed.has(describeObject(object))));
     const isEstimated = holds.length === 0 && simulation.durations.isRepresentative;
@@ -66,7 +70,9 @@ export async function createPlan(
       ...(isEstimated && { estimatedSeconds: Math.round(elapsedMs / 1000) }),
       changes: applied.flatMap(describeChange),
       holds: holds.map(({ resource, object, reason, message }) => ({ resource, object, reason, message })),
+      approvals,
       ...effects,
+      security: listNewRisks(simulation, applied),
       assumptions: [...simulation.assumptions.used],
       warnings: [...warnings, ...simulation.warnings, ...listSpecWarnings(simulation)],
     };
@@ -80,6 +86,78 @@ export async function createPlan(
   } finally {
     simulation.stop();
   }
+}
+
+/**
+ * Runs the change. If the copy has no real Nodes, the simulated operator cannot judge a loss of nodes. The simulation
+ * then approves a held change, and the plan omits the capabilities that depend on nodes.
+ */
+async function simulateChange(simulation: Simulation, recorder: Recorder, isOffline: boolean) {
+  const elapsedMs = await simulation.run(recorder);
+  const approvals = listApprovals(simulation);
+  if (!simulation.copy.unknownKinds.includes('Node'))
+    return { elapsedMs, effects: recorder.summarize(simulation.listObjects()), approvals };
+  const approvedMs = await approveAndRun(simulation, recorder);
+  const { capabilities, ...effects } = recorder.summarize(simulation.listObjects());
+  const needsApproval = approvals.length > 0 && effects.deletedData.length > 0;
+  if (needsApproval)
+    simulation.warnings.add(
+      `The plan assumes that you approve the deletion of data.${isOffline ? ' To get the approval, plan the change against the cluster.' : ''}`,
+    );
+  return {
+    elapsedMs: approvedMs ?? elapsedMs,
+    effects: { ...effects, capabilities: capabilities.filter(({ type }) => type !== 'Nodes') },
+    approvals: needsApproval && !isOffline ? approvals : [],
+  };
+}
+
+function listApprovals(simulation: Simulation): Plan['approvals'] {
+  const annotation = getOperatorOf(simulation.kinds).annotations.approveChange;
+  return simulation.listUnready().flatMap((cr) => {
+    const approval = getStoredRevision(cr)?.approval;
+    return approval === undefined ? [] : { resource: describeObject(cr), annotation, ...approval };
+  });
+}
+
+/** Approves the held changes, and runs them. Resolves to undefined if no change waits for an approval. */
+async function approveAndRun(simulation: Simulation, recorder?: Recorder): Promise<number | undefined> {
+  const changes = listApprovals(simulation).map(({ resource, annotation, value }): Change => {
+    const { apiVersion, kind, metadata } = simulation.listUnready().find((cr) => describeObject(cr) === resource)!;
+    const annotations = { [annotation]: value };
+    return { verb: 'patch', object: { apiVersion, kind, metadata: { name: metadata.name, annotations } } };
+  });
+  return simulation.apply(changes).length === 0 ? undefined : await simulation.run(recorder);
+}
+
+function listNewRisks({ kinds }: Simulation, applied: readonly AppliedChange[]): Finding[] {
+  const { listSecurityRisks, group } = getOperatorOf(kinds);
+  return applied.flatMap(({ before, after }) => {
+    if (!before || !after?.apiVersion.startsWith(`${group}/`) || listSecurityRisks === undefined) return [];
+    const [object, known] = [describeObject(after), listSecurityRisks(before)];
+    const added = new Set(listSecurityRisks(after).filter((message) => !known.includes(message)));
+    return Array.from(added, (message) => ({ resource: object, object, message }));
+  });
+}
+
+function listGenerations(simulation: Simulation): Map<string, number | undefined> {
+  return new Map(simulation.listObjects().map((object) => [describeObject(object), object.metadata.generation]));
+}
+
+/**
+ * Returns true if each changed resource that is not Ready has applied its spec, and only reports the fault of another
+ * resource. A control plane stays in its workflow `Change` until then, but must have no queued component.
+ */
+function hasFinishedChange(simulation: Simulation, earlier: ReturnType<typeof listGenerations>, { workloads }: Pick<Plan, 'workloads'>): boolean {
+  return simulation.listUnready().every((cr) => {
+    const name = describeObject(cr);
+    if (earlier.get(name) === cr.metadata.generation) return true;
+    const { workflows = [], cause } = cr.status ?? {};
+    if (getStoredRevision(cr)?.isOutdated === true || workflows.some((each) => each.name !== 'Change')) return false;
+    const components = recordsAt(cr, 'status', 'services');
+    return components.length > 0
+      ? components.every(({ change }) => change !== 'Queued')
+      : cause?.needs === 'Dependency' && workloads.some(({ resource }) => resource === name);
+  });
 }
 
 async function deployBaseline(simulation: Simulation, baseline: readonly KubeObject[]): Promise<void> {
@@ -214,6 +292,8 @@ async function tryRevert(
   }
   if (findings.length === updates.length) return findings;
   await simulation.run();
+  // A revert that needs an approval is still possible.
+  await approveAndRun(simulation);
   const holds = listHolds(simulation).filter((hold) => !isAmong(known, hold));
   const releases = listReleases(simulation);
   if (findings.length + holds.length === 0)
@@ -236,7 +316,9 @@ async function tryRevert(
 
 function classify(plan: Omit<Plan, 'result'>): Plan['result'] {
   const hasAny = (...lists: readonly unknown[][]): boolean => lists.some((list) => list.length > 0);
+  if (hasAny(listLastingLosses(plan), plan.deletedData)) return 'Breaks';
+  if (hasAny(plan.downtime, plan.traffic)) return 'Disruptive';
   if (hasAny(plan.holds)) return 'Held';
-  if (hasAny(plan.downtime, plan.traffic, plan.irreversible, plan.deletedData)) return 'Disruptive';
+  if (hasAny(plan.irreversible)) return 'Disruptive';
   return hasAny(plan.changes, plan.jobs, plan.workloads, plan.files, plan.otherObjects) ? 'Change' : 'NoChange';
 }

@@ -11,6 +11,7 @@ import {
 } from '../machines/engine/status/stored-status.ts';
 import { isJsonEqual, recordAt, recordsAt } from '../sandbox/json.ts';
 import type { StoreEvent } from '../sandbox/store/store.ts';
+import { CapabilityTracker, getAvailability } from './capabilities.ts';
 import { compareFiles, isRendered, listSecretValues } from './differences.ts';
 import { describeObject } from './manifests.ts';
 import type { Finding, Plan } from './schema.ts';
@@ -18,7 +19,7 @@ import { FORCE_ROTATION_SUFFIX } from '../machines/engine/password-rotation.ts';
 
 type Effects = Omit<
   Plan,
-  'namespace' | 'result' | 'estimatedSeconds' | 'changes' | 'holds' | 'assumptions' | 'warnings'
+  'namespace' | 'result' | 'estimatedSeconds' | 'changes' | 'holds' | 'approvals' | 'security' | 'assumptions' | 'warnings'
 >;
 
 /** The kinds that have their own list in a plan, or that Kubernetes derives from other objects. */
@@ -34,9 +35,12 @@ export class Recorder {
   readonly #workloads = new Map<string, { started: number; stopped: number }>();
   readonly #downtime = new Map<string, string>();
   readonly #paths: Plan['paths'] = [];
+  readonly #capabilities = new CapabilityTracker();
 
   constructor(kinds: readonly KindDefinition[], objects: readonly KubeObject[]) {
     [this.#kinds, this.#operator, this.#initial] = [kinds, getOperatorOf(kinds), indexByName(objects)];
+    for (const kind of kinds)
+      for (const cr of objects) if (cr.kind === kind.type.kind) this.#capabilities.start(kind, cr);
   }
 
   readonly onTransition = (cr: KubeObject, { workflow, from, to }: TransitionRecord): void => {
@@ -57,6 +61,7 @@ export class Recorder {
   }
 
   #onResource(kind: KindDefinition, cr: StoredResource, isDeleted: boolean): void {
+    this.#capabilities.update(kind, cr, isDeleted);
     // The status omits the states that a workflow skips, such as the upgrade of a service that is not installed.
     for (const { name, state } of cr.status?.workflows ?? []) this.#visit(cr, state, name);
     const name = describeObject(cr);
@@ -86,6 +91,7 @@ export class Recorder {
     const final = indexByName(objects);
     const effects: Effects = {
       downtime: Array.from(this.#downtime, ([object, message]) => ({ resource: object, object, message })),
+      capabilities: this.#capabilities.summarize(),
       traffic: [],
       irreversible: [],
       deletedData: [],
@@ -233,10 +239,6 @@ const isCheck = ({ metadata }: KubeObject): boolean => metadata.name.endsWith('-
 
 function indexByName(objects: readonly KubeObject[]): Map<string, KubeObject> {
   return new Map(objects.map((object) => [describeObject(object), object]));
-}
-
-export function getAvailability(cr: StoredResource | undefined) {
-  return cr?.status?.conditions?.find(({ type }) => type === 'Available');
 }
 
 /** Returns the workload of a Pod as `Kind/name`, or undefined if it has none. */

@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { Capability } from '../machines/engine/status/capability.ts';
 
 const object = z.string().describe('An object in the namespace of the plan, as Kind/name');
 const resource = z.string().describe('The custom resource that manages the object, as Kind/name');
@@ -8,7 +9,7 @@ export type Finding = z.infer<typeof Finding>;
 /** The predicted effect of a change. It contains no Secret values. Lists are in the order of the events. */
 export const Plan = z.object({
   namespace: z.string(),
-  result: z.enum(['NoChange', 'Change', 'Disruptive', 'Held']),
+  result: z.enum(['NoChange', 'Change', 'Disruptive', 'Held', 'Breaks']),
   estimatedSeconds: z.number().optional().describe('Omitted if the cluster has too few measured Pods'),
   changes: z.array(
     z.object({
@@ -18,6 +19,21 @@ export const Plan = z.object({
     }),
   ),
   holds: z.array(Finding.extend({ reason: z.string() })).describe('Why the change does not complete'),
+  approvals: z
+    .array(z.object({ resource, annotation: z.string(), value: z.string(), losses: z.array(z.string()) }))
+    .describe('Annotations that release this change, which is held because of the losses'),
+  capabilities: z
+    .array(
+      Capability.pick({ name: true, type: true }).extend({
+        resource,
+        before: z.number(),
+        during: z.number().describe('The lowest count during the change'),
+        after: z.number(),
+        lost: z.array(z.string()).describe('Members that are missing afterward, if the capability names its members'),
+      }),
+    )
+    .describe('What the resources offer, if it differs during or after the change'),
+  security: z.array(Finding).describe('Insecure settings that the change adds'),
   downtime: z.array(Finding).describe('APIs that become unavailable'),
   traffic: z.array(Finding).describe('Effects on the traffic of instances'),
   irreversible: z.array(Finding),
@@ -33,6 +49,11 @@ export const Plan = z.object({
   warnings: z.array(z.string()),
 });
 export type Plan = z.infer<typeof Plan>;
+
+/** Returns the capabilities that are smaller after the change, or that lack a member. */
+export function listLastingLosses({ capabilities }: Pick<Plan, 'capabilities'>): Plan['capabilities'] {
+  return capabilities.filter(({ before, after, lost }) => after < before || lost.length > 0);
+}
 
 /** Thrown if no plan is possible. The message names each problem and is shown to the user. */
 export class PlanError extends Error {}

@@ -2,7 +2,8 @@
 import { formatDuration } from '../diagnosis/duration.ts';
 import { withoutNodeName } from '../diagnosis/children.ts';
 import type { OperatorDefinition } from '../machines/engine/operator-definition.ts';
-import type { Finding, Plan } from './schema.ts';
+import { describeLoss } from '../machines/engine/status/capability.ts';
+import { listLastingLosses, type Finding, type Plan } from './schema.ts';
 
 export type PlanSection = { readonly title: string } & (
   | { readonly format: 'table'; readonly columns: readonly string[]; readonly rows: readonly (readonly string[])[] }
@@ -14,23 +15,32 @@ const headlines: Readonly<Record<Plan['result'], string>> = {
   NoChange: 'No changes.',
   Change: 'The change causes no downtime.',
   Disruptive: 'The change is disruptive.',
-  Held: 'The change would not complete.',
+  Held: 'The change would be held, and causes no harm.',
+  Breaks: 'The change causes a lasting loss.',
 };
 
 const count = (number: number, noun: string): string => `${number} ${noun}${number === 1 ? '' : 's'}`;
+
+const describeLosses = (plan: Plan): string[] =>
+  listLastingLosses(plan).map(({ name, before, after, lost }) => describeLoss(name, before, after, lost));
 
 /** Returns a headline, and the most important facts as pairs of a label and a value. */
 export function summarizePlan(
   plan: Plan,
   { impacts = {} }: OperatorDefinition,
 ): { headline: string; facts: [string, string][] } {
-  const headline = headlines[plan.result];
+  const isIncomplete = plan.holds.length > 0 && plan.result !== 'Held';
+  const headline = `${headlines[plan.result]}${isIncomplete ? ' It would not complete.' : ''}`;
   if (plan.result === 'NoChange') return { headline, facts: [] };
   const workloads = Array.from(
     Map.groupBy(plan.workloads, ({ action }) => action),
     ([action, { length }]) => `${length} to ${action}`,
   );
-  const apis = new Set(plan.downtime.map(({ resource }) => resource.split('/')[0]));
+  const lasting = new Set(listLastingLosses(plan).map(({ resource }) => resource));
+  const apis = new Set(
+    plan.downtime.map(({ resource }) => `${resource.split('/')[0]}${lasting.has(resource) ? ' (lasting)' : ''}`),
+  );
+  const heldLosses = plan.approvals.flatMap(({ losses }) => losses);
   const isFinal = plan.irreversible.length + plan.deletedData.length > 0;
   const facts = {
     Workloads: workloads.join(', ') || 'unchanged',
@@ -39,6 +49,9 @@ export function summarizePlan(
     ...(Object.values(impacts).some(({ on }) => on === 'traffic') && {
       'Instance traffic': plan.traffic.length > 0 ? 'affected' : 'not affected',
     }),
+    'Lasting loss': describeLosses(plan).join('; ') || (plan.deletedData.length > 0 ? 'data' : 'none'),
+    ...(heldLosses.length > 0 && { 'Needs approval': heldLosses.join('; ') }),
+    ...(plan.security.length > 0 && { Security: `weakened by ${count(plan.security.length, 'setting')}` }),
     'Deleted data': plan.deletedData.length > 0 ? count(plan.deletedData.length, 'item') : 'none',
     Reversible: isFinal ? 'no' : 'yes',
     ...(plan.estimatedSeconds !== undefined && { Duration: `about ${formatDuration(plan.estimatedSeconds * 1000)}` }),
@@ -68,10 +81,19 @@ export function listPlanSections(plan: Plan): PlanSection[] {
       'Held or refused',
       plan.holds.map(({ resource, reason, message }) => `${resource} (${reason}): ${message}`),
     ),
+    { title: 'Approval', format: 'diff', rows: plan.approvals.flatMap(formatApproval) },
     findings('Deleted data', plan.deletedData),
+    findings('Weakened security', plan.security),
     findings('Cannot be undone', plan.irreversible),
     findings('API downtime', plan.downtime),
     findings('Instance traffic', plan.traffic),
+    table(
+      'Capabilities',
+      ['Capability', 'Now', 'During the change', 'Afterward', 'Lost'],
+      plan.capabilities.map(({ name, before, during, after, lost }) =>
+        [name, before, during, after, lost.join(', ')].map(String),
+      ),
+    ),
     { title: 'Manifest changes', format: 'diff', rows: plan.changes.flatMap(formatChange) },
     {
       title: 'Configuration files',
@@ -114,6 +136,15 @@ function collapsePerNodeRows(rows: readonly string[][]): string[][] {
     if (group.length <= 5) return [row];
     return row === group[0] ? [general.with(1, `${general[1]} (on each of ${group.length} nodes)`)] : [];
   });
+}
+
+function formatApproval({ resource, annotation, value }: Plan['approvals'][number]): string[] {
+  return [
+    `# To accept the loss, add this annotation to ${resource}. It approves only this change.`,
+    '  metadata:',
+    '    annotations:',
+    `+     ${annotation}: '${value}'`,
+  ];
 }
 
 function formatChange({ object, action, fields }: Plan['changes'][number]): string[] {

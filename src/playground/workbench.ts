@@ -75,7 +75,8 @@ function listActions({ world, clock, drainer }: Workbench, context: WebContext):
       const plan = await planner(view.kinds, { copy, changes }, signal);
       const sections = listPlanSections(plan).map((section, index) => {
         // The first sections give the reason for a hold.
-        const isOpen = plan.result === 'Held' && index <= Math.min(1, plan.warnings.length);
+        const explainsHold = plan.holds.length > 0 && index <= Math.min(1, plan.warnings.length);
+        const isOpen = explainsHold || ['Approval', 'Weakened security'].includes(section.title);
         return html`<details ${isOpen && html`open`}>
           <summary>${section.title}</summary>
           ${renderPlanSection(section)}

@@ -145,6 +145,11 @@ function hideKinds(plan: Plan, hidden: readonly string[]): Plan {
     holds: plan.holds.map((hold) =>
       isVisible({ resource: hold.resource }) ? hold : { reason: 'Hidden', ...placeholder },
     ),
+    approvals: plan.approvals.filter(isVisible),
+    capabilities: plan.capabilities.map((each) =>
+      isVisible(each) ? each : { ...each, resource: 'Hidden', name: 'Hidden', lost: each.lost.map(() => 'Hidden') },
+    ),
+    security: redact(plan.security),
     downtime: redact(plan.downtime),
     traffic: redact(plan.traffic),
     irreversible: redact(plan.irreversible),

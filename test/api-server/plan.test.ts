@@ -28,8 +28,8 @@ afterAll(async () => {
   rmSync(folder, { recursive: true });
 });
 
-function runPlan(spec: unknown, verb = 'apply') {
-  const metadata = { name: 'cloud', namespace };
+function runPlan(spec: unknown, verb = 'apply', annotations = {}) {
+  const metadata = { name: 'cloud', namespace, ...(Object.keys(annotations).length > 0 && { annotations }) };
   writeFileSync(
     file,
     JSON.stringify({ apiVersion: 'openstack.k8s.io/v1alpha1', kind: 'OpenStackControlPlane', metadata, spec }),
@@ -38,10 +38,14 @@ function runPlan(spec: unknown, verb = 'apply') {
   return spawnKubectlPlugin(testClusterEnv('KUBECONFIG'), ...args).exited;
 }
 
-async function planAndRun(spec: unknown, verb: 'apply' | 'delete' = 'apply'): Promise<Plan> {
-  const { stdout, stderr } = await runPlan(spec, verb);
+async function planAndRun(spec: unknown, verb: 'apply' | 'delete' = 'apply', annotations = {}): Promise<Plan> {
+  const { stdout, stderr } = await runPlan(spec, verb, annotations);
   expect(stderr).toBe('');
   const plan = Plan.parse(JSON.parse(stdout));
+  // The approval is applied together with the change.
+  const [approval] = plan.approvals;
+  if (approval !== undefined && !(approval.annotation in annotations))
+    return await planAndRun(spec, verb, { [approval.annotation]: approval.value });
   await expectPlanToComeTrue(testClusterEnv('KUBECONFIG'), plan, () => kubectl(verb, '-f', file, '--wait=false'), 300);
   return plan;
 }
@@ -83,9 +87,9 @@ const changes: readonly (readonly [string, Plan['result'], object])[] = [
   ['closed node ports', 'Change', { networkPolicy: {} }],
   ['open node ports', 'Change', { networkPolicy: null }],
   ['the addition of Heat', 'Change', { heat: { deletionPolicy: 'Delete' } }],
-  ['the removal of Heat and its data', 'Disruptive', { heat: null }],
+  ['the removal of Heat and its data', 'Breaks', { heat: null }],
   ['the addition of Horizon', 'Change', { horizon: {} }],
-  ['the removal of Horizon', 'Disruptive', { horizon: null }],
+  ['the removal of Horizon', 'Breaks', { horizon: null }],
   ['the addition of Barbican', 'Change', { barbican: {} }],
   ['a downgrade', 'Held', { release: '2025.1' }],
   // Removing the field again would keep the new release.

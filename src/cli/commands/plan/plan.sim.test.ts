@@ -73,7 +73,10 @@ describe('kubectl openstack plan', () => {
     [
       'Keystone',
       { extraConfig: [{ file: 'keystone.conf', section: 'DEFAULT', key: 'insecure_debug', value: 'true' }] },
-      { warnings: expect.arrayContaining([expect.stringContaining('insecure_debug')]) },
+      {
+        warnings: expect.arrayContaining([expect.stringContaining('insecure_debug')]),
+        security: [{ message: expect.stringContaining('insecure_debug') }],
+      },
     ],
     ['Keystone', { replicas: 3 }, { code: 1, workloads: [{ action: 'scale', pods: 2 }] }],
     [
@@ -115,9 +118,12 @@ describe('kubectl openstack plan', () => {
     const operator = await cluster.start();
     expect(await cluster.clock.advanceUntil(() => isReady(cluster.cr('Heat', `${name}-heat`)))).toBe(true);
     operator.kill();
-    const { code, deletedData } = await plan(cluster, [{ ...manifest(kind, spec), metadata: { name } }]);
+    const held = await plan(cluster, [{ ...manifest(kind, spec), metadata: { name } }]);
+    expect(held).toMatchObject({ code: 4, deletedData: [], approvals: [{ losses: [expect.stringContaining('Heat')] }] });
+    const annotations = Object.fromEntries(held.approvals.map(({ annotation, value }) => [annotation, value]));
+    const { code, deletedData } = await plan(cluster, [{ ...manifest(kind, spec), metadata: { name, annotations } }]);
     expect(deletedData.map(({ object }) => object)).toContain(`Job/${name}-heat-db-drop`);
-    expect(code).toBe(2);
+    expect(code).toBe(5);
   });
 
   it('continues an upgrade without repeating its migration, and plans its rollback', async () => {
@@ -185,7 +191,7 @@ describe('kubectl openstack plan', () => {
     // The reconcile that creates the Job also writes the status, which must not count as a write of the plan.
     await cloud.until(() => cloud.cr('OpenStackRestore', 'r')?.status?.cause?.name.startsWith('r-import') === true);
     expect(await plan(cloud, [cloud.controlPlane()!])).toMatchObject({
-      code: 2,
+      code: 5,
       deletedData: [{ object: 'Job/r-import' }],
     });
   });
@@ -210,7 +216,7 @@ describe('kubectl openstack plan', () => {
       await cluster.apply('Keystone', 'keystone', { deletionPolicy });
       const { code, deletedData } = await plan(cluster, [manifest('Keystone')], '--delete');
       const expected = expect.arrayContaining(['Job/keystone-db-drop', 'Secret/keystone-credential-keys']);
-      expect([code, deletedData.map(({ object }) => object)]).toEqual([2, deletionPolicy === 'Delete' ? expected : []]);
+      expect([code, deletedData.map(({ object }) => object)]).toEqual([5, deletionPolicy === 'Delete' ? expected : []]);
     },
   );
 
@@ -301,7 +307,7 @@ describe('kubectl openstack plan --from', () => {
   it('deletes an object that only the old manifests contain', async () => {
     const from = writeManifests('old.yaml', stack({}));
     expect(await plan(undefined, stack({}).slice(0, 2), '--from', from)).toMatchObject({
-      code: 2,
+      code: 5,
       changes: [{ action: 'delete' }],
     });
   });

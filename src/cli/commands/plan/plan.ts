@@ -12,7 +12,7 @@ import { formatPlanAsMarkdown, formatPlanAsText } from './format.ts';
 import { filesOption, findOperator, readManifests, selectNamespace } from './input.ts';
 
 const formats = { text: formatPlanAsText, json: toJson, markdown: formatPlanAsMarkdown };
-const exitCodes: Readonly<Record<Plan['result'], number>> = { NoChange: 0, Change: 1, Disruptive: 2, Held: 4 };
+const exitCodes: Readonly<Record<Plan['result'], number>> = { NoChange: 0, Change: 1, Disruptive: 2, Held: 4, Breaks: 5 };
 
 interface Flags {
   readonly filename: readonly string[];
@@ -44,9 +44,9 @@ export const createPlanCommand = ({ operatorFlagsOption, verify }: PlanExtension
   name: 'plan',
   summary: 'Show what applying a manifest would do',
   description:
-    'Run the operator on a simulated copy of the cluster, and show the Jobs, restarts, downtime, irreversible steps and holds that a change would cause. The command changes nothing.\n\n' +
+    'Run the operator on a simulated copy of the cluster, and show the Jobs, restarts, downtime, lasting losses, irreversible steps and holds that a change would cause. The command changes nothing.\n\n' +
     'The command plans a client-side kubectl apply. If you apply with --server-side, --field-manager or --force-conflicts, pass the same flags.\n\n' +
-    'The exit code is 0 for no change, 1 for a change, 2 for a disruptive change, 3 for an error, and 4 for a change that would not complete.\n\n' +
+    'The exit code is 0 for no change, 1 for a change, 2 for a disruptive change, 3 for an error, 4 for a change that is held without harm, and 5 for a change that causes a lasting loss.\n\n' +
     "Requires permission to list the custom resources and the objects that they manage, including Secrets, and to get the digest key Secret and the Lease in the operator's namespace. With --from, it needs no cluster.",
   options: [
     filesOption(

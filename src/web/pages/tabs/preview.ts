@@ -97,7 +97,7 @@ function imagesOf(children: readonly WithPodTemplate[]): string[] {
   return [...new Set(containers.flatMap(({ image }) => image ?? []))].sort();
 }
 
-const messageClasses = { NoChange: 'done', Change: 'active', Disruptive: 'waiting', Held: 'failed' };
+const messageClasses = { NoChange: 'done', Change: 'active', Disruptive: 'waiting', Held: 'waiting', Breaks: 'failed' };
 
 /** Renders the verdict of a plan and its most important facts. */
 export function renderPlanSummary(plan: Plan, operator: OperatorDefinition): Html {
@@ -121,7 +121,7 @@ function renderPlan(tab: ResourceTabContext, plan: Plan, input: Html): Html {
   // The diagram follows the lists of risks, and precedes the details.
   const position = Math.max(
     0,
-    sections.findIndex(({ format }) => format !== 'list'),
+    sections.findIndex(({ format, title }) => format !== 'list' && !['Approval', 'Capabilities'].includes(title)),
   );
   return html`<div id="preview">
     <div class="columns">${input} ${renderCard('Plan', renderPlanSummary(plan, tab.kind.operator))}</div>
@@ -156,7 +156,7 @@ function renderPredictedPath({ kind, evaluation, summary, request }: ResourceTab
     selectVisibleNodes(geometry, paths.flat(), '', []),
     hasNarrowScreen(request),
   );
-  const svg = renderSvg(layout, buildPathOverlay(paths, plan.result === 'Held'));
+  const svg = renderSvg(layout, buildPathOverlay(paths, plan.holds.length > 0));
   return html`<section class="card chart" aria-label="Predicted path">
     <div class="chart-toolbar">
       <h2>Predicted path</h2>

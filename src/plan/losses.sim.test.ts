@@ -1,0 +1,101 @@
+import { describe, expect, it } from 'vitest';
+import { observeHarm } from '../../test/support/cluster-offers.ts';
+import { computeGroup, defaultGroup, gatewayGroup, startSite } from '../../test/support/site.ts';
+import { conditionOf, isReady } from '../../test/support/test-cluster.ts';
+import { isGate } from '../../test/support/tier.ts';
+import { formatPlanAsText } from '../cli/commands/plan/format.ts';
+import { Annotation, openStackOperator } from '../machines/openstack/operator.ts';
+import { listLastingLosses, type Plan } from './schema.ts';
+
+const typo = { ...gatewayGroup, selector: { matchLabels: { role: 'gatway' } } };
+const approvalOf = ({ approvals }: Plan) => Object.fromEntries(approvals.map((each) => [each.annotation, each.value]));
+const lossesOf = (plan: Plan) =>
+  Object.fromEntries(listLastingLosses(plan).map(({ name, before, after }) => [name, [before, after]]));
+
+describe('an edit that causes a lasting loss', () => {
+  it('is held if a selector matches no gateway, and is applied with the approval of its plan', async () => {
+    const site = await startSite();
+    const readHarm = observeHarm(site);
+    const patch = { nodeGroups: [typo, computeGroup, defaultGroup] };
+    const plan = await site.plan(patch);
+    expect(plan).toMatchObject({ result: 'Held', workloads: [], capabilities: [] });
+    expect(formatPlanAsText(plan, openStackOperator)).toMatch(/Needs approval: +Gateways of physnet1: 3 → 0/);
+
+    await site.apply(patch);
+    expect(readHarm()).toMatchObject({ interrupted: [], lost: [] });
+    expect(conditionOf(site.controlPlane(), 'Stalled')).toMatchObject({ status: 'True', reason: 'ChangeHeld' });
+    expect(site.controlPlane().status).toMatchObject({
+      workflows: [{ name: 'Change', state: 'Held' }],
+      machine: { revision: { isReady: true } },
+      capabilities: expect.arrayContaining([{ name: 'Gateways of physnet1', type: 'Nodes', count: 3 }]),
+    });
+
+    await site.apply({}, approvalOf(plan));
+    expect(readHarm().lost).toContain('gateway physnet1 1');
+    expect(isReady(site.controlPlane())).toBe(true);
+  });
+
+  it('deletes data only with an approval, which approves no later edit', async () => {
+    const site = await startSite();
+    const hasCinder = () => site.cr('Cinder', 'c-cinder') !== undefined;
+    const approval = approvalOf(await site.plan({ cinder: null }));
+    expect((await site.plan({ cinder: null, placement: { replicas: 2 } }, approval)).result).toBe('Held');
+    await site.apply({ cinder: null }, approval);
+    expect(hasCinder()).toBe(false);
+
+    await site.revert();
+    const readHarm = observeHarm(site);
+    await site.apply({ cinder: null }, approval);
+    expect([hasCinder(), readHarm().lost]).toEqual([true, []]);
+  });
+
+  it.skipIf(isGate)('is not held if the removed service retains its data, or if nodes have failed', async () => {
+    const site = await startSite();
+    for (const node of ['gw0', 'gw1', 'gw2']) site.world.faults.inject(`node-lost:${node}`);
+    await site.apply({ cinder: { deletionPolicy: 'Retain' } });
+    await site.apply({ cinder: null });
+    expect(site.cr('Cinder', 'c-cinder')).toBeUndefined();
+    expect(site.controlPlane().status?.capabilities).toEqual(
+      expect.arrayContaining([
+        { name: 'Gateways of physnet1', type: 'Nodes', count: 0 },
+        expect.objectContaining({ name: 'Stored data', members: expect.arrayContaining(['Cinder']) }),
+      ]),
+    );
+  });
+});
+
+describe.skipIf(isGate)('a plan of the site', () => {
+  const tooLarge = { mariadb: { resources: { requests: { memory: '511Gi' } } } };
+
+  it.each([
+    [{ endpoints: null }, {}, 'Breaks', { 'Public URLs': [12, 0] }],
+    [{ networkPolicy: { nodeCIDRs: ['10.1.0.0/16'] } }, {}, 'Held', {}],
+    [{ networkPolicy: { nodeCIDRs: ['10.0.1.0/24'] } }, {}, 'Breaks', { 'Nodes that the network policy admits': [6, 3] }],
+    [tooLarge, {}, 'Held', {}],
+    [tooLarge, { [Annotation.skipChecks]: 'scheduling' }, 'Breaks', { MariaDB: [1, 0], 'Keystone API': [1, 0] }],
+  ])('of %j with the annotations %j has the result %s', async (patch, annotations, result, losses) => {
+    const plan = await (await startSite()).plan(patch, annotations);
+    console.log(formatPlanAsText(plan, openStackOperator).slice(0, 3000));
+    expect([plan.result, lossesOf(plan)]).toMatchObject([result, losses]);
+  });
+
+  it('separates an interruption from a loss', async () => {
+    const plan = await (await startSite()).plan({ mariadb: { podLabels: { team: 'a' } } });
+    expect(plan.result).toBe('Disruptive');
+    expect(plan.capabilities).toContainEqual(
+      expect.objectContaining({ name: 'Keystone API', before: 1, during: 0, after: 1 }),
+    );
+  });
+
+  it('is not held by a crash that does not delay the change', async () => {
+    const site = await startSite();
+    site.world.overridePodBehavior(({ metadata }) => metadata.name.startsWith('c-keystone-api'), { crash: true });
+    await site.settle();
+    expect(await site.plan({ placement: { replicas: 2 } })).toMatchObject({
+      result: 'Change',
+      workloads: [{ action: 'scale' }],
+      warnings: expect.arrayContaining([expect.stringContaining('Keystone/c-keystone is not Ready')]),
+    });
+    expect((await site.plan({ release: '2026.2' })).holds).not.toEqual([]);
+  });
+});
