@@ -1368,6 +1368,40 @@ spec:
                       maxLength: 20
                   required:
                     - caBundle
+                capabilities:
+                  description: What the resource offers now. A plan shows how a change affects this list.
+                  maxItems: 512
+                  type: array
+                  items:
+                    type: object
+                    properties:
+                      name:
+                        type: string
+                        maxLength: 128
+                        description: Name of the capability.
+                      type:
+                        type: string
+                        enum:
+                          - Nodes
+                          - Service
+                          - Data
+                        description: Nodes if the members depend on the labels and addresses of nodes, and Data if they are stored data.
+                      count:
+                        type: integer
+                        minimum: 0
+                        maximum: 9007199254740991
+                        description: Number of members that are usable now.
+                      members:
+                        description: Names of the members. Omitted if they are interchangeable or too many.
+                        maxItems: 64
+                        type: array
+                        items:
+                          type: string
+                          maxLength: 512
+                    required:
+                      - name
+                      - type
+                      - count
                 replicas:
                   type: integer
                   format: int32
@@ -1527,6 +1561,24 @@ spec:
                         isReady:
                           description: Internal. Set while a held spec is the only reason why the resource is not Ready.
                           type: boolean
+                        approval:
+                          description: Internal. Set while the newest spec waits for an approval.
+                          type: object
+                          properties:
+                            value:
+                              type: string
+                              maxLength: 64
+                              description: Internal. Value of the annotation approve-change that releases the held spec.
+                            losses:
+                              maxItems: 16
+                              type: array
+                              items:
+                                type: string
+                                maxLength: 2048
+                              description: Internal. Capabilities that the held spec would remove.
+                          required:
+                            - value
+                            - losses
                       required:
                         - spec
                         - signature

@@ -845,6 +845,24 @@ spec:
                         isReady:
                           description: Internal. Set while a held spec is the only reason why the resource is not Ready.
                           type: boolean
+                        approval:
+                          description: Internal. Set while the newest spec waits for an approval.
+                          type: object
+                          properties:
+                            value:
+                              type: string
+                              maxLength: 64
+                              description: Internal. Value of the annotation approve-change that releases the held spec.
+                            losses:
+                              maxItems: 16
+                              type: array
+                              items:
+                                type: string
+                                maxLength: 2048
+                              description: Internal. Capabilities that the held spec would remove.
+                          required:
+                            - value
+                            - losses
                       required:
                         - spec
                         - signature

@@ -1,8 +1,9 @@
+// @module-tag nightly
+// @module-tag data-safety
 import { describe, expect, it } from 'vitest';
 import { observeHarm } from '../../test/support/cluster-offers.ts';
 import { computeGroup, defaultGroup, gatewayGroup, startSite } from '../../test/support/site.ts';
 import { conditionOf, isReady } from '../../test/support/test-cluster.ts';
-import { isGate } from '../../test/support/tier.ts';
 import { formatPlanAsText } from '../cli/commands/plan/format.ts';
 import { Annotation, openStackOperator } from '../machines/openstack/operator.ts';
 import { listLastingLosses, type Plan } from './schema.ts';
@@ -49,7 +50,7 @@ describe('an edit that causes a lasting loss', () => {
     expect([hasCinder(), readHarm().lost]).toEqual([true, []]);
   });
 
-  it.skipIf(isGate)('is not held if the removed service retains its data, or if nodes have failed', async () => {
+  it('is not held if the removed service retains its data, or if nodes have failed', async () => {
     const site = await startSite();
     for (const node of ['gw0', 'gw1', 'gw2']) site.world.faults.inject(`node-lost:${node}`);
     await site.apply({ cinder: { deletionPolicy: 'Retain' } });
@@ -64,18 +65,22 @@ describe('an edit that causes a lasting loss', () => {
   });
 });
 
-describe.skipIf(isGate)('a plan of the site', () => {
+describe('a plan of the site', () => {
   const tooLarge = { mariadb: { resources: { requests: { memory: '511Gi' } } } };
 
   it.each([
     [{ endpoints: null }, {}, 'Breaks', { 'Public URLs': [12, 0] }],
     [{ networkPolicy: { nodeCIDRs: ['10.1.0.0/16'] } }, {}, 'Held', {}],
-    [{ networkPolicy: { nodeCIDRs: ['10.0.1.0/24'] } }, {}, 'Breaks', { 'Nodes that the network policy admits': [6, 3] }],
+    [
+      { networkPolicy: { nodeCIDRs: ['10.0.1.0/24'] } },
+      {},
+      'Breaks',
+      { 'Nodes that the network policy admits': [6, 3] },
+    ],
     [tooLarge, {}, 'Held', {}],
     [tooLarge, { [Annotation.skipChecks]: 'scheduling' }, 'Breaks', { MariaDB: [1, 0], 'Keystone API': [1, 0] }],
   ])('of %j with the annotations %j has the result %s', async (patch, annotations, result, losses) => {
     const plan = await (await startSite()).plan(patch, annotations);
-    console.log(formatPlanAsText(plan, openStackOperator).slice(0, 3000));
     expect([plan.result, lossesOf(plan)]).toMatchObject([result, losses]);
   });
 
@@ -87,7 +92,7 @@ describe.skipIf(isGate)('a plan of the site', () => {
     );
   });
 
-  it('is not held by a crash that does not delay the change', async () => {
+  it('is held by an earlier crash only if that crash delays the change', async () => {
     const site = await startSite();
     site.world.overridePodBehavior(({ metadata }) => metadata.name.startsWith('c-keystone-api'), { crash: true });
     await site.settle();
@@ -96,6 +101,6 @@ describe.skipIf(isGate)('a plan of the site', () => {
       workloads: [{ action: 'scale' }],
       warnings: expect.arrayContaining([expect.stringContaining('Keystone/c-keystone is not Ready')]),
     });
-    expect((await site.plan({ release: '2026.2' })).holds).not.toEqual([]);
+    expect((await site.plan({ heat: {} })).result).toBe('Held');
   });
 });

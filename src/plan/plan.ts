@@ -58,7 +58,8 @@ export async function createPlan(
     const allHolds = listHolds(simulation);
     const isOwn = ({ owners }: Hold): boolean => owners.some((name) => targets.has(name));
     // An earlier problem matters only if it belongs to a resource in the manifests, and can delay the change.
-    const isFinished = applied.flatMap(describeChange).length > 0 && hasFinishedChange(simulation, earlierGenerations, effects);
+    const isFinished =
+      applied.flatMap(describeChange).length > 0 && hasFinishedChange(simulation, earlierGenerations, effects);
     const holds = allHolds.filter((hold) => !isAmong(earlierHolds, hold) || (isOwn(hold) && !isFinished));
     for (const { resource, message } of allHolds.filter((hold) => isOwn(hold) && !holds.includes(hold)))
       warnings.push(`${resource} is not Ready, and the change does not repair it: ${message}`);
@@ -147,7 +148,11 @@ function listGenerations(simulation: Simulation): Map<string, number | undefined
  * Returns true if each changed resource that is not Ready has applied its spec, and only reports the fault of another
  * resource. A control plane stays in its workflow `Change` until then, but must have no queued component.
  */
-function hasFinishedChange(simulation: Simulation, earlier: ReturnType<typeof listGenerations>, { workloads }: Pick<Plan, 'workloads'>): boolean {
+function hasFinishedChange(
+  simulation: Simulation,
+  earlier: ReturnType<typeof listGenerations>,
+  { workloads }: Pick<Plan, 'workloads'>,
+): boolean {
   return simulation.listUnready().every((cr) => {
     const name = describeObject(cr);
     if (earlier.get(name) === cr.metadata.generation) return true;

@@ -19,7 +19,15 @@ import { FORCE_ROTATION_SUFFIX } from '../machines/engine/password-rotation.ts';
 
 type Effects = Omit<
   Plan,
-  'namespace' | 'result' | 'estimatedSeconds' | 'changes' | 'holds' | 'approvals' | 'security' | 'assumptions' | 'warnings'
+  | 'namespace'
+  | 'result'
+  | 'estimatedSeconds'
+  | 'changes'
+  | 'holds'
+  | 'approvals'
+  | 'security'
+  | 'assumptions'
+  | 'warnings'
 >;
 
 /** The kinds that have their own list in a plan, or that Kubernetes derives from other objects. */

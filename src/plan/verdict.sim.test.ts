@@ -12,7 +12,14 @@ const mapping = (providerNetwork: string) => [{ providerNetwork, bridge: 'br-ex'
 
 /** Selectors with a typo in the value or the key, and selectors that match too few, too many or the wrong nodes. */
 const listWrongSelectors = (role: string) =>
-  [{ role: role.slice(0, -1) }, { rol: role }, { role: `${role}s` }, { role, rack: 'a' }, { role, rack: 'c' }, { rack: 'b' }]
+  [
+    { role: role.slice(0, -1) },
+    { rol: role },
+    { role: `${role}s` },
+    { role, rack: 'a' },
+    { role, rack: 'c' },
+    { rack: 'b' },
+  ]
     .map((matchLabels): object => ({ matchLabels }))
     .concat({ matchExpressions: [{ key: 'role', operator: 'NotIn', values: [role] }] })
     .map((selector) => ({ selector }));
@@ -22,7 +29,9 @@ const edits: Readonly<Record<string, readonly object[]>> = {
   nodeGroups: [
     ...listWrongSelectors('gateway').map(withGateways),
     ...listWrongSelectors('compute').map(withCompute),
-    ...[{ roles: ['compute'] }, { roles: [] }, { name: 'edge' }, { networkMappings: mapping('vlans') }].map(withGateways),
+    ...[{ roles: ['compute'] }, { roles: [] }, { name: 'edge' }, { networkMappings: mapping('vlans') }].map(
+      withGateways,
+    ),
     ...[{ roles: ['gateway'] }, { roles: [] }, { name: 'hv' }, { networkMappings: [] }].map(withCompute),
     withCompute({ resources: { novaCompute: { requests: { memory: '600Gi' } } } }),
     withCompute({ availabilityZone: 'east' }),
@@ -88,24 +97,34 @@ function listChanges(count: number): object[] {
   return [...shuffle(subjects.flat()), ...shuffle(pairs)].slice(0, count);
 }
 
-const severity: Readonly<Record<Plan['result'], number>> = { NoChange: 0, Change: 1, Held: 1, Disruptive: 2, Breaks: 3 };
+const severity: Readonly<Record<Plan['result'], number>> = {
+  NoChange: 0,
+  Change: 1,
+  Held: 1,
+  Disruptive: 2,
+  Breaks: 3,
+};
 
 describe('the verdict of a plan', () => {
-  const changes = listChanges(byTier({ gate: 2, nightly: 40, onDemand: 200 }));
+  const changes = listChanges(byTier({ gate: 3, nightly: 40, onDemand: 200 }));
 
-  it.each(changes.map((patch) => [JSON.stringify(patch), patch]))('is not milder than the result of %s', async (_, patch) => {
-    const site = await startSite();
-    const plan = await site.plan(patch);
-    const readHarm = observeHarm(site);
-    await site.apply(patch);
-    const { interrupted, lost, hasChanged } = readHarm();
-    const actual = lost.length > 0 ? 3 : interrupted.length > 0 ? 2 : Number(hasChanged);
-    const details = JSON.stringify({ result: plan.result, interrupted, lost, holds: plan.holds });
-    console.log(JSON.stringify(patch).slice(0, 150), details.slice(0, 700), JSON.stringify(plan.capabilities.filter((c) => c.after < c.before || c.lost.length).map((c) => c.name)));
+  it.each(changes.map((patch) => [JSON.stringify(patch), patch]))(
+    'is not milder than the result of %s',
+    async (_, patch) => {
+      const site = await startSite();
+      const plan = await site.plan(patch);
+      const readHarm = observeHarm(site);
+      await site.apply(patch);
+      const { interrupted, lost, hasChanged } = readHarm();
+      const actual = lost.length > 0 ? 3 : interrupted.length > 0 ? 2 : Number(hasChanged);
+      const details = JSON.stringify({ result: plan.result, interrupted, lost, holds: plan.holds });
 
-    expect(severity[plan.result], details).toBeGreaterThanOrEqual(actual);
-    expect(plan.result === 'Breaks', details).toBe(lost.length > 0);
-    expect(plan.holds.length === 0, conditionOf(site.controlPlane(), 'Ready')?.message).toBe(isReady(site.controlPlane()));
-    expect(lost.filter((each) => each.startsWith('data '))).toEqual([]);
-  });
+      expect(severity[plan.result], details).toBeGreaterThanOrEqual(actual);
+      expect(plan.result === 'Breaks', details).toBe(lost.length > 0);
+      expect(plan.holds.length === 0, conditionOf(site.controlPlane(), 'Ready')?.message).toBe(
+        isReady(site.controlPlane()),
+      );
+      expect(lost.filter((each) => each.startsWith('data '))).toEqual([]);
+    },
+  );
 });

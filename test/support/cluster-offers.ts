@@ -29,7 +29,9 @@ export function listServingServices(cluster: Cluster): string[] {
 function isInRange(address: string, cidr: string): boolean {
   const [network = '', length] = cidr.split('/');
   const toBits = (text: string) => text.split('.').map((part) => Number(part).toString(2).padStart(8, '0'));
-  return toBits(address).join('').startsWith(toBits(network).join('').slice(0, Number(length)));
+  return toBits(address)
+    .join('')
+    .startsWith(toBits(network).join('').slice(0, Number(length)));
 }
 
 /** Returns the nodes that the policies allow to connect to RabbitMQ and to the OVN southbound database. */
@@ -94,9 +96,9 @@ export function observeHarm(cluster: Cluster): () => { interrupted: string[]; lo
     const serving = listServingServices(cluster);
     for (const service of services) if (!serving.includes(service)) interrupted.add(service);
   });
-  return () => ({
-    interrupted: [...interrupted],
-    lost: [...offers.difference(listOffers(cluster)), ...dropped],
-    hasChanged,
-  });
+  return () => {
+    const remaining = listOffers(cluster);
+    const lost = [...offers, ...dropped].filter((each) => !remaining.has(each));
+    return { interrupted: [...interrupted], lost, hasChanged };
+  };
 }

@@ -85,7 +85,12 @@ function computeApproval({ metadata: { uid, generation }, spec }: CustomResource
   return `${generation}-${unkeyedHash(JSON.stringify([uid, spec], sortKeys))}`;
 }
 
-function toBlocker(kind: KindDefinition, cr: CustomResource<unknown>, changeHold: HoldReport & Pick<Observation, 'health' | 'reason' | 'message'>, watches: LossCheck['watches']): ObservedResource {
+function toBlocker(
+  kind: KindDefinition,
+  cr: CustomResource<unknown>,
+  changeHold: HoldReport & Pick<Observation, 'health' | 'reason' | 'message'>,
+  watches: LossCheck['watches'],
+): ObservedResource {
   const managed = kind.managedResources[0]!;
   const involvedObject = { kind: cr.kind, name: cr.metadata.name };
   const observation = { ...changeHold, completed: false, involvedObject, changeHold, watches };

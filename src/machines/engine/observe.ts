@@ -221,7 +221,11 @@ const cachedForKind = <Result>(compute: (scope: RenderContext<unknown>, kind: Ki
 const getKindConditions = cachedForKind((scope, { plan }) => plan.conditions?.(scope) ?? []);
 const getKindStatus = cachedForKind((scope, kind) => {
   const capabilities = kind.plan.capabilities?.(scope) ?? [];
-  return { ...scaleStatus(kind, scope), ...kind.plan.status?.(scope), ...(capabilities.length > 0 && { capabilities }) };
+  return {
+    ...scaleStatus(kind, scope),
+    ...kind.plan.status?.(scope),
+    ...(capabilities.length > 0 && { capabilities }),
+  };
 });
 const getPodDefaults = cachedForKind((scope, { plan }) => plan.podDefaults?.(scope) ?? {});
 const getToleratedImageMessage = cachedForKind((scope, kind) => describeToleratedImage(kind, scope));

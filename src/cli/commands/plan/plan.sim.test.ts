@@ -119,7 +119,11 @@ describe('kubectl openstack plan', () => {
     expect(await cluster.clock.advanceUntil(() => isReady(cluster.cr('Heat', `${name}-heat`)))).toBe(true);
     operator.kill();
     const held = await plan(cluster, [{ ...manifest(kind, spec), metadata: { name } }]);
-    expect(held).toMatchObject({ code: 4, deletedData: [], approvals: [{ losses: [expect.stringContaining('Heat')] }] });
+    expect(held).toMatchObject({
+      code: 4,
+      deletedData: [],
+      approvals: [{ losses: [expect.stringContaining('Heat')] }],
+    });
     const annotations = Object.fromEntries(held.approvals.map(({ annotation, value }) => [annotation, value]));
     const { code, deletedData } = await plan(cluster, [{ ...manifest(kind, spec), metadata: { name, annotations } }]);
     expect(deletedData.map(({ object }) => object)).toContain(`Job/${name}-heat-db-drop`);

@@ -12,7 +12,13 @@ import { formatPlanAsMarkdown, formatPlanAsText } from './format.ts';
 import { filesOption, findOperator, readManifests, selectNamespace } from './input.ts';
 
 const formats = { text: formatPlanAsText, json: toJson, markdown: formatPlanAsMarkdown };
-const exitCodes: Readonly<Record<Plan['result'], number>> = { NoChange: 0, Change: 1, Disruptive: 2, Held: 4, Breaks: 5 };
+const exitCodes: Readonly<Record<Plan['result'], number>> = {
+  NoChange: 0,
+  Change: 1,
+  Disruptive: 2,
+  Held: 4,
+  Breaks: 5,
+};
 
 interface Flags {
   readonly filename: readonly string[];

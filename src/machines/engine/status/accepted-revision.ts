@@ -7,7 +7,10 @@ export const maxListedLosses = 16;
 
 const RequiredApproval = z.object({
   value: z.string().max(64).describe('Internal. Value of the annotation approve-change that releases the held spec.'),
-  losses: z.array(z.string().max(2048)).max(maxListedLosses).describe('Internal. Capabilities that the held spec would remove.'),
+  losses: z
+    .array(z.string().max(2048))
+    .max(maxListedLosses)
+    .describe('Internal. Capabilities that the held spec would remove.'),
 });
 export type RequiredApproval = z.output<typeof RequiredApproval>;
 

@@ -9,7 +9,12 @@ import { secretDigest, userSecret } from '../../resources/data/secret.ts';
 import { defineStorageCheck, type StorageClient } from '../service/storage-check.ts';
 import { cephCheckScript, describeCephExitCode, type CheckSettings } from './check.ts';
 import type { CephSpec } from './spec.ts';
-import { checkStorageChange, listUsedLocations, recordStorageLocations, type StorageLocations } from './storage-change.ts';
+import {
+  checkStorageChange,
+  listUsedLocations,
+  recordStorageLocations,
+  type StorageLocations,
+} from './storage-change.ts';
 
 /** A Ceph user of a service, and the pools that it writes to. */
 interface CephUser {

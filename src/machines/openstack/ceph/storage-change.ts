@@ -23,7 +23,10 @@ const locationsEntry = defineEntry('storage-locations', 'data', z.array(z.string
 export const rbdLocation = (fsid: string, pool: string): string => `rbd://${fsid}/${pool}`;
 
 /** Returns the storage locations that the service has used, according to its checkpoint. They can hold data. */
-export function listUsedLocations<Spec>({ checkpoint }: RenderContext<Spec>, { initial }: StorageLocations<Spec>): string[] {
+export function listUsedLocations<Spec>(
+  { checkpoint }: RenderContext<Spec>,
+  { initial }: StorageLocations<Spec>,
+): string[] {
   return locationsEntry.read(checkpoint) ?? (checkpoint.provisioned && initial ? [initial] : []);
 }
 

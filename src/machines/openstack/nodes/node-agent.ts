@@ -27,7 +27,9 @@ export const listLabeledNodes = cachedPerContext(
 /** Returns the Nodes whose label for `role` names the custom resource `name`, or undefined if they are not watched. */
 export function findLabeledNodes({ lookup, namespace }: RenderContext<unknown>, role: NodeRole, name: string) {
   const label = Object.entries(nodeRoleLabel(role, namespace, name));
-  return lookup.query(allNodes)?.filter(({ metadata }) => label.every(([key, value]) => metadata.labels?.[key] === value));
+  return lookup
+    .query(allNodes)
+    ?.filter(({ metadata }) => label.every(([key, value]) => metadata.labels?.[key] === value));
 }
 
 /** Returns the names of this custom resource's DaemonSets that select a node. */

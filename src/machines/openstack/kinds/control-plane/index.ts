@@ -169,7 +169,16 @@ export function defineControlPlane(services: readonly OpenStackServiceKind[]): K
       minimalSpec: { ovnNetwork: {} } as {},
       maxNameLength: 20,
       status: statusSchema,
-      aggregatedStatusFields: ['publicEndpoint', 'release', 'rollback', 'progress', 'computes', 'checks', 'services', 'capabilities'],
+      aggregatedStatusFields: [
+        'publicEndpoint',
+        'release',
+        'rollback',
+        'progress',
+        'computes',
+        'checks',
+        'services',
+        'capabilities',
+      ],
       columns: [
         { name: 'Release', jsonPath: '.status.release' },
         { name: 'Services', jsonPath: '.status.progress' },

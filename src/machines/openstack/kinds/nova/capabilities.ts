@@ -6,10 +6,11 @@ import { isPodReady, listComponentPods } from '../../../resources/pods/pods.ts';
 import { findLabeledNodes } from '../../nodes/node-agent.ts';
 import type { UnusableNodes } from '../../nodes/node-availability.ts';
 import { defaultGroupName, getNodeGroup, listGroupsOfNode } from '../../nodes/node-groups.ts';
+import type { ImageSpec } from '../../upgrade/releases.ts';
 import { listNodesWithComputePod, listReadyComputeHosts } from './compute-hosts.ts';
 import type { ComputeGroupsSpec } from './node-groups.ts';
 
-type Spec = ComputeGroupsSpec & { readonly virtType?: string };
+type Spec = ComputeGroupsSpec & ImageSpec & { readonly virtType?: string };
 
 const computeNodes = 'Compute nodes';
 /** A larger cloud reports only the count, so that the size of the status does not grow with the cloud. */
