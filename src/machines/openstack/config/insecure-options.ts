@@ -2,7 +2,6 @@
 
 import type { ConditionInput } from '../../engine/kind.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
-import type { ExtraConfigEntry } from './oslo-config.ts';
 
 export const extraConfigSecureConditionType = 'ExtraConfigSecure';
 
@@ -38,7 +37,11 @@ export function describeInsecureOption(section: string, key: string, value: stri
 }
 
 interface ExtraConfigSpec {
-  readonly extraConfig?: readonly ExtraConfigEntry[];
+  readonly extraConfig?: readonly {
+    readonly section: string;
+    readonly key: string;
+    readonly value?: string | undefined;
+  }[];
   readonly nodeGroups?: readonly ExtraConfigSpec[];
 }
 

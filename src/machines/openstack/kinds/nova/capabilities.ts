@@ -16,12 +16,11 @@ const computeNodes = 'Compute nodes';
 /** A larger cloud reports only the count, so that the size of the status does not grow with the cloud. */
 const maxNamedHosts = 16;
 
-/** Returns the hosts that can run instances now. The list is empty if there is no host in any state. */
+/** Returns the hosts that can run instances now. The list is empty if Nova has no hosts. */
 export function listNovaCapabilities(scope: RenderContext<Spec>, unusable: readonly UnusableNodes[]): Capability[] {
   if (scope.cr.spec.virtType === 'fake') {
-    const pods = listComponentPods(scope, 'compute');
-    const count = pods.filter(isPodReady).length;
-    return pods.length === 0 ? [] : [buildCapability('Simulated compute hosts', 'Service', count)];
+    const count = listComponentPods(scope, 'compute').filter(isPodReady).length;
+    return count === 0 ? [] : [buildCapability('Simulated compute hosts', 'Service', count)];
   }
   if (listNodesWithComputePod(scope).length === 0) return [];
   const excluded = new Set(unusable.flatMap(({ nodes }) => nodes));
