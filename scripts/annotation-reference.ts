@@ -115,6 +115,10 @@ const annotations: Readonly<Record<keyof typeof Annotation, Entry>> = {
     on: 'A custom resource whose spec is held',
     description: 'Signed copy of the last accepted spec. The operator reads this copy if the status is lost.',
   },
+  change: {
+    on: 'A child custom resource',
+    description: 'ID of the change for which the parent last wrote the spec. The history lists the child below that change.',
+  },
   originalUID: {
     on: 'OpenStackBackup and OpenStackRestore',
     description: 'UID of the custom resource. An exported copy has another UID, and fails instead of running again.',

@@ -1,5 +1,6 @@
 import { omitUndefined, type KubeObject } from '../kube/object.ts';
-import { listRuns, type Change } from '../machines/engine/status/run.ts';
+import { ifOpen, isIncident, listRuns, type Change } from '../machines/engine/status/run.ts';
+import { getControllerRef } from '../machines/engine/ownership.ts';
 import { readStoredStatus } from '../machines/engine/status/stored-status.ts';
 import { buildSuggestedAction, type SuggestedAction } from '../diagnosis/advice.ts';
 import {
@@ -9,7 +10,7 @@ import {
   type RootCause,
   type ResourceRef,
 } from '../diagnosis/root-cause.ts';
-import { isActiveSince } from '../diagnosis/history/activity.ts';
+import { nameOf, RunIndex } from '../diagnosis/history/activity.ts';
 import { describeState, getStatusMessage, type ResourceSummary } from '../diagnosis/summary.ts';
 import { formatResourceKey } from '../diagnosis/keys.ts';
 import { collectUniqueWarnings } from '../diagnosis/warnings.ts';
@@ -109,9 +110,9 @@ export function diagnoseResource(
 }
 
 function findOutageDuringRefusal({ cr }: ResourceEntry): string | undefined {
-  const run = readStoredStatus(cr)?.run;
-  if (run?.outcome !== 'Refused') return undefined;
-  return run.disruptions.find(({ available, endTime }) => !available && endTime === undefined)?.cause.message;
+  const { run, incident } = readStoredStatus(cr) ?? {};
+  if (ifOpen(run)?.outcome !== 'Refused') return undefined;
+  return incident?.disruptions.find(({ available, endTime }) => !available && endTime === undefined)?.cause.message;
 }
 
 function findRollback(entry: ResourceEntry, entries: readonly ResourceEntry[]): string | undefined {
@@ -181,36 +182,32 @@ function kindAndName({ summary }: ResourceEntry): string {
   return `${summary.kind}/${summary.name}`;
 }
 
-/** Returns the start of the runs that have followed each other since the resource was last Ready. */
+/** Returns the start of the runs that have followed or overlapped each other since the resource was last Ready. */
 function findReadyEndTime({ cr, summary }: ResourceEntry): string | undefined {
   const runs = listRuns(cr);
-  if (summary.ready === 'True' || runs.at(-1)?.endTime !== undefined || isStoppedByRestore(cr)) return undefined;
-  const first = runs.findLast(
-    ({ startTime }, index) => runs[index - 1]?.endTime !== startTime || runs[index - 1]?.outcome === 'Completed',
-  );
-  return first?.id === 1 ? undefined : first?.startTime;
+  let first = runs.find(ifOpen);
+  if (summary.ready === 'True' || first === undefined || isStoppedByRestore(cr)) return undefined;
+  for (const run of runs.toReversed()) {
+    const { endTime = '', outcome } = run;
+    const isContinued = endTime > first.startTime || (endTime === first.startTime && outcome !== 'Completed');
+    if (run.id < first.id && isContinued) first = run;
+  }
+  return first.id === 1 ? undefined : first.startTime;
 }
 
 function isStoppedByRestore(cr: KubeObject): boolean {
-  const { type, endTime } = listRuns(cr).at(-1) ?? {};
-  return type === 'Restore' && endTime === undefined;
+  return ifOpen(listRuns(cr).findLast((run) => !isIncident(run)))?.type === 'Restore';
 }
 
-/** Returns the last edit of a resource. If its owner passed on an edit, returns that edit of the owner. */
-function findLastChange(entry: ResourceEntry, entries: readonly ResourceEntry[]): ResourceDiagnosis['changed'] {
-  const { kind, cr, summary } = entry;
-  const own = listRuns(cr)
-    .flatMap(({ changes }) => changes)
-    .at(-1);
-  if (own === undefined || isStoppedByRestore(cr)) return undefined;
-  const isPassedOn = own.manager === kind.operator.name;
-  const owner = isPassedOn && summary.owner ? findEntry(entries, summary.namespace, summary.owner) : undefined;
-  // The owner writes its status after it has updated the child, so its record can be the later one.
-  const time = Date.parse(own.time);
-  const original = (owner ? listRuns(owner.cr) : [])
-    .flatMap((run) => (isActiveSince(run, time) ? run.changes : []))
-    .findLast((change) => Date.parse(change.time) <= time + 1000);
-  return owner && original ? { ...original, resource: kindAndName(owner) } : { ...own, resource: kindAndName(entry) };
+/** Returns the last edit of a resource or of a Secret that it reads. If its owner passed on an edit, returns that edit. */
+function findLastChange({ cr }: ResourceEntry, entries: readonly ResourceEntry[]): ResourceDiagnosis['changed'] {
+  const parentUID = getControllerRef(cr)?.uid;
+  const index = new RunIndex([cr, ...entries.flatMap((each) => (each.cr.metadata.uid === parentUID ? each.cr : []))]);
+  const own = index.listRuns(cr).findLast(({ changes }) => changes.length > 0);
+  const last = own?.changes.at(-1);
+  if (own === undefined || last === undefined || isStoppedByRestore(cr)) return undefined;
+  const { run, edit } = index.findRootEdit(own, last);
+  return { ...edit, resource: nameOf(run) };
 }
 
 /** Returns the entry with the given namespace, kind and name. */

@@ -31,7 +31,8 @@ export async function runInProcess(
       // Limit the pool to 4 connections. A command lists about 20 kinds at once, and each new connection costs a TLS
       // handshake.
       client = new HttpKubeClient(access, {
-        fieldManager: getOperatorOf(kinds).name,
+        // The history and the ownership checks must not take the writes of a user for those of the operator.
+        fieldManager: userAgent === getOperatorOf(kinds).name ? `${userAgent}-cli` : userAgent,
         clock: systemClock,
         userAgent,
         connections: 4,

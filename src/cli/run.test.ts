@@ -165,7 +165,7 @@ describe('kubectl openstack', () => {
     expect(isCausedByChange(outage!)).toBe(false);
     await runCliCommand('history', '--since', '10m', '-o', 'wide');
     expect(capturedStdout).toMatch(
-      /MariaDB\/mariadb +2 Outage +InProgress +1m0s +StatefulSet.*Keystone\/keystone.*\n$/,
+      /MariaDB\/mariadb +2 Outage +InProgress +1m0s +- +StatefulSet.*Keystone\/keystone.*\n$/,
     );
     expectOutputSnapshot();
     cliTestCluster.world.faults.clear('pod-crash:mariadb-server');

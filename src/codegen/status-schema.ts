@@ -64,23 +64,6 @@ const cause = object({
   },
 });
 
-const outage = object({
-  startTime: text(64, 'Time at which the outage started. Omitted if the start time is unknown.'),
-  endTime: text(64, 'Time at which the outage ended. Omitted while the outage is ongoing.'),
-  kind: text(MAX_NAME_LENGTH, 'Kind of the Kubernetes object that caused the outage, such as Deployment.'),
-  name: text(MAX_NAME_LENGTH, 'Name of the Kubernetes object that caused the outage.'),
-  reason: text(MAX_NAME_LENGTH, 'Machine-readable reason for the outage, in CamelCase.'),
-  message: text(MAX_MESSAGE_LENGTH, 'Human-readable explanation of the outage.'),
-  count: integer(
-    'Number of outages that this entry represents. If the same Kubernetes object causes another outage within 10 minutes, both outages are merged into one entry.',
-  ),
-  remainedAvailable: {
-    type: 'boolean',
-    description:
-      'True if the service kept serving requests, although the custom resource was not Ready during this period.',
-  },
-});
-
 const workflow = object({
   name: text(MAX_NAME_LENGTH, 'Name of the workflow, such as Upgrade.'),
   state: text(MAX_NAME_LENGTH, 'Current state of the workflow.'),
@@ -253,13 +236,6 @@ export function buildStatusSchema(application: string, kindFields: Properties): 
         description:
           'Machine-readable explanation of why this custom resource is not Ready. For a human-readable message, see status.waitingFor.',
       },
-      outages: {
-        type: 'array',
-        maxItems: 20,
-        description:
-          'Recent outages, oldest first. An outage is a period in which a previously Ready custom resource was not Ready. Brief interruptions and planned changes are omitted. An entry without endTime is ongoing.',
-        items: outage,
-      },
       workflows: {
         type: 'array',
         maxItems: 32,
@@ -269,7 +245,11 @@ export function buildStatusSchema(application: string, kindFields: Properties): 
       },
       run: {
         ...fromZod(Run),
-        description: 'Latest entry of the history, such as a deployment, a change or an outage.',
+        description: 'Latest change in the history, such as a deployment, an edit or an upgrade.',
+      },
+      incident: {
+        ...fromZod(Run),
+        description: 'Latest incident, which is a period in which something had failed. It can overlap with a change.',
       },
       locks: { type: 'array', maxItems: 8, description: 'Locks that this resource holds or waits for.', items: lock },
       ...kindFields,

@@ -1,7 +1,8 @@
 import { afterEach, describe, expect, it } from 'vitest';
+import { listOutages } from '../../test/support/runs.ts';
 import { conditionOf, isReady, createTestCluster, type TestCluster } from '../../test/support/test-cluster.ts';
 import { Builtin, type KubeObject, refOf } from '../kube/object.ts';
-import type { TransitionRecord, Outage } from '../machines/engine/status/stored-status.ts';
+import type { TransitionRecord } from '../machines/engine/status/stored-status.ts';
 import { kinds } from '../machines/index.ts';
 import type { PodBehavior } from '../sandbox/nodes/behavior.ts';
 import { Annotation } from '../machines/openstack/operator.ts';
@@ -12,7 +13,7 @@ afterEach(() => cloud.world.stop());
 const transitions: string[] = [];
 const onTransition = (_: KubeObject, { from, to }: TransitionRecord): void => void transitions.push(`${from} → ${to}`);
 const memcached = () => cloud.cr('Memcached', 'memcached');
-const status = () => (memcached()?.['status'] ?? {}) as { state?: string; outages?: readonly Outage[] };
+const status = () => ({ state: memcached()?.status?.state, outages: listOutages(memcached()) });
 const injectPodFault = (behaviour: PodBehavior) =>
   cloud.world.overridePodBehavior((pod) => pod.metadata.labels?.['app.kubernetes.io/name'] === 'memcached', behaviour);
 
@@ -32,28 +33,28 @@ describe('a resource that was Ready', () => {
     const clearFault = injectPodFault({ neverReady: true });
     await cloud.clock.advance(5_000);
     expect([status().state, conditionOf(memcached(), 'Available')?.status]).toEqual(['Degraded', 'False']);
-    expect([status().outages, transitions]).toEqual([undefined, []]);
+    expect([status().outages, transitions]).toEqual([[], []]);
     await cloud.clock.advance(115_000);
     expect(transitions).toEqual(['Ready → Degraded']);
     clearFault();
     expect(await cloud.clock.advanceUntil(() => isReady(memcached()))).toBe(true);
     expect(status()).toMatchObject({ state: 'Ready', outages: [{ kind: 'Pod', reason: 'Degraded' }] });
-    const [{ startTime = '', endTime = '' } = {}] = status().outages ?? [];
-    expect((Date.parse(endTime) - Date.parse(startTime)) / 1000).toBe(120);
+    const [{ startTime = '', endTime = '' } = {}] = status().outages;
+    expect((Date.parse(endTime) - Date.parse(startTime)) / 1000).toBeCloseTo(120, 0);
     expect(transitions).toEqual(['Ready → Degraded', 'Degraded → Ready']);
     const events = (await cloud.admin.list(Builtin.Event, { namespace: 'default' })).items;
     const degradedEvents = events.filter(({ note }) => String(note).includes('Degraded'));
     expect(degradedEvents.map(({ type }) => type)).toEqual(['Warning', 'Normal']);
   });
 
-  it('does not record an outage that lasts only a few seconds', async () => {
+  it('does not report an outage that lasts only a few seconds', async () => {
     await startReadyMemcached();
     const clearFault = injectPodFault({ neverReady: true });
     await cloud.clock.advance(5_000);
     clearFault();
     expect(await cloud.clock.advanceUntil(() => isReady(memcached()))).toBe(true);
     await cloud.clock.advance(60_000);
-    expect([status().outages, transitions]).toEqual([undefined, []]);
+    expect([status().outages, transitions]).toEqual([[], []]);
   });
 
   it('records an outage that started and ended while no operator was running', async () => {
@@ -64,10 +65,23 @@ describe('a resource that was Ready', () => {
     clearFault();
     await cloud.clock.advance(600_000);
     await cloud.start({ onTransition });
-    expect(await cloud.clock.advanceUntil(() => status().outages !== undefined)).toBe(true);
+    expect(await cloud.clock.advanceUntil(() => status().outages.length > 0)).toBe(true);
     expect(status().outages).toMatchObject([{ reason: 'Unobserved', kind: 'Deployment', name: 'memcached' }]);
     expect(isReady(memcached())).toBe(true);
   });
+});
+
+it('ends an outage when the Pod recovered, if no operator was running at that time', async () => {
+  const operator = await startReadyMemcached();
+  const clearFault = injectPodFault({ neverReady: true });
+  await cloud.clock.advance(60_000);
+  operator.kill();
+  clearFault();
+  await cloud.clock.advance(600_000);
+  await cloud.start();
+  expect(await cloud.clock.advanceUntil(() => isReady(memcached()))).toBe(true);
+  const [{ startTime = '', endTime = '' } = {}] = status().outages;
+  expect(Date.parse(endTime) - Date.parse(startTime)).toBeCloseTo(60_000, -4);
 });
 
 it('makes a Deployment retry a rejected Pod every minute, and stops once the Pod is created', async () => {
@@ -102,4 +116,5 @@ it('records a Repaired Event after recreating a deleted Deployment', async () =>
   const events = (await cloud.admin.list(Builtin.Event, { namespace: 'default' })).items;
   const repairs = events.filter(({ reason }) => reason === 'Repaired').map(({ note }) => note);
   expect(repairs).toEqual([expect.stringContaining('Deployment/memcached')]);
+  expect(memcached()?.status).toMatchObject({ run: { type: 'Deployment' }, incident: { message: repairs[0] } });
 });

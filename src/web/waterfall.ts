@@ -3,7 +3,7 @@ import { goalState, type KindDefinition } from '../machines/engine/kind.ts';
 import { isOperatingState } from '../machines/engine/machine/state-value.ts';
 import { stateCategory } from '../machines/engine/workflow.ts';
 import { shortStateName } from '../diagram/geometry.ts';
-import { getTransitionHistory, type Run } from '../machines/engine/status/run.ts';
+import { getTransitionHistory, type Run, type RunTransition } from '../machines/engine/status/run.ts';
 import { toInterval } from '../diagnosis/history/disruptions.ts';
 import { listStateVisits, type StateVisit } from '../diagnosis/history/replay.ts';
 
@@ -71,7 +71,8 @@ export function buildWaterfall(
       const failedAttempts = transitions
         .filter(({ at }) => Date.parse(at) >= span.start && Date.parse(at) < span.end)
         .reduce((sum, transition) => sum + (transition.failedAttempts ?? 0), 0);
-      return { cr, state, ...span, isRunning, failedAttempts, workflow: visit.workflow };
+      const waitsFor = state === 'Degraded' ? findAwaitedKind(transitions, visit) : undefined;
+      return { cr, state, ...span, isRunning, failedAttempts, workflow: visit.workflow, ...(waitsFor && { waitsFor }) };
     });
     // The states of a workflow say more than `Progressing`. A first deployment has its own steps.
     const shown =
@@ -104,12 +105,19 @@ export function buildWaterfall(
   };
 }
 
+/** Returns the kind of the failed dependency, if the resource had no problem of its own during the visit. */
+function findAwaitedKind(transitions: readonly RunTransition[], { state, start }: StateVisit): string | undefined {
+  const { health, cause } = transitions.findLast(({ to, at }) => to === state && Date.parse(at) === start) ?? {};
+  return health === 'waiting' ? cause?.split('/')[0] : undefined;
+}
+
 export function durationOf({ start, end }: Pick<Span, 'start' | 'end'>): number {
   return end - start;
 }
 
 /** Splits a span into the time that the step waited for its dependencies and the time that it worked. */
 function splitWaiting(span: Span, { kind }: TracedResource, members: readonly TracedResource[], run: Run): Span[] {
+  if (span.waitsFor !== undefined) return [span];
   const { steps, dependencies = {} } = kind.plan;
   // A resource reports `Progressing` while any dependency is being updated, so consider all dependencies in that state.
   // In a provisioning step, consider only the dependencies of that step.

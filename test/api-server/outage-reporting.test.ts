@@ -1,5 +1,6 @@
 // @module-tag nightly
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { listOutages } from '../support/runs.ts';
 import { Builtin } from '../../src/kube/object.ts';
 import { Label } from '../../src/machines/engine/annotations.ts';
 import type { CustomResourceStatus } from '../../src/machines/engine/status/stored-status.ts';
@@ -58,6 +59,7 @@ describe('for a resource that was Ready, a Pod that', () => {
       const [pod] = await scene.list('Pod', `${Label.instance}=one`);
       const ref = { namespace, name: pod?.metadata.name ?? '' };
       const status = async () => (await scene.getOrThrow(kind, 'one'))['status'] as CustomResourceStatus;
+      const getOutage = async () => listOutages(await scene.getOrThrow(kind, 'one')).at(-1);
       const openstack = (...args: string[]) => runKubectlPlugin(testClusterEnv('KUBECONFIG'), ...args, '-n', namespace);
 
       const faultStartMs = Date.now();
@@ -67,7 +69,7 @@ describe('for a resource that was Ready, a Pod that', () => {
       if (isDeleted) kubectl('-n', namespace, 'delete', 'pod', ref.name, '--grace-period=1', '--wait=false');
       await scene.waitFor(
         'an outage with this reason is recorded',
-        async () => (await status()).outages?.at(-1)?.reason === reason,
+        async () => (await getOutage())?.reason === reason,
       );
       expect(await status()).toMatchObject({ state: 'Degraded', cause: { kind: 'Pod', name: ref.name, reason } });
       const events = (): string =>
@@ -88,9 +90,8 @@ describe('for a resource that was Ready, a Pod that', () => {
       const clearedAnnotations = Object.fromEntries(Object.keys(annotations).map((name) => [name, null]));
       await harness.client.mergePatch(Builtin.Pod, ref, { metadata: { annotations: clearedAnnotations } });
       await scene.waitForReady(kind, 'one');
-      const outage = (await status()).outages?.at(-1);
+      const outage = await getOutage();
       expect(outage).toMatchObject({ kind: 'Pod', name: ref.name, reason });
-      // The outage has the timestamps of the Pod. The history has the times at which the operator observed the changes.
       const row = new RegExp(`^(\\S+Z) +(\\S+Z) .* Outage .*Pod/${ref.name}`, 'm');
       const [, runStart, runEnd] = row.exec(await openstack('history', '-o', 'wide')) ?? [];
       // Compare the times in whole seconds, which is the precision of Kubernetes timestamps.

@@ -59,8 +59,6 @@ describe.each(faultTestCases)('$fault of $component', (faultCase) => {
   beforeAll(async () => {
     const { clock, world } = harness.cloud;
     expect(harness.isAllReady()).toBe(true);
-    // Advance the clock so that this fault gets its own outage record. The operator merges outages that recur within a
-    // few minutes.
     await clock.advance(15 * 60_000);
     harness.startCapture();
     times.startedAt = clock.now();

@@ -1,7 +1,8 @@
+import { listOutages } from '../support/runs.ts';
 import { createTestCli } from '../support/cli.ts';
 import { runCli } from '../../src/cli/run.ts';
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
-import type { NotReadyCause, CustomResourceStatus, Outage } from '../../src/machines/engine/status/stored-status.ts';
+import type { NotReadyCause, CustomResourceStatus } from '../../src/machines/engine/status/stored-status.ts';
 import { kinds } from '../../src/machines/index.ts';
 import { createLogger } from '../../src/runtime/server/log.ts';
 import { crdTablePrinter } from '../../src/sandbox/http/tables/table-custom.ts';
@@ -20,7 +21,7 @@ export interface DiagnosticOutput {
   readonly columns: Readonly<Record<string, unknown>>;
   readonly cause: NotReadyCause | undefined;
   /** Outages that were active at any time since `startCapture`. */
-  readonly outages: readonly Outage[];
+  readonly outages: ReturnType<typeof listOutages>;
   readonly ready: string;
   readonly available: string;
   /**
@@ -98,12 +99,12 @@ export async function startDiagnosticsHarness() {
     collectDiagnostics: async (kind: string): Promise<DiagnosticOutput> => {
       const cr = getResourceByKind(cloud, kind);
       const { name, uid } = cr.metadata;
-      const { cause, outages = [] } = cr['status'] as CustomResourceStatus;
+      const { cause } = cr['status'] as CustomResourceStatus;
       const events = world.api.store.list(Builtin.Event) as Event[];
       return {
         columns: printerColumns(cr),
         cause,
-        outages: outages.filter(({ endTime }) => endTime === undefined || Date.parse(endTime) >= captureStart),
+        outages: listOutages(cr).filter(({ endTime }) => endTime === undefined || Date.parse(endTime) >= captureStart),
         ready: conditionOf(cr, 'Ready')?.status ?? 'Unknown',
         available: conditionOf(cr, 'Available')?.status ?? 'Unknown',
         why: await captureCliOutput('why', `${kind}/${name}`),

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import type { Outage } from '../../src/machines/engine/status/stored-status.ts';
+import { listOutages } from '../support/runs.ts';
 import type { KubeClient } from '../../src/kube/client.ts';
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
 import { selectorLabels } from '../../src/machines/engine/ownership.ts';
@@ -51,7 +51,7 @@ it(`records one outage with few writes for each of ${count} resources that lose 
     name: 'mariadb',
     needs: 'Dependency',
   });
-  const [root, ...others] = all().map((cr) => statusField(cr, 'outages') as readonly Outage[]);
+  const [root, ...others] = all().map(listOutages);
   expect(root).toMatchObject([{ kind: 'Pod', reason: 'CrashLoopBackOff' }]);
   for (const outages of others) expect(outages).toMatchObject([{ kind: 'MariaDB', name: 'mariadb' }]);
   for (const [outage] of [root ?? [], ...others])

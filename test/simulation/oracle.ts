@@ -60,13 +60,14 @@ function normalizeObject(api: SandboxApi, object: KubeObject, secrets: ReadonlyM
     const { completed: _5, digests: _6, owner: _7, ...rest } = JSON.parse(checkpoint) as Record<string, unknown>;
     annotations[Annotation.record] = JSON.stringify(rest);
   }
-  // Omits the history and the outages from the comparison. Injected faults and recoveries add entries to them.
+  // Omits the history and its IDs from the comparison. Injected faults and recoveries add entries to it.
+  delete annotations?.[Annotation.change];
   const machine = getPath(copy, 'status', 'machine') as Record<string, unknown> | undefined;
   if (machine !== undefined) delete machine['recorder'];
   // The certificates in a spec are replaced below, which needs their unescaped text.
   const revision = machine?.['revision'] as { spec: unknown } | undefined;
   if (revision !== undefined) revision.spec = JSON.parse(String(revision.spec));
-  delete copy.status?.['outages'];
+  delete copy.status?.['incident'];
   delete copy.status?.['run'];
   if (object.kind === 'Secret') decodeSecretData(copy, secrets);
   // Omits values that vary between runs. Deployment conditions contain the hashed name of a ReplicaSet, and cluster IPs

@@ -236,10 +236,12 @@ async function runOutage(ctx: ScenarioContext): Promise<void> {
   const available = status().conditions?.find(({ type }) => type === 'Available');
   ctx.check('Keystone is not Available while no API Pod is ready', available?.status === 'False');
   ctx.check('Keystone is Degraded while no API Pod is ready', status().state === 'Degraded');
+  // An edit during the outage must not split it or take its downtime.
+  await ctx.patch('Keystone', 'keystone', { spec: { replicas: 2 } });
   await ctx.advanceTime(100_000);
   restorePods();
   await ctx.waitFor('Keystone is Ready again', () => status().state === 'Ready');
-  const last = status().outages?.at(-1);
+  const last = status().incident;
   const durationMs = Date.parse(last?.endTime ?? '') - Date.parse(last?.startTime ?? '');
   ctx.check('the status records the start and end of the outage', durationMs > 400_000 && durationMs < 800_000);
 }

@@ -79,7 +79,7 @@ async function captureOutage(): Promise<void> {
   await waitUntil(
     'the control plane records the outage',
     () =>
-      statusOf('OpenStackControlPlane', 'cloud')?.outages !== undefined &&
+      statusOf('OpenStackControlPlane', 'cloud')?.incident?.isReported === true &&
       statusOf('Keystone', 'cloud-keystone')?.cause?.reason === 'CrashLoopBackOff',
   );
   await capture('overview', '/');

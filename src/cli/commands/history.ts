@@ -1,12 +1,20 @@
 import { Option } from 'commander';
+import { stringify } from 'yaml';
 import {
   buildActivityTimeline,
+  describeEntry,
+  describeRun,
   isActiveSince,
-  listRunDetails,
+  listChangedChildren,
+  listPeriods,
+  nameOf,
+  type ResourceRun,
   type TimelineEntry,
 } from '../../diagnosis/history/activity.ts';
-import { describeRunDowntime, toInterval } from '../../diagnosis/history/disruptions.ts';
+import { describePeriods, toInterval } from '../../diagnosis/history/disruptions.ts';
 import { toStateVisits } from '../../diagnosis/history/replay.ts';
+import type { KubeObject } from '../../kube/object.ts';
+import { describeFields, listRevisions } from '../../machines/engine/status/run.ts';
 import { sanitizeForTerminal } from '../../kube/sanitize.ts';
 import { UsageError } from '../../usage-error.ts';
 import { allNamespacesOption, ExitCode, outputOption, parseDurationMs, toJson } from '../command.ts';
@@ -14,12 +22,12 @@ import type { CommandDefinition } from '../command.ts';
 import { loadResources, optionalResourceArgument, selectResources } from '../resources.ts';
 import { formatDuration, formatMessageTable, formatTable } from '../format.ts';
 
-export const historyCommand: CommandDefinition<{ output: 'text' | 'wide' | 'json'; since?: number; run?: string }> = {
+export const historyCommand: CommandDefinition<{ output: 'text' | 'wide' | 'json'; since?: number; run?: string; revision?: string }> = {
   name: 'history',
   summary: 'List past deployments, changes and outages',
   description:
-    'List the recorded runs of the custom resources, oldest first. A run is a deployment, a change, an upgrade, a rotation, ' +
-    'a restore or an outage. Long messages are truncated unless you use -o wide.\n\nRequires permission to list the custom resources.',
+    'List the changes and the outages of the custom resources, oldest first. The work of child resources is listed below ' +
+    'the change that caused it. Long messages are truncated unless you use -o wide.\n\nRequires permission to list the custom resources.',
   arguments: [optionalResourceArgument],
   options: [
     allNamespacesOption,
@@ -28,16 +36,26 @@ export const historyCommand: CommandDefinition<{ output: 'text' | 'wide' | 'json
       parseDurationMs,
     ),
     new Option('--run <number>', 'Show the edits, the downtime and the states of one run').conflicts('since'),
+    new Option('--revision <generation>', 'Print the manifest of an earlier spec. The number is its metadata.generation').conflicts(['since', 'run']),
   ],
   examples: {
     'Show what happened overnight': 'history -n openstack --since 12h',
     'Show the details of a run': 'history -n openstack oscp/cloud --run 3',
+    'Save an earlier manifest': 'history -n openstack oscp/cloud --revision 4 > earlier.yaml',
   },
-  async run(context, { output, since = Infinity, run }) {
+  async run(context, { output, since = Infinity, run, revision }) {
     const { cli, namespace } = context;
-    const { all } = await loadResources(context, output);
+    const { all } = await loadResources(context, revision === undefined ? output : 'file');
     const now = cli.clock.now();
     const [selected = [], others] = [selectResources(context, all), all].map((entries) => entries.map(({ cr }) => cr));
+    const [cr, another] = selected;
+    if ((run ?? revision) !== undefined && another !== undefined)
+      throw new UsageError(`With --${run === undefined ? 'revision' : 'run'}, specify one custom resource as KIND/NAME.`);
+    if (revision !== undefined && cr !== undefined) {
+      const manifest = buildManifest(cr, revision);
+      cli.print(output === 'json' ? toJson(manifest) : stringify(manifest, { version: '1.1', lineWidth: 0 }));
+      return ExitCode.success;
+    }
     const items = buildActivityTimeline(selected, others)
       .filter((entry) => isActiveSince(entry, now - since))
       .reverse();
@@ -47,7 +65,6 @@ export const historyCommand: CommandDefinition<{ output: 'text' | 'wide' | 'json
       );
       return ExitCode.success;
     }
-    if (selected.length !== 1) throw new UsageError('With --run, specify one custom resource as KIND/NAME.');
     const entry = items.find(({ id }) => String(id) === run);
     if (entry === undefined)
       throw new UsageError(`Run ${run} is not in the history. To list the recorded runs, omit --run.`);
@@ -55,6 +72,22 @@ export const historyCommand: CommandDefinition<{ output: 'text' | 'wide' | 'json
     return ExitCode.success;
   },
 };
+
+/** @throws UsageError if the history does not have the revision. */
+function buildManifest(cr: KubeObject, revision: string) {
+  const revisions = listRevisions(cr);
+  const { apiVersion, kind, metadata } = cr;
+  const spec = revisions.find(({ generation }) => String(generation) === revision)?.spec;
+  if (spec !== undefined) return { apiVersion, kind, metadata: { name: metadata.name, namespace: metadata.namespace }, spec };
+  const recorded = revisions.map(({ generation }) => generation).join(', ') || 'none';
+  throw new UsageError(`Revision ${revision} of ${kind}/${metadata.name} is not in the history. Recorded revisions: ${recorded}.`);
+}
+
+/** Returns the generations of the spec that the edits of a run have created. */
+function listGenerations({ changes, kind, name }: ResourceRun): string {
+  const prefix = `${kind}/${name}@`;
+  return [...new Set(changes.flatMap(({ id }) => (id?.startsWith(prefix) ? id.slice(prefix.length) : [])))].join(',');
+}
 
 const formatTime = (time: string): string => time.replace(/\.\d+Z$/, 'Z');
 
@@ -67,14 +100,19 @@ function formatPeriod(period: Parameters<typeof toInterval>[0], now: number): [s
 
 function formatRuns(entries: readonly TimelineEntry[], now: number, withNamespace: boolean, isWide: boolean): string {
   if (entries.length === 0) return 'No runs found.\n';
-  const rows = entries.map((entry) => [
-    ...formatPeriod(entry, now),
-    ...(withNamespace ? [entry.namespace] : []),
-    `${entry.kind}/${entry.name}`,
-    `${entry.id} ${entry.type}`,
-    entry.outcome,
-    describeRunDowntime(entry, now, formatDuration),
-    [entry.message, ...listRunDetails(entry)].join('. '),
+  const toRow = (run: ResourceRun, indent: string, facts: readonly string[]): string[] => [
+    ...formatPeriod(run, now),
+    ...(withNamespace ? [run.namespace] : []),
+    indent + nameOf(run),
+    `${run.id} ${run.type}`,
+    run.outcome,
+    describePeriods(listPeriods(run), now, formatDuration),
+    listGenerations(run) || '-',
+    facts.join('. '),
+  ];
+  const rows = entries.flatMap((entry) => [
+    toRow(entry, '', describeEntry(entry)),
+    ...listChangedChildren(entry).map((child) => toRow(child, '└ ', describeRun(child))),
   ]);
   const header = [
     'START',
@@ -84,13 +122,14 @@ function formatRuns(entries: readonly TimelineEntry[], now: number, withNamespac
     'RUN',
     'OUTCOME',
     'DOWNTIME',
+    'REVISION',
     'MESSAGE',
   ];
   return formatMessageTable([header, ...rows], isWide);
 }
 
 function formatRun(entry: TimelineEntry, now: number): string {
-  const { kind, name, id, type, outcome, message, changes, disruptions, transitions, affected } = entry;
+  const { kind, name, id, type, outcome, message, changes, disruptions, transitions, affected, deletedData } = entry;
   const visits = toStateVisits(transitions);
   const table = (header: string[], rows: string[][]) => (rows.length === 0 ? [] : formatTable([header, ...rows]));
   const sections = [
@@ -98,12 +137,17 @@ function formatRun(entry: TimelineEntry, now: number): string {
       ['Run:', `${id} of ${kind}/${name} (${type})`],
       ['Period:', formatPeriod(entry, now).join(' to ')],
       ['Outcome:', `${outcome}. ${message}`],
-      ['Downtime:', describeRunDowntime(entry, now, formatDuration)],
+      ['Downtime:', describePeriods(listPeriods(entry), now, formatDuration)],
+      ...(deletedData === undefined ? [] : [['Deleted data:', deletedData.join(', ')]]),
       ...(affected.length > 0 ? [['Also affected:', affected.join(', ')]] : []),
     ]),
     table(
       ['TIME', 'FIELD MANAGER', 'CHANGED FIELDS'],
-      changes.map(({ time, manager = 'unknown', fields }) => [formatTime(time), manager, fields.join(', ')]),
+      changes.map((change) => [formatTime(change.time), change.manager ?? 'unknown', describeFields(change)]),
+    ),
+    table(
+      ['CHILD', 'RUN', 'OUTCOME', 'MESSAGE'],
+      listChangedChildren(entry).map((child) => [nameOf(child), `${child.id} ${child.type}`, child.outcome, describeRun(child).join('. ')]),
     ),
     table(
       ['START', 'END', 'SERVICE', 'CAUSE'],

@@ -51,7 +51,10 @@ async function printBundle({ cli, client, namespace = '', kubectlFlags, capture 
   await printPluginCommand('status', '-n', namespace, '-o', 'wide');
   await printPluginCommand('why', '-n', namespace);
   await printPluginCommand('history', '-n', namespace, '--since', '2d', '-o', 'wide');
-  await printKubectl('get', 'openstack', '-n', namespace, '-o', 'yaml');
+  const getResources = ['get', 'openstack', '-n', namespace, '-o', 'yaml'];
+  // The earlier specs are compressed, so their text cannot be redacted.
+  const resources = await cli.captureKubectl([...kubectlFlags, ...getResources]);
+  printSection(`kubectl ${getResources.join(' ')}`, resources.replaceAll(/^( +revisions:) \S+$/gm, '$1 "***"'));
   await printKubectl('get', bundledResourceTypes, '-n', namespace, '-o', 'wide');
   await printKubectl('get', 'events', '-n', namespace, '--sort-by=.metadata.creationTimestamp');
   await printKubectl('get', 'nodes', '-o', 'wide');

@@ -1,5 +1,5 @@
 import type { KubeObject } from '../../kube/object.ts';
-import { listRuns, type Run } from '../../machines/engine/status/run.ts';
+import { isIncident, listRuns, type Run } from '../../machines/engine/status/run.ts';
 import { listDisruptions, toInterval } from './disruptions.ts';
 
 /** A period during which the availability of a resource did not change. */
@@ -42,7 +42,7 @@ export function buildAvailabilitySpans(cr: KubeObject, now: number): Availabilit
     { ...(runs[0]?.type === 'Deployment' ? describeRun(runs[0]) : unknown), from: createdAt, until: recordedSince },
     { phase: 'available', description: 'available', from: recordedSince, until: now },
   ];
-  const ofRuns = runs.map((run): AvailabilitySpan => {
+  const ofRuns = runs.filter((run) => !isIncident(run)).map((run): AvailabilitySpan => {
     const { start, end } = toInterval(run, now);
     return { ...describeRun(run), from: start, until: end };
   });
@@ -84,7 +84,8 @@ function mergeAdjacentSpans(spans: readonly AvailabilitySpan[]): AvailabilitySpa
   for (const span of spans) {
     const last = merged.at(-1);
     if (span.until <= span.from) continue;
-    if (last?.phase === span.phase && last.description === span.description)
+    // Planned downtime can turn into an incident without a recovery.
+    if (last?.phase === span.phase && (last.description === span.description || span.phase === 'unavailable'))
       merged[merged.length - 1] = { ...last, until: span.until };
     else merged.push(span);
   }

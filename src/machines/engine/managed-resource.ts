@@ -304,6 +304,8 @@ export type Action = ApiOperation & {
    * even if the Job is later deleted.
    */
   readonly writeAhead?: CheckpointPatch;
+  /** For the update of a child custom resource: the generation of the parent that requested it. Defaults to the latest. */
+  readonly generation?: number;
 };
 
 type ApiOperation =

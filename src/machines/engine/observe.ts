@@ -103,6 +103,8 @@ export interface ObservedState {
   readonly skippedStates?: readonly string[];
   /** The IDs of the applied resources that the current spec does not use. */
   readonly unusedResources?: readonly string[];
+  /** The objects that need an action or are not ready. Unlike the steps, the list ignores the dependencies. */
+  readonly unfinished?: readonly Pick<Observation, 'involvedObject' | 'action'>[];
   /** The results of the workflow hooks with the same names. */
   readonly targetVersion?: string | undefined;
   readonly isRefused?: boolean;
@@ -180,6 +182,7 @@ export function observeSpec(
     },
     ...describeWorkflows(scope, kind),
     unusedResources: listUnusedResources(observedResources),
+    unfinished: observations.filter(isUnfinished),
     awaited: followWaits(cr as StoredResource, snapshot.lookup),
     actions,
     unorderedActions: renewals.actions,
@@ -229,6 +232,10 @@ const resourceObserverOf = memoizeByIdentity((kind: KindDefinition) =>
     return reportPasswordRotation(kind.passwordRotation, scope, managed, observation);
   }),
 );
+
+function isUnfinished({ action, health, nonBlocking, isTolerated }: Observation): boolean {
+  return action !== undefined || (health !== 'ready' && nonBlocking !== true && isTolerated !== true);
+}
 
 function listUnusedResources(observed: readonly ObservedResource[]): string[] {
   return [...Map.groupBy(observed, ({ declarationId }) => declarationId)].flatMap(([id, instances]) =>

@@ -114,8 +114,8 @@ export function ownershipSignatureVerifier(
 
 /** The size limit for one cached managed object. The operator's own objects use at most a third of it. */
 const maxObjectBytes = 65_536;
-/** The size limit for a status without its accepted revision. The history uses at most two thirds of it. */
-const maxStatusBytes = 98_304;
+/** The size limit for a status without its accepted revision. The history uses at most three quarters of it. */
+const maxStatusBytes = 131_072;
 /**
  * The size limit for the spec of a custom resource. The API server bounds each string but not their sum. A large
  * spec is about 5 KB.

@@ -7,6 +7,7 @@ import type { KindDefinition } from '../../machines/engine/kind.ts';
 import { needsPersisting, serializeCheckpoint, type CheckpointPatch } from '../../machines/engine/checkpoint.ts';
 import type { ObservedState } from '../../machines/engine/observe.ts';
 import { getControllerRef } from '../../machines/engine/ownership.ts';
+import { withChangeID } from '../history/origins.ts';
 import type { ReconcileContext } from './context.ts';
 import type { ReconcileEvaluation } from './evaluate.ts';
 import { readCheckpointSource } from './snapshot.ts';
@@ -51,7 +52,7 @@ export function planActions(
   const actions = [...ordered, ...unordered]
     .filter(({ work }) => work.writeAhead === undefined || !writeAhead.includes(work.writeAhead))
     .map(({ verb, work }): PlannedAction => ({
-      invocation: { verb, work },
+      invocation: { verb, work: withChangeID(kind.operator, cr, work) },
       needsLiveRead: needsLiveRead(work) || addsControllerReference(context, work),
       event: eventFor(work),
       dedupeKey: dedupeKeyFor(work),

@@ -70,6 +70,7 @@ export async function executeActions(
     const result = results[index];
     const isDone = result?.status === 'fulfilled' && result.value !== 'skipped';
     if (event === undefined || !isDone) return;
+    if (isRecreation(actions[index]?.invocation.work)) state.repair ??= event;
     if (event.type === 'Warning' || ++normalEvents <= maxNormalEvents) context.recorder.record(cr, event, 'Reconcile');
   });
   // The finalizer was removed, so no status update follows. Report transitions and Events now.
@@ -81,6 +82,8 @@ export async function executeActions(
   state.failure = state.lastError === undefined ? undefined : toFailure(state.lastError);
   return undefined;
 }
+
+const isRecreation = (work: object = {}): boolean => 'isRecreation' in work && work.isRecreation === true;
 
 /** Records a name conflict. Returns true if this is its first occurrence in the current reconcile. */
 function markConflictIfNew(executedKeys: Set<string>, { object }: NameConflictError): boolean {

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { StoredResource } from '../../machines/engine/status/stored-status.ts';
+import { ifOpen } from '../../machines/engine/status/run.ts';
 import { Builtin, type KubeObject, type ResourceType, type Workload, asWorkload } from '../../kube/object.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
 import type { CachedSecret } from '../../machines/engine/render-context.ts';
@@ -94,8 +95,8 @@ const commonStatusFields: readonly string[] = [
   'diagnosis',
   'waitingFor',
   'cause',
-  'outages',
   'run',
+  'incident',
   'machine',
 ];
 
@@ -154,6 +155,8 @@ function dependencyFingerprint(kind: KindDefinition, cr: StoredResource): string
     status.machine?.revision?.isOutdated,
     status.machine?.revision?.isReady,
     status.cause?.isTolerated,
+    // During an incident, a change can end without a change of the conditions.
+    ifOpen(status.incident) && status.run?.endTime,
     health,
     status.workflows?.map(({ name, state }) => [name, state]),
     specific.map(({ type, status: value, message }) => [type, value, message]),

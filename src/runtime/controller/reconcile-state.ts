@@ -47,6 +47,8 @@ export class ReconcileState {
    * may not produce them again.
    */
   readonly events = new Map<string, EventSpec>();
+  /** The Event of the first object that this reconcile has recreated after another client deleted it. */
+  repair: EventSpec | undefined;
 
   termination: TerminationState;
   machineState: PersistedState | undefined;

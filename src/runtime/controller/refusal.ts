@@ -13,7 +13,7 @@ import {
 } from '../../machines/engine/status/stored-status.ts';
 import { omitUndefined } from '../../kube/object.ts';
 import { withoutFieldWriters } from '../history/changes.ts';
-import { recordHistory } from '../history/runs.ts';
+import { recordHistory } from '../history/record.ts';
 import type { ReconcileContext } from './context.ts';
 import type { ReconcileResult } from './reconcile-state.ts';
 
@@ -77,13 +77,13 @@ export async function reportRefusal(
     stored?.state === state
       ? []
       : [{ at: timestamp, from: state ?? '', to: 'Degraded', reason: transitionReasons[reason] }];
-  const { run, machine } = stored
-    ? recordHistory({ kind, cr, status: stored, transitions, now: context.clock.now() })
+  const { run, incident, machine } = stored
+    ? recordHistory({ kind, cr, status: stored, transitions, now: context.clock.now() }).status
     : {};
   try {
     const written = await context.effectContext.client.replace(
       kind.type,
-      { ...withoutFieldWriters(cr), status: { ...status, ...omitUndefined({ run, machine }) } },
+      { ...withoutFieldWriters(cr), status: { ...status, ...omitUndefined({ run, incident, machine }) } },
       { subresource: 'status', signal },
     );
     context.effectContext.updateCache(kind.type, written);

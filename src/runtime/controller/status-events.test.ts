@@ -2,13 +2,22 @@ import { describe, expect, it } from 'vitest';
 import { mentioning } from '../../../test/support/messages.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
 import type { BlockerCategory } from '../../machines/engine/status/blocker-category.ts';
-import type { TransitionRecord, CustomResourceStatus, Outage } from '../../machines/engine/status/stored-status.ts';
+import type { TransitionRecord, CustomResourceStatus } from '../../machines/engine/status/stored-status.ts';
+import type { Run } from '../../machines/engine/status/run.ts';
+import { buildRun } from '../../../test/support/runs.ts';
 import { kinds } from '../../machines/index.ts';
 import { eventsForStatusChange } from './status-events.ts';
 
 const keystone = kinds.find(({ declaration }) => declaration.kind === 'Keystone') as KindDefinition;
 const at = '2026-01-01T00:00:00Z';
 const transition = (from: string, to: string): TransitionRecord => ({ at, from, to, reason: 'because' });
+
+type Outage = Run['disruptions'][number]['cause'] & { readonly startTime: string; readonly endTime?: string };
+
+function toIncident({ kind, name, reason, message, ...times }: Outage): Run {
+  const disruptions = [{ ...times, available: false, planned: false, cause: { kind, name, reason, message } }];
+  return buildRun({ ...times, type: 'Outage', isReported: true, disruptions });
+}
 
 interface StatusOptions {
   readonly state?: string;
@@ -37,7 +46,7 @@ function status({
     state,
     waitingFor: 'it failed',
     ...(needs === undefined ? {} : { cause: { kind: 'Job', name: 'j', reason, since: at, needs } }),
-    ...(outages === undefined ? {} : { outages }),
+    ...(outages?.[0] && { incident: toIncident(outages[0]) }),
     machine: { ...machine, ...(failures === undefined ? {} : { attempts: { 'db-sync': { key: 'k', failures } } }) },
   };
 }
@@ -72,15 +81,6 @@ describe('eventsForStatusChange', () => {
     const requested = status({ state: 'DBCreated', reason: 'NotRun', needs: 'Wait' });
     expect(eventsForStatusChange(keystone, status({}), requested, regression).events).toMatchObject([
       { type: 'Normal', reason: 'NotRun' },
-    ]);
-  });
-
-  it('does not report repeated outages as one long outage', () => {
-    const outage = { kind: 'Pod', name: 'p', reason: 'Degraded', message: 'm', startTime: at, count: 2 };
-    const before = status({ state: 'Degraded', outages: [outage] });
-    const after = status({ outages: [{ ...outage, endTime: '2026-01-01T00:09:00Z' }] });
-    expect(eventsForStatusChange(keystone, before, after, []).events).toMatchObject([
-      { message: mentioning('the last of 2 outages') },
     ]);
   });
 

@@ -2,14 +2,14 @@ import type { EventSpec } from '../../machines/engine/managed-resource.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
 import { isOperatingState, provisioningState } from '../../machines/engine/machine/state-value.ts';
 import { isOutageTransition, omitPassedStates } from '../../machines/engine/status/status.ts';
-import { describeChange } from '../../machines/engine/status/run.ts';
+import { describeChange, findRootPeriod, ifOpen, type Run } from '../../machines/engine/status/run.ts';
 import type { TransitionRecord, CustomResourceStatus } from '../../machines/engine/status/stored-status.ts';
 
 /** The transitions and Kubernetes Events to report after one status update. */
 export interface StatusEvents {
   /**
    * The state transitions to report in logs and metrics. Transitions between Ready and Degraded appear only for outages
-   * long enough to enter `status.outages`.
+   * long enough to be reported.
    */
   readonly transitions: readonly TransitionRecord[];
   readonly events: readonly EventSpec[];
@@ -73,36 +73,40 @@ function transitionEvent(
   return { type: isWarning ? 'Warning' : 'Normal', reason: cause.reason, message };
 }
 
-function findStateBeforeOutage(run: CustomResourceStatus['run']): string {
-  const last = run?.transitions.findLast(({ workflow }) => workflow === undefined);
+function findStateBeforeOutage({ run, incident }: CustomResourceStatus): string {
+  const last = [run, incident]
+    .flatMap((each) => each?.transitions.filter(({ workflow }) => workflow === undefined) ?? [])
+    .sort((a, b) => (a.sequence ?? 0) - (b.sequence ?? 0))
+    .at(-1);
   return last?.from === 'Progressing' && last.to === 'Degraded' ? last.from : 'Ready';
 }
 
-function outageEvents(
-  before: CustomResourceStatus | undefined,
-  { outages = [], state, machine, run }: CustomResourceStatus,
-): StatusEvents {
-  const [previous, latest] = [before?.outages?.at(-1), outages.at(-1)];
-  const isUnchanged = (['startTime', 'endTime', 'count'] as const).every((key) => previous?.[key] === latest?.[key]);
-  if (latest === undefined || isUnchanged) return { transitions: [], events: [] };
-  const { startTime, endTime, reason, message, kind, name, count = 1 } = latest;
-  const causeText = `${kind}/${name}: ${reason}`;
+const ifReported = (incident: Run | undefined): Run | undefined => (incident?.isReported === true ? incident : undefined);
+const toSeconds = (time: string): string => time.replace(/\.\d+Z$/, 'Z');
+
+function outageEvents(before: CustomResourceStatus | undefined, after: CustomResourceStatus): StatusEvents {
+  const [previous, latest] = [ifReported(before?.incident), ifReported(after.incident)];
+  const [first, last] = [latest?.disruptions[0], latest?.disruptions.at(-1)];
+  const isUnchanged = previous?.id === latest?.id && previous?.endTime === latest?.endTime;
+  if (latest === undefined || first === undefined || last === undefined || isUnchanged)
+    return { transitions: [], events: [] };
+  const { startTime, endTime } = latest;
+  const { reason, message } = last.cause;
   if (endTime === undefined) {
     // If the outage interrupted a change, the history already has the transition from Progressing to Degraded. Add a
     // transition only for an outage that started in Ready.
-    const from = findStateBeforeOutage(run);
-    const availabilityNote = latest.remainedAvailable === true ? ' (still available)' : '';
+    const from = findStateBeforeOutage(after);
+    const availabilityNote = last.available ? ' (still available)' : '';
     return {
-      transitions: from === 'Ready' ? [{ at: startTime ?? '', from, to: 'Degraded', reason: message }] : [],
+      transitions: from === 'Ready' ? [{ at: startTime, from, to: 'Degraded', reason: message }] : [],
       events: [{ type: 'Warning', reason, message: `${from} → Degraded${availabilityNote}: ${message}` }],
     };
   }
   if (reason === 'Unobserved') return { transitions: [], events: [{ type: 'Warning', reason, message }] };
-  if (!isOperatingState(provisioningState(machine.value))) return { transitions: [], events: [] };
-  // A merged entry also spans the time between its outages.
-  const subject = count === 1 ? 'an outage that lasted' : `the last of ${count} outages in the period`;
-  const recoveryMessage = `The custom resource recovered from ${subject} from ${startTime ?? 'an unknown time'} to ${endTime} (${causeText})`;
-  if (state !== 'Ready' || before?.state === 'Progressing')
+  if (!isOperatingState(provisioningState(after.machine.value))) return { transitions: [], events: [] };
+  const { cause } = findRootPeriod(latest) ?? first;
+  const recoveryMessage = `The custom resource recovered from an outage that lasted from ${toSeconds(startTime)} to ${toSeconds(endTime)} (${cause.kind}/${cause.name}: ${cause.reason})`;
+  if (after.state !== 'Ready' || before?.state === 'Progressing')
     return { transitions: [], events: [{ type: 'Normal', reason: 'Recovered', message: recoveryMessage }] };
   const transition = { at: endTime, from: 'Degraded', to: 'Ready', reason: recoveryMessage };
   return {
@@ -111,14 +115,19 @@ function outageEvents(
   };
 }
 
+/** Returns the latest reason of the incident, if it is in progress and has been reported. */
+function getReportedReason(status: CustomResourceStatus | undefined): string | undefined {
+  return ifReported(ifOpen(status?.incident))?.disruptions.at(-1)?.cause.reason;
+}
+
 /**
  * Returns a Warning Event in three cases: a problem now needs manual intervention, an attempt failed, or an outage's
  * cause became known.
  */
 function failureEvents(before: CustomResourceStatus | undefined, after: CustomResourceStatus): readonly EventSpec[] {
-  const [blocker, outage] = [findBlocker(after), before?.outages?.at(-1)];
+  const blocker = findBlocker(after);
   // Emit no Warning if the ongoing outage was already reported with the same reason.
-  if (outage !== undefined && outage.endTime === undefined && outage.reason === blocker?.reason) return [];
+  if (blocker !== undefined && getReportedReason(before) === blocker.reason) return [];
   if (blocker !== undefined && findBlocker(before)?.reason !== blocker.reason) return [{ type: 'Warning', ...blocker }];
   const previousAttempts = before?.machine.attempts ?? {};
   const hasFailed = Object.entries(after.machine.attempts ?? {}).some(
@@ -140,7 +149,6 @@ function findBlocker(status: CustomResourceStatus | undefined): Pick<EventSpec, 
 }
 
 function isOutageCauseIdentified(before: CustomResourceStatus | undefined, after: CustomResourceStatus): boolean {
-  const [previous, latest] = [before?.outages?.at(-1), after.outages?.at(-1)];
-  const isOngoing = latest !== undefined && latest.endTime === undefined && previous?.startTime === latest.startTime;
-  return isOngoing && previous?.reason !== latest.reason && before?.cause?.needs === 'Wait';
+  const [previous, latest] = [before, after].map(getReportedReason);
+  return previous !== undefined && latest !== undefined && previous !== latest && before?.cause?.needs === 'Wait';
 }

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { classifyError, ignoreApiError, isApiError } from '../../kube/errors.ts';
 import type { Checkpoint } from '../../machines/engine/checkpoint.ts';
 import { signCompletedImages } from '../../machines/engine/completed-images.ts';
-import { nextOutageCheckTime, buildStatus } from '../../machines/engine/status/status.ts';
+import { buildStatus, findReadinessBlocker } from '../../machines/engine/status/status.ts';
 import {
   readStoredStatus,
   type CustomResourceStatus,
@@ -10,8 +10,7 @@ import {
 } from '../../machines/engine/status/stored-status.ts';
 import { getInstallCrdsCommand } from '../crd-check.ts';
 import { withoutFieldWriters } from '../history/changes.ts';
-import { recordHistory } from '../history/runs.ts';
-import { getControllerRef } from '../../machines/engine/ownership.ts';
+import { recordHistory } from '../history/record.ts';
 import { isCachedResourceCurrent } from './live-reads.ts';
 import type { ReconcileEvaluation } from './evaluate.ts';
 import { eventsForStatusChange } from './status-events.ts';
@@ -48,12 +47,20 @@ export async function updateStatus(
   const sign = (completed: Checkpoint['completed']): string => signCompletedImages(effectContext.digest, cr, completed);
   const now = clock.now();
   const current = buildStatus(kind, cr, observed, decision, now, transitions, failure, sign);
-  const childRun = findChildRun(snapshot, cr, current);
-  const status = recordHistory({ kind, cr, status: current, transitions, observed, childRun, now });
+  const { status, reportTime: outageRecordTime } = recordHistory({
+    kind,
+    cr,
+    status: current,
+    transitions,
+    observed,
+    snapshot,
+    blocker: findReadinessBlocker(observed, failure),
+    repair: state.repair,
+    now,
+  });
   const hasChanged = !isDeepStrictEqual(status, cr['status']);
-  const outageRecordTime = nextOutageCheckTime(cr, observed, decision, status, clock.now(), failure);
   // Delay a status write that changes only messages. At the start of an outage, messages change rapidly. The write then
-  // waits until the status must record the outage.
+  // waits until the outage must be reported.
   const waitMs = outageRecordTime === undefined ? statusRateLimiter.waitMs(key) : outageRecordTime - clock.now();
   const isDelayed =
     hasChanged && waitMs > 0 && isMessageOnlyChange(cr['status'], status, kind.declaration.aggregatedStatusFields);
@@ -172,17 +179,6 @@ async function updateRevisionCopy(
     // An error must not cancel the timers of this reconcile, such as the renewal of a certificate.
     if (!isApiError(error)) throw error;
   }
-}
-
-/** Returns the unfinished run of the child custom resource that keeps `cr` from being Ready. */
-function findChildRun(
-  snapshot: ReconcileEvaluation['snapshot'],
-  { metadata }: KubeObject,
-  { cause }: CustomResourceStatus,
-) {
-  const child = cause?.needs === 'Dependency' ? snapshot.getCustomResource(cause.kind, cause.name) : undefined;
-  const run = child && getControllerRef(child)?.uid === metadata.uid ? readStoredStatus(child)?.run : undefined;
-  return run?.endTime === undefined ? run : undefined;
 }
 
 /** Logs the transitions and records the Events that a new status implies. */

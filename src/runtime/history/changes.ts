@@ -1,11 +1,21 @@
 /** Finds out which fields of a custom resource changed, and who changed them. */
 
 import { isObject } from '../../kube/difference.ts';
-import { omitUndefined, type KubeObject } from '../../kube/object.ts';
+import { Builtin, omitUndefined, type KubeObject } from '../../kube/object.ts';
+import { Label } from '../../machines/engine/annotations.ts';
 import { sortKeysDeep } from '../../machines/engine/checkpoint.ts';
 import { unkeyedHash } from '../../machines/engine/digest.ts';
 import type { OperatorDefinition } from '../../machines/engine/operator-definition.ts';
-import type { Change, RecorderState } from '../../machines/engine/status/run.ts';
+import {
+  formatRevisionID,
+  ifOpen,
+  listRevisions,
+  type Change,
+  type FieldChange,
+  type RecorderState,
+} from '../../machines/engine/status/run.ts';
+import type { RunObservation } from './observation.ts';
+import { diffSpecField } from './values.ts';
 
 /** The summary of an entry of `metadata.managedFields`. `fields` is a list of paths, separated by spaces. */
 interface FieldWriter {
@@ -26,6 +36,7 @@ export function withoutFieldWriters({ fieldWriters: _, ...cr }: WithFieldWriters
 
 const maxWriters = 4;
 const maxFieldsPerChange = 12;
+const maxSecrets = 32;
 /** If the paths of nested fields are longer than this in total, only the top-level spec fields are tracked. */
 const maxPathsLength = 6000;
 /** The time that a write normally takes to reach the status, including the rounding of its time to seconds. */
@@ -99,19 +110,30 @@ function listChangedPaths(oldFields: string, newFields: string): string[] {
   });
 }
 
-/**
- * Returns the edits since the last status, grouped by field manager.
- *
- * @param isNewGeneration If false, a difference in the spec comes from a new default in the CRD, and is ignored.
- */
-export function findChanges(
-  { fieldWriters = [] }: WithFieldWriters,
-  { fields: oldFields, lastWriteTime = '' }: RecorderState,
-  fields: string,
-  isNewGeneration: boolean,
-  now: number,
-): Change[] {
+export const isSpecField = ({ path }: FieldChange): boolean => path.startsWith('spec.');
+
+/** Returns the changed paths with the values that may be shown. */
+function describeFields({ kind, cr, previous }: RunObservation, paths: readonly string[], hashes: readonly string[]) {
+  const [before, after] = hashes.map(parseHashes);
+  const old = listRevisions(cr).findLast(({ generation }) => generation === previous?.observedGeneration);
+  const all = paths.flatMap((path): FieldChange[] => {
+    const detailed = old && path.startsWith('spec.') ? diffSpecField(kind, path, old.spec, cr['spec']) : [];
+    if (detailed.length > 0) return detailed;
+    return [{ path, action: before?.has(path) !== true ? 'added' : after?.has(path) === true ? 'changed' : 'removed' }];
+  });
+  const rest: FieldChange = { path: `${all.length - maxFieldsPerChange} more`, action: 'changed' };
+  return all.length > maxFieldsPerChange ? [...all.slice(0, maxFieldsPerChange), rest] : all;
+}
+
+/** Returns the edits since the last status, grouped by field manager. `fields` is the result of `hashFields`. */
+export function findChanges(observation: RunObservation, stored: RecorderState, fields: string): Change[] {
+  const { fields: oldFields, lastWriteTime = '' } = stored;
   if (fields === oldFields) return [];
+  const { kind, now, previous } = observation;
+  const cr: WithFieldWriters = observation.cr;
+  const { fieldWriters = [] } = cr;
+  // In the same generation, a difference in the spec comes from a new default in the CRD.
+  const isNewGeneration = previous?.observedGeneration !== cr.metadata.generation;
   const isCurrent = ({ time }: FieldWriter): boolean => now - Date.parse(time) <= writeLatencyMs;
   const writers = fieldWriters.filter((writer) => writer.time > lastWriteTime || isCurrent(writer));
   // A removed field has no owner, so only the time of a write can identify its manager.
@@ -120,13 +142,52 @@ export function findChanges(
     writers.findLast((writer) => writer.fields.split(' ').includes(path)) ??
     (others.length === 0 ? remover : undefined);
   const paths = listChangedPaths(oldFields, fields).filter((path) => isNewGeneration || !path.startsWith('spec.'));
-  const changes = [...Map.groupBy(paths, findWriter)].map(([writer, all]) => ({
-    time: writer === undefined || isCurrent(writer) ? new Date(now).toISOString() : writer.time,
-    fields:
-      all.length > maxFieldsPerChange
-        ? [...all.slice(0, maxFieldsPerChange), `${all.length - maxFieldsPerChange} more`]
-        : all,
-    ...omitUndefined({ manager: writer?.manager }),
-  }));
+  const origin = cr.metadata.annotations?.[kind.operator.annotations.change];
+  // The annotation outlives the edit that it came with. A later edit of a user does not belong to it.
+  const isFromParent = (writer: FieldWriter | undefined): boolean =>
+    writer === undefined
+      ? origin !== stored.origin || origin === ifOpen(previous?.run)?.changes.at(-1)?.origin
+      : writer.manager === kind.operator.name;
+  const changes = [...Map.groupBy(paths, findWriter)].map(([writer, all]): Change => {
+    const isRevision = all.some((path) => path.startsWith('spec.'));
+    return {
+      time: writer === undefined || isCurrent(writer) ? observation.at : writer.time,
+      fields: describeFields(observation, all, [oldFields, fields]),
+      ...omitUndefined({
+        manager: writer?.manager,
+        id: isRevision ? formatRevisionID(cr) : undefined,
+        origin: isRevision && isFromParent(writer) ? origin : undefined,
+      }),
+    };
+  });
   return changes.sort((a, b) => Date.parse(a.time) - Date.parse(b.time));
+}
+
+/**
+ * Compares the user-provided Secrets that the resource reads with `RecorderState.secrets`. Returns the edits and the
+ * new value of that field. The hashes come from keyed digests, so they cannot confirm a guessed value.
+ */
+export function findSecretChanges({ kind, observed, snapshot, at }: RunObservation, stored: string | undefined) {
+  if (observed === undefined || snapshot === undefined || kind.plan.operation) return { changes: [], secrets: stored };
+  const before = parseHashes(stored ?? '');
+  const keyID = snapshot.digest('').split(':')[0] ?? '';
+  const absent = `${keyID}:absent`;
+  const [after, changes] = [new Map<string, string>(), new Map<string, Change>()];
+  for (const watch of observed.watches) {
+    if (watch.type !== Builtin.Secret || !('ref' in watch) || after.size >= maxSecrets) continue;
+    const { name } = watch.ref;
+    const [secret, old] = [snapshot.lookup.get(Builtin.Secret, watch.ref), before.get(name)];
+    if (secret?.metadata.labels?.[Label.managedBy] === kind.operator.name) continue;
+    const isUnknown = snapshot.lookup.isExistenceUnknown(Builtin.Secret, watch.ref);
+    const known = secret ? `${keyID}:${unkeyedHash(JSON.stringify(sortKeysDeep(secret.digests)))}` : absent;
+    const hash = isUnknown ? old : known;
+    if (hash !== undefined) after.set(name, hash);
+    // All digests change with the operator's key.
+    if (old === hash || old?.startsWith(`${keyID}:`) !== true) continue;
+    const action = old === absent ? 'added' : secret ? 'changed' : 'removed';
+    const id = secret && `Secret/${name}@${secret.metadata.resourceVersion}`;
+    changes.set(name, { time: at, fields: [{ path: `Secret/${name}`, action }], ...omitUndefined({ id }) });
+  }
+  const entries = [...after].map((entry) => entry.join('=')).sort();
+  return { changes: [...changes.values()], secrets: entries.length === 0 ? undefined : entries.join(' ') };
 }

@@ -1,12 +1,18 @@
 import type { KubeObject } from '../../kube/object.ts';
-import type { KindDefinition } from '../../machines/engine/kind.ts';
+import { parseSpec, type KindDefinition } from '../../machines/engine/kind.ts';
+import { managedResourceName } from '../../machines/engine/render-context.ts';
 import { provisioningState } from '../../machines/engine/machine/state-value.ts';
 import type { ObservedState } from '../../machines/engine/observe.ts';
 import { assessHealth } from '../../machines/engine/status/health.ts';
-import type { Run } from '../../machines/engine/status/run.ts';
+import type { ClusterSnapshot } from '../../machines/engine/cluster-snapshot.ts';
+import type { StepStatus } from '../../machines/engine/machine/machine-input.ts';
+import type { EventSpec } from '../../machines/engine/managed-resource.ts';
+import { getControllerRef } from '../../machines/engine/ownership.ts';
+import { ifOpen, type Run } from '../../machines/engine/status/run.ts';
 import {
   readStoredStatus,
   type CustomResourceStatus,
+  type StoredResource,
   type TransitionRecord,
 } from '../../machines/engine/status/stored-status.ts';
 import { truncateMessage } from '../../machines/engine/status/truncate.ts';
@@ -20,9 +26,12 @@ export interface HistoryInput {
   readonly status: CustomResourceStatus;
   readonly transitions: readonly TransitionRecord[];
   /** Undefined if the spec is invalid. */
-  readonly observed?: Pick<ObservedState, 'availability' | 'pauseCause' | 'targetVersion' | 'isRefused'>;
-  /** The unfinished run of the child custom resource that blocks this one. */
-  readonly childRun?: Run | undefined;
+  readonly observed?: ObservedState;
+  readonly snapshot?: ClusterSnapshot;
+  /** The problem that keeps the resource from being Ready. */
+  readonly blocker?: Partial<StepStatus> | undefined;
+  /** The Event about a deleted object that this reconcile has recreated. */
+  readonly repair?: EventSpec | undefined;
   /** Milliseconds since the epoch. */
   readonly now: number;
 }
@@ -38,9 +47,28 @@ export function conditionStatus(status: CustomResourceStatus | undefined, type: 
   return status?.conditions.find((condition) => condition.type === type)?.status;
 }
 
+/** Returns the unfinished change of the child custom resource that keeps the resource from being Ready. */
+function findChildRun({ snapshot, cr, status: { cause } }: HistoryInput): Run | undefined {
+  const child = cause?.needs === 'Dependency' ? snapshot?.getCustomResource(cause.kind, cause.name) : undefined;
+  return child && getControllerRef(child)?.uid === cr.metadata.uid ? ifOpen(readStoredStatus(child)?.run) : undefined;
+}
+
+/** Returns the child custom resources that still exist, although the spec no longer has them. */
+function listRemovedChildren({ kind, cr, snapshot }: HistoryInput): StoredResource[] {
+  const { namespace = '', uid } = cr.metadata;
+  const spec = snapshot && kind.managedResources.some(({ isDesired }) => isDesired) && parseSpec(kind, cr['spec'] ?? {});
+  if (typeof spec !== 'object') return [];
+  return kind.managedResources.flatMap(({ id, type, isDesired }) => {
+    const ref = { namespace, name: managedResourceName(cr.metadata, id) };
+    const child = isDesired?.(spec) === false ? snapshot?.lookup.get<KubeObject>(type, ref) : undefined;
+    return child !== undefined && getControllerRef(child)?.uid === uid ? child : [];
+  });
+}
+
 /** Adds the facts that the history derives from the old and the new status. */
 export function observeRun(input: HistoryInput) {
-  const { kind, cr, status, observed, childRun, now } = input;
+  const { kind, cr, status, observed, now } = input;
+  const childRun = findChildRun(input);
   const previous = readStoredStatus(cr);
   const state = provisioningState(status.machine.value) ?? '';
   const isReady = conditionStatus(status, 'Ready') === 'True';
@@ -60,6 +88,8 @@ export function observeRun(input: HistoryInput) {
   return {
     ...input,
     previous,
+    childRun,
+    removedChildren: listRemovedChildren(input),
     state,
     health,
     isReady,
@@ -73,4 +103,9 @@ export function observeRun(input: HistoryInput) {
       childRun?.outcome === 'Refused',
     failedAttempts: newFailures.reduce((sum, count) => sum + count, 0),
   };
+}
+
+/** Returns true if the resource has no work left, and no problem. */
+export function isSettled({ isReady, isUnavailable, state }: RunObservation): boolean {
+  return state === 'Failed' || (isReady && !isUnavailable && state !== 'Paused');
 }

@@ -1,12 +1,14 @@
 /** Keeps the history of a custom resource within a fixed size. */
 
 import { compressJson, maxDecompressedBytes } from '../../kube/compressed-json.ts';
-import { decodeRuns, type Disruption, type Run } from '../../machines/engine/status/run.ts';
+import { decodeRuns, isIncident, type Disruption, type Run, type SpecRevision } from '../../machines/engine/status/run.ts';
 import { truncateMessage } from '../../machines/engine/status/truncate.ts';
 
-/** Runs beyond `minRuns` are kept only while there is room. */
-const [minRuns, maxRuns] = [50, 100];
-const [maxRunBytes, maxEarlierRunsBytes] = [24_576, 32_768];
+/** The sizes are in bytes. Runs beyond `minRuns` are kept only while there is room. */
+const changeLimits = { minRuns: 50, runSize: 24_576, listSize: 32_768 };
+const incidentLimits = { minRuns: 20, runSize: 12_288, listSize: 12_288 };
+const limitsOf = (run: Run | undefined) => (run !== undefined && isIncident(run) ? incidentLimits : changeLimits);
+const [maxRuns, maxRevisions, maxRevisionsSize] = [100, 20, 12_288];
 const [maxDisruptions, maxChanges] = [20, 8];
 
 const sizeOf = (value: unknown): number => Buffer.byteLength(JSON.stringify(value));
@@ -15,8 +17,9 @@ const sizeOf = (value: unknown): number => Buffer.byteLength(JSON.stringify(valu
 function limitDisruptions(disruptions: Disruption[], limit: number): Disruption[] {
   if (disruptions.length <= limit) return disruptions;
   const merged = disruptions.slice(0, disruptions.length - limit + 1).reduce((first, next) => ({
-    ...next,
+    ...first,
     startTime: first.startTime ?? first.endTime ?? '',
+    endTime: next.endTime ?? '',
     available: first.available && next.available,
     planned: first.planned && next.planned,
     count: (first.count ?? 1) + (next.count ?? 1),
@@ -28,7 +31,7 @@ function limitDisruptions(disruptions: Disruption[], limit: number): Disruption[
 export function limitRun(run: Run): Run {
   const changes = run.changes.toSpliced(1, Math.max(0, run.changes.length - maxChanges));
   let limited = { ...run, changes, disruptions: limitDisruptions(run.disruptions, maxDisruptions) };
-  while (limited.transitions.length > 1 && sizeOf(limited) > maxRunBytes)
+  while (limited.transitions.length > 1 && sizeOf(limited) > limitsOf(run).runSize)
     limited = { ...limited, transitions: limited.transitions.slice(1), truncated: true };
   return limited;
 }
@@ -41,14 +44,24 @@ function withoutDetails(run: Run): Run {
   return { ...run, message: truncateMessage(run.message, 120), disruptions, transitions: [], truncated: true };
 }
 
-/** Appends runs to `status.machine.recorder.earlierRuns`. The oldest runs lose their details before `minRuns` is undercut. */
+/** Appends runs to `earlierRuns` or `earlierIncidents`. The oldest runs lose their details before `minRuns` is undercut. */
 export function appendEarlierRuns(encoded: string | undefined, ended: readonly Run[]): string {
   const runs = [...decodeRuns(encoded), ...ended].slice(-maxRuns);
+  const { minRuns, listSize } = limitsOf(runs[0]);
   for (;;) {
     const result = compressJson(runs);
-    if (result.length <= maxEarlierRunsBytes && sizeOf(runs) <= maxDecompressedBytes) return result;
+    if (result.length <= listSize && sizeOf(runs) <= maxDecompressedBytes) return result;
     const detailed = runs.find(({ truncated, transitions }) => truncated !== true || transitions.length > 0);
     if (runs.length > minRuns || detailed === undefined) runs.shift();
     else runs[runs.indexOf(detailed)] = withoutDetails(detailed);
   }
+}
+
+/** Encodes the newest revisions that fit into `status.machine.recorder.revisions`. Returns undefined if none does. */
+export function encodeRevisions(all: readonly SpecRevision[]): string | undefined {
+  for (let kept = all.slice(-maxRevisions); kept.length > 0; kept = kept.slice(1)) {
+    const result = compressJson(kept);
+    if (result.length <= maxRevisionsSize && sizeOf(kept) <= maxDecompressedBytes) return result;
+  }
+  return undefined;
 }

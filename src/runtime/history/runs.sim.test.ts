@@ -3,7 +3,7 @@ import { createReadyCluster, isReady, keystoneStack, namespace } from '../../../
 import { startCloud } from '../../../test/support/backup-cloud.ts';
 import { Builtin } from '../../kube/object.ts';
 import { Annotation } from '../../machines/openstack/operator.ts';
-import { getTransitionHistory, listRuns } from '../../machines/engine/status/run.ts';
+import { getTransitionHistory, isIncident, listRuns } from '../../machines/engine/status/run.ts';
 
 async function startPlacement() {
   const cloud = await createReadyCluster([...keystoneStack, ['Placement', 'placement', { release: '2025.2' }]], {
@@ -15,13 +15,15 @@ async function startPlacement() {
     cloud.world.stop();
   });
   const placement = () => cloud.cr('Placement', 'placement');
-  const runs = () => listRuns(placement()!).slice(1);
+  const runs = () => listRuns(placement()!).filter((run) => !isIncident(run)).slice(1);
+  const incidents = () => listRuns(placement()!).filter(isIncident);
   const outcomes = () => runs().map(({ type, outcome }) => `${type} ${outcome}`);
   const patch = (body: object) =>
     cloud.admin.mergePatch(cloud.typeOf('Placement'), { namespace, name: 'placement' }, body);
   return {
     ...cloud,
     runs,
+    incidents,
     outcomes,
     restartAround: async (work: () => Promise<unknown>) => {
       operator.kill();
@@ -53,7 +55,7 @@ describe('the history', () => {
     }
     expect(outcomes()).toEqual(['Upgrade Refused', 'Upgrade Completed', 'Upgrade RolledBack']);
     expect(world.api.store.list(Builtin.Event).find(({ reason }) => reason === 'UpgradeCompleted')?.['note']).toBe(
-      'Upgraded from 2025.2 to 2026.1. kubectl changed spec.release',
+      'Upgraded from 2025.2 to 2026.1. kubectl changed spec.release (2025.2 → 2026.1)',
     );
   });
 
@@ -101,7 +103,7 @@ describe('the history', () => {
     await patch({ metadata: { annotations: { [Annotation.rotate]: null } } });
     repair();
     await settle();
-    expect(outcomes()).toEqual(['Outage Superseded', 'Rotation RolledBack']);
+    expect(outcomes()).toEqual(['Rotation RolledBack']);
   });
 
   it('reports an upgrade as rolled back if the revert has another edit, and counts its failures once', async () => {
@@ -131,10 +133,10 @@ describe('the history', () => {
   });
 
   it.each([
-    [null, ['Outage Recovered']],
-    ['db-password=2', ['Outage Superseded', 'Rotation Completed']],
+    [null, ['Change Completed']],
+    ['db-password=2', ['Rotation Completed']],
   ])('keeps an outage during which the rotate annotation becomes %s', async (value, expected) => {
-    const { outcomes, patch, settle, world, clock } = await startPlacement();
+    const { outcomes, incidents, patch, settle, world, clock } = await startPlacement();
     await patch({ metadata: { annotations: { [Annotation.rotate]: 'db-password=1' } } });
     await settle();
     world.faults.inject('pod-crash:placement-api');
@@ -143,6 +145,7 @@ describe('the history', () => {
     world.faults.clear();
     await settle();
     expect(outcomes().slice(1)).toEqual(expected);
+    expect(incidents()).toMatchObject([{ outcome: 'Recovered' }]);
   });
 
   it('completes a rotation during which the spec is edited and reverted', async () => {
@@ -157,12 +160,13 @@ describe('the history', () => {
   });
 
   it('does not blame a refused edit for later downtime', async () => {
-    const { runs, setRelease, awaitOutcome, world, clock } = await startPlacement();
+    const { runs, incidents, setRelease, awaitOutcome, world, clock } = await startPlacement();
     await setRelease('2026.2');
     await awaitOutcome('Refused');
     world.faults.inject('pod-crash:placement-api');
     await clock.advance(60_000);
-    expect(runs()[0]?.disruptions).toMatchObject([{ cause: { reason: 'CrashLoopBackOff' } }]);
+    expect([runs()[0]?.disruptions, incidents()[0]?.origin]).toEqual([[], undefined]);
+    expect(incidents()).toMatchObject([{ disruptions: [{ cause: { reason: 'CrashLoopBackOff' } }] }]);
   });
 
   it('does not attribute the removal of a field to the previous writer', async () => {
@@ -182,7 +186,7 @@ describe('the history', () => {
     ]);
   });
 
-  it('attributes edits to their field managers after a restart, and stores no values', async () => {
+  it('attributes edits to their field managers after a restart, and shows no free text', async () => {
     const { runs, restartAround, settle, world, typeOf, clock } = await startPlacement();
     const edits = { flux: { replicas: 2 }, 'kubectl-edit': { podAnnotations: { note: 'confidential' } } };
     await restartAround(async () => {
@@ -194,8 +198,8 @@ describe('the history', () => {
     });
     await settle();
     expect(runs().flatMap(({ changes }) => changes)).toMatchObject([
-      { manager: 'flux', fields: ['spec.replicas'] },
-      { manager: 'kubectl-edit', fields: ['spec.podAnnotations'] },
+      { manager: 'flux', fields: [{ path: 'spec.replicas', from: '1', to: '2' }] },
+      { manager: 'kubectl-edit', fields: [{ path: 'spec.podAnnotations', action: 'added' }] },
     ]);
     expect(JSON.stringify(runs())).not.toContain('confidential');
   });

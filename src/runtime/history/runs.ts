@@ -1,31 +1,32 @@
-/** Decides when a run starts and ends, and what its outcome is (ADR 63). */
+/** Decides when a change starts and ends, and what its outcome is (ADR 63 and ADR 114). */
 
 import { omitUndefined } from '../../kube/object.ts';
 import { isOperatingState } from '../../machines/engine/machine/state-value.ts';
-import {
-  RunTransition,
-  runTypes,
-  type Change,
-  type RecorderState,
-  type Run,
-} from '../../machines/engine/status/run.ts';
-import { omitPassedStates } from '../../machines/engine/status/status.ts';
-import type { CustomResourceStatus, StoredResource } from '../../machines/engine/status/stored-status.ts';
+import { formatRunID, ifOpen, runTypes, type Change, type Run } from '../../machines/engine/status/run.ts';
+import { readStoredStatus } from '../../machines/engine/status/stored-status.ts';
 import { truncateMessage } from '../../machines/engine/status/truncate.ts';
 import { stateCategory } from '../../machines/engine/workflow.ts';
-import { findChanges, getSpecHash, hashFields, type WithFieldWriters } from './changes.ts';
-import { findStartTime, findUnobservedOutage, updateDisruptions } from './disruptions.ts';
-import { conditionStatus, maxMessageBytes, observeRun, type HistoryInput, type RunObservation } from './observation.ts';
-import { appendEarlierRuns, limitRun } from './retention.ts';
+import { isSpecField } from './changes.ts';
+import { updatePlannedDowntime } from './disruptions.ts';
+import { conditionStatus, isSettled, maxMessageBytes, type RunObservation } from './observation.ts';
+import { findCausingChange } from './origins.ts';
+import { appendTransitions, createRun } from './run-entry.ts';
+import { limitRun } from './retention.ts';
 
 /** The edits that a reconcile has observed, and the configuration that the run started from. */
-interface Request {
+export interface Request {
   readonly changes: readonly Change[];
   /** True if the spec is again what it was before the run. */
   readonly isReverted: boolean;
   readonly oldVersion: string | undefined;
   /** The latest version other than `oldVersion` that the run has had as its target. */
   readonly requestedVersion: string | undefined;
+  /** The ID of a change that starts in this reconcile. */
+  readonly nextID: number;
+  /** The incident that was in progress before this reconcile. */
+  readonly incident: Run | undefined;
+  /** Returns true if the resource has an incident after this reconcile, given the type of its change. */
+  readonly hasIncident: (type: Run['type']) => boolean;
 }
 
 type Result = Pick<Run, 'outcome' | 'message'>;
@@ -33,74 +34,42 @@ type Result = Pick<Run, 'outcome' | 'message'>;
 /** A resource that is Ready in its first status is new if it is younger than this. Otherwise it has lost its status. */
 const maxNewResourceAgeMs = 10_000;
 
-/**
- * Returns the new status with the fields `run` and `machine.recorder`. The function is pure, and leaves both fields as
- * they were if nothing has happened.
- */
-export function recordHistory(input: HistoryInput): CustomResourceStatus {
-  const observation = observeRun(input);
-  const { kind, status, observed, now } = observation;
-  const cr: WithFieldWriters & StoredResource = input.cr;
-  const fields = hashFields(kind.operator, cr);
-  const { run: last, machine, observedGeneration } = cr.status ?? {};
-  const stored = machine?.recorder;
-  const changes = stored ? findChanges(cr, stored, fields, observedGeneration !== cr.metadata.generation, now) : [];
-  const { version: oldVersion, requestedVersion } = stored ?? {};
-  const request = { changes, isReverted: stored?.specBeforeRun === getSpecHash(fields), oldVersion, requestedVersion };
-  const runs = updateRuns(last, observation, request);
-  const [run, ended] = [runs.at(-1), runs.slice(0, -1)];
-  const version = observed?.targetVersion;
-  const recorder = omitUndefined({
-    lastWriteTime: stored?.fields === fields ? stored.lastWriteTime : cr.fieldWriters?.at(-1)?.time,
-    ...(run?.endTime === undefined ? stored && rememberRequest(stored, runs, fields, version) : { version }),
-    earlierRuns: ended.length === 0 ? last && stored?.earlierRuns : appendEarlierRuns(stored?.earlierRuns, ended),
-  });
-  return { ...status, ...omitUndefined({ run }), machine: { ...status.machine, recorder: { fields, ...recorder } } };
-}
-
-/** Returns what the unfinished run, which is the last of `runs`, needs to recognize a revert. */
-function rememberRequest(stored: RecorderState, runs: readonly Run[], fields: string, version: string | undefined) {
-  const ofSameRun = runs.length === 1 ? stored : undefined;
-  const oldSpec = getSpecHash(stored.fields);
-  const newVersion = version === stored.version ? undefined : version;
-  return {
-    specBeforeRun: ofSameRun?.specBeforeRun ?? (oldSpec === getSpecHash(fields) ? undefined : oldSpec),
-    version: stored.version,
-    requestedVersion: runs.at(-1)?.type === 'Upgrade' ? (newVersion ?? ofSameRun?.requestedVersion) : undefined,
-  };
-}
-
-/** Returns the new version of the run `last`, followed by the runs that this reconcile has started. */
-function updateRuns(last: Run | undefined, observation: RunObservation, request: Request): Run[] {
-  const start = (after: Run | undefined, startTime: string, type: Run['type']): Run =>
-    advanceRun(createRun(after, type, startTime), observation, {
-      ...request,
-      isReverted: false,
-      requestedVersion: undefined,
-    });
+/** Returns the new version of the change `last`, followed by the change that this reconcile has started. */
+export function updateRuns(last: Run | undefined, observation: RunObservation, request: Request): Run[] {
   const { at, transitions } = observation;
-  if (last === undefined) return [start(undefined, at, classifyFirstRun(observation))];
-  const unobserved = findUnobservedOutage(observation);
-  if (last.endTime === undefined) {
-    if (!startsOwnRun(last, observation, request)) return [advanceRun(last, observation, request)];
-    const ofUnfinished = isOnlyStopped(last, observation) ? 'Completed' : 'Superseded';
-    const outcome = last.outcome === 'InProgress' ? ofUnfinished : last.outcome === 'Blocked' ? 'Failed' : last.outcome;
-    const disruptions = last.disruptions.map((period) => ({ endTime: at, ...period }));
-    return [{ ...last, outcome, disruptions, endTime: at }, start(last, at, 'Wait')];
+  const start = (type: Run['type']): Run => {
+    const origin = findCausingChange(observation, type, request.changes);
+    const run = { ...createRun(request.nextID, type, at), ...omitUndefined({ origin }) };
+    return advanceRun(run, observation, { ...request, isReverted: false, requestedVersion: undefined });
+  };
+  if (last === undefined) return [start(classifyFirstRun(observation))];
+  const type = classify(observation, request.changes);
+  // The work that repairs an incident belongs to the incident.
+  const isRepair =
+    request.changes.length === 0 &&
+    (type === 'Wait' || type === 'Change') &&
+    (request.hasIncident(type) || request.incident !== undefined);
+  if (last.endTime !== undefined) {
+    const isIdle = request.changes.length === 0 && transitions.length === 0 && isSettled(observation);
+    return isIdle || isRepair ? [last] : [last, start('Wait')];
   }
-  const runs = [last];
-  if (unobserved?.endTime !== undefined && Date.parse(unobserved.endTime) > Date.parse(last.endTime)) {
-    const { endTime, startTime = endTime, cause } = unobserved;
-    runs.push({
-      ...createRun(last, 'Outage', startTime),
-      endTime,
-      outcome: 'Recovered',
-      message: cause.message,
-      disruptions: [unobserved],
-    });
-  }
-  if (request.changes.length === 0 && transitions.length === 0 && isSettled(observation)) return runs;
-  return [...runs, start(runs.at(-1), findStartTime(observation, runs.at(-1)?.endTime), 'Wait')];
+  if (last.type === 'Wait' && isRepair) return [interruptRun(last, observation, request)];
+  if (!startsOwnRun(last, type, observation, request)) return [advanceRun(last, observation, request)];
+  return [interruptRun(last, observation, request), start('Wait')];
+}
+
+/** Returns true if the change is blocked by an incident that it cannot have caused. */
+function hasUnrelatedIncident(run: Run, { cr }: RunObservation, { incident }: Request): boolean {
+  return incident !== undefined && incident.origin !== formatRunID(cr, run.id);
+}
+
+function interruptRun(run: Run, observation: RunObservation, request: Request): Run {
+  const disruptions = run.disruptions.map((period) => ({ endTime: observation.at, ...period }));
+  const ended = { ...run, disruptions, endTime: observation.at };
+  if (run.outcome === 'Refused') return ended;
+  if (run.type === 'Wait' || isOnlyStopped(run, observation)) return { ...ended, outcome: 'Completed' };
+  const hasFailed = run.outcome === 'Blocked' && !hasUnrelatedIncident(run, observation, request);
+  return { ...ended, outcome: hasFailed ? 'Failed' : 'Superseded' };
 }
 
 function classifyFirstRun({ at, now, cr, kind, state, status, previous }: RunObservation): Run['type'] {
@@ -113,33 +82,20 @@ function classifyFirstRun({ at, now, cr, kind, state, status, previous }: RunObs
   return kind.plan.operation ? 'Operation' : 'Deployment';
 }
 
-function createRun(after: Run | undefined, type: Run['type'], startTime: string): Run {
-  const id = (after?.id ?? 0) + 1;
-  return {
-    id,
-    type,
-    startTime,
-    outcome: 'InProgress',
-    message: '',
-    changes: [],
-    disruptions: [],
-    failedAttempts: 0,
-    transitions: [],
-  };
-}
-
 /** Returns true if a new request ends the unfinished run. A revert, a retry and an edit that the run absorbs do not. */
-function startsOwnRun(run: Run, observation: RunObservation, { changes, isReverted }: Request): boolean {
-  const type = classify(observation, changes);
+function startsOwnRun(run: Run, type: Run['type'], observation: RunObservation, request: Request): boolean {
+  const { changes, isReverted } = request;
   if (run.type === 'Deletion') return false;
   if (type === 'Deletion') return true;
-  if (type === 'Restore') return run.type !== type && run.type !== 'Wait';
+  if (type === 'Restore') return run.type !== type;
+  if (run.type === 'Wait') return changes.length > 0;
   if (isReverted && !isOnlyStopped(run, observation)) return false;
-  if (['Wait', 'Pause', 'Restore', 'Deployment', 'Operation'].includes(run.type)) return false;
+  if (['Pause', 'Restore', 'Deployment', 'Operation'].includes(run.type)) return false;
   if (run.type === 'Upgrade' && run.outcome !== 'Refused') return false;
-  if (run.type === 'Outage' && type === 'Rotation' && changes.length > 0) return true;
   if (isRequestedRotation(run, observation) && type !== 'Upgrade' && !observation.isRefused) return false;
-  return changes.some(({ fields }) => fields.some((field) => field.startsWith('spec.')));
+  // A parent can apply one change in several steps.
+  const isNextStep = ({ origin }: Change): boolean => origin !== undefined && origin === run.changes.at(-1)?.origin;
+  return changes.some((change) => change.fields.some(isSpecField) && !isNextStep(change));
 }
 
 /** Returns true if a change is complete, and its run lasts only because a workload is scaled to zero replicas. */
@@ -147,12 +103,11 @@ function isOnlyStopped({ type }: Run, { previous }: RunObservation): boolean {
   return type === 'Change' && conditionStatus(previous, 'Ready') === 'True' && previous?.workflows === undefined;
 }
 
-function isRequestedRotation({ type, changes }: Run, { kind }: RunObservation): boolean {
-  return type === 'Rotation' && changes.some(({ fields }) => fields.includes(kind.operator.annotations.rotate));
-}
+const hasField = (changes: readonly Change[], key: string): boolean =>
+  changes.some(({ fields }) => fields.some(({ path }) => path === key));
 
-function isSettled({ isReady, isUnavailable, state }: RunObservation): boolean {
-  return state === 'Failed' || (isReady && !isUnavailable && state !== 'Paused');
+function isRequestedRotation({ type, changes }: Run, { kind }: RunObservation): boolean {
+  return type === 'Rotation' && hasField(changes, kind.operator.annotations.rotate);
 }
 
 function highestType(types: readonly (Run['type'] | undefined)[]): Run['type'] {
@@ -167,7 +122,7 @@ function findWorkflowState({ kind }: RunObservation, id: string) {
 }
 
 /** Returns the type of run that the work of this reconcile belongs to. */
-function classify(observation: RunObservation, changes: readonly Change[]): Run['type'] {
+function classify(observation: RunObservation, changes: readonly Change[], earlier: readonly Change[] = []): Run['type'] {
   const { kind, cr, state, status, observed, childRun, transitions } = observation;
   if (cr.metadata.deletionTimestamp !== undefined) return 'Deletion';
   if (state === 'Paused') return observed?.pauseCause?.runType ?? 'Pause';
@@ -179,68 +134,68 @@ function classify(observation: RunObservation, changes: readonly Change[]): Run[
   const { rotate } = kind.operator.annotations;
   const isRotation =
     cr.metadata.annotations?.[rotate] !== undefined &&
-    changes.some(({ fields }) => fields.includes(rotate)) &&
+    hasField(changes, rotate) &&
     !isSettled(observation);
   const isWaiting =
     status.cause?.needs === 'Dependency' ||
     (transitions.every(({ workflow }) => workflow === undefined) && observation.isReady);
-  const ofHealth = observation.isFaulty ? 'Outage' : isWaiting ? 'Wait' : 'Change';
+  // An edit can replace a credential as a side effect, for example when it removes a user.
+  const isEdit = [...earlier, ...changes].some(({ fields }) => fields.some(isSpecField));
+  const ofChild = childRun?.type === 'Restore' || childRun?.type === 'Rotation' ? childRun.type : undefined;
   return highestType([
-    ...ofWorkflows,
-    childRun?.type === 'Restore' || childRun?.type === 'Rotation' ? childRun.type : undefined,
-    isRotation ? 'Rotation' : changes.length > 0 ? 'Change' : ofHealth,
+    ...[...ofWorkflows, ofChild].filter((type) => !(isEdit && type === 'Rotation')),
+    isRotation ? 'Rotation' : changes.length > 0 || !isWaiting ? 'Change' : 'Wait',
   ]);
 }
 
-/** Adds the observations of one reconcile to an unfinished run, and ends the run if the resource has settled. */
+/** Returns true if a change has no work left, although an unrelated incident keeps the resource from being Ready. */
+function isAppliedDuringIncident(run: Run, observation: RunObservation, request: Request): boolean {
+  const { observed, snapshot, status, state, isRefused } = observation;
+  if (run.type !== 'Change' || state !== 'Degraded' || isRefused || status.machine.revision?.isOutdated === true)
+    return false;
+  const isFinishedChild = ({ kind, name }: { kind: string; name: string }): boolean => {
+    const child = snapshot?.getCustomResource(kind, name);
+    const { observedGeneration, run: work } = (child && readStoredStatus(child)) ?? {};
+    const isOwnEdit = ({ origin }: Change) => origin !== undefined && run.changes.some(({ id }) => id === origin);
+    if (child === undefined || observedGeneration !== child.metadata.generation) return false;
+    return ifOpen(work)?.changes.some(isOwnEdit) !== true;
+  };
+  return (
+    hasUnrelatedIncident(run, observation, request) &&
+    observed?.unfinished?.every(({ action, involvedObject }) => !action && isFinishedChild(involvedObject)) === true
+  );
+}
+
+function listDeletedData({ deletedData = [] }: Run, { removedChildren }: RunObservation): string[] | undefined {
+  const deleted = removedChildren
+    .filter(({ metadata, spec }) => metadata.deletionTimestamp !== undefined && spec?.deletionPolicy === 'Delete')
+    .map(({ kind, metadata }) => `${kind}/${metadata.name}`);
+  return deletedData.length + deleted.length === 0 ? undefined : [...new Set([...deletedData, ...deleted])];
+}
+
+/** Adds the observations of one reconcile to an unfinished run, and ends the run if its work is done. */
 function advanceRun(old: Run, observation: RunObservation, request: Request): Run {
-  const current = classify(observation, request.changes);
-  // The work that repairs an outage belongs to the outage.
-  const keepsType =
-    old.type === 'Outage' ? current === 'Change' || current === 'Pause' : old.type === 'Resync' && current === 'Wait';
+  const current = classify(observation, request.changes, old.changes);
+  const keepsType = old.type === 'Resync' && request.changes.length === 0 && ['Wait', 'Change'].includes(current);
   const typed = { ...old, type: keepsType ? old.type : highestType([old.type, current]) };
   // A restore pauses and resumes the services with the annotation that users also set.
   const isEdit = ({ fields }: Change): boolean =>
-    typed.type !== 'Restore' || fields.some((field) => field !== observation.kind.operator.annotations.paused);
+    typed.type !== 'Restore' || fields.some(({ path }) => path !== observation.kind.operator.annotations.paused);
   const run = {
-    ...typed,
+    ...appendTransitions(typed, observation),
+    ...omitUndefined({ deletedData: listDeletedData(old, observation) }),
     changes: [...old.changes, ...request.changes.filter(isEdit)],
-    disruptions: updateDisruptions(typed, observation),
-    failedAttempts: old.failedAttempts + observation.failedAttempts,
-    transitions: updateTransitions(old, observation),
+    disruptions: updatePlannedDowntime(typed, observation, request.hasIncident(typed.type)),
   };
   const isWorkflowActive = (observation.status.workflows ?? []).some(({ name }) =>
     run.transitions.some(({ workflow }) => workflow === name),
   );
-  const hasEnded = isSettled(observation) && !isWorkflowActive;
+  const isDone = isSettled(observation) || isAppliedDuringIncident(run, observation, request);
+  const hasEnded = isDone && !isWorkflowActive && observation.removedChildren.length === 0;
   const result = hasEnded
     ? { ...describeEnd(run, observation, request), endTime: observation.at }
     : describeProgress(run, observation, request);
   return limitRun({ ...run, ...result, message: truncateMessage(result.message, maxMessageBytes) });
-}
-
-const healthsBySeverity = RunTransition.shape.health.unwrap().options;
-
-/** Appends the new transitions, and updates the health that the resource has had since the last one. */
-function updateTransitions(run: Run, observation: RunObservation): RunTransition[] {
-  const { kind, status, health: currentHealth, failedAttempts } = observation;
-  const transitions: RunTransition[] = [...run.transitions, ...omitPassedStates(observation.transitions)];
-  const last = transitions.at(-1);
-  const health = healthsBySeverity.findLast((each) => each === currentHealth || each === last?.health);
-  if (last === undefined || health === undefined) return transitions;
-  const isUnhealthy = (step: string) =>
-    last.unhealthySteps?.includes(step) === true || conditionStatus(status, step) === 'False';
-  const cause = health === last.health ? last.cause : status.cause && `${status.cause.kind}/${status.cause.name}`;
-  const isBlocking = (step: string): boolean =>
-    health === last.health
-      ? step === last.unhealthySteps?.[0]
-      : status.conditions.some(({ type, message }) => type === step && message === status.waitingFor);
-  return transitions.with(transitions.length - 1, {
-    ...last,
-    health,
-    unhealthySteps: kind.stepNames.filter(isUnhealthy).sort((a, b) => Number(isBlocking(b)) - Number(isBlocking(a))),
-    ...omitUndefined({ cause, failedAttempts: (last.failedAttempts ?? 0) + failedAttempts || undefined }),
-  });
 }
 
 function describeProgress(run: Run, observation: RunObservation, { isReverted }: Request): Result {
@@ -249,7 +204,6 @@ function describeProgress(run: Run, observation: RunObservation, { isReverted }:
     observation.message || (observation.isUnavailable && observed?.availability.message) || `The state is ${state}`;
   if (run.outcome === 'Refused' && isReverted) return run;
   if (isRefused) return { outcome: 'Refused', message: childRun?.message ?? message };
-  if (run.type === 'Outage') return { outcome: 'InProgress', message: describeOutage(run) ?? message };
   if (run.type === 'Restore') return describeRestore(observation, run.message || message);
   // Without an edit, only the first message explains why the run started.
   const keepsMessage =
@@ -263,23 +217,26 @@ function describeRestore({ status, observed, childRun }: RunObservation, default
   return { outcome: isStalled ? 'Blocked' : 'InProgress', message };
 }
 
-function describeOutage({ disruptions }: Run): string | undefined {
-  const faults = disruptions.filter(({ planned }) => !planned);
-  return (faults.find(({ available }) => !available) ?? faults[0])?.cause.message;
-}
-
 const completionMessages: Partial<Record<Run['type'], string>> = {
   Resync: 'Started to record the history. Earlier events are unknown',
   Pause: 'Paused and resumed the reconciliation',
-  Operation: 'The operation succeeded',
 };
+
+/** The printer columns of an operation name its result, such as the ID of a backup. */
+function describeOperation({ kind, status }: RunObservation): string {
+  const results = (kind.declaration.columns ?? []).flatMap(({ name, jsonPath }) => {
+    const value = status[jsonPath.replace(/^\.status\./, '')];
+    return typeof value === 'string' ? `${name}: ${value}` : [];
+  });
+  return `The operation succeeded${results.length === 0 ? '' : ` (${results.join(', ')})`}`;
+}
 
 function describeEnd(run: Run, observation: RunObservation, request: Request): Result {
   const { isReverted } = request;
   const version = observation.observed?.targetVersion;
   if (observation.state === 'Failed') return { outcome: 'Failed', message: observation.message };
   if (run.type === 'Deployment') return { outcome: 'Completed', message: `Deployed ${version ?? 'all objects'}` };
-  if (run.type === 'Outage') return { outcome: 'Recovered', message: describeOutage(run) ?? run.message };
+  if (run.type === 'Operation') return { outcome: 'Completed', message: describeOperation(observation) };
   if (run.outcome === 'Refused' && (isReverted || run.changes.length === 0)) return run;
   const ofVersions = run.type === 'Upgrade' && describeVersions(version, request);
   if (ofVersions) return ofVersions;

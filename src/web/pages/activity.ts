@@ -3,14 +3,19 @@ import type { Authorizer } from '../access/access.ts';
 import { listVisibleResources, type WebContext } from '../context.ts';
 import { formatDuration } from '../../diagnosis/duration.ts';
 import type { ResourceHealth } from '../../diagnosis/health.ts';
-import { describeRunDowntime } from '../../diagnosis/history/disruptions.ts';
+import { describePeriods, toInterval } from '../../diagnosis/history/disruptions.ts';
 import {
   buildActivityTimeline,
-  hasOutage,
+  describeEntry,
+  describeRun,
   isActiveSince,
-  listRunDetails,
+  listChangedChildren,
+  listPeriods,
+  nameOf,
+  type ResourceRun,
   type TimelineEntry,
 } from '../../diagnosis/history/activity.ts';
+import { isIncident } from '../../machines/engine/status/run.ts';
 import { html, type Html } from '../../markup/html.ts';
 import {
   renderEmptyState,
@@ -22,12 +27,13 @@ import {
   renderResourceLink,
   renderSearchField,
   renderSelect,
+  renderTimestamp,
   resourcePagePath,
   withQuery,
 } from './components.ts';
 import { paginate, parsePageQuery } from './list.ts';
 import type { PageQuery, WebPage } from './page.ts';
-import { renderPeriod } from './timeline.ts';
+
 
 const ActivityQuery = z.object({
   namespace: z.string().optional(),
@@ -44,8 +50,8 @@ export function renderActivityPage(context: WebContext, authorizer: Authorizer, 
   const words = q.toLowerCase().split(/\s+/);
   const found = listActivity(context, authorizer, namespace).filter((entry) => {
     if (!isActiveSince(entry, now - hours * 3_600_000)) return false;
-    if (type !== undefined && !(type === 'outages' ? hasOutage(entry) : entry.type !== 'Outage')) return false;
-    const text = [`${entry.kind}/${entry.name}`, entry.type, entry.outcome, entry.message, ...listRunDetails(entry)]
+    if (type !== undefined && isIncident(entry) !== (type === 'outages')) return false;
+    const text = [entry.type, entry.outcome, ...describeEntry(entry), ...[entry, ...listChangedChildren(entry)].map(nameOf)]
       .join(' ')
       .toLowerCase();
     return words.every((word) => text.includes(word));
@@ -97,7 +103,32 @@ const outcomeBadges: Readonly<Record<TimelineEntry['outcome'], readonly [Resourc
   Failed: ['failed', 'Failed'],
 };
 
-/** Renders a list of runs. Each links to its waterfall chart. */
+function renderRunLink(run: ResourceRun): Html {
+  const path = withQuery(`${resourcePagePath(run)}/timeline`, { run: String(run.id) });
+  return html`<a href="${path}">${run.id}&nbsp;${run.type}</a>`;
+}
+
+function renderTime({ startTime, endTime }: ResourceRun, now: number): Html {
+  const { start, end } = toInterval({ startTime, ...(endTime && { endTime }) }, now);
+  const duration = formatDuration(end - start);
+  return html`${renderTimestamp(startTime)}
+    <div class="note">${endTime === undefined ? html`for <time datetime="${startTime}" data-elapsed>${duration}</time>` : `took ${duration}`}</div>`;
+}
+
+/** Renders the work of other resources as a collapsed list. */
+function renderChildren(entry: TimelineEntry, tableID: string): Html | '' {
+  const children = listChangedChildren(entry);
+  if (children.length === 0) return '';
+  const kinds = [...new Set(children.map(({ kind }) => kind))];
+  return html`<details id="${tableID}-${entry.namespace}-${entry.kind}-${entry.name}-${entry.id}">
+    <summary class="note">Includes ${kinds.join(', ')}</summary>
+    <ul>
+      ${children.map((child) => html`<li>${renderResourceLink(child)} ${renderRunLink(child)} <span class="note">${outcomeBadges[child.outcome][1]}: ${describeRun(child).join('. ')}</span></li>`)}
+    </ul>
+  </details>`;
+}
+
+/** Renders a list of changes and incidents. Each links to its waterfall chart. */
 export function renderActivityTable(
   entries: readonly TimelineEntry[],
   now: number,
@@ -106,21 +137,17 @@ export function renderActivityTable(
 ): Html {
   const rows = entries.map((entry) => {
     const [health, label] = outcomeBadges[entry.outcome];
+    const [headline = '', ...details] = describeEntry(entry);
+    const isDataLoss = (index: number): boolean => entry.deletedData !== undefined && index + 1 === entry.changes.length;
     return [
-      html`<span class="period">${renderPeriod(entry, now)}</span>`,
-      ...(withResource ? [renderResourceLink(entry)] : []),
-      html`<a href="${withQuery(`${resourcePagePath(entry)}/timeline`, { run: String(entry.id) })}"
-        >${entry.id}&nbsp;${entry.type}</a
-      >`,
-      renderHealthBadge(entry.type === 'Outage' && health === 'active' ? 'failed' : health, label),
-      describeRunDowntime(entry, now, formatDuration),
-      html`<span title="${entry.message}">${renderMessage(entry.message)}</span>
-        ${listRunDetails(entry).map((detail) => html`<div class="note">${detail}</div>`)}`,
+      renderTime(entry, now),
+      renderRunLink(entry),
+      renderHealthBadge(isIncident(entry) && health === 'active' ? 'failed' : health, label),
+      describePeriods(listPeriods(entry), now, formatDuration),
+      html`<div title="${headline}">${withResource && renderResourceLink(entry)} ${renderMessage(headline)}</div>
+        ${details.map((detail, index) => html`<div class="${isDataLoss(index) ? 'no' : 'note'}" title="${detail}">${renderMessage(detail)}</div>`)}
+        ${renderChildren(entry, id)}`,
     ];
   });
-  return renderHtmlTable(
-    ['Time', ...(withResource ? ['Resource'] : []), 'Run', 'Outcome', 'Downtime', 'Message'],
-    rows,
-    { id },
-  );
+  return html`<div class="runs">${renderHtmlTable(['Start', 'Run', 'Outcome', 'Downtime', 'Description'], rows, { id })}</div>`;
 }

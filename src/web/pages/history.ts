@@ -1,13 +1,13 @@
 import type { RunTransition } from '../../machines/engine/status/run.ts';
 import type { KubeObject } from '../../kube/object.ts';
 import type { Authorizer } from '../access/access.ts';
-import type { WebContext } from '../context.ts';
+import { listVisibleResources, type WebContext } from '../context.ts';
 import type { DiagramLayout } from '../../diagram/geometry.ts';
-import { findRootDisruption, listDisruptions, type ResourceDisruption } from '../../diagnosis/history/disruptions.ts';
+import { nameOf, RunIndex } from '../../diagnosis/history/activity.ts';
+import { listDisruptions, type ResourceDisruption } from '../../diagnosis/history/disruptions.ts';
 import { html, type Html } from '../../markup/html.ts';
 import { listReplayFrames } from '../../diagnosis/history/replay.ts';
 import { getResourceIdentity } from '../../diagnosis/keys.ts';
-import { findVisibleResource } from '../diagnosis.ts';
 import { linkifyResourceNames } from './linkify.ts';
 import { renderHtmlTable, renderTimestamp, resourcePagePath, withQuery } from './components.ts';
 import { describeDowntime, renderPeriod, renderAvailabilityTimeline, describeOutageSeverity } from './timeline.ts';
@@ -21,6 +21,8 @@ export function renderOutagesSection(
 ): Html {
   const now = context.view.now();
   const outages = listDisruptions(cr).reverse();
+  const resources = listVisibleResources(context, authorizer, cr.metadata.namespace);
+  const index = new RunIndex([cr, ...resources.filter(({ metadata }) => metadata.uid !== cr.metadata.uid)]);
   return html`<section aria-label="Outages" id="outages">
     <h2>Outages</h2>
     <p class="note">${describeDowntime(cr, now, members)}</p>
@@ -29,27 +31,24 @@ export function renderOutagesSection(
       outages.length === 0
         ? ''
         : html`<ul class="history">
-            ${outages.map((outage) => renderOutage(context, authorizer, outage))}
+            ${outages.map((outage) => renderOutage(context, authorizer, index, outage))}
           </ul>`
     }
   </section>`;
 }
 
 /** Renders the period of an outage and the message of its root cause. */
-function renderOutage(context: WebContext, authorizer: Authorizer, effect: ResourceDisruption): Html {
+function renderOutage(context: WebContext, authorizer: Authorizer, index: RunIndex, effect: ResourceDisruption): Html {
   const now = context.view.now();
   const { cr, disruption: outage } = effect;
-  const { namespace = '' } = cr.metadata;
-  const root = findRootDisruption(
-    effect,
-    (cause) => findVisibleResource(context.view, authorizer, namespace, cause)?.cr,
-  );
-  const rootRef = { kind: root.cr.kind, name: root.cr.metadata.name };
+  const own = index.listRuns(cr).find(({ id }) => id === effect.run.id);
+  const found = own && index.findRootIncident(own, outage);
+  const root = found === own ? undefined : found;
   return html`<li id="outage-${outage.startTime ?? outage.endTime}">
     The resource
     <strong class="${outage.available ? 'degraded' : 'no'}">${describeOutageSeverity(outage)}</strong>
     ${renderPeriod(outage, now)}${outage.planned && ', during a planned change'}:
-    ${root === effect ? '' : html`<a href="${resourcePagePath({ ...rootRef, namespace })}">${rootRef.kind}/${rootRef.name}</a>: `}${linkifyResourceNames(context, authorizer, cr, root.disruption.cause.message)}
+    ${root && html`<a href="${resourcePagePath(root)}">${nameOf(root)}</a>: `}${linkifyResourceNames(context, authorizer, cr, (root ?? outage.cause).message)}
     ${outage.startTime !== undefined && html`<a href="${withQuery(`${resourcePagePath(getResourceIdentity(cr))}/machine`, { at: outage.startTime })}">Replay</a>`}
   </li>`;
 }

@@ -12,7 +12,7 @@ import { groupIntoIncidents, healthBySeverity, type Incident } from '../../diagn
 import { formatResourceKey, getResourceIdentity } from '../../diagnosis/keys.ts';
 import { countReadyResources, getStatusMessage, type ResourceSummary } from '../../diagnosis/summary.ts';
 import { collectUniqueWarnings } from '../../diagnosis/warnings.ts';
-import { countOutages, isActiveSince } from '../../diagnosis/history/activity.ts';
+import { isActiveSince } from '../../diagnosis/history/activity.ts';
 import { listActivity, renderActivityTable } from './activity.ts';
 import { renderChecks } from './checks.ts';
 import {
@@ -64,7 +64,7 @@ export function renderOverviewPage(
   const changes = all.filter(({ health }) => isExpected(health));
   const byStatus = withQuery('/resources', { namespace, sort: 'Status' });
   const activity = listActivity(context, authorizer, namespace);
-  const outageCount = countOutages(activity.filter((entry) => isActiveSince(entry, now - 86_400_000)));
+  const outageCount = activity.filter((entry) => entry.type === 'Outage' && isActiveSince(entry, now - 86_400_000)).length;
   const body = html`${renderPageHeader(headline(title, controlPlanes, all, now))}
   ${renderHealthSummary(title, controlPlanes, all, incidents, outageCount, namespace)}
   ${renderSection(

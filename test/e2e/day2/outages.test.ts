@@ -1,5 +1,6 @@
 // @module-tag data-safety
 import { expect, it } from 'vitest';
+import { listOutages } from '../../support/runs.ts';
 import { runKubectlPlugin } from '../../support/plugin.ts';
 import { waitForCondition, getRunningContainerId } from '../support/cluster.ts';
 import { createNetwork, showOvnNorthbound } from '../support/control-plane.ts';
@@ -59,8 +60,7 @@ it.each(['placement', 'glance'])(
       expect(await countReadyEndpoints(controlPlaneNamespace)).toEqual({ ...before, [service]: 0 });
       await waitFor('the outage to be recorded', 30, async () => {
         const resource = await getObject(controlPlaneNamespace, api, `${controlPlaneName}-${api}`);
-        const { outages = [] } = (resource?.['status'] ?? {}) as { outages?: { name: string }[] };
-        return outages.at(-1)?.name === pod;
+        return listOutages(resource).at(-1)?.name === pod;
       });
     } finally {
       reconnect();

@@ -68,7 +68,7 @@ function checkWarning(run: WorkflowRun, pod: KubeObject, expiresAt: number): str
 /** Kubernetes limits the number of these objects. */
 const selfLimitingKinds = ['Event', 'ReplicaSet', 'ControllerRevision'];
 /** The history has its own limits, which a year need not reach. */
-const historyFields = ['recorder', 'run', 'outages'];
+const historyFields = ['recorder', 'run', 'incident'];
 /** The operator ignores a larger status. */
 const maxStatusBytes = 98_304;
 

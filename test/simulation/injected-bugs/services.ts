@@ -21,14 +21,15 @@ const injections: Readonly<Record<string, BugInjection>> = {
   })),
   'an outage is not recorded in the status': injectIntoClient((client) => ({
     replace: (type, { status, ...object }, options) => {
-      const { outages: _, ...rest } = (status ?? {}) as { outages?: unknown };
+      const { incident: _, ...rest } = (status ?? {}) as { incident?: unknown };
       return client.replace(type, { ...object, ...(status === undefined ? {} : { status: rest }) } as never, options);
     },
   })),
   'downtime is missing from the history': injectIntoClient((client) => ({
     replace: (type, object, options) => {
-      const status = object['status'] as { run?: object } | undefined;
-      const changed = status?.run && { status: { ...status, run: { ...status.run, disruptions: [] } } };
+      const status = object['status'] as { incident?: { disruptions: object[] } } | undefined;
+      const disruptions = status?.incident?.disruptions.map((period) => ({ ...period, available: true }));
+      const changed = status?.incident && { status: { ...status, incident: { ...status.incident, disruptions } } };
       return client.replace(type, { ...object, ...changed }, options);
     },
   })),

@@ -1,7 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Condition, KubeObject } from '../../../src/kube/object.ts';
+import { RunIndex } from '../../../src/diagnosis/history/activity.ts';
 import { Label } from '../../../src/machines/engine/annotations.ts';
-import { listRuns, type Run } from '../../../src/machines/engine/status/run.ts';
+import { isIncident, listRuns, type Run } from '../../../src/machines/engine/status/run.ts';
 import {
   firstContainerImage,
   formatKindAndName,
@@ -19,6 +20,8 @@ interface Facts {
   /** The periods with `Available=False`. `isRequired` is false during the first deployment. */
   downtime: { start: number; end: number; isRequired: boolean }[];
   readonly specs: unknown[];
+  /** For each generation: whether the operator owned spec fields, and the generation that the parent had then. */
+  readonly writes: Map<number, { isByOperator: boolean; parentGeneration: number }>;
   /** The spec at the last status write of the operator. */
   reconciledSpec?: unknown;
 }
@@ -30,8 +33,9 @@ const toSeconds = (time: string | undefined, fallback: number): number =>
 const conditionOf = (cr: KubeObject, type: string): Condition | undefined =>
   (getPath(cr, 'status', 'conditions') as Condition[] | undefined)?.find((condition) => condition.type === type);
 
-/** Checks invariant I21: the history invents nothing, and omits no downtime and no spec change. */
+/** Checks invariant I21: the history invents nothing, omits no downtime and no spec change, and blames the right change. */
 export function createHistoryChecker(ctx: InvariantContext): InvariantChecker {
+  const operatorName = ctx.kinds[0]?.operator.name;
   const factsByUid = new Map<string, Facts>();
   /** The images of all workloads, and the UIDs of all Jobs that did not succeed, by the name of their custom resource. */
   const [images, unsuccessfulJobs] = [new Map<string, Set<string>>(), new Map<string, Set<string>>()];
@@ -58,7 +62,9 @@ export function createHistoryChecker(ctx: InvariantContext): InvariantChecker {
     const time = toSeconds(lastTransitionTime, 0);
     if (status === 'False' && open === undefined)
       facts.downtime.push({ start: time, end: Infinity, isRequired: facts.wasReady });
-    if (status === 'True' && open !== undefined) open.end = time;
+    // An operator that was not running finds the recovery late. The Pods have its time.
+    const recovery = toSeconds(getPath(cr, 'status', 'machine', 'servingSince') as string | undefined, time);
+    if (status === 'True' && open !== undefined) open.end = time - recovery >= 30_000 ? Math.max(recovery, open.start) : time;
     facts.wasReady ||= conditionOf(cr, 'Ready')?.status === 'True' && getPath(cr, 'status', 'workflows') === undefined;
   }
 
@@ -72,7 +78,8 @@ export function createHistoryChecker(ctx: InvariantContext): InvariantChecker {
     const recorded = runs
       .flatMap(({ disruptions }) => disruptions)
       .filter(({ available, cause }) => !available && cause.reason !== 'Unobserved')
-      .map(({ startTime, endTime }) => ({ start: toSeconds(startTime, 0), end: toSeconds(endTime, Infinity) }));
+      .map(({ startTime, endTime }) => ({ start: toSeconds(startTime, 0), end: toSeconds(endTime, Infinity) }))
+      .sort((a, b) => a.start - b.start || a.end - b.end);
     const overlaps = (a: (typeof recorded)[0]) => (b: typeof a) => a.start <= b.end && b.start <= a.end;
     for (const period of recorded)
       if (period.start > since && !downtime.some(overlaps(period)))
@@ -80,7 +87,7 @@ export function createHistoryChecker(ctx: InvariantContext): InvariantChecker {
     for (const { start, end, isRequired } of downtime) {
       if (!isRequired || start < Math.max(since, toSeconds(runs[0]?.startTime, 0))) continue;
       const covered = recorded.reduce(
-        (until, next) => (next.start <= Math.max(until, start) && next.end >= start ? next.end : until),
+        (until, next) => (next.start <= Math.max(until, start) && next.end >= start ? Math.max(until, next.end) : until),
         -1,
       );
       if (covered < end) report(latest, `omits downtime at ${new Date(start).toISOString()}`);
@@ -89,9 +96,12 @@ export function createHistoryChecker(ctx: InvariantContext): InvariantChecker {
 
   function checkClaims({ latest, specs }: Facts, { changes, transitions, message, failedAttempts }: Run): void {
     const { name } = latest.metadata;
-    for (const field of changes.flatMap(({ fields }) => fields)) {
+    for (const { path: field, from, to } of changes.flatMap(({ fields }) => fields)) {
       const [root, section = '', ...key] = field.split('.');
-      const values = specs.map((spec) => getPath(spec, section, ...(key.length > 0 ? [key.join('.')] : [])));
+      const values = specs.map((spec) => getPath(spec, section, ...key) ?? getPath(spec, section, key.join('.')));
+      for (const value of [from, to])
+        if (value !== undefined && !values.some((each) => String(each).startsWith(value)))
+          report(latest, `invents the value ${value} of ${field}`);
       if (root === 'spec' && values.every((value) => isDeepStrictEqual(value, values[0])))
         report(latest, `invents a change of ${field}`);
     }
@@ -113,6 +123,45 @@ export function createHistoryChecker(ctx: InvariantContext): InvariantChecker {
       report(latest, `invents ${failedAttempts} failed attempts`);
   }
 
+  /** An edit must name a parent's change only if the operator made it, and never a change that came later. */
+  function checkEdits({ latest, writes }: Facts, { changes }: Run): void {
+    for (const { id = '', origin, manager } of changes) {
+      const write = id.startsWith(`${latest.kind}/`) ? writes.get(Number(id.split('@')[1])) : undefined;
+      if (write === undefined || origin === undefined) continue;
+      if (![...writes.values()].some(({ isByOperator }) => isByOperator) || (manager ?? operatorName) !== operatorName)
+        report(latest, `attributes the edit ${id} of a user to ${origin}`);
+      if (Number(origin.split('@')[1]) > write.parentGeneration)
+        report(latest, `attributes the edit ${id} to ${origin}, which did not exist yet`);
+    }
+  }
+
+  /** An edit must neither end an incident nor take its downtime or its blame. */
+  function checkIncidents({ latest }: Facts, index: RunIndex): void {
+    const runs = index.listRuns(latest);
+    const [incidents, changes] = [runs.filter(isIncident), runs.filter((run) => !isIncident(run))];
+    for (const incident of incidents) {
+      const [start, end] = [Date.parse(incident.startTime), Date.parse(incident.endTime ?? '') || Infinity];
+      const isWithin = (time = '') => Date.parse(time) > start && Date.parse(time) < end;
+      if (isWithin(index.find(incident, incident.origin)?.startTime))
+        report(latest, `blames ${incident.origin} for incident ${incident.id}, which began earlier`);
+      const down = incident.disruptions.filter(({ available }) => !available);
+      for (const { id, disruptions } of changes)
+        for (const { startTime = '' } of disruptions)
+          if (down.some((period) => startTime > (period.startTime ?? startTime) && startTime < (period.endTime ?? '9')))
+            report(latest, `counts the downtime of incident ${incident.id} for change ${id}`);
+      if (!['InProgress', 'Recovered'].includes(incident.outcome) || incident.changes.length > 0)
+        report(latest, `lets an edit end incident ${incident.id}`);
+    }
+  }
+
+  function recordWrite({ writes }: Facts, cr: KubeObject): void {
+    const { generation = 0, ownerReferences = [], managedFields = [] } = cr.metadata;
+    if (writes.has(generation)) return;
+    const parent = factsByUid.get(ownerReferences.find(({ controller }) => controller)?.uid ?? '');
+    const isByOperator = managedFields.some(({ manager, fieldsV1 = {} }) => manager === operatorName && 'f:spec' in fieldsV1);
+    writes.set(generation, { isByOperator, parentGeneration: Math.max(0, ...(parent?.writes.keys() ?? [Infinity])) });
+  }
+
   return {
     onObjectChanged: ({ type, object, previous }, request) => {
       if (!ctx.kinds.some((kind) => kind.type.kind === object.kind)) return recordManagedObject(object);
@@ -123,9 +172,11 @@ export function createHistoryChecker(ctx: InvariantContext): InvariantChecker {
         since: 0,
         wasReady: false,
         downtime: [],
+        writes: new Map(),
         specs: [previous?.['spec'] ?? object['spec']],
       };
       factsByUid.set(uid, facts);
+      recordWrite(facts, object);
       if (!isDeepStrictEqual(facts.specs.at(-1), object['spec'])) facts.specs.push(object['spec']);
       const isStatusWrite = request?.verb === 'replace';
       const expected = (isStatusWrite ? previous : object)?.['status'];
@@ -141,10 +192,15 @@ export function createHistoryChecker(ctx: InvariantContext): InvariantChecker {
       facts.latest = object;
     },
     onRunEnd: () => {
+      const index = new RunIndex([...factsByUid.values()].map(({ latest }) => latest).reverse());
       for (const facts of factsByUid.values()) {
         const runs = listRuns(facts.latest);
         checkDowntime(facts, runs);
-        for (const run of runs) checkClaims(facts, run);
+        checkIncidents(facts, index);
+        for (const run of runs) {
+          checkClaims(facts, run);
+          checkEdits(facts, run);
+        }
       }
     },
   };

@@ -134,7 +134,7 @@ function findMisreportedChange(before: KubeObject, after: KubeObject, isFaultFre
   if (to === 'Degraded' && isTrue('Ready')) return 'is Degraded and Ready';
   if (!isFaultFree) return undefined;
   const cause = String(getPath(after, 'status', 'waitingFor'));
-  if (to === 'Degraded' || getPath(after, 'status', 'outages') !== undefined)
+  if (to === 'Degraded' || getPath(after, 'status', 'incident', 'isReported') === true)
     return `reports a failure during a planned change: ${cause}`;
   const isRunning = isOperatingState(to) || to === 'Paused' || after.metadata.deletionTimestamp !== undefined;
   return isOperatingState(from) && !isRunning ? `moved backward from ${from} to ${to}: ${cause}` : undefined;
@@ -165,11 +165,10 @@ function workflowStateOf(cr: KubeObject, workflow: string): string | undefined {
 
 /** Returns the transitions that a status write has added to the history. */
 function newHistoryEntries(before: KubeObject, after: KubeObject): readonly RunTransition[] {
-  const [old, current] = [before, after].map((cr) => getPath(cr, 'status', 'run') as Run | undefined);
-  const [entries, oldEntries] = [current?.transitions ?? [], old?.id === current?.id ? (old?.transitions ?? []) : []];
-  const isSame = ({ at, from, to }: RunTransition, index: number): boolean =>
-    entries[index]?.at === at && entries[index].from === from && entries[index].to === to;
-  // A long run drops its oldest transitions.
-  const dropped = oldEntries.findIndex((_, index) => oldEntries.slice(index).every(isSame));
-  return dropped < 0 ? entries : entries.slice(oldEntries.length - dropped);
+  const listTransitions = (cr: KubeObject): RunTransition[] =>
+    ['run', 'incident']
+      .flatMap((field) => (getPath(cr, 'status', field) as Run | undefined)?.transitions ?? [])
+      .sort((a, b) => (a.sequence ?? 0) - (b.sequence ?? 0));
+  const next = Number(getPath(before, 'status', 'machine', 'recorder', 'transitionCount') ?? 0);
+  return listTransitions(after).filter(({ sequence = 0 }) => sequence >= next);
 }

@@ -53,7 +53,7 @@ it('reports a release upgrade as Upgrading, with a step count that never decreas
   await waitForState('OpenStackControlPlane', 'Ready');
 
   expect([...statesOf()].toSorted()).toEqual(['Progressing', 'Ready', 'Upgrading']);
-  expect(versions.filter(({ status }) => status?.outages !== undefined)).toEqual([]);
+  expect(versions.filter(({ status }) => status?.incident !== undefined)).toEqual([]);
   expect(events().some((event) => event['reason'] === 'Upgrading' && event['type'] === 'Normal')).toBe(true);
   expect(warnings()).toEqual([]);
   const steps = versions

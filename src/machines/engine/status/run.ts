@@ -23,6 +23,8 @@ const text = (description: string) => z.string().max(1024).describe(description)
 const time = (description: string) => z.string().max(64).describe(description);
 const list = <T extends z.ZodType>(item: T, description: string) => z.array(item).max(256).describe(description);
 const count = (description: string) => z.int32().min(0).describe(description);
+const compressed = (content: string) =>
+  z.string().max(65_536).describe(`Internal. ${content}, as Base64 of gzipped JSON.`).exactOptional();
 
 const Cause = z.object({
   kind: text('Kind of the object.'),
@@ -33,6 +35,7 @@ const Cause = z.object({
 
 export const RunTransition = z.object({
   at: time('Time of the transition.'),
+  sequence: count('Position among the transitions of all changes and incidents.').exactOptional(),
   from: text('State before the transition.'),
   to: text('State after the transition.'),
   workflow: text('Workflow that the states belong to. Omitted for provisioning states.').exactOptional(),
@@ -62,22 +65,38 @@ const Disruption = z.object({
   startTime: time('Start of the period. Omitted if the operator did not observe it.').exactOptional(),
   endTime: time('End of the period. Omitted while it lasts.').exactOptional(),
   available: z.boolean().describe('True if the service kept serving requests.'),
-  planned: z.boolean().describe('True if a requested change caused the period, and nothing had failed.'),
+  planned: z.boolean().describe('True for a period of a change, and false for a period of an incident.'),
   cause: Cause.describe('Object that caused the period.'),
+  origin: text('ID of the incident of another custom resource that caused the period.').exactOptional(),
+  node: text('Unreachable node that caused the period.').exactOptional(),
+  isError: z.boolean().describe('True if the cause is an error of this custom resource.').exactOptional(),
   count: count('Number of periods in this entry, if the run had too many to list.').exactOptional(),
 });
 export type Disruption = z.infer<typeof Disruption>;
 
+const FieldChange = z.object({
+  path: text('Path of a spec field, key of an annotation, or Secret/NAME.'),
+  action: z.enum(['added', 'removed', 'changed']).describe('Type of the difference.'),
+  from: text('Old value. Omitted if it could be confidential.').exactOptional(),
+  to: text('New value. Omitted if it could be confidential.').exactOptional(),
+});
+export type FieldChange = z.infer<typeof FieldChange>;
+
 const Change = z.object({
-  time: time('Time of the change.'),
-  fields: list(z.string().max(1024), 'Changed spec fields and annotations. Their values are not recorded.'),
-  manager: text('Field manager that made the change. Omitted if the API server did not record it.').exactOptional(),
+  time: time('Time of the edit.'),
+  id: text('ID of the new revision of the spec or the Secret, in the format KIND/NAME@NUMBER.').exactOptional(),
+  origin: text('ID of the change for which the parent custom resource made this edit.').exactOptional(),
+  fields: list(FieldChange, 'Changed spec fields, annotations and Secrets.'),
+  manager: text('Field manager that made the edit. Omitted if the API server did not record it.').exactOptional(),
 });
 export type Change = z.infer<typeof Change>;
 
-/** A period in which a custom resource was deployed, changed or unhealthy. The runs of a resource do not overlap. */
+/**
+ * An entry of the history. It is an incident if its type is `Outage`, and a change otherwise. The changes of a resource
+ * do not overlap each other, and neither do its incidents. A change and an incident can overlap.
+ */
 export const Run = z.object({
-  id: count('Sequence number of the run.'),
+  id: count('Sequence number of the run. Changes and incidents share one sequence.'),
   type: z.enum(runTypes).describe('Type of the run.'),
   startTime: time('Start of the run.'),
   endTime: time('End of the run. Omitted while it lasts.').exactOptional(),
@@ -85,7 +104,10 @@ export const Run = z.object({
     .enum(['InProgress', 'Blocked', 'Completed', 'Recovered', 'RolledBack', 'Refused', 'Failed', 'Superseded'])
     .describe('Result of the run. It is final once endTime is set.'),
   message: text('Human-readable explanation of the outcome.'),
+  origin: text('ID of the change that caused the run. For an incident, the change that was in progress when it began.').exactOptional(),
   changes: list(Change, 'Edits of the custom resource that belong to the run.'),
+  deletedData: list(z.string().max(1024), 'Child custom resources that were deleted with their data.').exactOptional(),
+  isReported: z.boolean().describe('True if an incident has lasted long enough for a Warning Event.').exactOptional(),
   disruptions: list(Disruption, 'Periods in which the custom resource was unavailable or Degraded.'),
   failedAttempts: count('Number of Jobs that failed during the run.'),
   transitions: list(RunTransition, 'State transitions of the run, oldest first.'),
@@ -96,25 +118,26 @@ export type Run = z.infer<typeof Run>;
 /** The field `status.machine.recorder`, which holds what the operator needs to continue the history. */
 export const RecorderState = z.object({
   fields: z.string().max(16_384).describe('Internal. Hashes of the current spec fields and request annotations.'),
+  secrets: z.string().max(16_384).describe('Internal. Hashes of the keyed digests of user-provided Secrets.').exactOptional(),
+  origin: text('Internal. Latest change ID that the parent custom resource has passed on.').exactOptional(),
+  transitionCount: count('Internal. Number of transitions that were recorded.').exactOptional(),
   lastWriteTime: time('Internal. Time of the latest write that the history accounts for.').exactOptional(),
   specBeforeRun: text('Internal. Hash of the spec before the current run changed it.').exactOptional(),
   version: text('Internal. Software version before the current run.').exactOptional(),
   requestedVersion: text('Internal. Other version that the current run has requested.').exactOptional(),
-  earlierRuns: z
-    .string()
-    .max(65_536)
-    .describe('Internal. Runs before status.run, as Base64 of gzipped JSON.')
-    .exactOptional(),
+  earlierRuns: compressed('Changes before status.run'),
+  earlierIncidents: compressed('Incidents before status.incident'),
+  revisions: compressed('Latest specs with their generations'),
 });
 export type RecorderState = z.infer<typeof RecorderState>;
 
 interface ResourceWithHistory extends KubeObject {
-  status?: { readonly run?: Run; readonly machine?: { readonly recorder?: RecorderState } };
+  status?: { readonly run?: Run; readonly incident?: Run; readonly machine?: { readonly recorder?: RecorderState } };
 }
 
 const Runs = z.array(Run);
 
-/** Decodes `status.machine.recorder.earlierRuns`. A damaged value counts as empty. */
+/** Decodes `earlierRuns` or `earlierIncidents`. A damaged value counts as empty. */
 export function decodeRuns(encoded: string | undefined): Run[] {
   return (encoded === undefined ? undefined : Runs.safeParse(decompressJson(encoded)).data) ?? [];
 }
@@ -122,24 +145,69 @@ export function decodeRuns(encoded: string | undefined): Run[] {
 /** The values are weak references, so that a page view does not keep the history of every resource in memory. */
 const decodedRuns = new WeakMap<KubeObject, WeakRef<readonly Run[]>>();
 
-/** Returns the recorded runs of a custom resource, oldest first. Nothing is known about the time before the first. */
+/** Returns the recorded changes and incidents of a custom resource, in the order of their start. */
 export function listRuns(cr: ResourceWithHistory): readonly Run[] {
   const cached = decodedRuns.get(cr)?.deref();
   if (cached !== undefined) return cached;
-  const { run, machine } = cr.status ?? {};
-  const runs = run === undefined ? [] : [...decodeRuns(machine?.recorder?.earlierRuns), run];
+  const { run, incident, machine } = cr.status ?? {};
+  const { earlierRuns, earlierIncidents } = machine?.recorder ?? {};
+  const runs = [...decodeRuns(earlierRuns), run ?? [], ...decodeRuns(earlierIncidents), incident ?? []].flat();
+  runs.sort((a, b) => a.id - b.id);
   decodedRuns.set(cr, new WeakRef(runs));
   return runs;
 }
 
-/** Returns the recorded transitions of a resource, oldest first. The list has no gaps. */
-export function getTransitionHistory(cr: KubeObject): RunTransition[] {
-  const runs = listRuns(cr);
-  const first = runs.findLastIndex(({ truncated }) => truncated === true);
-  return runs.slice(Math.max(0, first)).flatMap(({ transitions }) => transitions);
+export const isIncident = ({ type }: Run): boolean => type === 'Outage';
+
+/** Returns the run if it has not ended. */
+export const ifOpen = (run: Run | undefined): Run | undefined => (run?.endTime === undefined ? run : undefined);
+
+/** Returns the period that explains an incident: a lost node, or else the first downtime, or else the first error. */
+export function findRootPeriod({ disruptions }: Pick<Run, 'disruptions'>): Disruption | undefined {
+  return (
+    disruptions.find(({ node }) => node !== undefined) ??
+    disruptions.find(({ available }) => !available) ??
+    disruptions.find(({ isError }) => isError) ??
+    disruptions[0]
+  );
 }
 
-/** Describes an edit, such as `kubectl-edit changed spec.release`. */
-export function describeChange({ manager = 'An unknown client', fields }: Change): string {
-  return `${manager} changed ${fields.join(', ')}`;
+/** Returns the ID with which other runs in the namespace refer to a run, such as `Database/main#3`. */
+export function formatRunID({ kind, metadata }: KubeObject, id: number): string {
+  return `${kind}/${metadata.name}#${id}`;
+}
+
+/** Returns the ID of one generation of a spec, such as `Database/main@3`. */
+export function formatRevisionID({ kind, metadata }: KubeObject, generation = metadata.generation): string {
+  return `${kind}/${metadata.name}@${generation}`;
+}
+
+/** Returns the recorded transitions of a resource, oldest first. The list has no gaps. */
+export function getTransitionHistory(cr: KubeObject): RunTransition[] {
+  const all = listRuns(cr).flatMap(({ transitions }) => transitions);
+  all.sort((a, b) => (a.sequence ?? 0) - (b.sequence ?? 0));
+  const first = all.findLastIndex(({ sequence = 0 }, index) => sequence > (all[index - 1]?.sequence ?? Infinity) + 1);
+  return all.slice(Math.max(0, first));
+}
+
+const Revisions = z.array(z.object({ generation: z.int(), spec: z.record(z.string(), z.unknown()) }));
+export type SpecRevision = z.infer<typeof Revisions>[number];
+
+/** Returns the recorded specs of a custom resource, oldest first. They include specs that the operator refused. */
+export function listRevisions(cr: ResourceWithHistory): SpecRevision[] {
+  const encoded = cr.status?.machine?.recorder?.revisions;
+  return (encoded === undefined ? undefined : Revisions.safeParse(decompressJson(encoded)).data) ?? [];
+}
+
+function describeField({ path, action, from, to }: FieldChange): string {
+  if (from === undefined && to === undefined) return action === 'changed' ? path : `${path} (${action})`;
+  return `${path} (${from ?? 'unset'} → ${to ?? 'unset'})`;
+}
+
+/** Lists the fields of an edit, such as `spec.replicas (1 → 2), spec.tls (added)`. */
+export const describeFields = ({ fields }: Change): string => fields.map(describeField).join(', ');
+
+/** Describes an edit, such as `kubectl-edit changed spec.replicas (1 → 2)`. */
+export function describeChange(change: Change): string {
+  return `${change.manager ?? 'An unknown client'} changed ${describeFields(change)}`;
 }

@@ -15,7 +15,6 @@ import { findLeadingWorkflow } from '../workflow.ts';
 import { diagnoseOwnFault } from './diagnosis.ts';
 import { assessHealth, type HealthAssessment } from './health.ts';
 import type { ObservedState } from '../observe.ts';
-import { outageRecordingTime, updateOutages, type OutageInput } from './outages.ts';
 import { classifyBlocker } from './blocker-category.ts';
 import { truncateMessage } from './truncate.ts';
 import {
@@ -71,7 +70,6 @@ export function buildStatus(
     previous?.state !== decision.state || takenTransitions.some(({ workflow }) => workflow === undefined);
   const since = hasMoved ? at : (previous?.machine.since ?? at);
   const cause = blocker && buildCause(kind, cr, blocker, observed.machineInput, now);
-  const outageInput = buildOutageInput(cr, observed, decision, now, since, blocker);
   const { activeWorkflows: workflows = [], lifecycle } = observed.machineInput;
   const waitingFor = blocker && truncateMessage(blocker.message);
   const { progressTime, overdue } = assessWait(
@@ -99,7 +97,6 @@ export function buildStatus(
     stalled,
     healthCondition(health, progress, blocker),
   );
-  const outages = updateOutages(previous?.outages ?? [], outageInput);
   return {
     conditions: desiredConditions.map(({ requeueAt: _, ...condition }) => {
       const old = previous?.conditions.find((candidate) => candidate.type === condition.type);
@@ -118,7 +115,6 @@ export function buildStatus(
       diagnosis: diagnoseOwnFault(kind.operator.runbook, desiredConditions),
       waitingFor,
       cause,
-      outages: omitIfEmpty(outages),
       workflows: omitIfEmpty(workflows),
       locks: omitIfEmpty(observed.locks ?? []),
     }),
@@ -224,52 +220,6 @@ function servingAndRetryFields({ availability: { available, since }, attempts, r
  */
 export function isOutageTransition({ from, to }: Pick<TransitionRecord, 'from' | 'to'>): boolean {
   return (from === 'Ready' && to === 'Degraded') || (from === 'Degraded' && to === 'Ready');
-}
-
-/**
- * Returns the time at which a resource's Degraded state starts to count as an outage, in milliseconds since the epoch.
- * Returns undefined if the state is intentional or an outage is already open.
- */
-export function nextOutageCheckTime(
-  cr: KubeObject,
-  observed: ObservedState,
-  decision: MachineDecision,
-  status: CustomResourceStatus,
-  now: number,
-  failure?: ActionFailure,
-): number | undefined {
-  const outageInput = buildOutageInput(
-    cr,
-    observed,
-    decision,
-    now,
-    status.machine.since,
-    findReadinessBlocker(observed, failure),
-  );
-  return outageRecordingTime(status.outages ?? [], outageInput);
-}
-
-function buildOutageInput(
-  cr: KubeObject,
-  observed: ObservedState,
-  decision: MachineDecision,
-  now: number,
-  since: string,
-  blocker: Blocker | undefined,
-): OutageInput {
-  const previous = readStoredStatus(cr);
-  const previousAvailableSince = Date.parse(previous?.machine.servingSince ?? '');
-  return {
-    isDegraded: decision.state === 'Degraded' && blocker?.isBeingAdded !== true,
-    isProgressing: decision.state === 'Progressing',
-    readySince: previous?.state === 'Ready' ? previous.machine.since : undefined,
-    since,
-    now,
-    blocker,
-    self: { kind: cr.kind, name: cr.metadata.name },
-    availability: observed.availability,
-    previousAvailableSince: Number.isNaN(previousAvailableSince) ? undefined : previousAvailableSince,
-  };
 }
 
 /**

@@ -34,23 +34,6 @@ export interface MachineStatus extends PersistedState {
 /** Maps a resource ID to its Job's serialized inputs and failure count. Only runs with those inputs count. */
 export type FailedJobAttempts = Readonly<Record<string, { readonly key: string; readonly failures: number }>>;
 
-/** A period in which a previously Ready custom resource was not Ready. */
-export interface Outage {
-  /** An RFC 3339 time, taken from the objects' own timestamps. Omitted if the start is unknown. */
-  readonly startTime?: string;
-  /** The time at which the outage ended. Omitted while the outage is ongoing. */
-  readonly endTime?: string;
-  /** `kind` and `name` identify the object that caused the outage. */
-  readonly kind: string;
-  readonly name: string;
-  readonly reason: string;
-  readonly message: string;
-  /** The number of occurrences, if the outage recurred within a few minutes. */
-  readonly count?: number;
-  /** Set if the service kept serving requests throughout the outage. */
-  readonly remainedAvailable?: true;
-}
-
 /** A transition that the machine has taken, with its cause. */
 export interface TransitionRecord {
   readonly at: string;
@@ -62,7 +45,7 @@ export interface TransitionRecord {
    */
   readonly workflow?: string;
   readonly reason: string;
-  /** The trigger of the reconcile that took this transition. Omitted if the entry was rebuilt from an outage record. */
+  /** The trigger of the reconcile that took this transition. Omitted if the entry was rebuilt from an incident. */
   readonly trigger?: ReconcileTrigger;
   /** Set if the workflow left the state `to` at once, so that nothing happened in that state. */
   readonly isPassed?: true;
@@ -105,12 +88,12 @@ export interface CustomResourceStatus {
   /** The cause of a fault of the resource or of one of its components, and the suggested action. */
   readonly diagnosis?: string;
   readonly cause?: NotReadyCause;
-  /** The periods in which the previously Ready resource was not Ready, oldest first. */
-  readonly outages?: readonly Outage[];
   /** The workflows that are not idle. Omitted if all workflows are idle. */
   readonly workflows?: readonly WorkflowStatus[];
-  /** The latest run. `listRuns` returns the whole history. */
+  /** The latest change. `listRuns` returns the whole history. */
   readonly run?: Run;
+  /** The latest incident. It is still in progress if it has no `endTime`. */
+  readonly incident?: Run;
   /** The locks that the resource holds or waits for. Omitted if there are none. */
   readonly locks?: readonly LockClaim[];
   readonly machine: MachineStatus;

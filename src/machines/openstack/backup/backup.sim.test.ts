@@ -9,6 +9,7 @@ import {
   startCloud,
   type Cloud,
 } from '../../../../test/support/backup-cloud.ts';
+import { listOutages } from '../../../../test/support/runs.ts';
 import { conditionOf, isReady, namespace } from '../../../../test/support/test-cluster.ts';
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import { Annotation } from '../../openstack/operator.ts';
@@ -159,7 +160,7 @@ describe('OpenStackBackupSchedule', () => {
     const completed = names('OpenStackBackup');
     expect(completed.map((name) => cr('OpenStackBackup', name)?.status?.state)).toEqual(['Succeeded', 'Succeeded']);
     expect(schedule()?.status?.['lastBackupID']).toBe(cr('OpenStackBackup', completed[1]!)?.status?.['backupID']);
-    expect(schedule()?.status?.outages ?? []).toEqual([]);
+    expect(listOutages(schedule())).toEqual([]);
 
     const repair = override('upload', { exitCode: 1 });
     await clock.advance(3 * hour);

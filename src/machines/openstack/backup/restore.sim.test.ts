@@ -12,6 +12,8 @@ import {
   startCloud,
   type Cloud,
 } from '../../../../test/support/backup-cloud.ts';
+import { kinds } from '../../index.ts';
+import { buildActivityTimeline } from '../../../diagnosis/history/activity.ts';
 import { rejectedLabel, rejectLabeledPods } from '../../../../test/support/pod-admission.ts';
 import { conditionOf, isReady, namespace } from '../../../../test/support/test-cluster.ts';
 import { isGate } from '../../../../test/support/tier.ts';
@@ -138,8 +140,11 @@ it('a restore pauses the monitor and is planned downtime, and the restart of Mem
   expect(listRuns(controlPlane()!).find(({ type }) => type === 'Restore')?.disruptions).toContainEqual(
     expect.objectContaining({ available: false, planned: true }),
   );
-  expect(cr('Memcached', 'c-memcached')?.status?.outages).toBeUndefined();
   expect(listRuns(cr('Memcached', 'c-memcached')!).map(({ type }) => type)).not.toContain('Outage');
+  const [row, previous] = buildActivityTimeline(kinds.flatMap(({ type }) => cloud.world.api.store.list(type)));
+  expect([row?.name, previous?.name]).toEqual(['r', 'b']);
+  expect(row?.message).toContain(String(cr(kind, 'r')?.status?.['backupID']));
+  expect(row?.affected).toContain('Keystone/c-keystone');
 });
 
 it('a broker upgrade that is requested during the import waits for it', async () => {

@@ -34,11 +34,11 @@ export function findPausingRestore({ operator }: PauseContext, service: KubeObje
   return requester === kind ? name : undefined;
 }
 
-/** Returns true if a restore of the resource's control plane has imported its data, and has not finished yet. */
-export function isRestoreFinishing({ cr, lookup }: RenderContext<unknown>): boolean {
+/** Returns the restore of the resource's control plane that has imported its data, and has not finished yet. */
+export function findFinishingRestore({ cr, lookup }: RenderContext<unknown>): KubeObject | undefined {
   const owner = getControllerRef(cr)?.name;
   const resources: readonly StoredResource<{ controlPlaneRef: string }>[] = lookup.namespaceResources();
-  return resources.some(
+  return resources.find(
     ({ spec, status: { state = '', conditions = [] } = {}, ...restore }) =>
       restore.kind === kind &&
       spec?.controlPlaneRef === owner &&

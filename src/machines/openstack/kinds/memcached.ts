@@ -21,7 +21,7 @@ import {
   releaseField,
   releaseMatchesImageRules,
 } from '../config/spec-fields.ts';
-import { isRestoreFinishing } from '../database/restore-state.ts';
+import { findFinishingRestore } from '../database/restore-state.ts';
 import { imageFor } from '../pods/images.ts';
 import { openStackOperator } from '../operator.ts';
 import { cacheServers, memcachedHosts, memcachedSuffix } from '../service/cache.ts';
@@ -125,9 +125,11 @@ function serverDeployment(options: Parameters<typeof deploymentResource<Spec>>[0
   const deployment = deploymentResource(options);
   const observe = (scope: Scope): Observation => {
     const observation = deployment.observe(scope);
-    if (observation.reason !== 'Degraded' || !isRestoreFinishing(scope)) return observation;
+    const restore = observation.reason === 'Degraded' ? findFinishingRestore(scope) : undefined;
+    if (restore === undefined) return observation;
+    const involvedObject = { kind: restore.kind, name: restore.metadata.name };
     // The end of the restore triggers no reconcile.
-    return { ...observation, reason: 'RollingOut', isFault: false, podsLost: false, requeueAt: scope.now + 5000 };
+    return { ...observation, reason: 'RollingOut', involvedObject, isFault: false, podsLost: false, requeueAt: scope.now + 5000 };
   };
   return { ...deployment, observe };
 }

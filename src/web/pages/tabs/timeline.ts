@@ -19,7 +19,7 @@ export function renderTimelineTab(tab: ResourceTabContext): Html {
   });
   const memberCrs = members.map((member) => member.cr);
   return html`${renderWaterfallCard({ kind, cr }, members, { now: context.view.now(), selected: query['run'] })}
-    ${renderCard('Runs', renderActivityTable(buildActivityTimeline([cr], [cr, ...memberCrs]), context.view.now(), 'runs', false))}
+    ${renderCard('Changes and outages', renderActivityTable(buildActivityTimeline([cr], [cr, ...memberCrs]), context.view.now(), 'runs', false))}
     <div class="card">${renderOutagesSection(context, authorizer, cr, memberCrs)}</div>
     ${renderCard('Transition history', renderTransitionHistory(`${resourcePagePath(summary)}/machine`, cr, geometry))}`;
 }

@@ -1,6 +1,7 @@
 // @module-tag nightly
 // @module-tag data-safety
 import { describe, expect, it } from 'vitest';
+import { listOutages } from '../../../../../test/support/runs.ts';
 import { startControlPlaneFixture } from '../../../../../test/support/optional-service.ts';
 import { conditionOf, isReady } from '../../../../../test/support/test-cluster.ts';
 import { Builtin, refOf, type KubeObject } from '../../../../kube/object.ts';
@@ -54,7 +55,7 @@ describe('Barbican in a control plane', () => {
     await cluster.apply('OpenStackControlPlane', 'cloud', { ...spec, barbican: {} });
     await waitFor(() => !isReady(controlPlane()));
     expect(await cluster.clock.advanceUntil(() => isReady(controlPlane()), 600_000)).toBe(false);
-    expect(status()?.outages).toBeUndefined();
+    expect(listOutages(controlPlane())).toEqual([]);
 
     const name = `cloud-${kind.toLowerCase()}`;
     const isApiPod = ({ metadata }: KubeObject) => metadata.name.startsWith(`${name}-api`);
@@ -66,11 +67,11 @@ describe('Barbican in a control plane', () => {
     };
     await deleteApiPods();
     await cluster.clock.advance(120_000);
-    expect(status()?.outages).toMatchObject([{ kind, name }]);
-    expect(Date.parse(status()?.outages?.[0]?.startTime ?? '')).toBeGreaterThan(failedAt - 1000);
+    expect(listOutages(controlPlane())).toMatchObject([{ kind, name }]);
+    expect(Date.parse(listOutages(controlPlane())[0]?.startTime ?? '')).toBeGreaterThan(failedAt - 1000);
     recover();
     await deleteApiPods();
-    await waitFor(() => status()?.outages?.[0]?.endTime !== undefined);
+    await waitFor(() => listOutages(controlPlane())[0]?.endTime !== undefined);
     expect(status()).toMatchObject({ state: 'Degraded', phase: 'CoreServices', cause: { kind: 'Barbican' } });
     repair();
     await waitFor(() => isReady(controlPlane()));

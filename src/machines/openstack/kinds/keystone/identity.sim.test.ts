@@ -12,6 +12,7 @@ import {
   keystoneStack,
   namespace,
 } from '../../../../../test/support/test-cluster.ts';
+import { listOutages } from '../../../../../test/support/runs.ts';
 import { Builtin } from '../../../../kube/object.ts';
 import type { PodBehavior } from '../../../../sandbox/nodes/behavior.ts';
 import { Label } from '../../../engine/annotations.ts';
@@ -95,7 +96,7 @@ describe('LDAP and OpenID Connect', () => {
       await waitForReason(type, 'Available');
     }
     expect(condition('Ready')).toMatchObject({ status: 'True', lastTransitionTime: readySince });
-    expect(cluster.cr('Keystone', 'keystone')?.status?.outages).toBeUndefined();
+    expect(listOutages(cluster.cr('Keystone', 'keystone'))).toEqual([]);
   });
 
   it('name an unreachable server of a directory that is still available', async () => {

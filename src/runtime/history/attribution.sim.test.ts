@@ -1,0 +1,83 @@
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { mentioning } from '../../../test/support/messages.ts';
+import { createReadyCluster, isReady, namespace, type TestCluster } from '../../../test/support/test-cluster.ts';
+import { buildActivityTimeline, describeEntry, listChangedChildren, listPeriods } from '../../diagnosis/history/activity.ts';
+import { Builtin } from '../../kube/object.ts';
+import { listRevisions } from '../../machines/engine/status/run.ts';
+import { kinds } from '../../machines/index.ts';
+import { buildWaterfall } from '../../web/waterfall.ts';
+
+let cloud: TestCluster;
+const controlPlane = () => cloud.cr('OpenStackControlPlane', 'cloud')!;
+const listResources = () => kinds.flatMap(({ type }) => cloud.world.api.store.list(type));
+const edit = (spec: object) =>
+  cloud.admin.mergePatch(cloud.typeOf('OpenStackControlPlane'), { namespace, name: 'cloud' }, { spec });
+
+/** Returns the rows that `work` has added to the history, oldest first. */
+async function record(work: () => Promise<unknown>) {
+  const { length } = buildActivityTimeline(listResources());
+  await work();
+  await cloud.clock.advance(1000);
+  const isIdle = () => isReady(controlPlane()) && controlPlane().status?.run?.endTime !== undefined;
+  expect(await cloud.clock.advanceUntil(isIdle, 1_200_000)).toBe(true);
+  return buildActivityTimeline(listResources()).reverse().slice(length);
+}
+
+beforeAll(async () => {
+  const spec = { ovnNetwork: {}, nova: { virtType: 'fake' }, heat: { deletionPolicy: 'Delete' } };
+  cloud = await createReadyCluster([['OpenStackControlPlane', 'cloud', spec]], { delays: 'realistic' });
+  await cloud.start();
+  await cloud.clock.advance(60_000);
+});
+afterAll(() => cloud.world.stop());
+
+it('lists the deployment of a control plane as one row', () => {
+  expect(buildActivityTimeline(listResources()).map(({ kind }) => kind)).toEqual(['OpenStackControlPlane']);
+});
+
+it('keeps one outage through two edits, and blames neither of them', async () => {
+  const rows = await record(async () => {
+    cloud.world.faults.inject('pod-crash:cloud-keystone-api');
+    for (const spec of [{ placement: { replicas: 2 } }, { keystone: { podLabels: { team: 'a' } } }]) {
+      await cloud.clock.advance(90_000);
+      await edit(spec);
+    }
+    await cloud.clock.advance(90_000);
+    cloud.world.faults.clear();
+  });
+  expect(rows.map((row) => [row.kind, row.type, row.outcome, listChangedChildren(row).map(({ kind }) => kind)])).toEqual([
+    ['Keystone', 'Outage', 'Recovered', []],
+    ['OpenStackControlPlane', 'Change', 'Completed', ['Placement']],
+    ['OpenStackControlPlane', 'Change', 'Completed', ['Keystone']],
+  ]);
+  const [outage, ...changes] = rows;
+  expect(Date.parse(outage?.endTime ?? '') - Date.parse(outage?.startTime ?? '')).toBeGreaterThan(270_000);
+  expect(outage?.affected).toEqual(expect.arrayContaining(['Placement/cloud-placement', 'OpenStackControlPlane/cloud']));
+  expect([outage?.parent, ...changes.map(listPeriods)]).toEqual([undefined, [], []]);
+
+  const [owner, ...members] = [controlPlane(), cloud.cr('Glance', 'cloud-glance')!].map((cr) => ({
+    cr,
+    kind: kinds.find(({ type }) => type.kind === cr.kind)!,
+  }));
+  expect(buildWaterfall(owner!, members, outage!, cloud.clock.now()).groups[1]?.spans[0]?.waitsFor).toBe('Keystone');
+});
+
+it('lists a removed service with its deleted data, and keeps the spec that had it', async () => {
+  const { generation } = controlPlane().metadata;
+  const rows = await record(() => edit({ heat: null }));
+  expect(rows.map(describeEntry)).toEqual([[mentioning('spec.heat (removed)'), mentioning('data of Heat/cloud-heat')]]);
+  expect(cloud.cr('Heat', 'cloud-heat')).toBeUndefined();
+  expect(listRevisions(controlPlane()).find((each) => each.generation === generation)?.spec).toHaveProperty('heat');
+});
+
+it('names an edit of a Secret without its value', async () => {
+  const setSecret = (stringData: object) =>
+    cloud.admin.apply(Builtin.Secret, { apiVersion: 'v1', kind: 'Secret', metadata: { namespace, name: 'admin' }, stringData });
+  await record(async () => {
+    await setSecret({ password: 'first-value' });
+    await edit({ keystone: { adminPasswordSecretName: 'admin' } });
+  });
+  const rows = await record(() => setSecret({ password: 'second-value' }));
+  expect(rows.map((row) => describeEntry(row)[0])).toEqual([mentioning('Secret/admin')]);
+  expect(JSON.stringify(rows)).not.toMatch(/-value/);
+});

@@ -1,0 +1,148 @@
+/** Decides when an incident starts and ends, and what its cause is. An edit never ends an incident (ADR 114). */
+
+import { omitUndefined } from '../../kube/object.ts';
+import { findRootPeriod, formatRunID, ifOpen, type Disruption, type Run } from '../../machines/engine/status/run.ts';
+import { isNodeUnreachable } from '../../machines/resources/pods/pods.ts';
+import { findCause, findChangeTime, hasOwnFault } from './disruptions.ts';
+import { conditionStatus, isSettled, type RunObservation } from './observation.ts';
+import { findCausingIncident, findIncidentOfNode } from './origins.ts';
+import { limitRun } from './retention.ts';
+import { appendTransitions, createRun } from './run-entry.ts';
+
+/**
+ * An incident must last this long for a Warning Event. The longer limit applies while the service keeps serving
+ * requests, so that a replacement Pod has time to start.
+ */
+const [reportDelayMs, reportDelayWhileAvailableMs] = [10_000, 60_000];
+
+/** Returns true if something has failed. `type` is the type of the change that is in progress, or `Wait`. */
+export function isFailing(observation: RunObservation, type: Run['type']): boolean {
+  const { previous, state, blocker, repair, isUnavailable, isFaulty, isRefused, isReady } = observation;
+  if (type === 'Restore') return false;
+  const isOpen = ifOpen(previous?.incident) !== undefined;
+  const hasFailedInUse = isFaulty && conditionStatus(previous, 'Available') === 'True';
+  if (type === 'Deployment' && !isOpen && !hasFailedInUse) return false;
+  // A refused edit leaves the service as it was. A component that is being added has no users yet.
+  if (!isUnavailable) return state === 'Degraded' && !isRefused && blocker?.isBeingAdded !== true;
+  const isStopped = isReady && observation.observed?.availability.reason === 'Stopped';
+  return !isStopped && (isFaulty || isOpen || type === 'Pause' || repair !== undefined);
+}
+
+/** Returns the unreachable node of the Pod that is the cause. */
+function findLostNode({ snapshot, cr }: RunObservation, { kind, name }: Disruption['cause']): string | undefined {
+  const pods = kind === 'Pod' ? snapshot?.lookup.pods(cr.metadata.namespace ?? '', {}) : undefined;
+  return pods?.find((pod) => pod.metadata.name === name && isNodeUnreachable(pod))?.nodeName;
+}
+
+function describePeriod(observation: RunObservation): Disruption {
+  const { status, repair, isUnavailable } = observation;
+  const found = findCause(observation);
+  const cause = repair && !observation.isFaulty ? { ...found, reason: 'Deleted', message: repair.message } : found;
+  const node = findLostNode(observation, cause);
+  const origin = node === undefined ? findCausingIncident(observation, cause) : findIncidentOfNode(observation, node);
+  const isError = hasOwnFault(observation) && ['Retry', 'UserAction'].includes(status.cause?.needs ?? '');
+  return { available: !isUnavailable, planned: false, cause, ...omitUndefined({ origin, node, isError: isError || undefined }) };
+}
+
+const isExplained = ({ origin, node, isError }: Disruption): boolean =>
+  origin !== undefined || node !== undefined || isError === true;
+
+/** Returns the period with its best cause, or undefined if `current` is another failure. */
+function continuePeriod(last: Disruption, current: Disruption): Disruption | undefined {
+  const { available } = current;
+  // A message about progress must not replace the cause. Neither may the errors with which Pods recover from a lost node.
+  if (!isExplained(current)) return { ...last, available };
+  if (last.node !== undefined)
+    return { ...last, available, ...omitUndefined({ origin: last.origin ?? (current.node && current.origin) }) };
+  if (!isExplained(last)) return current;
+  if (last.origin !== current.origin) return undefined;
+  return current.origin === undefined ? current : { ...last, available };
+}
+
+/** Returns the periods after a reconcile. A new period starts with another availability or another root cause. */
+function updatePeriods({ disruptions, startTime }: Run, observation: RunObservation, current: Disruption | undefined) {
+  const last = disruptions.at(-1);
+  if (last === undefined) return current ? [{ startTime, ...current }] : [];
+  const continued = current && continuePeriod(last, current);
+  const isOpen = last.endTime === undefined;
+  if (isOpen && last.available === continued?.available)
+    return disruptions.with(-1, { ...continued, ...omitUndefined({ startTime: last.startTime }) });
+  const time = findChangeTime(observation, last.endTime ?? last.startTime);
+  const { endTime: _, count: __, ...next } = continued ?? current ?? last;
+  // Dependent resources recover one after another. The moments in between are not a period of their own.
+  const isMomentary = isOpen && last.available && Date.parse(time) - Date.parse(last.startTime ?? '') < 1000;
+  const ended = isMomentary && (current || disruptions.length > 1) ? [] : [{ endTime: time, ...last }];
+  return [...disruptions.slice(0, -1), ...ended, ...(current ? [{ ...next, startTime: time }] : [])];
+}
+
+/** Returns when an incident is due for a Warning Event, in epoch milliseconds, or undefined if it needs none. */
+export function getReportTime(incident: Run | undefined, { state, blocker, now }: RunObservation): number | undefined {
+  const period = incident?.disruptions.at(-1);
+  if (period === undefined || period.endTime !== undefined || incident?.isReported === true) return undefined;
+  // The deletion of a namespace is intentional.
+  if (state !== 'Degraded' || blocker?.namespaceTerminating === true) return undefined;
+  if (blocker?.podsLost === true) return now;
+  return period.available
+    ? Date.parse(incident?.startTime ?? '') + reportDelayWhileAvailableMs
+    : Date.parse(period.startTime ?? '') + reportDelayMs;
+}
+
+/** The changes of the resource, as an incident needs them. */
+export interface IncidentContext {
+  readonly nextID: number;
+  /** The change that has recorded the transitions of this reconcile, if there is one. */
+  readonly change: Run | undefined;
+}
+
+function advanceIncident(old: Run, observation: RunObservation, { change }: IncidentContext): Run {
+  const current = isFailing(observation, change?.type ?? 'Wait') ? describePeriod(observation) : undefined;
+  const disruptions = updatePeriods(old, observation, current);
+  const message = findRootPeriod({ disruptions })?.cause.message ?? '';
+  const incident = { ...(change ? old : appendTransitions(old, observation)), disruptions, message };
+  // Without a change, the rollout that completes the repair belongs to the incident.
+  if (current === undefined && (change !== undefined || isSettled(observation) || observation.state === 'Degraded')) {
+    const wasOpen = old.disruptions.at(-1)?.endTime === undefined;
+    const endTime = wasOpen ? findChangeTime(observation, old.disruptions.at(-1)?.startTime) : observation.at;
+    return limitRun({ ...incident, outcome: 'Recovered', endTime });
+  }
+  const isDue = (getReportTime(incident, observation) ?? Infinity) <= observation.now;
+  return limitRun(isDue ? { ...incident, isReported: true } : incident);
+}
+
+/** Returns the new version of the incident `last`, followed by the incident that this reconcile has found. */
+export function updateIncidents(last: Run | undefined, observation: RunObservation, context: IncidentContext): Run[] {
+  if (last !== undefined && last.endTime === undefined) return [advanceIncident(last, observation, context)];
+  const { change, nextID } = context;
+  const earlier = last === undefined ? [] : [last];
+  if (!isFailing(observation, change?.type ?? 'Wait')) return [...earlier, ...findUnobserved(last, observation, nextID)];
+  const { run } = observation.previous ?? {};
+  const earliest = [last?.endTime, run?.endTime ?? run?.startTime, run?.disruptions.at(-1)?.endTime];
+  const startTime = findChangeTime(observation, earliest.filter(Boolean).sort().at(-1));
+  const origin = change && mayHaveCaused(change, observation, startTime) ? formatRunID(observation.cr, change.id) : undefined;
+  const incident = { ...createRun(nextID, 'Outage', startTime), ...omitUndefined({ origin }) };
+  return [...earlier, advanceIncident(incident, observation, context)];
+}
+
+/** A change is a suspect if it was rolling out when the resource itself or one of the children that it changed failed. */
+function mayHaveCaused(change: Run, observation: RunObservation, startTime: string): boolean {
+  if (['Wait', 'Resync', 'Pause'].includes(change.type) || change.outcome === 'Refused') return false;
+  if (startTime !== observation.at) return false;
+  const { origin } = describePeriod(observation);
+  return origin === undefined || (observation.childRun?.changes.length ?? 0) > 0;
+}
+
+/** Returns the outage that started and ended between two reconciles. Only the timestamps of the objects reveal it. */
+function findUnobserved(last: Run | undefined, { previous, observed, now }: RunObservation, id: number): Run[] {
+  const { since = 0, interruptedAt = 0, involvedObject } = observed?.availability ?? {};
+  const servingSince = Date.parse(previous?.machine.servingSince ?? '');
+  // If the Pod became ready before the custom resource became Ready, the event about the Pod was only delayed.
+  const known = [previous?.machine.since, last?.endTime].map((time) => Date.parse(time ?? '') || 0);
+  const isNew = previous?.state === 'Ready' && since > Math.max(servingSince, ...known) && since <= now;
+  const from = interruptedAt >= servingSince ? interruptedAt : undefined;
+  if (!isNew || involvedObject === undefined || since - (from ?? 0) < reportDelayMs) return [];
+  const message = `${involvedObject.kind}/${involvedObject.name} was temporarily unavailable. The operator detected the outage only after it had ended`;
+  const [startTime, endTime] = [from === undefined ? undefined : new Date(from).toISOString(), new Date(since).toISOString()];
+  const cause = { ...involvedObject, reason: 'Unobserved', message };
+  const disruptions = [{ ...omitUndefined({ startTime }), endTime, available: false, planned: false, cause }];
+  return [{ ...createRun(id, 'Outage', startTime ?? endTime), endTime, outcome: 'Recovered', isReported: true, message, disruptions }];
+}

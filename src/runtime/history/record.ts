@@ -1,0 +1,99 @@
+/** Continues the two lists of the history, the changes and the incidents, after a reconcile (ADR 114). */
+
+import { isObject } from '../../kube/difference.ts';
+import { omitUndefined } from '../../kube/object.ts';
+import { getControllerRef } from '../../machines/engine/ownership.ts';
+import { ifOpen, listRevisions, type RecorderState, type Run } from '../../machines/engine/status/run.ts';
+import type { CustomResourceStatus, StoredResource } from '../../machines/engine/status/stored-status.ts';
+import { findChanges, findSecretChanges, getSpecHash, hashFields, type WithFieldWriters } from './changes.ts';
+import { getReportTime, isFailing, updateIncidents } from './incidents.ts';
+import { observeRun, type HistoryInput } from './observation.ts';
+import { getNextRunNumber } from './origins.ts';
+import { appendEarlierRuns, encodeRevisions } from './retention.ts';
+import { updateRuns } from './runs.ts';
+
+interface HistoryResult {
+  /** The new status with the fields `run`, `incident` and `machine.recorder`. */
+  readonly status: CustomResourceStatus;
+  /** The time at which the current incident will be due for a Warning Event, in epoch milliseconds. */
+  readonly reportTime: number | undefined;
+}
+
+/** Adds the history to a status. The function is pure, and leaves the history as it was if nothing has happened. */
+export function recordHistory(input: HistoryInput): HistoryResult {
+  const observation = observeRun(input);
+  const { kind, status, observed } = observation;
+  const cr: WithFieldWriters & StoredResource = input.cr;
+  const fields = hashFields(kind.operator, cr);
+  const { run: last, incident: lastIncident, machine } = cr.status ?? {};
+  const stored = machine?.recorder;
+  const { changes: ofSecrets, secrets } = findSecretChanges(observation, stored?.secrets);
+  const nextID = getNextRunNumber(cr);
+  const runs = updateRuns(last, observation, {
+    changes: [...(stored ? findChanges(observation, stored, fields) : []), ...ofSecrets],
+    isReverted: stored?.specBeforeRun === getSpecHash(fields),
+    oldVersion: stored?.version,
+    requestedVersion: stored?.requestedVersion,
+    nextID,
+    incident: ifOpen(lastIncident),
+    hasIncident: (type) => isFailing(observation, type),
+  });
+  const run = runs.at(-1);
+  const incidents = updateIncidents(lastIncident, observation, {
+    nextID: Math.max(nextID, (run?.id ?? 0) + 1),
+    change: findRecordingChange(last, run, isFailing(observation, 'Wait') || ifOpen(lastIncident) !== undefined),
+  });
+  const incident = incidents.at(-1);
+  const version = observed?.targetVersion;
+  const recorder = omitUndefined({
+    secrets,
+    origin: cr.metadata.annotations?.[kind.operator.annotations.change],
+    transitionCount: countTransitions(stored, [run, incident]),
+    lastWriteTime: stored?.fields === fields ? stored.lastWriteTime : cr.fieldWriters?.at(-1)?.time,
+    ...(run?.endTime === undefined ? stored && rememberRequest(stored, runs, fields, version) : { version }),
+    earlierRuns: archive(last && stored?.earlierRuns, runs),
+    earlierIncidents: archive(lastIncident && stored?.earlierIncidents, incidents),
+    revisions: updateRevisions(cr, stored),
+  });
+  return {
+    status: { ...status, ...omitUndefined({ run, incident }), machine: { ...status.machine, recorder: { fields, ...recorder } } },
+    reportTime: getReportTime(incident, observation),
+  };
+}
+
+/** Returns the change that has recorded the transitions of this reconcile. A wait that an incident ends has not. */
+function findRecordingChange(last: Run | undefined, run: Run | undefined, hasIncident: boolean): Run | undefined {
+  const isEndedWait = hasIncident && run?.type === 'Wait' && run.id === last?.id && run.endTime !== undefined;
+  return run === last || isEndedWait ? undefined : run;
+}
+
+function countTransitions(stored: RecorderState | undefined, runs: readonly (Run | undefined)[]): number {
+  return Math.max(stored?.transitionCount ?? 0, ...runs.map((run) => (run?.transitions.at(-1)?.sequence ?? -1) + 1));
+}
+
+/** Moves all runs but the last into the encoded list. */
+function archive(encoded: string | undefined, runs: readonly Run[]): string | undefined {
+  return runs.length > 1 ? appendEarlierRuns(encoded, runs.slice(0, -1)) : encoded;
+}
+
+/** Adds a new spec. A child keeps only that one, because its parent has the specs that a user has written. */
+function updateRevisions(cr: StoredResource, stored: RecorderState | undefined): string | undefined {
+  const { generation = 0 } = cr.metadata;
+  if (stored !== undefined && cr.status?.observedGeneration === generation) return stored.revisions;
+  // The cache keeps only a part of an oversized spec.
+  if ('unreadBytes' in cr) return stored?.revisions;
+  const earlier = getControllerRef(cr) ? [] : listRevisions(cr).filter((each) => each.generation < generation);
+  return encodeRevisions([...earlier, { generation, spec: isObject(cr.spec) ? cr.spec : {} }]) ?? stored?.revisions;
+}
+
+/** Returns what the unfinished run, which is the last of `runs`, needs to recognize a revert. */
+function rememberRequest(stored: RecorderState, runs: readonly Run[], fields: string, version: string | undefined) {
+  const ofSameRun = runs.length === 1 ? stored : undefined;
+  const oldSpec = getSpecHash(stored.fields);
+  const newVersion = version === stored.version ? undefined : version;
+  return {
+    specBeforeRun: ofSameRun?.specBeforeRun ?? (oldSpec === getSpecHash(fields) ? undefined : oldSpec),
+    version: stored.version,
+    requestedVersion: runs.at(-1)?.type === 'Upgrade' ? (newVersion ?? ofSameRun?.requestedVersion) : undefined,
+  };
+}

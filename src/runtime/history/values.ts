@@ -1,0 +1,54 @@
+/** Compares two specs, and decides which values the history may show. */
+
+import type * as z from 'zod';
+import { isDeepStrictEqual } from 'node:util';
+import { isObject } from '../../kube/difference.ts';
+import { omitUndefined } from '../../kube/object.ts';
+import type { KindDefinition } from '../../machines/engine/kind.ts';
+import type { FieldChange } from '../../machines/engine/status/run.ts';
+
+/** The parts of a Zod definition that lead to the fields of an object. */
+interface Definition {
+  readonly type: string;
+  readonly innerType?: z.core.$ZodType;
+  readonly in?: z.core.$ZodType;
+  readonly shape?: Readonly<Record<string, z.core.$ZodType>>;
+}
+
+function unwrap(schema: z.core.$ZodType | undefined): Definition | undefined {
+  const definition: Definition | undefined = schema?._zod.def;
+  const inner = definition?.innerType ?? definition?.in;
+  return inner === undefined ? definition : unwrap(inner);
+}
+
+/** The fields whose strings name an object, a version or a quantity. Any other string could hold a password. */
+const publicStrings = /(\.(image|release|name|size|cpu|memory|schedule)|Name|Ref|Interval)$/;
+const maxValueLength = 100;
+
+/** Returns the text of a value, or undefined unless it is known to be public. Maps and lists are never shown. */
+function formatValue(path: string, definition: Definition | undefined, value: unknown): string | undefined {
+  if (definition === undefined) return undefined;
+  if (typeof value === 'number' || typeof value === 'boolean') return String(value);
+  const isPublic = ['enum', 'literal'].includes(definition.type) || publicStrings.test(path);
+  return typeof value === 'string' && isPublic ? value.slice(0, maxValueLength) : undefined;
+}
+
+const getField = (parent: unknown, key: string): unknown => (isObject(parent) ? parent[key] : undefined);
+
+function diff(path: string, definition: Definition | undefined, before: unknown, after: unknown): FieldChange[] {
+  if (isDeepStrictEqual(before, after)) return [];
+  if (definition?.shape !== undefined && isObject(before) && isObject(after))
+    return Object.entries(definition.shape).flatMap(([key, schema]) =>
+      diff(`${path}.${key}`, unwrap(schema), before[key], after[key]),
+    );
+  const action = before === undefined ? 'added' : after === undefined ? 'removed' : 'changed';
+  const [from, to] = [before, after].map((value) => formatValue(path, definition, value));
+  return [{ path, action, ...omitUndefined({ from, to }) }];
+}
+
+/** Returns the most specific declared fields that differ at `path`, such as `spec.storage`, or below it. */
+export function diffSpecField(kind: KindDefinition, path: string, before: unknown, after: unknown): FieldChange[] {
+  const keys = path.split('.').slice(1);
+  const definition = keys.reduce((parent, key) => unwrap(parent?.shape?.[key]), unwrap(kind.declaration.spec));
+  return diff(path, definition, keys.reduce(getField, before), keys.reduce(getField, after));
+}
