@@ -1,6 +1,5 @@
 import { execFile } from 'node:child_process';
 import type { KindDefinition } from '../machines/engine/kind.ts';
-import { getOperatorOf } from '../machines/engine/operator-definition.ts';
 import { HttpKubeClient } from '../runtime/client/client.ts';
 import { loadKubeConfig } from '../runtime/client/kubeconfig.ts';
 import { createLogReader } from '../runtime/client/pod-log.ts';
@@ -32,7 +31,7 @@ export async function runInProcess(
       // handshake.
       client = new HttpKubeClient(access, {
         // The history and the ownership checks must not take the writes of a user for those of the operator.
-        fieldManager: userAgent === getOperatorOf(kinds).name ? `${userAgent}-cli` : userAgent,
+        fieldManager: userAgent,
         clock: systemClock,
         userAgent,
         connections: 4,

@@ -203,7 +203,7 @@ describe('kubectl openstack', () => {
     await runCliCommand('why');
     expectOutputSnapshot();
     const [diagnosis] = (await runJson<{ items: ResourceDiagnosis[] }>('why')).items;
-    expect(diagnosis?.changed).toMatchObject({ fields: ['spec.image'], manager: 'kubectl' });
+    expect(diagnosis?.changed).toMatchObject({ fields: [{ path: 'spec.image' }], manager: 'kubectl' });
     expect(isCausedByChange(diagnosis!)).toBe(true);
   });
 
@@ -227,7 +227,7 @@ describe('kubectl openstack', () => {
     while (!isResourceReady()) {
       const diagnosis = await runJson<ResourceDiagnosis>('why', `${kind}/${ref.name}`);
       if (!isResourceReady())
-        expect([diagnosis.changed?.fields[0], isCausedByChange(diagnosis)]).toEqual([field, true]);
+        expect([diagnosis.changed?.fields[0]?.path, isCausedByChange(diagnosis)]).toEqual([field, true]);
       await cliTestCluster.clock.advance(1000);
     }
   });
@@ -284,6 +284,18 @@ describe('kubectl openstack', () => {
     expect(capturedStdout).toMatch(/Z +DBSynced .*Job\/keystone-db-sync/);
     expectOutputSnapshot();
     expect(capturedStdout).not.toContain('MariaDB/mariadb');
+  });
+
+  it('history --revision prints an earlier manifest, and rejects an unknown revision', async () => {
+    await startCliFixtureWithKeystone();
+    await cliTestCluster.apply('Keystone', 'keystone', { replicas: 2 });
+    await cliTestCluster.clock.advance(60_000);
+    expect(await runJson('history', 'keystone/keystone', '--revision', '1')).toMatchObject({
+      kind: 'Keystone',
+      metadata: { name: 'keystone' },
+      spec: { replicas: 1 },
+    });
+    expect(await runCliCommand('history', 'keystone/keystone', '--revision', '9')).not.toBe(0);
   });
 
   it('history without a name covers all resources, oldest first, and --since omits older entries', async () => {

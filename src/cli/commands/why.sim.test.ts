@@ -96,7 +96,7 @@ it.each([
     annotations: { [Annotation.paused]: 'OpenStackRestore/r' },
     root: { name: 'r', reason: 'RestoreIncomplete' },
   },
-  { by: 'a user', annotations: {}, root: { reason: 'Paused' }, fields: [Annotation.paused] },
+  { by: 'a user', annotations: {}, root: { reason: 'Paused' }, fields: [{ path: Annotation.paused }] },
 ])('does not blame a finished rotation after $by has stopped a service', async ({ annotations, root, fields }) => {
   await startCliFixture(keystoneStack);
   await runCliCommand('rotate', 'keystone/keystone', 'db-password');

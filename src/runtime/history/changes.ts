@@ -4,7 +4,7 @@ import { isObject } from '../../kube/difference.ts';
 import { Builtin, omitUndefined, type KubeObject } from '../../kube/object.ts';
 import { Label } from '../../machines/engine/annotations.ts';
 import { sortKeysDeep } from '../../machines/engine/checkpoint.ts';
-import { unkeyedHash } from '../../machines/engine/digest.ts';
+import { memoizedDigest, unkeyedHash } from '../../machines/engine/digest.ts';
 import type { OperatorDefinition } from '../../machines/engine/operator-definition.ts';
 import {
   formatRevisionID,
@@ -170,7 +170,7 @@ export function findChanges(observation: RunObservation, stored: RecorderState, 
 export function findSecretChanges({ kind, observed, snapshot, at }: RunObservation, stored: string | undefined) {
   if (observed === undefined || snapshot === undefined || kind.plan.operation) return { changes: [], secrets: stored };
   const before = parseHashes(stored ?? '');
-  const keyID = snapshot.digest('').split(':')[0] ?? '';
+  const keyID = memoizedDigest(snapshot.digest, '').split(':')[0] ?? '';
   const absent = `${keyID}:absent`;
   const [after, changes] = [new Map<string, string>(), new Map<string, Change>()];
   for (const watch of observed.watches) {

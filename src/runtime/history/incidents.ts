@@ -39,8 +39,15 @@ function describePeriod(observation: RunObservation): Disruption {
   const found = findCause(observation);
   const cause = repair && !observation.isFaulty ? { ...found, reason: 'Deleted', message: repair.message } : found;
   const node = findLostNode(observation, cause);
-  const origin = node === undefined ? findCausingIncident(observation, cause) : findIncidentOfNode(observation, node);
-  const isError = hasOwnFault(observation) && ['Retry', 'UserAction'].includes(status.cause?.needs ?? '');
+  const dependency = status.cause?.needs === 'Dependency' ? status.cause : undefined;
+  const origin =
+    node === undefined
+      ? (findCausingIncident(observation, cause) ?? findCausingIncident(observation, dependency))
+      : findIncidentOfNode(observation, node);
+  // The status of a refused edit describes that edit, so only the availability has the error.
+  const isError = observation.isRefused
+    ? origin === undefined && cause.reason !== 'DependencyNotAvailable'
+    : hasOwnFault(observation) && ['Retry', 'UserAction'].includes(status.cause?.needs ?? '');
   return { available: !isUnavailable, planned: false, cause, ...omitUndefined({ origin, node, isError: isError || undefined }) };
 }
 

@@ -21,7 +21,7 @@ import { truncateMessage } from '../../machines/engine/status/truncate.ts';
 export interface HistoryInput {
   readonly kind: KindDefinition;
   /** The custom resource with its stored status. */
-  readonly cr: KubeObject;
+  readonly cr: StoredResource;
   /** The status that is about to be written. */
   readonly status: CustomResourceStatus;
   readonly transitions: readonly TransitionRecord[];
@@ -63,6 +63,12 @@ function listRemovedChildren({ kind, cr, snapshot }: HistoryInput): StoredResour
     const child = isDesired?.(spec) === false ? snapshot?.lookup.get<KubeObject>(type, ref) : undefined;
     return child !== undefined && getControllerRef(child)?.uid === uid ? child : [];
   });
+}
+
+/** Returns the number of transitions that have been recorded, including those that were dropped since. */
+export function countTransitions({ run, incident, machine }: StoredResource['status'] = {}): number {
+  const ends = [run, incident].map((each) => (each?.transitions.at(-1)?.sequence ?? -1) + 1);
+  return Math.max(machine?.recorder?.transitionCount ?? 0, ...ends);
 }
 
 /** Adds the facts that the history derives from the old and the new status. */

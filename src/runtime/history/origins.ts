@@ -3,6 +3,7 @@
 import type { KubeObject } from '../../kube/object.ts';
 import type { Action } from '../../machines/engine/managed-resource.ts';
 import type { OperatorDefinition } from '../../machines/engine/operator-definition.ts';
+import { getControllerRef } from '../../machines/engine/ownership.ts';
 import { formatRevisionID, formatRunID, ifOpen, type Change, type Run } from '../../machines/engine/status/run.ts';
 import type { StoredResource } from '../../machines/engine/status/stored-status.ts';
 import type { RunObservation } from './observation.ts';
@@ -43,7 +44,7 @@ function findOther({ snapshot, cr }: RunObservation, reference: Reference): Stor
 
 /**
  * Returns the ID of the change that causes a new run. For a new resource, that is the change of its parent. For a run
- * without an edit, it is the unfinished change of the resource that has paused, blocked or triggered this one.
+ * without an edit, it is the unfinished change of the resource that has deleted, paused, blocked or triggered this one.
  */
 export function findCausingChange(observation: RunObservation, type: Run['type'], edits: readonly Change[]) {
   const { kind, cr, observed, status, transitions } = observation;
@@ -54,7 +55,8 @@ export function findCausingChange(observation: RunObservation, type: Run['type']
   });
   const ownID = formatRunID(cr, getNextRunNumber(cr));
   const others = edits.length === 0 ? [status.cause, observed?.availability.involvedObject, ...triggers] : [];
-  for (const reference of [observed?.pauseCause?.involvedObject, ...others]) {
+  const deletedBy = cr.metadata.deletionTimestamp === undefined ? undefined : getControllerRef(cr);
+  for (const reference of [deletedBy, observed?.pauseCause?.involvedObject, ...others]) {
     const other = findOther(observation, reference);
     // A child that this run has just updated is not its cause.
     if (other === undefined || other.metadata.annotations?.[kind.operator.annotations.change] === ownID) continue;

@@ -7,7 +7,7 @@ import { ifOpen, listRevisions, type RecorderState, type Run } from '../../machi
 import type { CustomResourceStatus, StoredResource } from '../../machines/engine/status/stored-status.ts';
 import { findChanges, findSecretChanges, getSpecHash, hashFields, type WithFieldWriters } from './changes.ts';
 import { getReportTime, isFailing, updateIncidents } from './incidents.ts';
-import { observeRun, type HistoryInput } from './observation.ts';
+import { countTransitions, observeRun, type HistoryInput } from './observation.ts';
 import { getNextRunNumber } from './origins.ts';
 import { appendEarlierRuns, encodeRevisions } from './retention.ts';
 import { updateRuns } from './runs.ts';
@@ -48,7 +48,7 @@ export function recordHistory(input: HistoryInput): HistoryResult {
   const recorder = omitUndefined({
     secrets,
     origin: cr.metadata.annotations?.[kind.operator.annotations.change],
-    transitionCount: countTransitions(stored, [run, incident]),
+    transitionCount: countTransitions({ ...cr.status, ...omitUndefined({ run, incident }) }),
     lastWriteTime: stored?.fields === fields ? stored.lastWriteTime : cr.fieldWriters?.at(-1)?.time,
     ...(run?.endTime === undefined ? stored && rememberRequest(stored, runs, fields, version) : { version }),
     earlierRuns: archive(last && stored?.earlierRuns, runs),
@@ -65,10 +65,6 @@ export function recordHistory(input: HistoryInput): HistoryResult {
 function findRecordingChange(last: Run | undefined, run: Run | undefined, hasIncident: boolean): Run | undefined {
   const isEndedWait = hasIncident && run?.type === 'Wait' && run.id === last?.id && run.endTime !== undefined;
   return run === last || isEndedWait ? undefined : run;
-}
-
-function countTransitions(stored: RecorderState | undefined, runs: readonly (Run | undefined)[]): number {
-  return Math.max(stored?.transitionCount ?? 0, ...runs.map((run) => (run?.transitions.at(-1)?.sequence ?? -1) + 1));
 }
 
 /** Moves all runs but the last into the encoded list. */

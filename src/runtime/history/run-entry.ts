@@ -3,7 +3,7 @@
 import { omitUndefined } from '../../kube/object.ts';
 import { RunTransition, type Run } from '../../machines/engine/status/run.ts';
 import { omitPassedStates } from '../../machines/engine/status/status.ts';
-import { conditionStatus, type RunObservation } from './observation.ts';
+import { conditionStatus, countTransitions, type RunObservation } from './observation.ts';
 
 export function createRun(id: number, type: Run['type'], startTime: string): Run {
   return { id, type, startTime, outcome: 'InProgress', message: '', changes: [], disruptions: [], failedAttempts: 0, transitions: [] };
@@ -20,7 +20,7 @@ const healthsBySeverity = RunTransition.shape.health.unwrap().options;
 /** Appends the new transitions, and updates the health that the resource has had since the last one. */
 function updateTransitions(run: Run, observation: RunObservation): RunTransition[] {
   const { kind, status, health: currentHealth, failedAttempts } = observation;
-  const first = observation.previous?.machine.recorder?.transitionCount ?? 0;
+  const first = countTransitions(observation.cr.status);
   const added = omitPassedStates(observation.transitions).map((each, index) => ({ ...each, sequence: first + index }));
   const transitions: RunTransition[] = [...run.transitions, ...added];
   const last = transitions.at(-1);

@@ -204,6 +204,17 @@ describe('the history', () => {
     expect(JSON.stringify(runs())).not.toContain('confidential');
   });
 
+  it('keeps the lost node as the cause of an outage whose Pod crashes afterwards', async () => {
+    const { incidents, world, clock } = await startPlacement();
+    const node = world.api.store.list(Builtin.Node)[0]?.metadata.name;
+    world.faults.inject(`node-lost:${node}`);
+    await clock.advance(120_000);
+    world.faults.clear();
+    world.faults.inject('pod-crash:placement-api');
+    await clock.advance(120_000);
+    expect(incidents()).toMatchObject([{ message: expect.stringContaining(`Node/${node}`) }]);
+  });
+
   it('keeps 60 runs with their states across restarts', async () => {
     const { runs, restartAround, patch, settle } = await startPlacement();
     for (let count = 0; count < 60; count++) {

@@ -153,10 +153,11 @@ function isAppliedDuringIncident(run: Run, observation: RunObservation, request:
   const { observed, snapshot, status, state, isRefused } = observation;
   if (run.type !== 'Change' || state !== 'Degraded' || isRefused || status.machine.revision?.isOutdated === true)
     return false;
+  const ownIDs = [formatRunID(observation.cr, run.id), ...run.changes.map(({ id }) => id)];
   const isFinishedChild = ({ kind, name }: { kind: string; name: string }): boolean => {
     const child = snapshot?.getCustomResource(kind, name);
     const { observedGeneration, run: work } = (child && readStoredStatus(child)) ?? {};
-    const isOwnEdit = ({ origin }: Change) => origin !== undefined && run.changes.some(({ id }) => id === origin);
+    const isOwnEdit = ({ origin }: Change) => origin !== undefined && ownIDs.includes(origin);
     if (child === undefined || observedGeneration !== child.metadata.generation) return false;
     return ifOpen(work)?.changes.some(isOwnEdit) !== true;
   };

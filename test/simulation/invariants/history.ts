@@ -167,7 +167,7 @@ export function createHistoryChecker(ctx: InvariantContext): InvariantChecker {
       if (!ctx.kinds.some((kind) => kind.type.kind === object.kind)) return recordManagedObject(object);
       if (type === 'DELETED') return;
       const uid = object.metadata.uid ?? '';
-      const facts = factsByUid.get(uid) ?? {
+      const facts: Facts = factsByUid.get(uid) ?? {
         latest: object,
         since: 0,
         wasReady: false,

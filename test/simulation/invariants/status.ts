@@ -169,6 +169,6 @@ function newHistoryEntries(before: KubeObject, after: KubeObject): readonly RunT
     ['run', 'incident']
       .flatMap((field) => (getPath(cr, 'status', field) as Run | undefined)?.transitions ?? [])
       .sort((a, b) => (a.sequence ?? 0) - (b.sequence ?? 0));
-  const next = Number(getPath(before, 'status', 'machine', 'recorder', 'transitionCount') ?? 0);
+  const next = (listTransitions(before).at(-1)?.sequence ?? -1) + 1;
   return listTransitions(after).filter(({ sequence = 0 }) => sequence >= next);
 }
