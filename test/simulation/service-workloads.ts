@@ -237,7 +237,7 @@ async function runOutage(ctx: ScenarioContext): Promise<void> {
   ctx.check('Keystone is not Available while no API Pod is ready', available?.status === 'False');
   ctx.check('Keystone is Degraded while no API Pod is ready', status().state === 'Degraded');
   // An edit during the outage must not split it or take its downtime.
-  await ctx.patch('Keystone', 'keystone', { spec: { replicas: 2 } });
+  await ctx.patch('Keystone', 'keystone', { spec: { deletionPolicy: 'Delete' } });
   await ctx.advanceTime(100_000);
   restorePods();
   await ctx.waitFor('Keystone is Ready again', () => status().state === 'Ready');

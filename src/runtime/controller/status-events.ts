@@ -86,9 +86,8 @@ const toSeconds = (time: string): string => time.replace(/\.\d+Z$/, 'Z');
 
 function outageEvents(before: CustomResourceStatus | undefined, after: CustomResourceStatus): StatusEvents {
   const [previous, latest] = [ifReported(before?.incident), ifReported(after.incident)];
-  const [first, last] = [latest?.disruptions[0], latest?.disruptions.at(-1)];
-  const isUnchanged = previous?.id === latest?.id && previous?.endTime === latest?.endTime;
-  if (latest === undefined || first === undefined || last === undefined || isUnchanged)
+  const last = latest?.disruptions.at(-1);
+  if (latest === undefined || last === undefined || (previous?.id === latest.id && previous.endTime === latest.endTime))
     return { transitions: [], events: [] };
   const { startTime, endTime } = latest;
   const { reason, message } = last.cause;
@@ -104,7 +103,7 @@ function outageEvents(before: CustomResourceStatus | undefined, after: CustomRes
   }
   if (reason === 'Unobserved') return { transitions: [], events: [{ type: 'Warning', reason, message }] };
   if (!isOperatingState(provisioningState(after.machine.value))) return { transitions: [], events: [] };
-  const { cause } = findRootPeriod(latest) ?? first;
+  const { cause } = findRootPeriod(latest) ?? last;
   const recoveryMessage = `The custom resource recovered from an outage that lasted from ${toSeconds(startTime)} to ${toSeconds(endTime)} (${cause.kind}/${cause.name}: ${cause.reason})`;
   if (after.state !== 'Ready' || before?.state === 'Progressing')
     return { transitions: [], events: [{ type: 'Normal', reason: 'Recovered', message: recoveryMessage }] };

@@ -14,6 +14,7 @@ import {
   type FieldChange,
   type RecorderState,
 } from '../../machines/engine/status/run.ts';
+import type { CachedSecret } from '../../machines/engine/render-context.ts';
 import type { RunObservation } from './observation.ts';
 import { diffSpecField } from './values.ts';
 
@@ -163,6 +164,16 @@ export function findChanges(observation: RunObservation, stored: RecorderState, 
   return changes.sort((a, b) => Date.parse(a.time) - Date.parse(b.time));
 }
 
+const absent = 'absent';
+const hashSecret = (secret: CachedSecret | undefined): string =>
+  secret === undefined ? absent : unkeyedHash(JSON.stringify(sortKeysDeep(secret.digests)));
+
+function describeSecretChange(name: string, oldHash: string, secret: CachedSecret | undefined, time: string): Change {
+  const action = oldHash.endsWith(absent) ? 'added' : secret ? 'changed' : 'removed';
+  const id = secret && `Secret/${name}@${secret.metadata.resourceVersion}`;
+  return { time, fields: [{ path: `Secret/${name}`, action }], ...omitUndefined({ id }) };
+}
+
 /**
  * Compares the user-provided Secrets that the resource reads with `RecorderState.secrets`. Returns the edits and the
  * new value of that field. The hashes come from keyed digests, so they cannot confirm a guessed value.
@@ -171,22 +182,16 @@ export function findSecretChanges({ kind, observed, snapshot, at }: RunObservati
   if (observed === undefined || snapshot === undefined || kind.plan.operation) return { changes: [], secrets: stored };
   const before = parseHashes(stored ?? '');
   const keyID = memoizedDigest(snapshot.digest, '').split(':')[0] ?? '';
-  const absent = `${keyID}:absent`;
   const [after, changes] = [new Map<string, string>(), new Map<string, Change>()];
-  for (const watch of observed.watches) {
-    if (watch.type !== Builtin.Secret || !('ref' in watch) || after.size >= maxSecrets) continue;
-    const { name } = watch.ref;
-    const [secret, old] = [snapshot.lookup.get(Builtin.Secret, watch.ref), before.get(name)];
-    if (secret?.metadata.labels?.[Label.managedBy] === kind.operator.name) continue;
-    const isUnknown = snapshot.lookup.isExistenceUnknown(Builtin.Secret, watch.ref);
-    const known = secret ? `${keyID}:${unkeyedHash(JSON.stringify(sortKeysDeep(secret.digests)))}` : absent;
-    const hash = isUnknown ? old : known;
-    if (hash !== undefined) after.set(name, hash);
+  const refs = observed.watches.flatMap((watch) => (watch.type === Builtin.Secret && 'ref' in watch ? watch.ref : []));
+  for (const ref of refs) {
+    const [secret, old] = [snapshot.lookup.get(Builtin.Secret, ref), before.get(ref.name)];
+    if (secret?.metadata.labels?.[Label.managedBy] === kind.operator.name || after.size >= maxSecrets) continue;
+    const hash = snapshot.lookup.isExistenceUnknown(Builtin.Secret, ref) ? old : `${keyID}:${hashSecret(secret)}`;
+    if (hash !== undefined) after.set(ref.name, hash);
     // All digests change with the operator's key.
-    if (old === hash || old?.startsWith(`${keyID}:`) !== true) continue;
-    const action = old === absent ? 'added' : secret ? 'changed' : 'removed';
-    const id = secret && `Secret/${name}@${secret.metadata.resourceVersion}`;
-    changes.set(name, { time: at, fields: [{ path: `Secret/${name}`, action }], ...omitUndefined({ id }) });
+    if (old !== hash && old?.startsWith(`${keyID}:`) === true)
+      changes.set(ref.name, describeSecretChange(ref.name, old, secret, at));
   }
   const entries = [...after].map((entry) => entry.join('=')).sort();
   return { changes: [...changes.values()], secrets: entries.length === 0 ? undefined : entries.join(' ') };

@@ -7,13 +7,25 @@ import { conditionStatus, maxMessageBytes, type RunObservation } from './observa
 /** If the objects changed longer ago than this, no operator was watching, and their timestamp is more accurate. */
 const maxDetectionDelayMs = 30_000;
 
-/** Returns when the availability changed, if this reconcile has found such a change after `earliest`. Defaults to now. */
-export function findChangeTime(observation: RunObservation, earliest = observation.at): string {
-  const { previous, isUnavailable, observed, now, at } = observation;
+function backdate({ observed, now, at }: RunObservation, earliest: string): string {
   const { since = now } = observed?.availability ?? {};
-  const hasChanged = conditionStatus(previous, 'Available') === (isUnavailable ? 'True' : 'False');
-  const isLate = hasChanged && since > Date.parse(earliest) && now - since > maxDetectionDelayMs;
-  return isLate ? new Date(since).toISOString() : at;
+  return since > Date.parse(earliest) && now - since > maxDetectionDelayMs ? new Date(since).toISOString() : at;
+}
+
+/** Returns the start of downtime that this reconcile has found, if it is after `earliest`. Defaults to the current time. */
+export function findStartTime(observation: RunObservation, earliest = observation.at): string {
+  const isNew = observation.isUnavailable && conditionStatus(observation.previous, 'Available') === 'True';
+  return isNew ? backdate(observation, earliest) : observation.at;
+}
+
+/** Returns the end of a period. The time at which a workload recovered counts only if that workload was the cause. */
+export function findEndTime(observation: RunObservation, { available, startTime, cause }: Disruption): string {
+  const { previous, observed, isUnavailable, at } = observation;
+  if (available) return findStartTime(observation, startTime);
+  const workload = observed?.availability.involvedObject?.name;
+  const isCause = workload !== undefined && (cause.name === workload || cause.name.startsWith(`${workload}-`));
+  const hasWaited = previous?.conditions.some(({ reason }) => reason === 'DependencyNotAvailable') === true;
+  return isCause && !hasWaited && !isUnavailable ? backdate(observation, startTime ?? at) : at;
 }
 
 /** Returns true if the status reports a fault of the resource itself, rather than of a dependency or of an edit. */
@@ -38,8 +50,8 @@ export function updatePlannedDowntime(run: Run, observation: RunObservation, has
   const isDown = observation.isUnavailable && !hasIncident && run.type !== 'Deployment';
   const last = run.disruptions.at(-1);
   if (last !== undefined && last.endTime === undefined)
-    return isDown ? run.disruptions : run.disruptions.with(-1, { ...last, endTime: findChangeTime(observation, last.startTime) });
+    return isDown ? run.disruptions : run.disruptions.with(-1, { ...last, endTime: findEndTime(observation, last) });
   if (!isDown) return run.disruptions;
-  const startTime = findChangeTime(observation, last?.endTime ?? run.startTime);
+  const startTime = findStartTime(observation, last?.endTime ?? run.startTime);
   return [...run.disruptions, { startTime, available: false, planned: true, cause: findCause(observation) }];
 }

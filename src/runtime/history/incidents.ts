@@ -3,7 +3,7 @@
 import { omitUndefined } from '../../kube/object.ts';
 import { findRootPeriod, formatRunID, ifOpen, type Disruption, type Run } from '../../machines/engine/status/run.ts';
 import { isNodeUnreachable } from '../../machines/resources/pods/pods.ts';
-import { findCause, findChangeTime, hasOwnFault } from './disruptions.ts';
+import { findCause, findEndTime, findStartTime, hasOwnFault } from './disruptions.ts';
 import { conditionStatus, isSettled, type RunObservation } from './observation.ts';
 import { findCausingIncident, findIncidentOfNode } from './origins.ts';
 import { limitRun } from './retention.ts';
@@ -15,9 +15,15 @@ import { appendTransitions, createRun } from './run-entry.ts';
  */
 const [reportDelayMs, reportDelayWhileAvailableMs] = [10_000, 60_000];
 
+/** Returns the Event about a deleted object that has caused downtime. During a change, the operator may have deleted it. */
+function findRepair({ repair, previous, cr, isUnavailable }: RunObservation) {
+  const isIdle = previous?.run?.endTime !== undefined && previous.observedGeneration === cr.metadata.generation;
+  return isIdle && isUnavailable ? repair : undefined;
+}
+
 /** Returns true if something has failed. `type` is the type of the change that is in progress, or `Wait`. */
 export function isFailing(observation: RunObservation, type: Run['type']): boolean {
-  const { previous, state, blocker, repair, isUnavailable, isFaulty, isRefused, isReady } = observation;
+  const { previous, state, blocker, isUnavailable, isFaulty, isRefused, isReady } = observation;
   if (type === 'Restore') return false;
   const isOpen = ifOpen(previous?.incident) !== undefined;
   const hasFailedInUse = isFaulty && conditionStatus(previous, 'Available') === 'True';
@@ -25,7 +31,7 @@ export function isFailing(observation: RunObservation, type: Run['type']): boole
   // A refused edit leaves the service as it was. A component that is being added has no users yet.
   if (!isUnavailable) return state === 'Degraded' && !isRefused && blocker?.isBeingAdded !== true;
   const isStopped = isReady && observation.observed?.availability.reason === 'Stopped';
-  return !isStopped && (isFaulty || isOpen || type === 'Pause' || repair !== undefined);
+  return !isStopped && (isFaulty || isOpen || type === 'Pause' || findRepair(observation) !== undefined);
 }
 
 /** Returns the unreachable node of the Pod that is the cause. */
@@ -35,9 +41,10 @@ function findLostNode({ snapshot, cr }: RunObservation, { kind, name }: Disrupti
 }
 
 function describePeriod(observation: RunObservation): Disruption {
-  const { status, repair, isUnavailable } = observation;
-  const found = findCause(observation);
-  const cause = repair && !observation.isFaulty ? { ...found, reason: 'Deleted', message: repair.message } : found;
+  const { status, isUnavailable } = observation;
+  const [cause, repair] = [findCause(observation), findRepair(observation)];
+  if (repair !== undefined)
+    return { available: false, planned: false, isError: true, cause: { ...cause, reason: repair.reason, message: repair.message } };
   const node = findLostNode(observation, cause);
   const dependency = status.cause?.needs === 'Dependency' ? status.cause : undefined;
   const origin =
@@ -55,26 +62,30 @@ const isExplained = ({ origin, node, isError }: Disruption): boolean =>
   origin !== undefined || node !== undefined || isError === true;
 
 /** Returns the period with its best cause, or undefined if `current` is another failure. */
-function continuePeriod(last: Disruption, current: Disruption): Disruption | undefined {
-  const { available } = current;
-  // A message about progress must not replace the cause. Neither may the errors with which Pods recover from a lost node.
-  if (!isExplained(current)) return { ...last, available };
+function continuePeriod(last: Disruption, current: Disruption, isReported: boolean): Disruption | undefined {
+  const kept = { ...last, available: current.available };
+  // The errors with which Pods recover from a lost node must not replace that cause.
   if (last.node !== undefined)
-    return { ...last, available, ...omitUndefined({ origin: last.origin ?? (current.node && current.origin) }) };
-  if (!isExplained(last)) return current;
-  if (last.origin !== current.origin) return undefined;
-  return current.origin === undefined ? current : { ...last, available };
+    return last.node === current.node ? { ...current, ...omitUndefined({ origin: last.origin }) } : kept;
+  if (isExplained(current)) {
+    if (!isExplained(last)) return current;
+    if (last.origin !== current.origin) return undefined;
+    return current.origin === undefined ? current : kept;
+  }
+  // The details of a Pod arrive late. A message about the progress of the repair must not replace them.
+  const isMoreDetailed = current.cause.kind === 'Pod' || last.cause.kind !== 'Pod';
+  return !isReported && !isExplained(last) && isMoreDetailed && last.available === current.available ? current : kept;
 }
 
 /** Returns the periods after a reconcile. A new period starts with another availability or another root cause. */
-function updatePeriods({ disruptions, startTime }: Run, observation: RunObservation, current: Disruption | undefined) {
+function updatePeriods({ disruptions, startTime, isReported }: Run, observation: RunObservation, current: Disruption | undefined) {
   const last = disruptions.at(-1);
   if (last === undefined) return current ? [{ startTime, ...current }] : [];
-  const continued = current && continuePeriod(last, current);
+  const continued = current && continuePeriod(last, current, isReported === true);
   const isOpen = last.endTime === undefined;
   if (isOpen && last.available === continued?.available)
     return disruptions.with(-1, { ...continued, ...omitUndefined({ startTime: last.startTime }) });
-  const time = findChangeTime(observation, last.endTime ?? last.startTime);
+  const time = isOpen ? findEndTime(observation, last) : findStartTime(observation, last.endTime);
   const { endTime: _, count: __, ...next } = continued ?? current ?? last;
   // Dependent resources recover one after another. The moments in between are not a period of their own.
   const isMomentary = isOpen && last.available && Date.parse(time) - Date.parse(last.startTime ?? '') < 1000;
@@ -95,21 +106,27 @@ export function getReportTime(incident: Run | undefined, { state, blocker, now }
 }
 
 /** The changes of the resource, as an incident needs them. */
-export interface IncidentContext {
+interface IncidentContext {
   readonly nextID: number;
   /** The change that has recorded the transitions of this reconcile, if there is one. */
   readonly change: Run | undefined;
 }
 
+function describeRootCause(disruptions: Disruption[]): string {
+  const { node, cause } = findRootPeriod({ disruptions }) ?? {};
+  const message = cause?.message ?? '';
+  return node === undefined || message.includes(`Node/${node}`) ? message : `Node/${node} was unreachable. ${message}`;
+}
+
 function advanceIncident(old: Run, observation: RunObservation, { change }: IncidentContext): Run {
   const current = isFailing(observation, change?.type ?? 'Wait') ? describePeriod(observation) : undefined;
   const disruptions = updatePeriods(old, observation, current);
-  const message = findRootPeriod({ disruptions })?.cause.message ?? '';
+  const message = describeRootCause(disruptions);
   const incident = { ...(change ? old : appendTransitions(old, observation)), disruptions, message };
   // Without a change, the rollout that completes the repair belongs to the incident.
   if (current === undefined && (change !== undefined || isSettled(observation) || observation.state === 'Degraded')) {
-    const wasOpen = old.disruptions.at(-1)?.endTime === undefined;
-    const endTime = wasOpen ? findChangeTime(observation, old.disruptions.at(-1)?.startTime) : observation.at;
+    const last = old.disruptions.at(-1);
+    const endTime = last !== undefined && last.endTime === undefined ? findEndTime(observation, last) : observation.at;
     return limitRun({ ...incident, outcome: 'Recovered', endTime });
   }
   const isDue = (getReportTime(incident, observation) ?? Infinity) <= observation.now;
@@ -124,7 +141,7 @@ export function updateIncidents(last: Run | undefined, observation: RunObservati
   if (!isFailing(observation, change?.type ?? 'Wait')) return [...earlier, ...findUnobserved(last, observation, nextID)];
   const { run } = observation.previous ?? {};
   const earliest = [last?.endTime, run?.endTime ?? run?.startTime, run?.disruptions.at(-1)?.endTime];
-  const startTime = findChangeTime(observation, earliest.filter(Boolean).sort().at(-1));
+  const startTime = findStartTime(observation, earliest.filter(Boolean).sort().at(-1));
   const origin = change && mayHaveCaused(change, observation, startTime) ? formatRunID(observation.cr, change.id) : undefined;
   const incident = { ...createRun(nextID, 'Outage', startTime), ...omitUndefined({ origin }) };
   return [...earlier, advanceIncident(incident, observation, context)];

@@ -22,8 +22,7 @@ interface HistoryResult {
 /** Adds the history to a status. The function is pure, and leaves the history as it was if nothing has happened. */
 export function recordHistory(input: HistoryInput): HistoryResult {
   const observation = observeRun(input);
-  const { kind, status, observed } = observation;
-  const cr: WithFieldWriters & StoredResource = input.cr;
+  const { kind, cr, status } = observation;
   const fields = hashFields(kind.operator, cr);
   const { run: last, incident: lastIncident, machine } = cr.status ?? {};
   const stored = machine?.recorder;
@@ -44,10 +43,20 @@ export function recordHistory(input: HistoryInput): HistoryResult {
     change: findRecordingChange(last, run, isFailing(observation, 'Wait') || ifOpen(lastIncident) !== undefined),
   });
   const incident = incidents.at(-1);
-  const version = observed?.targetVersion;
-  const recorder = omitUndefined({
-    secrets,
-    origin: cr.metadata.annotations?.[kind.operator.annotations.change],
+  const recorder = { fields, ...omitUndefined({ secrets }), ...buildRecorderState(observation, fields, runs, incidents) };
+  return {
+    status: { ...status, ...omitUndefined({ run, incident }), machine: { ...status.machine, recorder } },
+    reportTime: getReportTime(incident, observation),
+  };
+}
+
+function buildRecorderState(input: HistoryInput, fields: string, runs: readonly Run[], incidents: readonly Run[]) {
+  const cr: WithFieldWriters & StoredResource = input.cr;
+  const { run: last, incident: lastIncident, machine } = cr.status ?? {};
+  const [run, incident, stored] = [runs.at(-1), incidents.at(-1), machine?.recorder];
+  const version = input.observed?.targetVersion;
+  return omitUndefined({
+    origin: cr.metadata.annotations?.[input.kind.operator.annotations.change],
     transitionCount: countTransitions({ ...cr.status, ...omitUndefined({ run, incident }) }),
     lastWriteTime: stored?.fields === fields ? stored.lastWriteTime : cr.fieldWriters?.at(-1)?.time,
     ...(run?.endTime === undefined ? stored && rememberRequest(stored, runs, fields, version) : { version }),
@@ -55,10 +64,6 @@ export function recordHistory(input: HistoryInput): HistoryResult {
     earlierIncidents: archive(lastIncident && stored?.earlierIncidents, incidents),
     revisions: updateRevisions(cr, stored),
   });
-  return {
-    status: { ...status, ...omitUndefined({ run, incident }), machine: { ...status.machine, recorder: { fields, ...recorder } } },
-    reportTime: getReportTime(incident, observation),
-  };
 }
 
 /** Returns the change that has recorded the transitions of this reconcile. A wait that an incident ends has not. */

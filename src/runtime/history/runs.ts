@@ -14,7 +14,7 @@ import { appendTransitions, createRun } from './run-entry.ts';
 import { limitRun } from './retention.ts';
 
 /** The edits that a reconcile has observed, and the configuration that the run started from. */
-export interface Request {
+interface Request {
   readonly changes: readonly Change[];
   /** True if the spec is again what it was before the run. */
   readonly isReverted: boolean;

@@ -27,9 +27,10 @@ const injections: Readonly<Record<string, BugInjection>> = {
   })),
   'downtime is missing from the history': injectIntoClient((client) => ({
     replace: (type, object, options) => {
-      const status = object['status'] as { incident?: { disruptions: object[] } } | undefined;
+      const status = object['status'] as { run?: object; incident?: { disruptions: object[] } } | undefined;
       const disruptions = status?.incident?.disruptions.map((period) => ({ ...period, available: true }));
-      const changed = status?.incident && { status: { ...status, incident: { ...status.incident, disruptions } } };
+      const incident = status?.incident && { incident: { ...status.incident, disruptions } };
+      const changed = status?.run && { status: { ...status, ...incident, run: { ...status.run, disruptions: [] } } };
       return client.replace(type, { ...object, ...changed }, options);
     },
   })),

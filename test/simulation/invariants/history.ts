@@ -18,7 +18,7 @@ interface Facts {
   since: number;
   wasReady: boolean;
   /** The periods with `Available=False`. `isRequired` is false during the first deployment. */
-  downtime: { start: number; end: number; isRequired: boolean }[];
+  downtime: { start: number; end: number; isRequired: boolean; recovery?: number }[];
   readonly specs: unknown[];
   /** For each generation: whether the operator owned spec fields, and the generation that the parent had then. */
   readonly writes: Map<number, { isByOperator: boolean; parentGeneration: number }>;
@@ -64,7 +64,8 @@ export function createHistoryChecker(ctx: InvariantContext): InvariantChecker {
       facts.downtime.push({ start: time, end: Infinity, isRequired: facts.wasReady });
     // An operator that was not running finds the recovery late. The Pods have its time.
     const recovery = toSeconds(getPath(cr, 'status', 'machine', 'servingSince') as string | undefined, time);
-    if (status === 'True' && open !== undefined) open.end = time - recovery >= 30_000 ? Math.max(recovery, open.start) : time;
+    if (status === 'True' && open !== undefined)
+      Object.assign(open, { end: time }, time - recovery >= 30_000 && recovery >= open.start && { recovery });
     facts.wasReady ||= conditionOf(cr, 'Ready')?.status === 'True' && getPath(cr, 'status', 'workflows') === undefined;
   }
 
@@ -84,18 +85,17 @@ export function createHistoryChecker(ctx: InvariantContext): InvariantChecker {
     for (const period of recorded)
       if (period.start > since && !downtime.some(overlaps(period)))
         report(latest, `invents downtime at ${new Date(period.start).toISOString()}`);
-    for (const { start, end, isRequired } of downtime) {
+    for (const { start, end, isRequired, recovery = end } of downtime) {
       if (!isRequired || start < Math.max(since, toSeconds(runs[0]?.startTime, 0))) continue;
       const covered = recorded.reduce(
         (until, next) => (next.start <= Math.max(until, start) && next.end >= start ? Math.max(until, next.end) : until),
         -1,
       );
-      if (covered < end) report(latest, `omits downtime at ${new Date(start).toISOString()}`);
+      if (covered < recovery) report(latest, `omits downtime at ${new Date(start).toISOString()}`);
     }
   }
 
-  function checkClaims({ latest, specs }: Facts, { changes, transitions, message, failedAttempts }: Run): void {
-    const { name } = latest.metadata;
+  function checkFields({ latest, specs }: Facts, { changes }: Run): void {
     for (const { path: field, from, to } of changes.flatMap(({ fields }) => fields)) {
       const [root, section = '', ...key] = field.split('.');
       const values = specs.map((spec) => getPath(spec, section, ...key) ?? getPath(spec, section, key.join('.')));
@@ -105,6 +105,10 @@ export function createHistoryChecker(ctx: InvariantContext): InvariantChecker {
       if (root === 'spec' && values.every((value) => isDeepStrictEqual(value, values[0])))
         report(latest, `invents a change of ${field}`);
     }
+  }
+
+  function checkClaims({ latest }: Facts, { transitions, message, failedAttempts }: Run): void {
+    const { name } = latest.metadata;
     const ownImages = [...images].flatMap(([owner, each]) => (owner.startsWith(name) ? [...each] : []));
     // RabbitMQ records its server version, whereas Kolla's tags name the release.
     const releases: Record<string, string> = { '4.0': '2025.1', '4.1': '2025.2', '4.2': '2026.1', '4.3': '2026.2' };
@@ -136,7 +140,8 @@ export function createHistoryChecker(ctx: InvariantContext): InvariantChecker {
   }
 
   /** An edit must neither end an incident nor take its downtime or its blame. */
-  function checkIncidents({ latest }: Facts, index: RunIndex): void {
+  function checkIncidents({ latest }: Facts): void {
+    const index = new RunIndex([latest]);
     const runs = index.listRuns(latest);
     const [incidents, changes] = [runs.filter(isIncident), runs.filter((run) => !isIncident(run))];
     for (const incident of incidents) {
@@ -144,7 +149,7 @@ export function createHistoryChecker(ctx: InvariantContext): InvariantChecker {
       const isWithin = (time = '') => Date.parse(time) > start && Date.parse(time) < end;
       if (isWithin(index.find(incident, incident.origin)?.startTime))
         report(latest, `blames ${incident.origin} for incident ${incident.id}, which began earlier`);
-      const down = incident.disruptions.filter(({ available }) => !available);
+      const down = incident.disruptions.filter(({ available, count, cause }) => !available && count === undefined && cause.reason !== 'Unobserved');
       for (const { id, disruptions } of changes)
         for (const { startTime = '' } of disruptions)
           if (down.some((period) => startTime > (period.startTime ?? startTime) && startTime < (period.endTime ?? '9')))
@@ -154,9 +159,10 @@ export function createHistoryChecker(ctx: InvariantContext): InvariantChecker {
     }
   }
 
-  function recordWrite({ writes }: Facts, cr: KubeObject): void {
+  function recordWrite({ writes }: Facts, cr: KubeObject, previous: KubeObject | undefined): void {
+    const identify = (each: KubeObject | undefined) => [each?.metadata.generation, each?.metadata.annotations];
+    if (isDeepStrictEqual(identify(previous), identify(cr))) return;
     const { generation = 0, ownerReferences = [], managedFields = [] } = cr.metadata;
-    if (writes.has(generation)) return;
     const parent = factsByUid.get(ownerReferences.find(({ controller }) => controller)?.uid ?? '');
     const isByOperator = managedFields.some(({ manager, fieldsV1 = {} }) => manager === operatorName && 'f:spec' in fieldsV1);
     writes.set(generation, { isByOperator, parentGeneration: Math.max(0, ...(parent?.writes.keys() ?? [Infinity])) });
@@ -176,7 +182,7 @@ export function createHistoryChecker(ctx: InvariantContext): InvariantChecker {
         specs: [previous?.['spec'] ?? object['spec']],
       };
       factsByUid.set(uid, facts);
-      recordWrite(facts, object);
+      recordWrite(facts, object, previous);
       if (!isDeepStrictEqual(facts.specs.at(-1), object['spec'])) facts.specs.push(object['spec']);
       const isStatusWrite = request?.verb === 'replace';
       const expected = (isStatusWrite ? previous : object)?.['status'];
@@ -192,12 +198,12 @@ export function createHistoryChecker(ctx: InvariantContext): InvariantChecker {
       facts.latest = object;
     },
     onRunEnd: () => {
-      const index = new RunIndex([...factsByUid.values()].map(({ latest }) => latest).reverse());
       for (const facts of factsByUid.values()) {
         const runs = listRuns(facts.latest);
         checkDowntime(facts, runs);
-        checkIncidents(facts, index);
+        checkIncidents(facts);
         for (const run of runs) {
+          checkFields(facts, run);
           checkClaims(facts, run);
           checkEdits(facts, run);
         }

@@ -141,8 +141,9 @@ it('a restore pauses the monitor and is planned downtime, and the restart of Mem
     expect.objectContaining({ available: false, planned: true }),
   );
   expect(listRuns(cr('Memcached', 'c-memcached')!).map(({ type }) => type)).not.toContain('Outage');
-  const [row, previous] = buildActivityTimeline(kinds.flatMap(({ type }) => cloud.world.api.store.list(type)));
-  expect([row?.name, previous?.name]).toEqual(['r', 'b']);
+  const rows = buildActivityTimeline(kinds.flatMap(({ type }) => cloud.world.api.store.list(type)));
+  const row = rows.find(({ name }) => name === 'r');
+  expect(rows.filter(({ type }) => type === 'Restore')).toEqual([]);
   expect(row?.message).toContain(String(cr(kind, 'r')?.status?.['backupID']));
   expect(row?.affected).toContain('Keystone/c-keystone');
 });
