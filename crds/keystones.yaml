@@ -1466,44 +1466,6 @@ spec:
                       type: boolean
                       description: Whether the spec is applied, and the remaining faults block no other change or operation.
                   description: Machine-readable explanation of why this custom resource is not Ready. For a human-readable message, see status.waitingFor.
-                outages:
-                  type: array
-                  maxItems: 20
-                  description: Recent outages, oldest first. An outage is a period in which a previously Ready custom resource was not Ready. Brief interruptions and planned changes are omitted. An entry without endTime is ongoing.
-                  items:
-                    type: object
-                    properties:
-                      startTime:
-                        type: string
-                        maxLength: 64
-                        description: Time at which the outage started. Omitted if the start time is unknown.
-                      endTime:
-                        type: string
-                        maxLength: 64
-                        description: Time at which the outage ended. Omitted while the outage is ongoing.
-                      kind:
-                        type: string
-                        maxLength: 1024
-                        description: Kind of the Kubernetes object that caused the outage, such as Deployment.
-                      name:
-                        type: string
-                        maxLength: 1024
-                        description: Name of the Kubernetes object that caused the outage.
-                      reason:
-                        type: string
-                        maxLength: 1024
-                        description: Machine-readable reason for the outage, in CamelCase.
-                      message:
-                        type: string
-                        maxLength: 32768
-                        description: Human-readable explanation of the outage.
-                      count:
-                        type: integer
-                        format: int32
-                        description: Number of outages that this entry represents. If the same Kubernetes object causes another outage within 10 minutes, both outages are merged into one entry.
-                      remainedAvailable:
-                        type: boolean
-                        description: True if the service kept serving requests, although the custom resource was not Ready during this period.
                 workflows:
                   type: array
                   maxItems: 32
@@ -1544,7 +1506,7 @@ spec:
                       type: integer
                       minimum: 0
                       maximum: 2147483647
-                      description: Sequence number of the run.
+                      description: Sequence number of the run. Changes and incidents share one sequence.
                     type:
                       type: string
                       enum:
@@ -1584,6 +1546,10 @@ spec:
                       type: string
                       maxLength: 1024
                       description: Human-readable explanation of the outcome.
+                    origin:
+                      type: string
+                      maxLength: 1024
+                      description: ID of the change that caused the run. For an incident, the change that was in progress when it began.
                     changes:
                       maxItems: 256
                       type: array
@@ -1593,22 +1559,62 @@ spec:
                           time:
                             type: string
                             maxLength: 64
-                            description: Time of the change.
+                            description: Time of the edit.
+                          id:
+                            type: string
+                            maxLength: 1024
+                            description: ID of the new revision of the spec or the Secret, in the format KIND/NAME@NUMBER.
+                          origin:
+                            type: string
+                            maxLength: 1024
+                            description: ID of the change for which the parent custom resource made this edit.
                           fields:
                             maxItems: 256
                             type: array
                             items:
-                              type: string
-                              maxLength: 1024
-                            description: Changed spec fields and annotations. Their values are not recorded.
+                              type: object
+                              properties:
+                                path:
+                                  type: string
+                                  maxLength: 1024
+                                  description: Path of a spec field, key of an annotation, or Secret/NAME.
+                                action:
+                                  type: string
+                                  enum:
+                                    - added
+                                    - removed
+                                    - changed
+                                  description: Type of the difference.
+                                from:
+                                  type: string
+                                  maxLength: 1024
+                                  description: Old value. Omitted if it could be confidential.
+                                to:
+                                  type: string
+                                  maxLength: 1024
+                                  description: New value. Omitted if it could be confidential.
+                              required:
+                                - path
+                                - action
+                            description: Changed spec fields, annotations and Secrets.
                           manager:
                             type: string
                             maxLength: 1024
-                            description: Field manager that made the change. Omitted if the API server did not record it.
+                            description: Field manager that made the edit. Omitted if the API server did not record it.
                         required:
                           - time
                           - fields
                       description: Edits of the custom resource that belong to the run.
+                    deletedData:
+                      maxItems: 256
+                      type: array
+                      items:
+                        type: string
+                        maxLength: 1024
+                      description: Child custom resources that were deleted with their data.
+                    isReported:
+                      type: boolean
+                      description: True if an incident has lasted long enough for a Warning Event.
                     disruptions:
                       maxItems: 256
                       type: array
@@ -1628,7 +1634,7 @@ spec:
                             description: True if the service kept serving requests.
                           planned:
                             type: boolean
-                            description: True if a requested change caused the period, and nothing had failed.
+                            description: True for a period of a change, and false for a period of an incident.
                           cause:
                             type: object
                             properties:
@@ -1654,6 +1660,17 @@ spec:
                               - reason
                               - message
                             description: Object that caused the period.
+                          origin:
+                            type: string
+                            maxLength: 1024
+                            description: ID of the incident of another custom resource that caused the period.
+                          node:
+                            type: string
+                            maxLength: 1024
+                            description: Unreachable node that caused the period.
+                          isError:
+                            type: boolean
+                            description: True if the cause is an error of this custom resource.
                           count:
                             type: integer
                             minimum: 0
@@ -1679,6 +1696,11 @@ spec:
                             type: string
                             maxLength: 64
                             description: Time of the transition.
+                          sequence:
+                            type: integer
+                            minimum: 0
+                            maximum: 2147483647
+                            description: Position among the transitions of all changes and incidents.
                           from:
                             type: string
                             maxLength: 1024
@@ -1763,7 +1785,294 @@ spec:
                     - disruptions
                     - failedAttempts
                     - transitions
-                  description: Latest entry of the history, such as a deployment, a change or an outage.
+                  description: Latest change in the history, such as a deployment, an edit or an upgrade.
+                incident:
+                  type: object
+                  properties:
+                    id:
+                      type: integer
+                      minimum: 0
+                      maximum: 2147483647
+                      description: Sequence number of the run. Changes and incidents share one sequence.
+                    type:
+                      type: string
+                      enum:
+                        - Resync
+                        - Wait
+                        - Outage
+                        - Change
+                        - Pause
+                        - Rotation
+                        - Upgrade
+                        - Restore
+                        - Deployment
+                        - Operation
+                        - Deletion
+                      description: Type of the run.
+                    startTime:
+                      type: string
+                      maxLength: 64
+                      description: Start of the run.
+                    endTime:
+                      type: string
+                      maxLength: 64
+                      description: End of the run. Omitted while it lasts.
+                    outcome:
+                      type: string
+                      enum:
+                        - InProgress
+                        - Blocked
+                        - Completed
+                        - Recovered
+                        - RolledBack
+                        - Refused
+                        - Failed
+                        - Superseded
+                      description: Result of the run. It is final once endTime is set.
+                    message:
+                      type: string
+                      maxLength: 1024
+                      description: Human-readable explanation of the outcome.
+                    origin:
+                      type: string
+                      maxLength: 1024
+                      description: ID of the change that caused the run. For an incident, the change that was in progress when it began.
+                    changes:
+                      maxItems: 256
+                      type: array
+                      items:
+                        type: object
+                        properties:
+                          time:
+                            type: string
+                            maxLength: 64
+                            description: Time of the edit.
+                          id:
+                            type: string
+                            maxLength: 1024
+                            description: ID of the new revision of the spec or the Secret, in the format KIND/NAME@NUMBER.
+                          origin:
+                            type: string
+                            maxLength: 1024
+                            description: ID of the change for which the parent custom resource made this edit.
+                          fields:
+                            maxItems: 256
+                            type: array
+                            items:
+                              type: object
+                              properties:
+                                path:
+                                  type: string
+                                  maxLength: 1024
+                                  description: Path of a spec field, key of an annotation, or Secret/NAME.
+                                action:
+                                  type: string
+                                  enum:
+                                    - added
+                                    - removed
+                                    - changed
+                                  description: Type of the difference.
+                                from:
+                                  type: string
+                                  maxLength: 1024
+                                  description: Old value. Omitted if it could be confidential.
+                                to:
+                                  type: string
+                                  maxLength: 1024
+                                  description: New value. Omitted if it could be confidential.
+                              required:
+                                - path
+                                - action
+                            description: Changed spec fields, annotations and Secrets.
+                          manager:
+                            type: string
+                            maxLength: 1024
+                            description: Field manager that made the edit. Omitted if the API server did not record it.
+                        required:
+                          - time
+                          - fields
+                      description: Edits of the custom resource that belong to the run.
+                    deletedData:
+                      maxItems: 256
+                      type: array
+                      items:
+                        type: string
+                        maxLength: 1024
+                      description: Child custom resources that were deleted with their data.
+                    isReported:
+                      type: boolean
+                      description: True if an incident has lasted long enough for a Warning Event.
+                    disruptions:
+                      maxItems: 256
+                      type: array
+                      items:
+                        type: object
+                        properties:
+                          startTime:
+                            type: string
+                            maxLength: 64
+                            description: Start of the period. Omitted if the operator did not observe it.
+                          endTime:
+                            type: string
+                            maxLength: 64
+                            description: End of the period. Omitted while it lasts.
+                          available:
+                            type: boolean
+                            description: True if the service kept serving requests.
+                          planned:
+                            type: boolean
+                            description: True for a period of a change, and false for a period of an incident.
+                          cause:
+                            type: object
+                            properties:
+                              kind:
+                                type: string
+                                maxLength: 1024
+                                description: Kind of the object.
+                              name:
+                                type: string
+                                maxLength: 1024
+                                description: Name of the object.
+                              reason:
+                                type: string
+                                maxLength: 1024
+                                description: Machine-readable reason, in CamelCase.
+                              message:
+                                type: string
+                                maxLength: 1024
+                                description: Human-readable explanation.
+                            required:
+                              - kind
+                              - name
+                              - reason
+                              - message
+                            description: Object that caused the period.
+                          origin:
+                            type: string
+                            maxLength: 1024
+                            description: ID of the incident of another custom resource that caused the period.
+                          node:
+                            type: string
+                            maxLength: 1024
+                            description: Unreachable node that caused the period.
+                          isError:
+                            type: boolean
+                            description: True if the cause is an error of this custom resource.
+                          count:
+                            type: integer
+                            minimum: 0
+                            maximum: 2147483647
+                            description: Number of periods in this entry, if the run had too many to list.
+                        required:
+                          - available
+                          - planned
+                          - cause
+                      description: Periods in which the custom resource was unavailable or Degraded.
+                    failedAttempts:
+                      type: integer
+                      minimum: 0
+                      maximum: 2147483647
+                      description: Number of Jobs that failed during the run.
+                    transitions:
+                      maxItems: 256
+                      type: array
+                      items:
+                        type: object
+                        properties:
+                          at:
+                            type: string
+                            maxLength: 64
+                            description: Time of the transition.
+                          sequence:
+                            type: integer
+                            minimum: 0
+                            maximum: 2147483647
+                            description: Position among the transitions of all changes and incidents.
+                          from:
+                            type: string
+                            maxLength: 1024
+                            description: State before the transition.
+                          to:
+                            type: string
+                            maxLength: 1024
+                            description: State after the transition.
+                          workflow:
+                            type: string
+                            maxLength: 1024
+                            description: Workflow that the states belong to. Omitted for provisioning states.
+                          reason:
+                            type: string
+                            maxLength: 1024
+                            description: Observation that caused the transition.
+                          trigger:
+                            type: object
+                            properties:
+                              type:
+                                type: string
+                                enum:
+                                  - Watch
+                                  - Timer
+                                  - Resync
+                                description: Type of the trigger.
+                              object:
+                                type: string
+                                maxLength: 1024
+                                description: Object that changed, in the format KIND/NAME.
+                              change:
+                                type: string
+                                enum:
+                                  - Added
+                                  - Modified
+                                  - Deleted
+                                description: Type of the change.
+                            required:
+                              - type
+                            description: Event that started the reconciliation.
+                          health:
+                            type: string
+                            enum:
+                              - active
+                              - paused
+                              - waiting
+                              - failed
+                              - actionRequired
+                            description: Worst health until the next transition. Omitted if the custom resource was healthy.
+                          unhealthySteps:
+                            maxItems: 256
+                            type: array
+                            items:
+                              type: string
+                              maxLength: 1024
+                            description: Steps that were not healthy until the next transition. The first one had the problem.
+                          cause:
+                            type: string
+                            maxLength: 1024
+                            description: Object that blocked the custom resource, in the format KIND/NAME.
+                          failedAttempts:
+                            type: integer
+                            minimum: 0
+                            maximum: 2147483647
+                            description: Number of Jobs that failed until the next transition.
+                        required:
+                          - at
+                          - from
+                          - to
+                          - reason
+                      description: State transitions of the run, oldest first.
+                    truncated:
+                      type: boolean
+                      description: True if the oldest transitions were dropped to save space.
+                  required:
+                    - id
+                    - type
+                    - startTime
+                    - outcome
+                    - message
+                    - changes
+                    - disruptions
+                    - failedAttempts
+                    - transitions
+                  description: Latest incident, which is a period in which something had failed. It can overlap with a change.
                 locks:
                   type: array
                   maxItems: 8
@@ -1986,6 +2295,19 @@ spec:
                           type: string
                           maxLength: 16384
                           description: Internal. Hashes of the current spec fields and request annotations.
+                        secrets:
+                          type: string
+                          maxLength: 16384
+                          description: Internal. Hashes of the keyed digests of user-provided Secrets.
+                        origin:
+                          type: string
+                          maxLength: 1024
+                          description: Internal. Latest change ID that the parent custom resource has passed on.
+                        transitionCount:
+                          type: integer
+                          minimum: 0
+                          maximum: 2147483647
+                          description: Internal. Number of transitions that were recorded.
                         lastWriteTime:
                           type: string
                           maxLength: 64
@@ -2005,7 +2327,15 @@ spec:
                         earlierRuns:
                           type: string
                           maxLength: 65536
-                          description: Internal. Runs before status.run, as Base64 of gzipped JSON.
+                          description: Internal. Changes before status.run, as Base64 of gzipped JSON.
+                        earlierIncidents:
+                          type: string
+                          maxLength: 65536
+                          description: Internal. Incidents before status.incident, as Base64 of gzipped JSON.
+                        revisions:
+                          type: string
+                          maxLength: 65536
+                          description: Internal. Latest specs with their generations, as Base64 of gzipped JSON.
                       required:
                         - fields
                       description: Internal. State from which the operator continues the history.

@@ -117,7 +117,8 @@ const annotations: Readonly<Record<keyof typeof Annotation, Entry>> = {
   },
   change: {
     on: 'A child custom resource',
-    description: 'ID of the change for which the parent last wrote the spec. The history lists the child below that change.',
+    description:
+      'ID of the change for which the parent last wrote the spec. The history lists the child below that change.',
   },
   originalUID: {
     on: 'OpenStackBackup and OpenStackRestore',

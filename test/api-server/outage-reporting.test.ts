@@ -67,10 +67,7 @@ describe('for a resource that was Ready, a Pod that', () => {
       const isReady = async () => conditionOf(await scene.getOrThrow('Pod', ref.name), 'Ready')?.status === 'True';
       await scene.waitFor('the Pod is not ready', async () => !(await isReady()));
       if (isDeleted) kubectl('-n', namespace, 'delete', 'pod', ref.name, '--grace-period=1', '--wait=false');
-      await scene.waitFor(
-        'an outage with this reason is recorded',
-        async () => (await getOutage())?.reason === reason,
-      );
+      await scene.waitFor('an outage with this reason is recorded', async () => (await getOutage())?.reason === reason);
       expect(await status()).toMatchObject({ state: 'Degraded', cause: { kind: 'Pod', name: ref.name, reason } });
       const events = (): string =>
         kubectl('-n', namespace, 'get', 'events', '-o', 'custom-columns=:type,:note,:message');

@@ -22,7 +22,12 @@ import type { CommandDefinition } from '../command.ts';
 import { loadResources, optionalResourceArgument, selectResources } from '../resources.ts';
 import { formatDuration, formatMessageTable, formatTable } from '../format.ts';
 
-export const historyCommand: CommandDefinition<{ output: 'text' | 'wide' | 'json'; since?: number; run?: string; revision?: string }> = {
+export const historyCommand: CommandDefinition<{
+  output: 'text' | 'wide' | 'json';
+  since?: number;
+  run?: string;
+  revision?: string;
+}> = {
   name: 'history',
   summary: 'List past deployments, changes and outages',
   description:
@@ -36,7 +41,10 @@ export const historyCommand: CommandDefinition<{ output: 'text' | 'wide' | 'json
       parseDurationMs,
     ),
     new Option('--run <number>', 'Show the edits, the downtime and the states of one run').conflicts('since'),
-    new Option('--revision <generation>', 'Print the manifest of an earlier spec. The number is its metadata.generation').conflicts(['since', 'run']),
+    new Option(
+      '--revision <generation>',
+      'Print the manifest of an earlier spec. The number is its metadata.generation',
+    ).conflicts(['since', 'run']),
   ],
   examples: {
     'Show what happened overnight': 'history -n openstack --since 12h',
@@ -50,7 +58,9 @@ export const historyCommand: CommandDefinition<{ output: 'text' | 'wide' | 'json
     const [selected = [], others] = [selectResources(context, all), all].map((entries) => entries.map(({ cr }) => cr));
     const [cr, another] = selected;
     if ((run ?? revision) !== undefined && another !== undefined)
-      throw new UsageError(`With --${run === undefined ? 'revision' : 'run'}, specify one custom resource as KIND/NAME.`);
+      throw new UsageError(
+        `With --${run === undefined ? 'revision' : 'run'}, specify one custom resource as KIND/NAME.`,
+      );
     if (revision !== undefined && cr !== undefined) {
       const manifest = buildManifest(cr, revision);
       cli.print(output === 'json' ? toJson(manifest) : stringify(manifest, { version: '1.1', lineWidth: 0 }));
@@ -78,9 +88,12 @@ function buildManifest(cr: KubeObject, revision: string) {
   const revisions = listRevisions(cr);
   const { apiVersion, kind, metadata } = cr;
   const spec = revisions.find(({ generation }) => String(generation) === revision)?.spec;
-  if (spec !== undefined) return { apiVersion, kind, metadata: { name: metadata.name, namespace: metadata.namespace }, spec };
+  if (spec !== undefined)
+    return { apiVersion, kind, metadata: { name: metadata.name, namespace: metadata.namespace }, spec };
   const recorded = revisions.map(({ generation }) => generation).join(', ') || 'none';
-  throw new UsageError(`Revision ${revision} of ${kind}/${metadata.name} is not in the history. Recorded revisions: ${recorded}.`);
+  throw new UsageError(
+    `Revision ${revision} of ${kind}/${metadata.name} is not in the history. Recorded revisions: ${recorded}.`,
+  );
 }
 
 /** Returns the generations of the spec that the edits of a run have created. */
@@ -147,7 +160,12 @@ function formatRun(entry: TimelineEntry, now: number): string {
     ),
     table(
       ['CHILD', 'RUN', 'OUTCOME', 'MESSAGE'],
-      listChangedChildren(entry).map((child) => [nameOf(child), `${child.id} ${child.type}`, child.outcome, describeRun(child).join('. ')]),
+      listChangedChildren(entry).map((child) => [
+        nameOf(child),
+        `${child.id} ${child.type}`,
+        child.outcome,
+        describeRun(child).join('. '),
+      ]),
     ),
     table(
       ['START', 'END', 'SERVICE', 'CAUSE'],

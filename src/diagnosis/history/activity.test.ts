@@ -63,5 +63,9 @@ it('does not link a run to a later run of a resource that has lost its history',
   const parent = buildResourceWithRuns('App/a', { type: 'Resync', startTime: at(500) }, { startTime: at(600) });
   const child = buildResourceWithRuns('Cache/c', { origin: 'App/a#2', endTime: at(10) }, { origin: 'App/a#2' });
   const rows = buildActivityTimeline([parent, child]).map(({ name, id, children }) => [name, id, children.length]);
-  expect(rows).toEqual([['a', 2, 1], ['a', 1, 0], ['c', 1, 0]]);
+  expect(rows).toEqual([
+    ['a', 2, 1],
+    ['a', 1, 0],
+    ['c', 1, 0],
+  ]);
 });

@@ -124,7 +124,8 @@ export function buildActivityTimeline(selected: readonly KubeObject[], all = sel
     const own = effects.get(run) ?? [];
     const disrupted = own.filter((each) => each.disruptions.length > 0 && nameOf(each) !== nameOf(run));
     const [parent] = isIncident(run) ? findSuspects(run) : others;
-    const root = isIncident(run) ? index.findRootIncident(run, findRootPeriod(run)) : run;
+    const period = isIncident(run) ? findRootPeriod(run) : undefined;
+    const root = period?.node === undefined ? index.findRootIncident(run, period) : run;
     return [
       {
         ...run,

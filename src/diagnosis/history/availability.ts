@@ -42,10 +42,12 @@ export function buildAvailabilitySpans(cr: KubeObject, now: number): Availabilit
     { ...(runs[0]?.type === 'Deployment' ? describeRun(runs[0]) : unknown), from: createdAt, until: recordedSince },
     { phase: 'available', description: 'available', from: recordedSince, until: now },
   ];
-  const ofRuns = runs.filter((run) => !isIncident(run)).map((run): AvailabilitySpan => {
-    const { start, end } = toInterval(run, now);
-    return { ...describeRun(run), from: start, until: end };
-  });
+  const ofRuns = runs
+    .filter((run) => !isIncident(run))
+    .map((run): AvailabilitySpan => {
+      const { start, end } = toInterval(run, now);
+      return { ...describeRun(run), from: start, until: end };
+    });
   const ofDisruptions = listDisruptions(cr).map(({ disruption }): AvailabilitySpan => {
     const { start, end } = toInterval(disruption, now);
     const phase = disruption.available ? 'degraded' : 'unavailable';

@@ -16,7 +16,11 @@ export function listDisruptions(cr: KubeObject): ResourceDisruption[] {
       const last = found.at(-1);
       const { endTime, ...start } = last?.disruption ?? disruption;
       if (last?.run === run && endTime === disruption.startTime && start.available === disruption.available)
-        found[found.length - 1] = { cr, run, disruption: { ...start, ...omitUndefined({ endTime: disruption.endTime }) } };
+        found[found.length - 1] = {
+          cr,
+          run,
+          disruption: { ...start, ...omitUndefined({ endTime: disruption.endTime }) },
+        };
       else found.push({ cr, run, disruption });
     }
   return found.sort((a, b) => toInterval(a.disruption, 0).start - toInterval(b.disruption, 0).start);

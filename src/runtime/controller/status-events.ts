@@ -81,7 +81,8 @@ function findStateBeforeOutage({ run, incident }: CustomResourceStatus): string 
   return last?.from === 'Progressing' && last.to === 'Degraded' ? last.from : 'Ready';
 }
 
-const ifReported = (incident: Run | undefined): Run | undefined => (incident?.isReported === true ? incident : undefined);
+const ifReported = (incident: Run | undefined): Run | undefined =>
+  incident?.isReported === true ? incident : undefined;
 const toSeconds = (time: string): string => time.replace(/\.\d+Z$/, 'Z');
 
 function outageEvents(before: CustomResourceStatus | undefined, after: CustomResourceStatus): StatusEvents {

@@ -1,7 +1,12 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { mentioning } from '../../../test/support/messages.ts';
 import { createReadyCluster, isReady, namespace, type TestCluster } from '../../../test/support/test-cluster.ts';
-import { buildActivityTimeline, describeEntry, listChangedChildren, listPeriods } from '../../diagnosis/history/activity.ts';
+import {
+  buildActivityTimeline,
+  describeEntry,
+  listChangedChildren,
+  listPeriods,
+} from '../../diagnosis/history/activity.ts';
 import { Builtin } from '../../kube/object.ts';
 import { listRevisions } from '../../machines/engine/status/run.ts';
 import { kinds } from '../../machines/index.ts';
@@ -45,14 +50,18 @@ it('keeps one outage through two edits, and blames neither of them', async () =>
     await cloud.clock.advance(90_000);
     cloud.world.faults.clear();
   });
-  expect(rows.map((row) => [row.kind, row.type, row.outcome, listChangedChildren(row).map(({ kind }) => kind)])).toEqual([
+  expect(
+    rows.map((row) => [row.kind, row.type, row.outcome, listChangedChildren(row).map(({ kind }) => kind)]),
+  ).toEqual([
     ['Keystone', 'Outage', 'Recovered', []],
     ['OpenStackControlPlane', 'Change', 'Completed', ['Placement']],
     ['OpenStackControlPlane', 'Change', 'Completed', ['Keystone']],
   ]);
   const [outage, ...changes] = rows;
   expect(Date.parse(outage?.endTime ?? '') - Date.parse(outage?.startTime ?? '')).toBeGreaterThan(270_000);
-  expect(outage?.affected).toEqual(expect.arrayContaining(['Placement/cloud-placement', 'OpenStackControlPlane/cloud']));
+  expect(outage?.affected).toEqual(
+    expect.arrayContaining(['Placement/cloud-placement', 'OpenStackControlPlane/cloud']),
+  );
   expect([outage?.parent, ...changes.map(listPeriods)]).toEqual([undefined, [], []]);
 
   const [owner, ...members] = [controlPlane(), cloud.cr('Glance', 'cloud-glance')!].map((cr) => ({
@@ -72,7 +81,12 @@ it('lists a removed service with its deleted data, and keeps the spec that had i
 
 it('names an edit of a Secret without its value', async () => {
   const setSecret = (stringData: object) =>
-    cloud.admin.apply(Builtin.Secret, { apiVersion: 'v1', kind: 'Secret', metadata: { namespace, name: 'admin' }, stringData });
+    cloud.admin.apply(Builtin.Secret, {
+      apiVersion: 'v1',
+      kind: 'Secret',
+      metadata: { namespace, name: 'admin' },
+      stringData,
+    });
   await record(async () => {
     await setSecret({ password: 'first-value' });
     await edit({ keystone: { adminPasswordSecretName: 'admin' } });

@@ -30,7 +30,8 @@ export function findEndTime(observation: RunObservation, { available, startTime,
 
 /** Returns true if the status reports a fault of the resource itself, rather than of a dependency or of an edit. */
 export function hasOwnFault({ status, observed, isFaulty, isRefused }: RunObservation): boolean {
-  const isDependency = status.cause?.needs === 'Dependency' || observed?.availability.reason === 'DependencyNotAvailable';
+  const isDependency =
+    status.cause?.needs === 'Dependency' || observed?.availability.reason === 'DependencyNotAvailable';
   return isFaulty && !isRefused && !isDependency;
 }
 

@@ -44,7 +44,12 @@ function describePeriod(observation: RunObservation): Disruption {
   const { status, isUnavailable } = observation;
   const [cause, repair] = [findCause(observation), findRepair(observation)];
   if (repair !== undefined)
-    return { available: false, planned: false, isError: true, cause: { ...cause, reason: repair.reason, message: repair.message } };
+    return {
+      available: false,
+      planned: false,
+      isError: true,
+      cause: { ...cause, reason: repair.reason, message: repair.message },
+    };
   const node = findLostNode(observation, cause);
   const dependency = status.cause?.needs === 'Dependency' ? status.cause : undefined;
   const origin =
@@ -55,7 +60,12 @@ function describePeriod(observation: RunObservation): Disruption {
   const isError = observation.isRefused
     ? origin === undefined && cause.reason !== 'DependencyNotAvailable'
     : hasOwnFault(observation) && ['Retry', 'UserAction'].includes(status.cause?.needs ?? '');
-  return { available: !isUnavailable, planned: false, cause, ...omitUndefined({ origin, node, isError: isError || undefined }) };
+  return {
+    available: !isUnavailable,
+    planned: false,
+    cause,
+    ...omitUndefined({ origin, node, isError: isError || undefined }),
+  };
 }
 
 const isExplained = ({ origin, node, isError }: Disruption): boolean =>
@@ -78,7 +88,11 @@ function continuePeriod(last: Disruption, current: Disruption, isReported: boole
 }
 
 /** Returns the periods after a reconcile. A new period starts with another availability or another root cause. */
-function updatePeriods({ disruptions, startTime, isReported }: Run, observation: RunObservation, current: Disruption | undefined) {
+function updatePeriods(
+  { disruptions, startTime, isReported }: Run,
+  observation: RunObservation,
+  current: Disruption | undefined,
+) {
   const last = disruptions.at(-1);
   if (last === undefined) return current ? [{ startTime, ...current }] : [];
   const continued = current && continuePeriod(last, current, isReported === true);
@@ -138,11 +152,13 @@ export function updateIncidents(last: Run | undefined, observation: RunObservati
   if (last !== undefined && last.endTime === undefined) return [advanceIncident(last, observation, context)];
   const { change, nextID } = context;
   const earlier = last === undefined ? [] : [last];
-  if (!isFailing(observation, change?.type ?? 'Wait')) return [...earlier, ...findUnobserved(last, observation, nextID)];
+  if (!isFailing(observation, change?.type ?? 'Wait'))
+    return [...earlier, ...findUnobserved(last, observation, nextID)];
   const { run } = observation.previous ?? {};
   const earliest = [last?.endTime, run?.endTime ?? run?.startTime, run?.disruptions.at(-1)?.endTime];
   const startTime = findStartTime(observation, earliest.filter(Boolean).sort().at(-1));
-  const origin = change && mayHaveCaused(change, observation, startTime) ? formatRunID(observation.cr, change.id) : undefined;
+  const origin =
+    change && mayHaveCaused(change, observation, startTime) ? formatRunID(observation.cr, change.id) : undefined;
   const incident = { ...createRun(nextID, 'Outage', startTime), ...omitUndefined({ origin }) };
   return [...earlier, advanceIncident(incident, observation, context)];
 }
@@ -165,8 +181,20 @@ function findUnobserved(last: Run | undefined, { previous, observed, now }: RunO
   const from = interruptedAt >= servingSince ? interruptedAt : undefined;
   if (!isNew || involvedObject === undefined || since - (from ?? 0) < reportDelayMs) return [];
   const message = `${involvedObject.kind}/${involvedObject.name} was temporarily unavailable. The operator detected the outage only after it had ended`;
-  const [startTime, endTime] = [from === undefined ? undefined : new Date(from).toISOString(), new Date(since).toISOString()];
+  const [startTime, endTime] = [
+    from === undefined ? undefined : new Date(from).toISOString(),
+    new Date(since).toISOString(),
+  ];
   const cause = { ...involvedObject, reason: 'Unobserved', message };
   const disruptions = [{ ...omitUndefined({ startTime }), endTime, available: false, planned: false, cause }];
-  return [{ ...createRun(id, 'Outage', startTime ?? endTime), endTime, outcome: 'Recovered', isReported: true, message, disruptions }];
+  return [
+    {
+      ...createRun(id, 'Outage', startTime ?? endTime),
+      endTime,
+      outcome: 'Recovered',
+      isReported: true,
+      message,
+      disruptions,
+    },
+  ];
 }

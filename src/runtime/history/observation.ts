@@ -56,7 +56,8 @@ function findChildRun({ snapshot, cr, status: { cause } }: HistoryInput): Run | 
 /** Returns the child custom resources that still exist, although the spec no longer has them. */
 function listRemovedChildren({ kind, cr, snapshot }: HistoryInput): StoredResource[] {
   const { namespace = '', uid } = cr.metadata;
-  const spec = snapshot && kind.managedResources.some(({ isDesired }) => isDesired) && parseSpec(kind, cr['spec'] ?? {});
+  const spec =
+    snapshot && kind.managedResources.some(({ isDesired }) => isDesired) && parseSpec(kind, cr['spec'] ?? {});
   if (typeof spec !== 'object') return [];
   return kind.managedResources.flatMap(({ id, type, isDesired }) => {
     const ref = { namespace, name: managedResourceName(cr.metadata, id) };

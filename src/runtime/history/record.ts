@@ -43,7 +43,11 @@ export function recordHistory(input: HistoryInput): HistoryResult {
     change: findRecordingChange(last, run, isFailing(observation, 'Wait') || ifOpen(lastIncident) !== undefined),
   });
   const incident = incidents.at(-1);
-  const recorder = { fields, ...omitUndefined({ secrets }), ...buildRecorderState(observation, fields, runs, incidents) };
+  const recorder = {
+    fields,
+    ...omitUndefined({ secrets }),
+    ...buildRecorderState(observation, fields, runs, incidents),
+  };
   return {
     status: { ...status, ...omitUndefined({ run, incident }), machine: { ...status.machine, recorder } },
     reportTime: getReportTime(incident, observation),

@@ -1,7 +1,13 @@
 /** Keeps the history of a custom resource within a fixed size. */
 
 import { compressJson, maxDecompressedBytes } from '../../kube/compressed-json.ts';
-import { decodeRuns, isIncident, type Disruption, type Run, type SpecRevision } from '../../machines/engine/status/run.ts';
+import {
+  decodeRuns,
+  isIncident,
+  type Disruption,
+  type Run,
+  type SpecRevision,
+} from '../../machines/engine/status/run.ts';
 import { truncateMessage } from '../../machines/engine/status/truncate.ts';
 
 /** The sizes are in bytes. Runs beyond `minRuns` are kept only while there is room. */

@@ -6,7 +6,17 @@ import { omitPassedStates } from '../../machines/engine/status/status.ts';
 import { conditionStatus, countTransitions, type RunObservation } from './observation.ts';
 
 export function createRun(id: number, type: Run['type'], startTime: string): Run {
-  return { id, type, startTime, outcome: 'InProgress', message: '', changes: [], disruptions: [], failedAttempts: 0, transitions: [] };
+  return {
+    id,
+    type,
+    startTime,
+    outcome: 'InProgress',
+    message: '',
+    changes: [],
+    disruptions: [],
+    failedAttempts: 0,
+    transitions: [],
+  };
 }
 
 /** Adds the transitions and the failed Jobs of one reconcile. Only one run of a resource may receive them. */
@@ -40,4 +50,3 @@ function updateTransitions(run: Run, observation: RunObservation): RunTransition
     ...omitUndefined({ cause, failedAttempts: (last.failedAttempts ?? 0) + failedAttempts || undefined }),
   });
 }
-

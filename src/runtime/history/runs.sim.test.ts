@@ -15,7 +15,10 @@ async function startPlacement() {
     cloud.world.stop();
   });
   const placement = () => cloud.cr('Placement', 'placement');
-  const runs = () => listRuns(placement()!).filter((run) => !isIncident(run)).slice(1);
+  const runs = () =>
+    listRuns(placement()!)
+      .filter((run) => !isIncident(run))
+      .slice(1);
   const incidents = () => listRuns(placement()!).filter(isIncident);
   const outcomes = () => runs().map(({ type, outcome }) => `${type} ${outcome}`);
   const patch = (body: object) =>

@@ -122,7 +122,11 @@ function findWorkflowState({ kind }: RunObservation, id: string) {
 }
 
 /** Returns the type of run that the work of this reconcile belongs to. */
-function classify(observation: RunObservation, changes: readonly Change[], earlier: readonly Change[] = []): Run['type'] {
+function classify(
+  observation: RunObservation,
+  changes: readonly Change[],
+  earlier: readonly Change[] = [],
+): Run['type'] {
   const { kind, cr, state, status, observed, childRun, transitions } = observation;
   if (cr.metadata.deletionTimestamp !== undefined) return 'Deletion';
   if (state === 'Paused') return observed?.pauseCause?.runType ?? 'Pause';
@@ -133,9 +137,7 @@ function classify(observation: RunObservation, changes: readonly Change[], earli
   });
   const { rotate } = kind.operator.annotations;
   const isRotation =
-    cr.metadata.annotations?.[rotate] !== undefined &&
-    hasField(changes, rotate) &&
-    !isSettled(observation);
+    cr.metadata.annotations?.[rotate] !== undefined && hasField(changes, rotate) && !isSettled(observation);
   const isWaiting =
     status.cause?.needs === 'Dependency' ||
     (transitions.every(({ workflow }) => workflow === undefined) && observation.isReady);

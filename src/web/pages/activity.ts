@@ -34,7 +34,6 @@ import {
 import { paginate, parsePageQuery } from './list.ts';
 import type { PageQuery, WebPage } from './page.ts';
 
-
 const ActivityQuery = z.object({
   namespace: z.string().optional(),
   q: z.string().max(200).optional(),
@@ -51,7 +50,12 @@ export function renderActivityPage(context: WebContext, authorizer: Authorizer, 
   const found = listActivity(context, authorizer, namespace).filter((entry) => {
     if (!isActiveSince(entry, now - hours * 3_600_000)) return false;
     if (type !== undefined && isIncident(entry) !== (type === 'outages')) return false;
-    const text = [entry.type, entry.outcome, ...describeEntry(entry), ...[entry, ...listChangedChildren(entry)].map(nameOf)]
+    const text = [
+      entry.type,
+      entry.outcome,
+      ...describeEntry(entry),
+      ...[entry, ...listChangedChildren(entry)].map(nameOf),
+    ]
       .join(' ')
       .toLowerCase();
     return words.every((word) => text.includes(word));
@@ -112,7 +116,9 @@ function renderTime({ startTime, endTime }: ResourceRun, now: number): Html {
   const { start, end } = toInterval({ startTime, ...(endTime && { endTime }) }, now);
   const duration = formatDuration(end - start);
   return html`${renderTimestamp(startTime)}
-    <div class="note">${endTime === undefined ? html`for <time datetime="${startTime}" data-elapsed>${duration}</time>` : `took ${duration}`}</div>`;
+    <div class="note">
+      ${endTime === undefined ? html`for <time datetime="${startTime}" data-elapsed>${duration}</time>` : `took ${duration}`}
+    </div>`;
 }
 
 /** Renders the work of other resources as a collapsed list. */
@@ -138,7 +144,8 @@ export function renderActivityTable(
   const rows = entries.map((entry) => {
     const [health, label] = outcomeBadges[entry.outcome];
     const [headline = '', ...details] = describeEntry(entry);
-    const isDataLoss = (index: number): boolean => entry.deletedData !== undefined && index + 1 === entry.changes.length;
+    const isDataLoss = (index: number): boolean =>
+      entry.deletedData !== undefined && index + 1 === entry.changes.length;
     return [
       renderTime(entry, now),
       renderRunLink(entry),
@@ -149,5 +156,7 @@ export function renderActivityTable(
         ${renderChildren(entry, id)}`,
     ];
   });
-  return html`<div class="runs">${renderHtmlTable(['Start', 'Run', 'Outcome', 'Downtime', 'Description'], rows, { id })}</div>`;
+  return html`<div class="runs">
+    ${renderHtmlTable(['Start', 'Run', 'Outcome', 'Downtime', 'Description'], rows, { id })}
+  </div>`;
 }

@@ -64,7 +64,9 @@ export function renderOverviewPage(
   const changes = all.filter(({ health }) => isExpected(health));
   const byStatus = withQuery('/resources', { namespace, sort: 'Status' });
   const activity = listActivity(context, authorizer, namespace);
-  const outageCount = activity.filter((entry) => entry.type === 'Outage' && isActiveSince(entry, now - 86_400_000)).length;
+  const outageCount = activity.filter(
+    (entry) => entry.type === 'Outage' && isActiveSince(entry, now - 86_400_000),
+  ).length;
   const body = html`${renderPageHeader(headline(title, controlPlanes, all, now))}
   ${renderHealthSummary(title, controlPlanes, all, incidents, outageCount, namespace)}
   ${renderSection(

@@ -88,7 +88,8 @@ export function createHistoryChecker(ctx: InvariantContext): InvariantChecker {
     for (const { start, end, isRequired, recovery = end } of downtime) {
       if (!isRequired || start < Math.max(since, toSeconds(runs[0]?.startTime, 0))) continue;
       const covered = recorded.reduce(
-        (until, next) => (next.start <= Math.max(until, start) && next.end >= start ? Math.max(until, next.end) : until),
+        (until, next) =>
+          next.start <= Math.max(until, start) && next.end >= start ? Math.max(until, next.end) : until,
         -1,
       );
       if (covered < recovery) report(latest, `omits downtime at ${new Date(start).toISOString()}`);
@@ -149,7 +150,9 @@ export function createHistoryChecker(ctx: InvariantContext): InvariantChecker {
       const isWithin = (time = '') => Date.parse(time) > start && Date.parse(time) < end;
       if (isWithin(index.find(incident, incident.origin)?.startTime))
         report(latest, `blames ${incident.origin} for incident ${incident.id}, which began earlier`);
-      const down = incident.disruptions.filter(({ available, count, cause }) => !available && count === undefined && cause.reason !== 'Unobserved');
+      const down = incident.disruptions.filter(
+        ({ available, count, cause }) => !available && count === undefined && cause.reason !== 'Unobserved',
+      );
       for (const { id, disruptions } of changes)
         for (const { startTime = '' } of disruptions)
           if (down.some((period) => startTime > (period.startTime ?? startTime) && startTime < (period.endTime ?? '9')))
@@ -164,7 +167,9 @@ export function createHistoryChecker(ctx: InvariantContext): InvariantChecker {
     if (isDeepStrictEqual(identify(previous), identify(cr))) return;
     const { generation = 0, ownerReferences = [], managedFields = [] } = cr.metadata;
     const parent = factsByUid.get(ownerReferences.find(({ controller }) => controller)?.uid ?? '');
-    const isByOperator = managedFields.some(({ manager, fieldsV1 = {} }) => manager === operatorName && 'f:spec' in fieldsV1);
+    const isByOperator = managedFields.some(
+      ({ manager, fieldsV1 = {} }) => manager === operatorName && 'f:spec' in fieldsV1,
+    );
     writes.set(generation, { isByOperator, parentGeneration: Math.max(0, ...(parent?.writes.keys() ?? [Infinity])) });
   }
 

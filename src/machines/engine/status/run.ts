@@ -104,7 +104,9 @@ export const Run = z.object({
     .enum(['InProgress', 'Blocked', 'Completed', 'Recovered', 'RolledBack', 'Refused', 'Failed', 'Superseded'])
     .describe('Result of the run. It is final once endTime is set.'),
   message: text('Human-readable explanation of the outcome.'),
-  origin: text('ID of the change that caused the run. For an incident, the change that was in progress when it began.').exactOptional(),
+  origin: text(
+    'ID of the change that caused the run. For an incident, the change that was in progress when it began.',
+  ).exactOptional(),
   changes: list(Change, 'Edits of the custom resource that belong to the run.'),
   deletedData: list(z.string().max(1024), 'Child custom resources that were deleted with their data.').exactOptional(),
   isReported: z.boolean().describe('True if an incident has lasted long enough for a Warning Event.').exactOptional(),
@@ -118,7 +120,11 @@ export type Run = z.infer<typeof Run>;
 /** The field `status.machine.recorder`, which holds what the operator needs to continue the history. */
 export const RecorderState = z.object({
   fields: z.string().max(16_384).describe('Internal. Hashes of the current spec fields and request annotations.'),
-  secrets: z.string().max(16_384).describe('Internal. Hashes of the keyed digests of user-provided Secrets.').exactOptional(),
+  secrets: z
+    .string()
+    .max(16_384)
+    .describe('Internal. Hashes of the keyed digests of user-provided Secrets.')
+    .exactOptional(),
   origin: text('Internal. Latest change ID that the parent custom resource has passed on.').exactOptional(),
   transitionCount: count('Internal. Number of transitions that were recorded.').exactOptional(),
   lastWriteTime: time('Internal. Time of the latest write that the history accounts for.').exactOptional(),

@@ -129,7 +129,14 @@ function serverDeployment(options: Parameters<typeof deploymentResource<Spec>>[0
     if (restore === undefined) return observation;
     const involvedObject = { kind: restore.kind, name: restore.metadata.name };
     // The end of the restore triggers no reconcile.
-    return { ...observation, reason: 'RollingOut', involvedObject, isFault: false, podsLost: false, requeueAt: scope.now + 5000 };
+    return {
+      ...observation,
+      reason: 'RollingOut',
+      involvedObject,
+      isFault: false,
+      podsLost: false,
+      requeueAt: scope.now + 5000,
+    };
   };
   return { ...deployment, observe };
 }

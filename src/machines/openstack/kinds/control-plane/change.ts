@@ -197,7 +197,9 @@ export function defineChange(
       const isEarly = unorderedUpdate !== undefined && scope.workflowState(workflow) !== updatingState(kind);
       return {
         ...observation,
-        ...(isQueued === true && observation.action && change && { action: { ...observation.action, generation: change.lastGeneration } }),
+        ...(isQueued === true &&
+          observation.action &&
+          change && { action: { ...observation.action, generation: change.lastGeneration } }),
         ...(isEarly && { action: unorderedUpdate }),
         ...deferToFailedCheck(scope, components, observation),
         checkpointPatch: {
