@@ -39,7 +39,7 @@ describe('a resource that was Ready', () => {
     clearFault();
     expect(await cloud.clock.advanceUntil(() => isReady(memcached()))).toBe(true);
     expect(status()).toMatchObject({ state: 'Ready', outages: [{ kind: 'Pod', reason: 'Degraded' }] });
-    const [{ startTime = '', endTime = '' } = {}] = status().outages;
+    const { startTime, endTime = '' } = status().outages[0]!;
     expect((Date.parse(endTime) - Date.parse(startTime)) / 1000).toBeCloseTo(120, 0);
     expect(transitions).toEqual(['Ready → Degraded', 'Degraded → Ready']);
     const events = (await cloud.admin.list(Builtin.Event, { namespace: 'default' })).items;
@@ -80,7 +80,7 @@ it('ends an outage when the Pod recovered, if no operator was running at that ti
   await cloud.clock.advance(600_000);
   await cloud.start();
   expect(await cloud.clock.advanceUntil(() => isReady(memcached()))).toBe(true);
-  const [{ startTime = '', endTime = '' } = {}] = status().outages;
+  const { startTime, endTime = '' } = status().outages[0]!;
   expect(Date.parse(endTime) - Date.parse(startTime)).toBeCloseTo(60_000, -4);
 });
 

@@ -105,7 +105,7 @@ describe.each(faultTestCases)('$fault of $component', (faultCase) => {
   });
 
   it('is the only outage listed after recovery', () => {
-    const outages = afterFault.outages.map(({ kind, name, reason, startTime = '', endTime = '' }) => ({
+    const outages = afterFault.outages.map(({ kind, name, reason, startTime, endTime = '' }) => ({
       what: `${kind}/${name} ${reason}`,
       from: Date.parse(startTime),
       until: Date.parse(endTime),

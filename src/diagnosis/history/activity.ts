@@ -179,7 +179,7 @@ export function describeEntry(entry: TimelineEntry): string[] {
   return [
     ...describeRun(entry),
     ...(reference === undefined ? [] : [`${isIncident(entry) ? 'Began during' : 'Part of'} ${reference}`]),
-    ...[...new Set(laterCauses.map(({ cause }) => `Other failure: ${cause.message}`))],
+    ...new Set(laterCauses.map(({ cause }) => `Other failure: ${cause.message}`)),
     ...incidents.flatMap((incident) => (message === incident.message ? [] : `Failure: ${incident.message}`)),
     ...(affected.length > 0 ? [`Also affected: ${affected.join(', ')}`] : []),
   ];

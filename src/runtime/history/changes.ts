@@ -69,7 +69,8 @@ export function listFieldWriters(operator: OperatorDefinition, { metadata }: Kub
     if (time === undefined || subresource === 'status') return [];
     const fields = [
       ...flattenSpec(fieldsV1['f:spec'], entriesOf).map(([path]) => path),
-      ...listRequestAnnotations(operator).filter(
+      // A client-side apply that only removes fields owns none of them, but it rewrites its annotation.
+      ...[...listRequestAnnotations(operator), 'kubectl.kubernetes.io/last-applied-configuration'].filter(
         (key) => `f:${key}` in (fieldsV1['f:metadata']?.['f:annotations'] ?? {}),
       ),
     ];

@@ -98,7 +98,7 @@ function updatePeriods(
   const continued = current && continuePeriod(last, current, isReported === true);
   const isOpen = last.endTime === undefined;
   if (isOpen && last.available === continued?.available)
-    return disruptions.with(-1, { ...continued, ...omitUndefined({ startTime: last.startTime }) });
+    return [...disruptions.slice(0, -1), { ...continued, ...omitUndefined({ startTime: last.startTime }) }];
   const time = isOpen ? findEndTime(observation, last) : findStartTime(observation, last.endTime);
   const { endTime: _, count: __, ...next } = continued ?? current ?? last;
   // Dependent resources recover one after another. The moments in between are not a period of their own.
