@@ -73,11 +73,18 @@ it('keeps one outage through two edits, and blames neither of them', async () =>
 
 it('lists a removed service with its deleted data, and keeps the spec that had it', async () => {
   const { generation } = controlPlane().metadata;
-  const patch = { metadata: { annotations: { 'kubectl.kubernetes.io/last-applied-configuration': '{}' } }, spec: { heat: null } };
+  const patch = {
+    metadata: { annotations: { 'kubectl.kubernetes.io/last-applied-configuration': '{}' } },
+    spec: { heat: null },
+  };
   const client = cloud.world.client({ manager: 'kubectl-client-side-apply' });
   await cloud.clock.advance(60_000);
-  const rows = await record(() => client.mergePatch(cloud.typeOf('OpenStackControlPlane'), { namespace, name: 'cloud' }, patch));
-  expect(rows.map(describeEntry)).toEqual([[mentioning('kubectl-client-side-apply', 'spec.heat (removed)'), mentioning('data of Heat/cloud-heat')]]);
+  const rows = await record(() =>
+    client.mergePatch(cloud.typeOf('OpenStackControlPlane'), { namespace, name: 'cloud' }, patch),
+  );
+  expect(rows.map(describeEntry)).toEqual([
+    [mentioning('kubectl-client-side-apply', 'spec.heat (removed)'), mentioning('data of Heat/cloud-heat')],
+  ]);
   expect(cloud.cr('Heat', 'cloud-heat')).toBeUndefined();
   expect(listRevisions(controlPlane()).find((each) => each.generation === generation)?.spec).toHaveProperty('heat');
 });

@@ -51,7 +51,9 @@ export function updatePlannedDowntime(run: Run, observation: RunObservation, has
   const isDown = observation.isUnavailable && !hasIncident && run.type !== 'Deployment';
   const last = run.disruptions.at(-1);
   if (last !== undefined && last.endTime === undefined)
-    return isDown ? run.disruptions : [...run.disruptions.slice(0, -1), { ...last, endTime: findEndTime(observation, last) }];
+    return isDown
+      ? run.disruptions
+      : [...run.disruptions.slice(0, -1), { ...last, endTime: findEndTime(observation, last) }];
   if (!isDown) return run.disruptions;
   const startTime = findStartTime(observation, last?.endTime ?? run.startTime);
   return [...run.disruptions, { startTime, available: false, planned: true, cause: findCause(observation) }];

@@ -151,7 +151,9 @@ export function renderActivityTable(
       renderRunLink(entry),
       renderHealthBadge(isIncident(entry) && health === 'active' ? 'failed' : health, label),
       describePeriods(listPeriods(entry), now, formatDuration),
-      html`<div title="${headline}">${withResource && html`${renderResourceLink(entry)}:`} ${renderMessage(headline)}</div>
+      html`<div title="${headline}">
+          ${withResource && html`${renderResourceLink(entry)}:`} ${renderMessage(headline)}
+        </div>
         ${details.map((detail, index) => html`<div class="${isDataLoss(index) ? 'no' : 'note'}" title="${detail}">${renderMessage(detail)}</div>`)}
         ${renderChildren(entry, id)}`,
     ];
