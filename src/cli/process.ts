@@ -1,6 +1,5 @@
 import { execFile } from 'node:child_process';
 import type { KindDefinition } from '../machines/engine/kind.ts';
-import { getOperatorOf } from '../machines/engine/operator-definition.ts';
 import { HttpKubeClient } from '../runtime/client/client.ts';
 import { loadKubeConfig } from '../runtime/client/kubeconfig.ts';
 import { createLogReader } from '../runtime/client/pod-log.ts';
@@ -31,7 +30,8 @@ export async function runInProcess(
       // Limit the pool to 4 connections. A command lists about 20 kinds at once, and each new connection costs a TLS
       // handshake.
       client = new HttpKubeClient(access, {
-        fieldManager: getOperatorOf(kinds).name,
+        // The history and the ownership checks must not take the writes of a user for those of the operator.
+        fieldManager: userAgent,
         clock: systemClock,
         userAgent,
         connections: 4,

@@ -1,5 +1,6 @@
 /** Compares the downtime in the history with the requests of the traffic generator. */
 import { expect } from 'vitest';
+import type { Run } from '../../../src/machines/engine/status/run.ts';
 import { runKubectlPlugin } from '../../support/plugin.ts';
 import { readClusterInfo } from '../support/kubectl.ts';
 import { controlPlaneNamespace, controlPlaneRef } from '../support/minimal-control-plane.ts';
@@ -33,13 +34,11 @@ async function listFailedPeriods(since: number, ignored: readonly ApiCheckName[]
 
 async function listRecordedPeriods(since: number): Promise<Period[]> {
   const args = ['history', '-n', controlPlaneNamespace, controlPlaneRef, '-o', 'json'];
-  const { items } = JSON.parse(await runKubectlPlugin(readClusterInfo().kubeconfig, ...args)) as {
-    items: { disruptions: { startTime: string; endTime?: string; available: boolean; cause: { message: string } }[] }[];
-  };
+  const { items } = JSON.parse(await runKubectlPlugin(readClusterInfo().kubeconfig, ...args)) as { items: Run[] };
   return items
     .flatMap(({ disruptions }) => disruptions)
     .filter(({ available }) => !available)
-    .map(({ startTime, endTime, cause }) => ({
+    .map(({ startTime = '', endTime, cause }) => ({
       start: Date.parse(startTime),
       end: endTime === undefined ? Date.now() : Date.parse(endTime),
       cause: cause.message,

@@ -15,6 +15,8 @@ import {
   type Cloud,
 } from '../../../../test/support/backup-cloud.ts';
 import { startComputeCluster } from '../../../../test/support/compute-cluster.ts';
+import { kinds } from '../../index.ts';
+import { buildActivityTimeline } from '../../../diagnosis/history/activity.ts';
 import { rejectedLabel, rejectLabeledPods } from '../../../../test/support/pod-admission.ts';
 import { conditionOf, isReady, namespace } from '../../../../test/support/test-cluster.ts';
 import { isGate } from '../../../../test/support/tier.ts';
@@ -183,8 +185,12 @@ it('a restore pauses the monitor and is planned downtime, and the restart of Mem
   expect(listRuns(controlPlane()!).find(({ type }) => type === 'Restore')?.disruptions).toContainEqual(
     expect.objectContaining({ available: false, planned: true }),
   );
-  expect(cr('Memcached', 'c-memcached')?.status?.outages).toBeUndefined();
   expect(listRuns(cr('Memcached', 'c-memcached')!).map(({ type }) => type)).not.toContain('Outage');
+  const rows = buildActivityTimeline(kinds.flatMap(({ type }) => cloud.world.api.store.list(type)));
+  const row = rows.find(({ name }) => name === 'r');
+  expect(rows.filter(({ type }) => type === 'Restore')).toEqual([]);
+  expect(row?.message).toContain(String(cr(kind, 'r')?.status?.['backupID']));
+  expect(row?.affected).toContain('Keystone/c-keystone');
 });
 
 it('a broker upgrade that is requested during the import waits for it', async () => {

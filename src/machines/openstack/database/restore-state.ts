@@ -36,11 +36,11 @@ export function findPausingRestore({ operator }: PauseContext, service: KubeObje
   return requester === kind ? name : undefined;
 }
 
-/** Returns true if a restore of the resource's control plane has imported its data, and has not finished yet. */
-function isRestoreFinishing({ cr, lookup }: RenderContext<unknown>): boolean {
+/** Returns the restore of the resource's control plane that has imported its data, and has not finished yet. */
+function findFinishingRestore({ cr, lookup }: RenderContext<unknown>): KubeObject | undefined {
   const owner = getControllerRef(cr)?.name;
   const resources: readonly StoredResource<{ controlPlaneRef: string }>[] = lookup.namespaceResources();
-  return resources.some(
+  return resources.find(
     ({ spec, status: { state = '', conditions = [] } = {}, ...restore }) =>
       restore.kind === kind &&
       spec?.controlPlaneRef === owner &&
@@ -59,8 +59,9 @@ export function withRestartByRestore<Spec>(
 ): ManagedResource<Spec> {
   const observe = (scope: RenderContext<Spec>): Observation => {
     const observation = resource.observe(scope);
-    if (observation.reason !== 'Degraded' || observation.isTolerated === true || !isRestoreFinishing(scope))
-      return observation;
+    const isDown = observation.reason === 'Degraded' && observation.isTolerated !== true;
+    const restore = isDown ? findFinishingRestore(scope) : undefined;
+    if (restore === undefined) return observation;
     const isOverdue = listComponentPods(scope, component).some(
       (pod) =>
         !isPodReady(pod) &&
@@ -69,7 +70,8 @@ export function withRestartByRestore<Spec>(
     );
     // The end of the restore triggers no reconcile.
     const restart = { reason: 'RollingOut', isFault: false, podsLost: false, requeueAt: scope.now + 5000 };
-    return isOverdue ? observation : { ...observation, ...restart };
+    const involvedObject = { kind, name: restore.metadata.name };
+    return isOverdue ? observation : { ...observation, ...restart, involvedObject };
   };
   return { ...resource, observe };
 }
