@@ -10,7 +10,7 @@ import { cacheTransform } from './transform.ts';
 import { Annotation, MANAGED_BY, API_GROUP, openStackOperator } from '../../machines/openstack/operator.ts';
 
 const transform = cacheTransform(openStackOperator, digest);
-const large = 'x'.repeat(100_000);
+const large = 'x'.repeat(140_000);
 
 const container = {
   name: 'c',
