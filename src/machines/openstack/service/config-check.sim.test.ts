@@ -1,6 +1,12 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { startComputeCluster } from '../../../../test/support/compute-cluster.ts';
-import { conditionOf, namespace } from '../../../../test/support/test-cluster.ts';
+import {
+  conditionOf,
+  createReadyCluster,
+  isReady,
+  keystoneStack,
+  namespace,
+} from '../../../../test/support/test-cluster.ts';
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import { Label } from '../../engine/annotations.ts';
 import { isResourceNotReady } from '../../engine/status/dependencies.ts';
@@ -72,4 +78,32 @@ it('applies an unknown option, and warns until its name is corrected', async () 
   reset();
   await rollOut({ nova: option('cpu_allocation_ratio', '4') });
   expect(warning()).toBeUndefined();
+});
+
+it('checks an edit that also adds the credentials of a proxy', async () => {
+  const stringData = { username: 'user', password: 'password' };
+  const secret = { apiVersion: 'v1', kind: 'Secret', metadata: { namespace, name: 'proxy' }, stringData };
+  const cluster = await createReadyCluster([...keystoneStack, ['Glance', 'glance', { release: '2025.2' }]], {
+    secrets: [secret],
+  });
+  const operator = await cluster.start();
+  onTestFinished(() => {
+    operator.kill();
+    cluster.world.stop();
+  });
+  const glance = () => cluster.cr('Glance', 'glance');
+  const untilReady = async () =>
+    expect(
+      await cluster.clock.advanceUntil(() => isReady(glance()), 900_000),
+      conditionOf(glance(), 'Ready')?.message,
+    ).toBe(true);
+  await untilReady();
+  await cluster.apply('Glance', 'glance', {
+    httpProxy: { url: 'http://proxy.example.org:3128', secretName: 'proxy' },
+    release: '2026.1',
+    extraConfig: [{ file: 'glance-api.conf', section: 'DEFAULT', key: 'api_limit_max', value: '900' }],
+    policyOverrides: { get_images: 'role:admin' },
+  });
+  await untilReady();
+  expect(JSON.stringify(cluster.get(Builtin.Deployment, 'glance-api'))).toContain('glance-http-proxy');
 });

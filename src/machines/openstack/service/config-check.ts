@@ -56,6 +56,7 @@ export function checkedConfigResources<Spec extends ExtraConfigSpec>(
     files: (scope) => ({
       [file]: [JSON.stringify({ digest: entriesDigest(scope), entries: listEntries(scope) }, undefined, 1)],
     }),
+    omitsTrustedCAs: true,
   });
   const job = withRejection(
     jobResource<Spec>({
@@ -65,6 +66,7 @@ export function checkedConfigResources<Spec extends ExtraConfigSpec>(
       container: (scope) => ({
         image: options.image(scope),
         user: options.uid,
+        omitsDefaultSecrets: true,
         command: [kollaVenvBinary('python3'), '-c', configCheckScript, options.service, path, entriesDigest(scope)],
         mounts: [
           { path, secret: input.name(scope), file },

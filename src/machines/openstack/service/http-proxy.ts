@@ -23,10 +23,7 @@ export function proxyFiles({ cr }: Scope): FileTemplates {
 
 export const proxyCredentials = httpProxyCredentials<unknown>(({ cr }) => httpProxyOf(cr));
 
-/**
- * The user's Secret, and the Secret `-http-proxy` with the percent-encoded credentials. The `-config` Secret cannot hold
- * them, because the config-check Job runs before that Secret is written.
- */
+/** The user's Secret, and the Secret `-http-proxy` with the percent-encoded credentials. */
 export const httpProxySecrets: readonly ManagedResource<unknown>[] = [
   ...proxyCredentials,
   optionalResource(configSecret({ id, files: proxyFiles }), ({ cr }) =>

@@ -130,6 +130,7 @@ export function policyResources<Spec extends PolicySpec>(options: {
     container: (scope) => ({
       image: options.image(scope),
       user: options.uid,
+      omitsDefaultSecrets: true,
       command: [kollaVenvBinary('python3'), ...policyCheckArguments(options.service, scope.cr.spec)],
       mounts: [{ path: '/tmp', empty: true }],
     }),

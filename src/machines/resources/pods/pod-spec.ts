@@ -70,6 +70,11 @@ export interface ContainerOptions {
    */
   readonly servers?: readonly string[];
   readonly env?: Readonly<Record<string, EnvValue>>;
+  /**
+   * Omits the variables of `podDefaults` that read a Secret, in all containers. A Job that checks a spec needs this,
+   * because the operator creates those Secrets only after the check.
+   */
+  readonly omitsDefaultSecrets?: true;
   readonly mounts: readonly ContainerMount[];
   readonly ports?: Readonly<Record<string, number>>;
   readonly startup?: V1Probe;
@@ -150,7 +155,8 @@ export function restrictedPodSpec(
   restartPolicy: 'Always' | 'Never' = 'Always',
 ): V1PodSpec {
   const { initContainers = [], sidecars = [], nativeSidecars = [] } = options;
-  const { sysctls, servers, env } = scope.podDefaults();
+  const { sysctls, servers, env: defaultEnv } = scope.podDefaults();
+  const env = selectDefaultEnv(defaultEnv, options);
   const volumes = new Map<string, V1Volume>();
   const volumeNames = new Map<string, string>();
   // A Job may use its grace period to finish, because some, such as migrations, must not be interrupted.
@@ -197,6 +203,13 @@ export function restrictedPodSpec(
     containers,
     ...(volumes.size === 0 ? {} : { volumes: [...volumes.values()] }),
   };
+}
+
+function selectDefaultEnv(env: ContainerOptions['env'], options: ContainerOptions): ContainerOptions['env'] {
+  if (env === undefined || options.omitsDefaultSecrets !== true) return env;
+  return Object.fromEntries(
+    Object.entries(env).filter(([, value]) => typeof value === 'string' || !('secret' in value)),
+  );
 }
 
 /** Replaces the exec readiness probe with an HTTP probe. Returns undefined if the container does not serve one. */

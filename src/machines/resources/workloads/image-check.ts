@@ -197,6 +197,7 @@ function imageCheckJob<Spec extends CheckedSpec>(listImages: (scope: RenderConte
         ...common,
         image: first,
         user: nobodyUid,
+        omitsDefaultSecrets: true,
         initContainers: others.map((image, index) => ({ ...common, name: `image-${index}`, image })),
         scheduling: { ...scheduling, tolerations: [...tolerations, cordonToleration] },
       };
