@@ -15,12 +15,11 @@ import {
   getControlPlane,
   isKeysOnly,
   isWaiting,
-  listKeySecrets,
   listServices,
   requireMariaDB,
   type DataKinds,
 } from './cloud.ts';
-import { getKeyChangeTime } from '../database/key-changes.ts';
+import { keyChangeEntry } from '../database/key-changes.ts';
 import { backupKeys, s3Credentials } from './containers.ts';
 import { backupFields, keepField, minimalCommonSpec } from '../../openstack/backup/spec.ts';
 import { openStackOperator } from '../../openstack/operator.ts';
@@ -100,9 +99,7 @@ const keyBackupDelayMs = 5 * 60_000;
 /** Returns the name suffix of a backup of changed keys. The next backup of an external server is useless without them. */
 function findDueKeyBackup(scope: Scope, kinds: DataKinds, newest: string): string | undefined {
   if (scope.cr.spec.suspend || !isKeysOnly(scope)) return undefined;
-  const times = listServices(scope, kinds)
-    .flatMap(listKeySecrets)
-    .map(({ name }) => getKeyChangeTime(scope, name));
+  const times = listServices(scope, kinds).flatMap(({ checkpoint }) => keyChangeEntry.read(checkpoint) ?? []);
   const isDue = times.some((time) => time + keyBackupDelayMs <= scope.now && suffixFor(time) >= newest);
   return isDue ? suffixFor(scope.now) : undefined;
 }

@@ -6,13 +6,17 @@ import { defineEntry, withEntries } from '../../engine/checkpoint-entry.ts';
 import type { ManagedResource } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { Annotation } from '../operator.ts';
+import { dbSyncJobId } from './db-sync.ts';
 import { getExternalServer } from './external-server.ts';
 
-/** The time of the latest change of a service's keys, in milliseconds since the epoch. Only with an external server. */
+/**
+ * The time from which a backup contains the current keys of a service, in milliseconds since the epoch. A backup omits a
+ * service until its first migration has succeeded. The entry exists only with an external server.
+ */
 export const keyChangeEntry = defineEntry('key-change', 'data', z.number());
 
 /** Returns when the keys in a Secret were generated or changed, in milliseconds since the epoch, or NaN if it is missing. */
-export function getKeyChangeTime({ lookup, namespace }: RenderContext<unknown>, name: string): number {
+function getKeyChangeTime({ lookup, namespace }: RenderContext<unknown>, name: string): number {
   const { annotations, creationTimestamp } = lookup.get(Builtin.Secret, { namespace, name })?.metadata ?? {};
   return Date.parse(annotations?.[Annotation.rotatedAt] ?? creationTimestamp ?? '');
 }
@@ -24,9 +28,12 @@ export function recordKeyChange<Spec>(
 ): ManagedResource<Spec> {
   const observe = (scope: RenderContext<Spec>) => {
     const observation = secret.observe(scope);
-    if (getExternalServer(scope) === undefined) return observation;
+    if (getExternalServer(scope) === undefined || !(dbSyncJobId in scope.checkpoint.jobs)) return observation;
     const times = keys.map((each) => getKeyChangeTime(scope, each.name(scope))).filter(Number.isFinite);
-    return times.length === 0 ? observation : withEntries(observation, keyChangeEntry.write(Math.max(...times)));
+    if (times.length === 0) return observation;
+    // The time of a backup has whole seconds.
+    const recorded = keyChangeEntry.read(scope.checkpoint) ?? scope.now - (scope.now % 1000);
+    return withEntries(observation, keyChangeEntry.write(Math.max(recorded, ...times)));
   };
   return { ...secret, observe };
 }

@@ -294,6 +294,26 @@ describe('A control plane with an external database', () => {
     await until(() => reason() === 'KeysNotBackedUp');
   });
 
+  it.skipIf(isGate)('backs up the key of a new service again after its first migration', async () => {
+    const { admin, apply, clock, cr, patch, until, world } = await start(controlPlane);
+    const reason = () => conditionOf(cr('OpenStackControlPlane', name), 'BackedUp')?.reason;
+    const lastID = () => cr('OpenStackBackupSchedule', 's')?.status?.['lastBackupID'];
+    const annotations = { [Annotation.backedUpAt]: new Date(clock.now()).toISOString() };
+    await createBackupObjects(admin);
+    await patch('MariaDB', `${name}-mariadb`, { metadata: { annotations } });
+    const repair = world.overridePodBehavior(({ metadata }) => metadata.name.includes('barbican-db-create'), {
+      exitCode: 1,
+    });
+    await patch('OpenStackControlPlane', name, { spec: { barbican: {} } });
+    await clock.advance(60_000);
+    await apply('OpenStackBackupSchedule', 's', { ...backupSpec, controlPlaneRef: name, schedule: '0 0 1 7 *' });
+    await until(() => reason() === 'BackupRecorded' && lastID() !== undefined);
+    const incomplete = lastID();
+    repair();
+    await until(() => reason() === 'KeysNotBackedUp' || lastID() !== incomplete);
+    await until(() => reason() === 'BackupRecorded' && lastID() !== incomplete);
+  });
+
   it.skipIf(isGate)('restores the keys into a new cloud whose Barbican cannot start without them', async () => {
     const { admin, apply, cr, get, typeOf, until, world } = await start(externalStack);
     const hasKey = () => get(Builtin.Secret, 'c-barbican-kek')?.data?.['kek'] === btoa(keys['barbican-kek'].kek);
