@@ -78,6 +78,11 @@ const annotations: Readonly<Record<keyof typeof Annotation, Entry>> = {
     description:
       'Declares the time at which another tool has backed up all databases. The operator never sets it. See [Record backups of another tool](../operate/manual-backup.md#record-backups-of-another-tool).',
   },
+  backupDeleted: {
+    on: 'MariaDB',
+    description:
+      '`kubectl openstack backup delete` sets it when it deletes the newest backup. Of the backups up to the first time, only the one at the second time counts for `BackedUp`.',
+  },
   confirmRestore: {
     on: 'OpenStackRestore',
     value: 'The `metadata.uid` of that resource',

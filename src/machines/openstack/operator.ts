@@ -34,6 +34,8 @@ const annotations = {
   discardClusterData: `${API_GROUP}/discard-cluster-data`,
   /** On a MariaDB: the time of the last backup that another tool has taken (RFC 3339). Only users set it. */
   backedUpAt: `${API_GROUP}/backed-up-at`,
+  /** On a MariaDB: when the plugin deleted the newest backup, and the time of the backup before it, if one is stored. */
+  backupDeleted: `${API_GROUP}/backup-deleted`,
   /** On a MariaDB, its first PVC and its Secret: the request of the named OpenStackRestore not to use the data. */
   restore: `${API_GROUP}/restore`,
   /** On an OpenStackRestore: allows it to replace the data. The value must equal its `metadata.uid`. */

@@ -3,7 +3,7 @@ import { ApiError } from '../../../kube/errors.ts';
 import { fakeLogReader } from '../../../../test/support/pod-log.ts';
 import { backupSpec, readRequest, restoreSpec, startCloud, type Cloud } from '../../../../test/support/backup-cloud.ts';
 import { createTestCli } from '../../../../test/support/cli.ts';
-import { isReady, namespace } from '../../../../test/support/test-cluster.ts';
+import { conditionOf, isReady, namespace } from '../../../../test/support/test-cluster.ts';
 import { Builtin } from '../../../kube/object.ts';
 import { simulatedContainerLog } from '../../../sandbox/http/logs.ts';
 import type { CliEnvironment } from '../../environment.ts';
@@ -81,6 +81,25 @@ describe('kubectl openstack backup', () => {
       expect(await run(`backup delete ${args}`, { readLog })).toEqual({ code, output: expect.stringContaining(text) });
     expect((await run('backup list', { readLog })).output.match(/^manual-\S+/gm)).toEqual([restored, newest]);
     expect(cloud.names('OpenStackBackup')).toHaveLength(2);
+  });
+
+  it('stops counting a deleted backup for BackedUp', async () => {
+    const readTime = () => cloud.cr('MariaDB', 'c-mariadb')?.status?.['lastBackupTime'];
+    const untilReason = (reason: string) =>
+      cloud.until(() => conditionOf(cloud.controlPlane(), 'BackedUp')?.reason === reason);
+    const remove = async (id: string) =>
+      expect(await run(`backup delete --yes --force ${id}`, { readLog })).toMatchObject({ code: 0 });
+    const old = await backUp();
+    await untilReason('BackupRecorded');
+    const oldTime = readTime();
+    const newest = await backUp();
+    await cloud.until(() => readTime() !== oldTime);
+    await remove(newest);
+    await cloud.until(() => readTime() === oldTime);
+    await remove(old);
+    await untilReason('NoBackupRecorded');
+    await backUp();
+    await untilReason('BackupRecorded');
   });
 
   it('keeps ten of its resources, and all that it did not create', async () => {

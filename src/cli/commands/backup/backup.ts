@@ -6,7 +6,7 @@ import { Builtin, refOf } from '../../../kube/object.ts';
 import { Label } from '../../../machines/engine/annotations.ts';
 import type { StoredResource } from '../../../machines/engine/status/stored-status.ts';
 import type { BackupStorage } from '../../../machines/openstack/backup/spec.ts';
-import { openStackOperator } from '../../../machines/openstack/operator.ts';
+import { Annotation, openStackOperator } from '../../../machines/openstack/operator.ts';
 import {
   archiveCommand,
   baseContainer,
@@ -66,7 +66,7 @@ export const backupCommand: CommandDefinition<Flags> = {
   description:
     'Create an OpenStackBackup and show its progress. The backup has the storage and the key of an existing schedule, and no retention deletes it. ' +
     'With the argument list, read the storage and list its verified backups. With the argument delete, permanently delete one stored backup and its OpenStackBackup.\n\n' +
-    'Requires permission to list the custom resources and to create and delete an OpenStackBackup. The arguments list and delete require permission to get Deployments, to create, list and delete Jobs, and to read Pod logs.',
+    'Requires permission to list the custom resources and to create and delete an OpenStackBackup. The arguments list and delete require permission to get Deployments, to create, list and delete Jobs, and to read Pod logs. The deletion of the newest backup also requires permission to patch the MariaDB.',
   arguments: [
     new Argument('[action]', 'Action to perform').choices(['create', 'list', 'delete']).default('create'),
     new Argument('[id]', 'ID of the backup to delete'),
@@ -117,28 +117,34 @@ function openStorage(context: CommandContext, all: readonly ResourceEntry[], { f
   const { cli, client } = context;
   const { controlPlaneRef, storage } = selectSettings(context, all, from);
   const find = (kind: string, name: string) => all.find(({ cr }) => cr.kind === kind && cr.metadata.name === name)?.cr;
-  const run = async (command: 'list' | 'delete', id?: string): Promise<Manifest[]> => {
+  const run = async (command: 'list' | 'delete', id?: string) => {
     const request = { command, controlPlane: controlPlaneRef, id };
     const job = await client.create(Builtin.Job, await buildStorageJob(context, request, storage, find, timeout));
     const results = readJobResults<Manifest>(context, job.metadata.name, cli.clock.monotonic() + timeout);
     await Promise.allSettled([results]);
     await client.delete(Builtin.Job, refOf(job), { propagationPolicy: 'Background' });
-    return results;
+    return { items: await results, startedAt: job.metadata.creationTimestamp };
   };
-  return { controlPlaneRef, own: find('OpenStackControlPlane', controlPlaneRef)?.metadata.uid, run };
+  const own = find('OpenStackControlPlane', controlPlaneRef)?.metadata.uid;
+  return { controlPlaneRef, own, mariadb: find('MariaDB', `${controlPlaneRef}-mariadb`), run };
 }
 
-/** Returns why the deletion of a backup needs `--force`. `own` is the UID of the control plane. */
+/** Returns the backups that count for the `BackedUp` condition, newest first. `own` is the UID of the control plane. */
+function listCountedBackups(items: readonly Manifest[], own: string | undefined): Manifest[] {
+  return items.filter(({ writer, series }) => writer === own && !series?.startsWith('OpenStackRestore/')).reverse();
+}
+
+/** Returns why the deletion of a backup needs `--force`. */
 function findDeletionRisk(backup: Manifest, items: readonly Manifest[], own: string | undefined): string | undefined {
   if (backup.writer !== own) return 'belongs to another installation';
-  const newest = items.findLast(({ writer, series }) => writer === own && !series?.startsWith('OpenStackRestore/'));
+  const [newest] = listCountedBackups(items, own);
   return backup === newest ? 'is the newest one, on which the BackedUp condition and upgrades rely' : undefined;
 }
 
 async function deleteBackup(context: CommandContext, all: readonly ResourceEntry[], flags: Flags, id: string) {
   const { cli, client } = context;
-  const { own, run } = openStorage(context, all, flags);
-  const items = await run('list');
+  const { own, mariadb, run } = openStorage(context, all, flags);
+  const { items, startedAt } = await run('list');
   const backup = items.find((each) => each.id === id);
   if (backup === undefined)
     throw new UsageError(`The storage has no verified backup ${id}. Run: kubectl openstack backup list`);
@@ -152,6 +158,16 @@ async function deleteBackup(context: CommandContext, all: readonly ResourceEntry
   if (restore !== undefined) {
     const message = `OpenStackRestore/${restore.metadata.name} may need backup ${id}. Wait until that restore has finished.`;
     throw new CommandError(message, ExitCode.incomplete);
+  }
+  const [newest, ...older] = listCountedBackups(items, own);
+  // The annotation comes first, so that an interrupted command cannot leave a deleted backup on record.
+  if (backup === newest && mariadb !== undefined) {
+    const previous = older.find(({ keysOnly }) => keysOnly === backup.keysOnly);
+    const times = [startedAt, ...(previous ? [`${previous.createdAt.slice(0, 19)}Z`] : [])];
+    const annotations = { [Annotation.backupDeleted]: times.join() };
+    await client.mergePatch(resolveKindName(cli.kinds, mariadb.kind).type, refOf(mariadb), {
+      metadata: { annotations },
+    });
   }
   await run('delete', id);
   const resource = resources.find(({ kind, status }) => kind === 'OpenStackBackup' && status?.['backupID'] === id);
@@ -168,7 +184,7 @@ function isUsedByRestore(id: string, resource: StoredResource): boolean {
 async function listBackups(context: CommandContext, all: readonly ResourceEntry[], flags: Flags) {
   const [{ cli }, { output }] = [context, flags];
   const { controlPlaneRef, own, run } = openStorage(context, all, flags);
-  const items = await run('list');
+  const { items } = await run('list');
   if (output === 'json') return cli.print(toJson({ items }));
   if (items.length === 0) return cli.print(`The storage has no verified backup of ${controlPlaneRef}.\n`);
   const rows = items.map(({ id, createdAt, releases = {}, dumpBytes, writer, keysOnly, hmacSHA256 }) => [

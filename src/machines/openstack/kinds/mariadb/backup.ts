@@ -9,6 +9,7 @@ import { declaredBackupTime, describeExternalBackup, lastBackupTime, isInFuture 
 import { externalServerOf } from '../../database/external-server.ts';
 import { keyChangeEntry } from '../../database/key-changes.ts';
 import { backupJob } from '../../database/database-lock.ts';
+import { Annotation } from '../../operator.ts';
 import { durationField } from '../../../resources/field-validation.ts';
 import { durationToSeconds } from '../../../../kube/time.ts';
 
@@ -36,11 +37,17 @@ function findLatestBackup(scope: RenderContext<unknown>, entry: typeof lastBacku
     // An undo backup holds data that is about to be replaced. It must not start an upgrade that waits for a backup.
     .filter((backup) => getControllerRef(backup)?.kind !== 'OpenStackRestore')
     .filter(({ status }) => (status?.keysOnly === true) === (entry === lastKeyBackupEntry))
-    .flatMap(({ status }) => status?.backupTime ?? [])
-    .filter((time) => time >= (cr.metadata.creationTimestamp ?? ''));
+    .flatMap(({ status }) => status?.backupTime ?? []);
+  const isOfThisServer = (time: string) => time >= (cr.metadata.creationTimestamp ?? '');
+  // The resource of an older backup does not prove that retention has kept it, so the plugin names the one that remains.
+  const [deletedAt = '', ...remaining] = cr.metadata.annotations?.[Annotation.backupDeleted]?.split(',') ?? [];
   // A time in the future would hide all later backups.
-  return [...times, entry.read(checkpoint) ?? []]
+  return [...times.filter(isOfThisServer), entry.read(checkpoint) ?? []]
     .flat()
+    .filter((time) => time > deletedAt)
+    .concat(
+      remaining.filter((time) => z.iso.datetime({ precision: 0 }).safeParse(time).success && isOfThisServer(time)),
+    )
     .filter((time) => !isInFuture(Date.parse(time), now))
     .sort()
     .at(-1);
