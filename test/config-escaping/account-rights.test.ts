@@ -1,11 +1,14 @@
 // @module-tag nightly
-/** Checks the rights of RGW and the compute nodes with a real Keystone and the real policy of each service. */
+/** Checks the rights of the operator's accounts with a real Keystone and the real policy of each service. */
 import { createHmac } from 'node:crypto';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { kinds } from '../../src/machines/index.ts';
+import { nodeUserRoles } from '../../src/machines/openstack/credentials/node-user.ts';
 import { glance } from '../../src/machines/openstack/kinds/glance/index.ts';
 import { keystone } from '../../src/machines/openstack/kinds/keystone/index.ts';
 import { objectStoreCheck } from '../../src/machines/openstack/kinds/keystone/object-store.ts';
+import { isOpenStackService } from '../../src/machines/openstack/service/service-descriptor.ts';
 import { kindByConfigFile } from '../support/options.ts';
 import { prepareKeystone } from './keystone-server.ts';
 import { oldestAndNewestRelease } from './package-options.ts';
@@ -112,9 +115,45 @@ describe.each(oldestAndNewestRelease)('OpenStack %s', (release) => {
     expect(check).toEqual(everyUser);
   });
 
+  it.runIf(release === oldestAndNewestRelease[1])('gives each account the recorded permissions', async () => {
+    const services = kinds.filter(isOpenStackService).filter(({ type }) => type.kind !== 'Keystone');
+    const accounts = [
+      ...services.flatMap(({ service: { name, registration } }) =>
+        registration ? [[name, registration.roles] as const] : [],
+      ),
+      ['compute nodes', nodeUserRoles] as const,
+      ['ceph-rgw', await listRoles('ceph-rgw')] as const,
+      ['ceph-rgw-check', await listRoles('ceph-rgw-check')] as const,
+    ];
+    const adminRoles: string[] = admin.json.token.roles.map(({ name }: { name: string }) => name);
+    const groups = [...Map.groupBy(accounts, ([, roles]) => roles.toSorted().join(', '))];
+    const callers = groups.map(([roles]) => ({
+      roles: roles.split(', ').flatMap((role) => (role === 'admin' ? adminRoles : role)),
+    }));
+    const lines = groups.map(([roles, members]) => [`${members.map(([name]) => name).join(', ')} (roles: ${roles})`]);
+    for (const kind of ['Keystone', ...new Set(otherServices)]) {
+      const references = [{ roles: [] }, { roles: adminRoles }];
+      const [everyUser = [], ofAdmin = [], ...allowed] = await listAllowed(
+        fixture,
+        kind.toLowerCase(),
+        ...references,
+        ...callers,
+      );
+      for (const [index, rules] of allowed.entries()) {
+        const isAdmin = ofAdmin.length > everyUser.length && ofAdmin.every((rule) => rules.includes(rule));
+        const added = rules.filter((rule) => !(isAdmin ? ofAdmin : everyUser).includes(rule));
+        lines[index]?.push(
+          ...[...(isAdmin ? ['all rules of an administrator'] : []), ...added].map((rule) => `  ${kind}: ${rule}`),
+        );
+      }
+    }
+    const title = '# The API rules that allow an account, but not every user, to access an object of another project.';
+    await expect([title, ...lines.flat(), ''].join('\n')).toMatchFileSnapshot('account-rights.txt');
+  });
+
   it('shows the S3 location of an image to Cinder, but not to a compute node', async () => {
     // With an application credential, a node can drop its role `compute-node`.
-    const accounts = [['service', 'compute-node'], ['service'], ['service', 'admin']];
+    const accounts = [nodeUserRoles, ['service'], ['service', 'admin']];
     const callers = accounts.map((roles) => ({ roles, service_roles: roles }));
     const secrets = { ...fixture.secrets, s3: { accessKeyID: 'a', secretAccessKey: 'b' } };
     const canFetch = async (spec: object) =>

@@ -14,6 +14,8 @@ const id = 'node-user';
 /** No upstream policy refers to this role. Only `allowNodeRequests` gives it a meaning. */
 const role = 'compute-node';
 
+export const nodeUserRoles = ['service', role];
+
 const userName = <Spec>(scope: RenderContext<Spec>): string => `nova-node-${credentialTimestamp(scope, id)}`;
 
 /** Each rotation creates a new user. Deleting the old one also revokes its tokens, trusts and other credentials. */
@@ -22,7 +24,7 @@ export const nodeUserCredential = keystoneCredential({
   noun: 'Keystone user of the compute nodes',
   name: userName,
   script: withKeystoneClient(asset(import.meta.url, 'scripts/node_user.py')),
-  args: ['service', role],
+  args: nodeUserRoles,
 });
 
 /** Returns the keystoneauth options of nova-compute. */
