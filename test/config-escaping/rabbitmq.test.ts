@@ -4,11 +4,12 @@
 import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { Builtin } from '../../src/kube/object.ts';
+import { heat } from '../../src/machines/openstack/kinds/heat/index.ts';
 import { brokerClaimScript } from '../../src/machines/openstack/service/broker-claim.ts';
 import { storeInUseExitCode } from '../../src/machines/openstack/service/store-owner.ts';
 import { defaultRelease } from '../../src/machines/openstack/upgrade/releases.ts';
@@ -17,6 +18,7 @@ import { launchedCommand } from '../support/launched-command.ts';
 import { createReadyCluster, keystoneStack } from '../support/test-cluster.ts';
 import { toolPath } from '../support/tools.ts';
 import { pythonPathForRelease } from './package-options.ts';
+import { renderConfigFiles } from './render.ts';
 import { reservePort } from './reserve-port.ts';
 import { runSubprocess } from './subprocess.ts';
 
@@ -87,13 +89,20 @@ it.each([
   async ({ purpose, getPython }) => {
     const [python, config] = [getPython(), join(folder, 'service.conf')];
     await callApi('PUT', `vhosts/${purpose}`);
-    writeFileSync(
-      config,
-      `[DEFAULT]
-transport_url = rabbit://guest:guest@127.0.0.1:1,guest:guest@127.0.0.1:${amqp}/RPC
-[oslo_messaging_notifications]
-transport_url = rabbit://guest:guest@localhost:${amqps}/notifications?ssl=true&ssl_ca_file=${folder}/ca.crt`,
+    const secrets = {
+      rpc: { transport_url: `rabbit://guest:guest@127.0.0.1:1,guest:guest@127.0.0.1:${amqp}/RPC` },
+      events: {
+        transport_url: `rabbit://guest:guest@localhost:${amqps}/notifications`,
+        'ca.crt': readFileSync(join(folder, 'ca.crt')),
+      },
+    };
+    const spec = { messageQueue: { secretName: 'rpc' }, notifications: { external: { secretName: 'events' } } };
+    const files = await renderConfigFiles(
+      { kind: heat, name: 'heat', spec, secrets },
+      (text) => text.replaceAll('/etc/openstack', folder),
+      'broker-claim-config',
     );
+    for (const [name, content] of Object.entries(files)) writeFileSync(join(folder, name), content);
     const marker = `owner.${'a'.repeat(32)}`;
     const claim = (INSTALLATION: string, TAKE_OVER_FROM = '') =>
       runSubprocess([python, '-c', brokerClaimScript, config, `${purpose}=${marker}`], '', {

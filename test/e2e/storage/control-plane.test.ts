@@ -125,7 +125,9 @@ describe('A control plane on Ceph', () => {
     const image = await (await createImageClient())();
     await inject();
     await waitForReadyReason(namespace, glance, reason);
-    expect(await plugin('why', '-o', 'json')).toContain(reason);
+    // A failed claim Job reports its cause between its attempts.
+    const isExplained = async () => (await plugin('why', '-o', 'json')).includes(reason);
+    await waitFor(`the plugin to show ${reason}`, 180, isExplained, 2000);
     await repair();
     await waitForReadyReason(namespace, glance, 'Ready');
     await waitUntilReady();

@@ -74,6 +74,17 @@ describe('the Ceph check', () => {
     expect(api()?.metadata.generation).toBe(generation);
   });
 
+  it('reports an unreachable new monitor, and keeps the configuration until the edit is reverted', async () => {
+    const { cluster, apply, deploy, waitForReason, readFile } = await startGlanceFixture();
+    await deploy(onCeph);
+    const config = readFile('ceph.conf');
+    cluster.world.overridePodBehavior(({ metadata }) => metadata.name.includes('ceph-claim'), { exitCode: 10 });
+    await apply({ ...onCeph, ceph: { ...testCeph, monitors: ['192.0.2.1:9'] } });
+    await waitForReason('CephUnreachable');
+    expect(readFile('ceph.conf')).toBe(config);
+    await deploy(onCeph);
+  });
+
   it('starts no API Pod before it has passed, and a corrected pool name needs no confirmation', async () => {
     const { apply, deploy, faults, waitForReason, api, readFile } = await startGlanceFixture();
     faults.inject('ceph-fail:no-pool');
