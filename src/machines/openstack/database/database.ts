@@ -73,6 +73,10 @@ function getRequestedAddress<Spec>(scope: RenderContext<Spec>): Pick<ServiceData
   return { host, port };
 }
 
+function getAddressInUse<Spec>(scope: RenderContext<Spec>): Pick<ServiceDatabase, 'host' | 'port'> {
+  return (getExternalServer(scope) && claimedAddressEntry.read(scope.checkpoint)) ?? getRequestedAddress(scope);
+}
+
 /**
  * Returns the connection details of a custom resource's databases. `baseNames` are the standard database names, such as
  * `nova` and `nova_api`. A resource that is named after its service uses them unchanged. Any other resource uses
@@ -94,7 +98,7 @@ export function getServiceDatabase<Spec extends DatabaseSpec>(
       : { secret: userSecretName, providedBy: 'user' as const };
   const previousPassword = { ...source, key: previousPasswordKey, encoding: 'sql' } as const;
   return {
-    ...((external && claimedAddressEntry.read(scope.checkpoint)) ?? getRequestedAddress(scope)),
+    ...getAddressInUse(scope),
     isExternal: external !== undefined,
     user: external !== undefined && user.length > maxExternalUserLength ? scope.name.replaceAll('-', '_') : user,
     names: usesBaseNames ? names : names.map((name) => qualifiedDatabaseName(scope.name, name)),
@@ -416,7 +420,7 @@ export function databaseCreateJob<Spec extends DatabaseSpec>(
 
 function recordClaimedAddress<Spec extends DatabaseSpec>(scope: RenderContext<Spec>, job: Observation): Observation {
   if (!job.completed || !isDataIDOfServer(getDatabaseDataID(scope) ?? '', getExternalServer(scope))) return job;
-  const [requested, { host, port }] = [getRequestedAddress(scope), getServiceDatabase(scope)];
+  const [requested, { host, port }] = [getRequestedAddress(scope), getAddressInUse(scope)];
   const recorded = withEntries(job, claimedAddressEntry.write(requested));
   // The configuration changes only after the checkpoint has the address. No migration may start before that.
   const isInUse = host === requested.host && port === requested.port;
