@@ -22,6 +22,8 @@ export interface ClusterCopy {
   readonly unknownKinds: readonly string[];
   /** The names of Secrets with unknown content. The simulation gives valid values to those that `objects` lacks. */
   readonly assumedSecrets?: readonly string[];
+  /** Set if the messages of failed containers were removed. A plan then masks nothing that equals a Secret value. */
+  readonly hasPublicPodMessages?: boolean;
 }
 
 export type CopyOptions = Pick<ClusterCopy, 'namespace' | 'operatorNamespace' | 'settings' | 'time'>;

@@ -255,6 +255,7 @@ export class Simulation {
       kinds,
       settings: copy.settings,
       identity: 'plan',
+      hasPublicPodMessages: copy.hasPublicPodMessages === true,
       namespace: copy.namespace,
       ownNamespace: copy.operatorNamespace,
       log: pino({ level: 'silent' }),

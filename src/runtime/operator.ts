@@ -61,6 +61,8 @@ export interface OperatorOptions {
   /** Called for every state transition of a custom resource. By default, the transition is logged. */
   readonly onTransition?: (cr: KubeObject, transition: TransitionRecord) => void;
   readonly onRender?: EffectContext['onRender'];
+  /** Set only in a simulation whose Pods print no Secret values. Their messages are then not searched for such values. */
+  readonly hasPublicPodMessages?: boolean;
 }
 
 /** Callbacks that feed the metrics. */
@@ -162,7 +164,9 @@ export async function createOperator(options: OperatorOptions): Promise<Operator
     config: settings,
     recorder,
     kinds,
-    redactor: new PodLogRedactor(operator, client, clock, (image) => isImageAllowed(image, settings)),
+    redactor: new PodLogRedactor(operator, options.hasPublicPodMessages ? undefined : client, clock, (image) =>
+      isImageAllowed(image, settings),
+    ),
     podDiagnoser: new PodDiagnoser(client, clock),
     statusRateLimiter: new StatusRateLimiter(clock),
     transientErrorCounts: new Map(),

@@ -81,19 +81,24 @@ async function protectSecrets({ context: { view } }: Caller, copy: ClusterCopy):
   // With a predictable key, a user could submit the digest of a guess. A copy without a cloud does not have the real key.
   const key = await readDigestKey(view.environment.client, view.kinds, copy.operatorNamespace);
   const others = copy.objects.filter(({ metadata }) => metadata.uid !== key.metadata.uid);
-  return { ...copy, objects: [...others.map(withoutFailureLogs), key] };
+  // The message of a simulated Pod can repeat the request, so a mask would confirm a guess.
+  return { ...copy, objects: [...others.map(withoutFailureLogs), key], hasPublicPodMessages: true };
 }
 
 type ContainerStatus = NonNullable<NonNullable<Pod['status']>['containerStatuses']>[number];
 
-/** The controller redacts only the Secrets that a spec names, so a changed spec could make it quote a password. */
+/** Removes each message that a status could quote, because it can contain a password. The result of a Job stays. */
 function withoutFailureLogs(object: KubeObject): KubeObject {
   const { status } = ofType(Builtin.Pod, object) ?? {};
   if (status === undefined) return object;
-  const omitLog = (state: ContainerStatus['state'] = {}) =>
-    state.terminated?.message === undefined || state.terminated.exitCode === 0
-      ? state
-      : { terminated: { ...state.terminated, message: 'The plan omits the log. Use kubectl logs to read it' } };
+  const isJob = object.metadata.ownerReferences?.[0]?.kind === 'Job';
+  const message = 'The plan omits the log. Use kubectl logs or kubectl describe to read it';
+  const omitLog = (state: ContainerStatus['state'] = {}) => {
+    const { waiting, terminated } = state;
+    if (waiting?.message !== undefined) return { waiting: { ...waiting, message } };
+    const isResult = isJob && terminated?.exitCode === 0;
+    return terminated?.message === undefined || isResult ? state : { terminated: { ...terminated, message } };
+  };
   const omitLogs = (containers: readonly ContainerStatus[] = []) =>
     containers.map((each) => ({ ...each, state: omitLog(each.state), lastState: omitLog(each.lastState) }));
   const [containerStatuses, initContainerStatuses] = [status.containerStatuses, status.initContainerStatuses].map(

@@ -66,13 +66,19 @@ export interface RedactionScope {
  */
 export class PodLogRedactor {
   readonly #operator: OperatorDefinition;
-  readonly #client: KubeClient;
+  readonly #client: KubeClient | undefined;
   readonly #clock: Clock;
   readonly #isAllowed: (image: string) => boolean;
   readonly #redacted = new Map<string, { readonly text: string; readonly changes: readonly SecretChange[] }>();
   readonly #hasMessages = memoizeByIdentity((pod: CachedPod) => containerMessages(this.#operator, pod).length > 0);
 
-  constructor(operator: OperatorDefinition, client: KubeClient, clock: Clock, isAllowed: (image: string) => boolean) {
+  /** @param client Reads the Secrets. Without it, no message is searched for Secret values. */
+  constructor(
+    operator: OperatorDefinition,
+    client: KubeClient | undefined,
+    clock: Clock,
+    isAllowed: (image: string) => boolean,
+  ) {
     this.#operator = operator;
     this.#client = client;
     this.#clock = clock;
@@ -124,6 +130,7 @@ export class PodLogRedactor {
   ): Promise<SecretValues | undefined> {
     const values: string[] = [];
     const changes: SecretChange[] = [];
+    if (this.#client === undefined) return { values, changes };
     let [totalLength, termCount] = [0, 0];
     for (const name of secrets()) {
       try {

@@ -123,6 +123,8 @@ it.each<[string, (guess: string) => object[]]>([
   ['the Secret', (guess) => [secret('mine', guess)]],
   ['a new Secret', (guess) => [secret('new', guess), keystone({ database: { secretName: 'new' } })]],
   ['an option', (guess) => [keystone({ extraConfig: [option('instance_name', guess)] })]],
+  // The simulated kubelet cannot pull this tag, and repeats the image in its message.
+  ['the message of a Pod', (guess) => [keystone({ image: `quay.io/openstack.kolla/${guess}:missing` })]],
   ['an invalid field', (guess) => [keystone({ replicas: guess })]],
 ])('returns the same response for a right and a wrong guess in %s', async (_, build) => {
   const [hit, miss] = [await post(build(right)), await post(build(wrong))];
