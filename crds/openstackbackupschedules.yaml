@@ -96,7 +96,7 @@ spec:
                   type: boolean
                 keep:
                   default: 7
-                  description: Number of verified backups to keep. The operator deletes an older backup only after it has verified a new one, or if a full volume has no room for the new one. Defaults to 7.
+                  description: Number of verified backups to keep. The operator deletes an older backup only after it has verified a new one, or if a full volume has no room for the new one. A lower value needs an approval if it would delete backups. Defaults to 7.
                   type: integer
                   minimum: 1
                   maximum: 200
@@ -991,6 +991,40 @@ spec:
                   description: ID of the newest completed backup of this schedule.
                   type: string
                   maxLength: 64
+                capabilities:
+                  description: What the resource offers now. A plan shows how a change affects this list.
+                  maxItems: 512
+                  type: array
+                  items:
+                    type: object
+                    properties:
+                      name:
+                        type: string
+                        maxLength: 128
+                        description: Name of the capability.
+                      type:
+                        type: string
+                        enum:
+                          - Nodes
+                          - Service
+                          - Data
+                        description: Nodes if the members depend on the labels and addresses of nodes, and Data if they are stored data.
+                      count:
+                        type: integer
+                        minimum: 0
+                        maximum: 9007199254740991
+                        description: Number of members that are usable now.
+                      members:
+                        description: Names of the members. Omitted if they are interchangeable or too many.
+                        maxItems: 64
+                        type: array
+                        items:
+                          type: string
+                          maxLength: 512
+                    required:
+                      - name
+                      - type
+                      - count
                 machine:
                   type: object
                   properties:

@@ -38,7 +38,13 @@ export class CapabilityTracker {
   update(kind: KindDefinition, cr: StoredResource, isDeleted: boolean): void {
     const { before = [] } = this.#resources.get(describeObject(cr)) ?? {};
     // Data can outlive its resource. The plan lists the deleted data separately.
-    const after = listOffered(kind, cr).filter(({ type }) => !isDeleted || type === 'Data');
+    const offered = listOffered(kind, cr).filter(({ type }) => !isDeleted || type === 'Data');
+    // A resource can count its data through children, which are deleted before it.
+    const isCounted = ({ type, members }: Capability): boolean => type === 'Data' && members === undefined;
+    const after =
+      cr.metadata.deletionTimestamp === undefined
+        ? offered
+        : [...offered.filter((each) => !isCounted(each)), ...before.filter(isCounted)];
     this.#resources.set(describeObject(cr), { before, after });
     for (const each of before) {
       const count = after.find(({ name }) => name === each.name)?.count ?? 0;

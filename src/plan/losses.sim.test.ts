@@ -1,11 +1,16 @@
 // @module-tag nightly
 // @module-tag data-safety
 import { describe, expect, it } from 'vitest';
+import { backupSpec, startCloud } from '../../test/support/backup-cloud.ts';
 import { observeHarm } from '../../test/support/cluster-offers.ts';
 import { computeGroup, defaultGroup, gatewayGroup, startSite } from '../../test/support/site.ts';
-import { conditionOf, isReady } from '../../test/support/test-cluster.ts';
+import { conditionOf, isReady, namespace } from '../../test/support/test-cluster.ts';
 import { formatPlanAsText } from '../cli/commands/plan/format.ts';
-import { Annotation, openStackOperator } from '../machines/openstack/operator.ts';
+import { kinds } from '../machines/index.ts';
+import { Annotation, defaultOperatorConfig, openStackOperator } from '../machines/openstack/operator.ts';
+import { readClusterCopy } from './cluster-copy.ts';
+import type { Change } from './manifests.ts';
+import { createPlan } from './plan.ts';
 import { listLastingLosses, type Plan } from './schema.ts';
 
 const typo = { ...gatewayGroup, selector: { matchLabels: { role: 'gatway' } } };
@@ -48,6 +53,41 @@ describe('an edit that causes a lasting loss', () => {
     const readHarm = observeHarm(site);
     await site.apply({ cinder: null }, approval);
     expect([hasCinder(), readHarm().lost]).toEqual([true, []]);
+  });
+
+  it('is held if a lower keep would delete backups, until it has the approval of its plan', async () => {
+    const { admin, apply, clock, cr, names, patch, until } = await startCloud();
+    const kind = 'OpenStackBackupSchedule';
+    const plan = async (verb: Change['verb'], spec: object, annotations = {}) => {
+      const options = { namespace, operatorNamespace: 'operator', settings: defaultOperatorConfig, time: clock.now() };
+      const object = { apiVersion: cr(kind, 's')!.apiVersion, kind, metadata: { name: 's', annotations }, spec };
+      return createPlan(kinds, { copy: await readClusterCopy(admin, kinds, options), changes: [{ verb, object }] });
+    };
+    await apply(kind, 's', { ...backupSpec, schedule: '*/10 * * * *' });
+    await until(() => names('OpenStackBackup').filter((name) => isReady(cr('OpenStackBackup', name))).length === 2);
+    await patch(kind, 's', { spec: { keep: 2 } });
+    await clock.advance(10_000);
+    expect(isReady(cr(kind, 's'))).toBe(true);
+    expect((await plan('delete', {})).deletedData).toEqual([]);
+
+    const { result, approvals } = await plan('patch', { keep: 1 });
+    expect([result, approvals]).toMatchObject(['Held', [{ losses: ['Stored backups: 2 → 1'] }]]);
+    const annotations = { [Annotation.approveChange]: approvals[0]?.value };
+    expect(await plan('patch', { keep: 1 }, annotations)).toMatchObject({
+      result: 'Breaks',
+      deletedData: [{ resource: `${kind}/s` }],
+    });
+
+    const earlier = names('OpenStackBackup');
+    await patch(kind, 's', { spec: { keep: 1 } });
+    await until(() => !names('OpenStackBackup').includes(earlier[0]!));
+    expect(names('OpenStackBackup').map((name) => cr('OpenStackBackup', name)?.['spec'])).toMatchObject([
+      { keep: 7 },
+      { keep: 2 },
+    ]);
+    expect(conditionOf(cr(kind, 's'), 'Stalled')).toMatchObject({ status: 'True', reason: 'ChangeHeld' });
+    await patch(kind, 's', { metadata: { annotations } });
+    await until(() => isReady(cr(kind, 's')) && names('OpenStackBackup').length === 1);
   });
 
   it('is not held if the removed service retains its data, or if nodes have failed', async () => {

@@ -93,6 +93,12 @@ export function validateSecret(secret: KubeObject): string[] {
 const trackingKey =
   /^(\w+\.toolkit\.fluxcd\.io\/name(space)?|argocd\.argoproj\.io\/tracking-id|meta\.helm\.sh\/.*|app\.kubernetes\.io\/managed-by)$/;
 
+/** Returns true if Flux, Argo CD or Helm has applied the object. These tools can delete it when its manifest is removed. */
+export function isTracked({ metadata }: KubeObject): boolean {
+  const keys = Object.keys({ ...metadata.labels, ...metadata.annotations });
+  return keys.some((key) => trackingKey.test(key) && !key.endsWith('/managed-by'));
+}
+
 export const lastAppliedAnnotation = 'kubectl.kubernetes.io/last-applied-configuration';
 
 /** Returns the fields of a manifest that a user sets. An exported object also has fields that the server sets. */

@@ -14,10 +14,10 @@ import { applyDryRunResults, type ApplyTarget } from './apply.ts';
 import { getAvailability } from './capabilities.ts';
 import type { ClusterCopy } from './cluster-copy.ts';
 import { compareObjects } from './differences.ts';
-import { describeObject, withRemovals, type Change } from './manifests.ts';
+import { describeObject, isTracked, withRemovals, type Change } from './manifests.ts';
 import { Recorder } from './recorder.ts';
 import { listLastingLosses, PlanError, type Finding, type Plan } from './schema.ts';
-import { describeIgnoredObjects } from './selection.ts';
+import { describeIgnoredObjects, isOwnResource } from './selection.ts';
 import { Simulation, type AppliedChange } from './simulation.ts';
 
 export interface PlanRequest {
@@ -201,7 +201,18 @@ function listWarnings(simulation: Simulation, changes: readonly Change[], applie
       ? `${owner.kind}/${owner.name} manages ${describeObject(before)}, and reverts the fields that it sets.`
       : [];
   });
-  return [...owned, ...describeIgnoredObjects(simulation.kinds, ignored)];
+  return [...owned, ...describeIgnoredObjects(simulation.kinds, ignored), ...describeOmitted(simulation, changes)];
+}
+
+/** A plan does not prune, so it names the live custom resources that the tool that applies the manifests could delete. */
+function describeOmitted({ kinds, copy }: Simulation, changes: readonly Change[]): string[] {
+  if (!changes.some(({ verb }) => verb === 'apply')) return [];
+  const planned = new Set(changes.map(({ object }) => describeObject(object)));
+  return copy.objects
+    .filter((object) => isOwnResource(kinds, object) && isTracked(object) && getControllerRef(object) === undefined)
+    .map(describeObject)
+    .filter((name) => !planned.has(name))
+    .map((name) => `The manifests omit ${name}. If Flux, Argo CD or Helm prunes it, plan that with --delete.`);
 }
 
 function listSpecWarnings({ kinds, world }: Simulation): Set<string> {

@@ -5,6 +5,7 @@ import { changedJobInputs, parseJobInputs, stripInvalidationMarker } from '../ma
 import type { KindDefinition } from '../machines/engine/kind.ts';
 import type { FileTemplates } from '../machines/engine/managed-resource.ts';
 import { getOperatorOf, type OperatorDefinition } from '../machines/engine/operator-definition.ts';
+import { describeLoss } from '../machines/engine/status/capability.ts';
 import {
   readStatusCheckpoint,
   type StoredResource,
@@ -114,6 +115,7 @@ export class Recorder {
       otherObjects: [],
       files: [],
     };
+    effects.deletedData.push(...effects.capabilities.flatMap(describeDeletedCount));
     for (const name of this.#workloads.keys()) this.#addWorkload(effects, name, final.get(name));
     for (const job of this.#jobs.values()) this.#addJob(effects, job);
     for (const [name, object] of this.#initial) {
@@ -242,6 +244,12 @@ export class Recorder {
       declarations.find((each) => each.instances && id.startsWith(each.id));
     return { kind, id, declaration, names: { resource: `${kind.type.kind}/${name}`, object: describeObject(object) } };
   }
+}
+
+/** Reports the loss of data that is only counted. Data with named members is listed through its objects. */
+function describeDeletedCount({ resource, name, type, before, after, lost }: Plan['capabilities'][number]): Finding[] {
+  const isDeleted = type === 'Data' && after < before && lost.length === 0;
+  return isDeleted ? [{ resource, object: resource, message: describeLoss(name, before, after, lost) }] : [];
 }
 
 /** A new password invalidates the one in the running Pods, although they stay ready. */

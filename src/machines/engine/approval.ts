@@ -70,7 +70,8 @@ function listLosses(accepted: readonly Capability[], newest: readonly Capability
     // The newest spec no longer requests the capability, so the removal is explicit.
     if (after === undefined) return [];
     const lost = listLostMembers(before, after);
-    const isLoss = before.type === 'Data' ? lost.length > 0 : before.count > 0 && after.count === 0;
+    const isLoss =
+      before.type === 'Data' ? lost.length > 0 || after.count < before.count : before.count > 0 && after.count === 0;
     return isLoss ? describeLoss(before.name, before.count, after.count, lost) : [];
   });
 }

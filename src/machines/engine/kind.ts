@@ -114,7 +114,7 @@ export interface ReconcilePlan<Spec, DependencyName extends string = string> {
   readonly capabilities?: (scope: RenderContext<Spec>) => readonly Capability[];
   /**
    * Returns the `capabilities` as they will be when `scope.cr.spec` is applied and all Pods are ready. An edit needs an
-   * approval if it takes one of them to zero, or removes a member of the type `Data`. Omit a capability if the spec does
+   * approval if it takes one of them to zero, or reduces one of the type `Data`. Omit a capability if the spec does
    * not request it, or if its count is unknown. The Nodes are watched if the resource has one of the type `Nodes`.
    */
   readonly predictCapabilities?: (scope: RenderContext<Spec>) => readonly Capability[];

@@ -142,6 +142,13 @@ it('does not quote a password from a log after the removal of its reference', as
   expect(body['holds']).toMatchObject([{ message: expect.stringContaining('omits the log') }]);
 });
 
+it('warns about an omitted resource that a GitOps tool could prune', async () => {
+  const metadata = { labels: { 'kustomize.toolkit.fluxcd.io/name': 'cloud' } };
+  for (const kind of ['Memcached', 'Keystone'])
+    await cloud.admin.mergePatch(cloud.typeOf(kind), { namespace: 'default', name: kind.toLowerCase() }, { metadata });
+  expect((await post([keystone()])).body['warnings']).toEqual([expect.stringContaining('omit Memcached/memcached')]);
+});
+
 it('does not let a request delete the digest key', async () => {
   const { digestKeySecret } = openStackOperator;
   const { body } = await post([secret(digestKeySecret, '')], { delete: true });

@@ -5,6 +5,7 @@ import { defineKind, type KindDefinition } from '../../engine/kind.ts';
 import type { ManagedResource, Observation } from '../../engine/managed-resource.ts';
 import { buildManagedObject, getControllerRef } from '../../engine/ownership.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
+import { buildCapability, type Capability } from '../../engine/status/capability.ts';
 import type { StoredResource } from '../../engine/status/stored-status.ts';
 import { waitingForBackupState } from '../../openstack/upgrade/upgrade-workflow.ts';
 import { buildDeleteAction } from '../../resources/delete-action.ts';
@@ -37,7 +38,7 @@ const spec = z.strictObject({
   keep: keepField
     .default(7)
     .describe(
-      'Number of verified backups to keep. The operator deletes an older backup only after it has verified a new one, or if a full volume has no room for the new one. Defaults to 7.',
+      'Number of verified backups to keep. The operator deletes an older backup only after it has verified a new one, or if a full volume has no room for the new one. A lower value needs an approval if it would delete backups. Defaults to 7.',
     ),
   ...backupFields,
 });
@@ -137,6 +138,12 @@ export function defineBackupSchedule(kinds: DataKinds, { type }: KindDefinition)
       : undefined;
   };
 
+  /** Counts the completed backups that `spec.keep` retains. They have no names, because each new one replaces another. */
+  const countKeptBackups = (scope: Scope): Capability[] => {
+    const count = Math.min(listBackups(scope).filter(isCompleted).length, scope.cr.spec.keep);
+    return count === 0 ? [] : [buildCapability('Stored backups', 'Data', count)];
+  };
+
   const observe = (scope: Scope): Observation => {
     const mariadb = requireSupportedMariaDB(scope);
     if (isWaiting(mariadb)) return { ...mariadb.blocked, health: 'blocked', completed: false };
@@ -226,6 +233,8 @@ export function defineBackupSchedule(kinds: DataKinds, { type }: KindDefinition)
           resources: [backups],
         },
       },
+      capabilities: countKeptBackups,
+      predictCapabilities: countKeptBackups,
       conditions: ({ cr }) => (cr.spec.suspend ? [suspendedCondition] : []),
       status: (scope) => {
         const lastBackupID = listBackups(scope).find(isCompleted)?.status?.['backupID'];
