@@ -123,6 +123,8 @@ it.each<[string, (guess: string) => object[]]>([
   ['the Secret', (guess) => [secret('mine', guess)]],
   ['a new Secret', (guess) => [secret('new', guess), keystone({ database: { secretName: 'new' } })]],
   ['an option', (guess) => [keystone({ extraConfig: [option('instance_name', guess)] })]],
+  // The simulated kubelet cannot pull this tag, and repeats the image in its message.
+  ['the message of a Pod', (guess) => [keystone({ image: `quay.io/openstack.kolla/${guess}:missing` })]],
   ['an invalid field', (guess) => [keystone({ replicas: guess })]],
 ])('returns the same response for a right and a wrong guess in %s', async (_, build) => {
   const [hit, miss] = [await post(build(right)), await post(build(wrong))];
@@ -138,6 +140,13 @@ it('does not quote a password from a log after the removal of its reference', as
   expect([status, text.includes(right)]).toEqual([200, false]);
   const { body } = await post([keystone()]);
   expect(body['holds']).toMatchObject([{ message: expect.stringContaining('omits the log') }]);
+});
+
+it('warns about an omitted resource that a GitOps tool could prune', async () => {
+  const metadata = { labels: { 'kustomize.toolkit.fluxcd.io/name': 'cloud' } };
+  for (const kind of ['Memcached', 'Keystone'])
+    await cloud.admin.mergePatch(cloud.typeOf(kind), { namespace: 'default', name: kind.toLowerCase() }, { metadata });
+  expect((await post([keystone()])).body['warnings']).toEqual([expect.stringContaining('omit Memcached/memcached')]);
 });
 
 it('does not let a request delete the digest key', async () => {
