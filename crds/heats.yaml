@@ -1074,9 +1074,6 @@ spec:
                           available:
                             type: boolean
                             description: True if the service kept serving requests.
-                          planned:
-                            type: boolean
-                            description: True for a period of a change, and false for a period of an incident.
                           cause:
                             type: object
                             properties:
@@ -1105,7 +1102,7 @@ spec:
                           origin:
                             type: string
                             maxLength: 1024
-                            description: ID of the incident of another custom resource that caused the period.
+                            description: ID of the incident or the change of another custom resource that caused the period.
                           node:
                             type: string
                             maxLength: 1024
@@ -1120,7 +1117,6 @@ spec:
                             description: Number of periods in this entry, if the run had too many to list.
                         required:
                           - available
-                          - planned
                           - cause
                       description: Periods in which the custom resource was unavailable or Degraded.
                     failedAttempts:
@@ -1361,9 +1357,6 @@ spec:
                           available:
                             type: boolean
                             description: True if the service kept serving requests.
-                          planned:
-                            type: boolean
-                            description: True for a period of a change, and false for a period of an incident.
                           cause:
                             type: object
                             properties:
@@ -1392,7 +1385,7 @@ spec:
                           origin:
                             type: string
                             maxLength: 1024
-                            description: ID of the incident of another custom resource that caused the period.
+                            description: ID of the incident or the change of another custom resource that caused the period.
                           node:
                             type: string
                             maxLength: 1024
@@ -1407,7 +1400,6 @@ spec:
                             description: Number of periods in this entry, if the run had too many to list.
                         required:
                           - available
-                          - planned
                           - cause
                       description: Periods in which the custom resource was unavailable or Degraded.
                     failedAttempts:

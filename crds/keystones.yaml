@@ -1632,9 +1632,6 @@ spec:
                           available:
                             type: boolean
                             description: True if the service kept serving requests.
-                          planned:
-                            type: boolean
-                            description: True for a period of a change, and false for a period of an incident.
                           cause:
                             type: object
                             properties:
@@ -1663,7 +1660,7 @@ spec:
                           origin:
                             type: string
                             maxLength: 1024
-                            description: ID of the incident of another custom resource that caused the period.
+                            description: ID of the incident or the change of another custom resource that caused the period.
                           node:
                             type: string
                             maxLength: 1024
@@ -1678,7 +1675,6 @@ spec:
                             description: Number of periods in this entry, if the run had too many to list.
                         required:
                           - available
-                          - planned
                           - cause
                       description: Periods in which the custom resource was unavailable or Degraded.
                     failedAttempts:
@@ -1919,9 +1915,6 @@ spec:
                           available:
                             type: boolean
                             description: True if the service kept serving requests.
-                          planned:
-                            type: boolean
-                            description: True for a period of a change, and false for a period of an incident.
                           cause:
                             type: object
                             properties:
@@ -1950,7 +1943,7 @@ spec:
                           origin:
                             type: string
                             maxLength: 1024
-                            description: ID of the incident of another custom resource that caused the period.
+                            description: ID of the incident or the change of another custom resource that caused the period.
                           node:
                             type: string
                             maxLength: 1024
@@ -1965,7 +1958,6 @@ spec:
                             description: Number of periods in this entry, if the run had too many to list.
                         required:
                           - available
-                          - planned
                           - cause
                       description: Periods in which the custom resource was unavailable or Degraded.
                     failedAttempts:

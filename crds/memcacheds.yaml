@@ -601,9 +601,6 @@ spec:
                           available:
                             type: boolean
                             description: True if the service kept serving requests.
-                          planned:
-                            type: boolean
-                            description: True for a period of a change, and false for a period of an incident.
                           cause:
                             type: object
                             properties:
@@ -632,7 +629,7 @@ spec:
                           origin:
                             type: string
                             maxLength: 1024
-                            description: ID of the incident of another custom resource that caused the period.
+                            description: ID of the incident or the change of another custom resource that caused the period.
                           node:
                             type: string
                             maxLength: 1024
@@ -647,7 +644,6 @@ spec:
                             description: Number of periods in this entry, if the run had too many to list.
                         required:
                           - available
-                          - planned
                           - cause
                       description: Periods in which the custom resource was unavailable or Degraded.
                     failedAttempts:
@@ -888,9 +884,6 @@ spec:
                           available:
                             type: boolean
                             description: True if the service kept serving requests.
-                          planned:
-                            type: boolean
-                            description: True for a period of a change, and false for a period of an incident.
                           cause:
                             type: object
                             properties:
@@ -919,7 +912,7 @@ spec:
                           origin:
                             type: string
                             maxLength: 1024
-                            description: ID of the incident of another custom resource that caused the period.
+                            description: ID of the incident or the change of another custom resource that caused the period.
                           node:
                             type: string
                             maxLength: 1024
@@ -934,7 +927,6 @@ spec:
                             description: Number of periods in this entry, if the run had too many to list.
                         required:
                           - available
-                          - planned
                           - cause
                       description: Periods in which the custom resource was unavailable or Degraded.
                     failedAttempts:

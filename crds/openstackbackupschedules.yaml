@@ -520,9 +520,6 @@ spec:
                           available:
                             type: boolean
                             description: True if the service kept serving requests.
-                          planned:
-                            type: boolean
-                            description: True for a period of a change, and false for a period of an incident.
                           cause:
                             type: object
                             properties:
@@ -551,7 +548,7 @@ spec:
                           origin:
                             type: string
                             maxLength: 1024
-                            description: ID of the incident of another custom resource that caused the period.
+                            description: ID of the incident or the change of another custom resource that caused the period.
                           node:
                             type: string
                             maxLength: 1024
@@ -566,7 +563,6 @@ spec:
                             description: Number of periods in this entry, if the run had too many to list.
                         required:
                           - available
-                          - planned
                           - cause
                       description: Periods in which the custom resource was unavailable or Degraded.
                     failedAttempts:
@@ -807,9 +803,6 @@ spec:
                           available:
                             type: boolean
                             description: True if the service kept serving requests.
-                          planned:
-                            type: boolean
-                            description: True for a period of a change, and false for a period of an incident.
                           cause:
                             type: object
                             properties:
@@ -838,7 +831,7 @@ spec:
                           origin:
                             type: string
                             maxLength: 1024
-                            description: ID of the incident of another custom resource that caused the period.
+                            description: ID of the incident or the change of another custom resource that caused the period.
                           node:
                             type: string
                             maxLength: 1024
@@ -853,7 +846,6 @@ spec:
                             description: Number of periods in this entry, if the run had too many to list.
                         required:
                           - available
-                          - planned
                           - cause
                       description: Periods in which the custom resource was unavailable or Degraded.
                     failedAttempts:

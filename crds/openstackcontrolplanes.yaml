@@ -7496,9 +7496,6 @@ spec:
                           available:
                             type: boolean
                             description: True if the service kept serving requests.
-                          planned:
-                            type: boolean
-                            description: True for a period of a change, and false for a period of an incident.
                           cause:
                             type: object
                             properties:
@@ -7527,7 +7524,7 @@ spec:
                           origin:
                             type: string
                             maxLength: 1024
-                            description: ID of the incident of another custom resource that caused the period.
+                            description: ID of the incident or the change of another custom resource that caused the period.
                           node:
                             type: string
                             maxLength: 1024
@@ -7542,7 +7539,6 @@ spec:
                             description: Number of periods in this entry, if the run had too many to list.
                         required:
                           - available
-                          - planned
                           - cause
                       description: Periods in which the custom resource was unavailable or Degraded.
                     failedAttempts:
@@ -7783,9 +7779,6 @@ spec:
                           available:
                             type: boolean
                             description: True if the service kept serving requests.
-                          planned:
-                            type: boolean
-                            description: True for a period of a change, and false for a period of an incident.
                           cause:
                             type: object
                             properties:
@@ -7814,7 +7807,7 @@ spec:
                           origin:
                             type: string
                             maxLength: 1024
-                            description: ID of the incident of another custom resource that caused the period.
+                            description: ID of the incident or the change of another custom resource that caused the period.
                           node:
                             type: string
                             maxLength: 1024
@@ -7829,7 +7822,6 @@ spec:
                             description: Number of periods in this entry, if the run had too many to list.
                         required:
                           - available
-                          - planned
                           - cause
                       description: Periods in which the custom resource was unavailable or Degraded.
                     failedAttempts:
@@ -8052,18 +8044,10 @@ spec:
                       failing:
                         description: Whether the component reports an error of its own.
                         type: boolean
-                      step:
-                        description: Progress of the planned change of the component, such as 2/5 Migrating.
-                        type: string
-                        maxLength: 64
                       release:
                         description: OpenStack release that the service runs or is being upgraded to.
                         type: string
                         maxLength: 16
-                      waitingFor:
-                        description: Message that explains why the component is not Ready.
-                        type: string
-                        maxLength: 304
                     required:
                       - kind
                       - name

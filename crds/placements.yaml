@@ -971,9 +971,6 @@ spec:
                           available:
                             type: boolean
                             description: True if the service kept serving requests.
-                          planned:
-                            type: boolean
-                            description: True for a period of a change, and false for a period of an incident.
                           cause:
                             type: object
                             properties:
@@ -1002,7 +999,7 @@ spec:
                           origin:
                             type: string
                             maxLength: 1024
-                            description: ID of the incident of another custom resource that caused the period.
+                            description: ID of the incident or the change of another custom resource that caused the period.
                           node:
                             type: string
                             maxLength: 1024
@@ -1017,7 +1014,6 @@ spec:
                             description: Number of periods in this entry, if the run had too many to list.
                         required:
                           - available
-                          - planned
                           - cause
                       description: Periods in which the custom resource was unavailable or Degraded.
                     failedAttempts:
@@ -1258,9 +1254,6 @@ spec:
                           available:
                             type: boolean
                             description: True if the service kept serving requests.
-                          planned:
-                            type: boolean
-                            description: True for a period of a change, and false for a period of an incident.
                           cause:
                             type: object
                             properties:
@@ -1289,7 +1282,7 @@ spec:
                           origin:
                             type: string
                             maxLength: 1024
-                            description: ID of the incident of another custom resource that caused the period.
+                            description: ID of the incident or the change of another custom resource that caused the period.
                           node:
                             type: string
                             maxLength: 1024
@@ -1304,7 +1297,6 @@ spec:
                             description: Number of periods in this entry, if the run had too many to list.
                         required:
                           - available
-                          - planned
                           - cause
                       description: Periods in which the custom resource was unavailable or Degraded.
                     failedAttempts:

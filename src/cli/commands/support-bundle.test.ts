@@ -1,7 +1,9 @@
 import { expect, it } from 'vitest';
+import { parse, stringify } from 'yaml';
 import { fakeLogReader } from '../../../test/support/pod-log.ts';
 import { createTestCli } from '../../../test/support/cli.ts';
 import { isReady, createTestCluster } from '../../../test/support/test-cluster.ts';
+import { compressJson } from '../../kube/compressed-json.ts';
 import { ApiError } from '../../kube/errors.ts';
 import { Builtin } from '../../kube/object.ts';
 import { runCli } from '../run.ts';
@@ -66,6 +68,27 @@ it('prints the status and logs, and redacts Secret values in every encoding', as
   expect(output).not.toContain('aB3-_');
   operator.kill();
   cloud.world.stop();
+});
+
+it('omits the compressed specs and runs, because their text cannot be redacted', async () => {
+  const cloud = await createTestCluster();
+  const compressed = compressJson([{ generation: 1, spec: { extraConfig: [{ key: 'password', value: 'typed-in' }] } }]);
+  const buildResource = (value: string) => ({
+    metadata: { name: 'a', annotations: { 'openstack.k8s.io/accepted-revision': `signature ${value}` } },
+    status: {
+      machine: {
+        revision: { spec: value },
+        recorder: { revisions: value, earlierRuns: value, earlierIncidents: value },
+      },
+    },
+  });
+  let output = '';
+  const cli = createTestCli({ client: cloud.admin, clock: cloud.clock }, (text) => void (output += text), {
+    captureKubectl: (args) => Promise.resolve(args.includes('yaml') ? stringify(buildResource(compressed)) : ''),
+  });
+  expect(await runCli(['support-bundle'], cli)).toBe(0);
+  const [, section = ''] = /\$ kubectl get openstack .*\n([^$]*)/.exec(output) ?? [];
+  expect(parse(section)).toEqual(buildResource('(omitted)'));
 });
 
 it('prints no bundle without permission to list Secrets, because their values could not be redacted', async () => {

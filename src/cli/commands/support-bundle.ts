@@ -29,7 +29,7 @@ async function printBundle({ cli, client, namespace = '', kubectlFlags, capture 
   const secrets = await Array.fromAsync(listPaginated(client, Builtin.Secret, { namespace, limit: 100 }));
   const secretValues = secrets.flatMap(valuesToRedact);
   const printSection = (command: string, output: string): void =>
-    cli.print(`$ ${command}\n${redactTokens(redactSecrets(output.trimEnd(), secretValues))}\n\n`);
+    cli.print(`$ ${command}\n${redactTokens(redactSecrets(omitCompressed(output.trimEnd()), secretValues))}\n\n`);
   const printKubectl = async (...args: readonly string[]): Promise<void> =>
     printSection(`kubectl ${args.join(' ')}`, await cli.captureKubectl([...kubectlFlags, ...args]));
   const printPluginCommand = async (...args: readonly string[]): Promise<void> =>
@@ -51,10 +51,7 @@ async function printBundle({ cli, client, namespace = '', kubectlFlags, capture 
   await printPluginCommand('status', '-n', namespace, '-o', 'wide');
   await printPluginCommand('why', '-n', namespace);
   await printPluginCommand('history', '-n', namespace, '--since', '2d', '-o', 'wide');
-  const getResources = ['get', 'openstack', '-n', namespace, '-o', 'yaml'];
-  // The earlier specs are compressed, so their text cannot be redacted.
-  const resources = await cli.captureKubectl([...kubectlFlags, ...getResources]);
-  printSection(`kubectl ${getResources.join(' ')}`, resources.replaceAll(/^( +revisions:) \S+$/gm, '$1 "***"'));
+  await printKubectl('get', 'openstack', '-n', namespace, '-o', 'yaml');
   await printKubectl('get', bundledResourceTypes, '-n', namespace, '-o', 'wide');
   await printKubectl('get', 'events', '-n', namespace, '--sort-by=.metadata.creationTimestamp');
   await printKubectl('get', 'nodes', '-o', 'wide');
@@ -106,4 +103,9 @@ function valuesToRedact({ type, data = {} }: KubeObject & Pick<Secret, 'type' | 
 /** Redacts Keystone Fernet tokens and Kubernetes JWTs, because they are bearer credentials. */
 function redactTokens(text: string): string {
   return text.replaceAll(/\b(gAAAAA|eyJ)[\w.-]{20,}=*/g, '***');
+}
+
+/** Omits Base64 of gzipped data, such as earlier specs and runs. The Secret values in it could not be redacted. */
+function omitCompressed(text: string): string {
+  return text.replaceAll(/\bH4sI[A-Za-z0-9+/]{16,}=*/g, '(omitted)');
 }

@@ -11,7 +11,7 @@ function outage(source: string, start: number, end?: number) {
   const [kind = '', name = ''] = object.split('/');
   const period = { startTime: at(start), ...(end !== undefined && { endTime: at(end) }) };
   const cause = { kind, name, reason: 'X', message: `${object} is unhealthy` };
-  const disruptions = [{ ...period, available: false, planned: false, cause, ...(id && { origin: source }) }];
+  const disruptions = [{ ...period, available: false, cause, ...(id && { origin: source }) }];
   return { type: 'Outage' as const, ...period, message: cause.message, disruptions };
 }
 

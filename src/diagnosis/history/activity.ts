@@ -93,6 +93,15 @@ export class RunIndex {
     return parent && original ? { run: parent, edit: original } : { run, edit };
   }
 
+  /** Returns the periods of a run, except those that a child has caused for another change of the same resource. */
+  listOwnPeriods(run: ResourceRun): Disruption[] {
+    if (run.changes.length === 0) return run.disruptions;
+    return run.disruptions.filter(({ origin }) => {
+      const cause = this.find(run, origin);
+      return !cause || this.findRootChanges(cause).some((root) => root === run || nameOf(root) !== nameOf(run));
+    });
+  }
+
   findRoots(run: ResourceRun): ResourceRun[] {
     if (!isIncident(run)) return this.findRootChanges(run);
     const periods = run.disruptions.length === 0 ? [undefined] : run.disruptions;
@@ -130,6 +139,7 @@ export function buildActivityTimeline(selected: readonly KubeObject[], all = sel
       {
         ...run,
         message: root === run ? run.message : `${nameOf(root)}: ${root.message}`,
+        disruptions: index.listOwnPeriods(run),
         children: isIncident(run) ? [] : own,
         affected: [...new Set(disrupted.map(nameOf))],
         incidents: incidents.get(run) ?? [],

@@ -18,9 +18,9 @@ const knownKeysOf = memoizeByIdentity(({ labels, annotations, finalizer }: Opera
     ...Object.keys(pruneProtectionAnnotations),
     templateGenerationAnnotation,
   ],
-  // These annotations request a one-time action, such as a retry, or hold a copy of such a request. The operator copies
-  // their values into the status.
-  requests: (['reconcileAt', 'retry', 'retriedFor', 'rotate', 'rotatedFor', 'acceptData'] as const).map(
+  // These annotations request a one-time action, such as a retry, or identify such a request. The operator copies their
+  // values into the status.
+  requests: (['reconcileAt', 'retry', 'retriedFor', 'rotate', 'rotatedFor', 'acceptData', 'change'] as const).map(
     (name): string => annotations[name],
   ),
   finalizers: [finalizer, 'orphan', 'foregroundDeletion'],

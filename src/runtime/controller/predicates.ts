@@ -166,6 +166,6 @@ function dependencyFingerprint(kind: KindDefinition, cr: StoredResource): string
 
 /** Serializes the state and the messages, which owners and dependents copy into their own status. */
 function messageFingerprint(cr: StoredResource): string {
-  const { state, step, diagnosis, conditions = [] } = cr.status ?? {};
-  return JSON.stringify([state, step, diagnosis, conditions.find(({ type }) => type === 'Ready')?.message]);
+  const { state, diagnosis, conditions = [] } = cr.status ?? {};
+  return JSON.stringify([state, diagnosis, conditions.find(({ type }) => type === 'Ready')?.message]);
 }

@@ -15,7 +15,7 @@ const transition = (from: string, to: string): TransitionRecord => ({ at, from, 
 type Outage = Run['disruptions'][number]['cause'] & { readonly startTime: string; readonly endTime?: string };
 
 function toIncident({ kind, name, reason, message, ...times }: Outage): Run {
-  const disruptions = [{ ...times, available: false, planned: false, cause: { kind, name, reason, message } }];
+  const disruptions = [{ ...times, available: false, cause: { kind, name, reason, message } }];
   return buildRun({ ...times, type: 'Outage', isReported: true, disruptions });
 }
 

@@ -23,7 +23,7 @@ describe('isMessageOnlyChange', () => {
     conditions: [{ type: 'Ready', status: conditionStatus, reason: message, message }],
     state: 'Deployed',
     waitingFor: message,
-    services: [{ name: 'a', waitingFor: message }],
+    workflows: [{ name: 'a', message }],
   });
 
   const withCompleted = (completedImages: object) => ({

@@ -1,6 +1,12 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { mentioning } from '../../../test/support/messages.ts';
-import { createReadyCluster, isReady, namespace, type TestCluster } from '../../../test/support/test-cluster.ts';
+import {
+  conditionOf,
+  createReadyCluster,
+  isReady,
+  namespace,
+  type TestCluster,
+} from '../../../test/support/test-cluster.ts';
 import {
   buildActivityTimeline,
   describeEntry,
@@ -69,6 +75,36 @@ it('keeps one outage through two edits, and blames neither of them', async () =>
     kind: kinds.find(({ type }) => type.kind === cr.kind)!,
   }));
   expect(buildWaterfall(owner!, members, outage!, cloud.clock.now()).groups[1]?.spans[0]?.waitsFor).toBe('Keystone');
+});
+
+it('gives a queued update and its downtime to the edit that requested it, and not to a later edit', async () => {
+  const isDown = () => conditionOf(controlPlane(), 'Available')?.status === 'False';
+  const rows = await record(async () => {
+    await edit({ glance: { podLabels: { team: 'b' } }, nova: { podLabels: { team: 'b' } } });
+    expect(await cloud.clock.advanceUntil(isDown, 60_000)).toBe(true);
+    expect(controlPlane().status?.['services']).toContainEqual(
+      expect.objectContaining({ kind: 'Nova', change: 'Queued' }),
+    );
+    await edit({ placement: { podLabels: { team: 'c' } } });
+  });
+  expect(rows.map((row) => listChangedChildren(row).map(({ kind }) => kind))).toEqual([
+    ['Glance', 'Nova'],
+    ['Placement'],
+  ]);
+  expect(rows.map((row) => listPeriods(row).length > 0)).toEqual([true, false]);
+});
+
+it('lists the removal of the public endpoints as one row', async () => {
+  const ingress = { waitForAddress: false, waitForCertificate: false };
+  await record(() => edit({ endpoints: { public: { domains: ['example.org'], ingress } } }));
+  const rows = await record(() => edit({ endpoints: null }));
+  expect(cloud.world.api.store.list(Builtin.Ingress)).toEqual([]);
+  expect(rows).toMatchObject([
+    { type: 'Change', outcome: 'Completed', changes: [{ fields: [{ path: 'spec.endpoints', action: 'removed' }] }] },
+  ]);
+  const children = rows.flatMap(listChangedChildren);
+  expect(children.map(({ kind }) => kind)).toEqual(expect.arrayContaining(['Keystone', 'Glance', 'Nova']));
+  expect(children.filter(({ type }) => type !== 'Change')).toEqual([]);
 });
 
 it('lists a removed service with its deleted data, and keeps the spec that had it', async () => {

@@ -1,8 +1,10 @@
 /** Records the periods in which a custom resource was unavailable or Degraded. */
 
+import { omitUndefined } from '../../kube/object.ts';
 import type { Disruption, Run } from '../../machines/engine/status/run.ts';
 import { truncateMessage } from '../../machines/engine/status/truncate.ts';
 import { conditionStatus, maxMessageBytes, type RunObservation } from './observation.ts';
+import { findOpenChange } from './origins.ts';
 
 /** If the objects changed longer ago than this, no operator was watching, and their timestamp is more accurate. */
 const maxDetectionDelayMs = 30_000;
@@ -56,5 +58,7 @@ export function updatePlannedDowntime(run: Run, observation: RunObservation, has
       : [...run.disruptions.slice(0, -1), { ...last, endTime: findEndTime(observation, last) }];
   if (!isDown) return run.disruptions;
   const startTime = findStartTime(observation, last?.endTime ?? run.startTime);
-  return [...run.disruptions, { startTime, available: false, planned: true, cause: findCause(observation) }];
+  const cause = findCause(observation);
+  const origin = findOpenChange(observation, cause);
+  return [...run.disruptions, { startTime, available: false, cause, ...omitUndefined({ origin }) }];
 }

@@ -46,7 +46,6 @@ function describePeriod(observation: RunObservation): Disruption {
   if (repair !== undefined)
     return {
       available: false,
-      planned: false,
       isError: true,
       cause: { ...cause, reason: repair.reason, message: repair.message },
     };
@@ -62,7 +61,6 @@ function describePeriod(observation: RunObservation): Disruption {
     : hasOwnFault(observation) && ['Retry', 'UserAction'].includes(status.cause?.needs ?? '');
   return {
     available: !isUnavailable,
-    planned: false,
     cause,
     ...omitUndefined({ origin, node, isError: isError || undefined }),
   };
@@ -186,7 +184,7 @@ function findUnobserved(last: Run | undefined, { previous, observed, now }: RunO
     new Date(since).toISOString(),
   ];
   const cause = { ...involvedObject, reason: 'Unobserved', message };
-  const disruptions = [{ ...omitUndefined({ startTime }), endTime, available: false, planned: false, cause }];
+  const disruptions = [{ ...omitUndefined({ startTime }), endTime, available: false, cause }];
   return [
     {
       ...createRun(id, 'Outage', startTime ?? endTime),

@@ -67,6 +67,13 @@ export function findCausingChange(observation: RunObservation, type: Run['type']
   return undefined;
 }
 
+/** Returns the ID of the unfinished change of another custom resource. */
+export function findOpenChange(observation: RunObservation, cause: Reference): string | undefined {
+  const other = findOther(observation, cause);
+  const run = ifOpen(other?.status?.run);
+  return other && run && formatRunID(other, run.id);
+}
+
 /** Returns the ID of the root incident behind the problem of another custom resource. */
 export function findCausingIncident(observation: RunObservation, cause: Reference): string | undefined {
   const other = findOther(observation, cause);

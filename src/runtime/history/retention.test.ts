@@ -15,7 +15,7 @@ function buildLargeRun(index: number, count: number) {
   const transitions = seconds.map((time) => ({ at: at(time), from: 'A', to: 'B', reason: noise(time) }));
   const disruptions = seconds.map((time) => {
     const cause = { kind: 'Pod', name: 'p', reason: 'X', message: noise(time + 1) };
-    return { startTime: at(time), endTime: at(time + 5), available: false, planned: false, cause };
+    return { startTime: at(time), endTime: at(time + 5), available: false, cause };
   });
   return buildRun({ message: noise(-1), transitions, disruptions }, index);
 }

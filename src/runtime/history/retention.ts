@@ -27,7 +27,6 @@ function limitDisruptions(disruptions: Disruption[], limit: number): Disruption[
     startTime: first.startTime ?? first.endTime ?? '',
     endTime: next.endTime ?? '',
     available: first.available && next.available,
-    planned: first.planned && next.planned,
     count: (first.count ?? 1) + (next.count ?? 1),
   }));
   return [merged, ...disruptions.slice(disruptions.length - limit + 1)];

@@ -48,6 +48,13 @@ async function startPlacement() {
 }
 
 describe('the history', () => {
+  it('keeps writing the status if the annotation with the change ID exceeds the limit of its field', async () => {
+    const { patch, settle, outcomes } = await startPlacement();
+    await patch({ metadata: { annotations: { [Annotation.change]: 'a'.repeat(2000) } }, spec: { replicas: 2 } });
+    await settle();
+    expect(outcomes()).toEqual(['Change Completed']);
+  });
+
   it('lists a refused request, an upgrade and a rollback', async () => {
     const { outcomes, setRelease, settle, awaitOutcome, world } = await startPlacement();
     await setRelease('2026.2');

@@ -61,7 +61,7 @@ it('reports a release upgrade as Upgrading, with a step count that never decreas
     .map(({ status }) => Number.parseInt(status?.step ?? '', 10));
   expect(new Set(steps).size).toBeGreaterThan(2);
   expect(steps).toEqual(steps.toSorted((a, b) => a - b));
-  expect(JSON.stringify(versions.map(({ status }) => status?.['services']))).toMatch(/"state":"Upgrading","step":"\d/);
+  expect(JSON.stringify(versions.map(({ status }) => status?.['services']))).toContain('"state":"Upgrading"');
 });
 
 it('reports a failed migration as Degraded, and holds back the rollout until a retry succeeds', async () => {

@@ -183,7 +183,7 @@ it('a restore pauses the monitor and is planned downtime, and the restart of Mem
   await until(() => conditionOf(controlPlane(), 'ChecksPassing')?.reason === 'RestoreInProgress');
   await until(() => isReady(cr(kind, 'r')) && conditionOf(controlPlane(), 'ChecksPassing')?.status === 'True');
   expect(listRuns(controlPlane()!).find(({ type }) => type === 'Restore')?.disruptions).toContainEqual(
-    expect.objectContaining({ available: false, planned: true }),
+    expect.objectContaining({ available: false }),
   );
   expect(listRuns(cr('Memcached', 'c-memcached')!).map(({ type }) => type)).not.toContain('Outage');
   const rows = buildActivityTimeline(kinds.flatMap(({ type }) => cloud.world.api.store.list(type)));
@@ -483,7 +483,7 @@ describe('the keys of a restored cloud', () => {
     expect(readKeys(cloud)).toEqual(original);
     await cloud.until(() => isReady(cloud.controlPlane()));
     expect(listRuns(cloud.controlPlane()!).filter(({ type }) => type === 'Restore' || type === 'Outage')).toMatchObject(
-      [{ type: 'Restore', outcome: 'Completed', disruptions: [{ available: false, planned: true }] }],
+      [{ type: 'Restore', outcome: 'Completed', disruptions: [{ available: false }] }],
     );
     const currentTokenKeys = Object.values(readSecret(cloud, 'c-keystone-fernet-keys'));
     expect(Object.values(tokenKeys).filter((key) => currentTokenKeys.includes(key))).toEqual([]);

@@ -230,9 +230,7 @@ export function getComponentStatus<Spec>(
     state: status.state ?? 'Pending',
     ...(change && { change }),
     ...(hasOwnFailure(status) && { failing: true }),
-    ...(status.step === undefined ? {} : { step: status.step.slice(0, 64) }),
     ...(release === undefined || kind.plan.api === undefined ? {} : { release: release.slice(0, 16) }),
-    ...(isReady || status.waitingFor === undefined ? {} : { waitingFor: status.waitingFor.slice(0, 300) }),
   };
 }
 
@@ -255,13 +253,7 @@ export const componentStatusSchema = z.object({
     'Progress of an edit of the control plane. Queued means that the component waits for its turn. NotAccepted means that its new spec is being checked or is held. Accepted means that the new spec has passed the checks, and is being rolled out. Omitted if the component has no unfinished edit.',
   ),
   failing: z.boolean().optional().describe('Whether the component reports an error of its own.'),
-  step: z
-    .string()
-    .max(64)
-    .optional()
-    .describe('Progress of the planned change of the component, such as 2/5 Migrating.'),
   release: z.string().max(16).optional().describe('OpenStack release that the service runs or is being upgraded to.'),
-  waitingFor: z.string().max(304).optional().describe('Message that explains why the component is not Ready.'),
 });
 
 type ComponentStatus = z.output<typeof componentStatusSchema>;

@@ -6,7 +6,7 @@ import { Builtin } from '../../../../kube/object.ts';
 import { recordAt } from '../../../../sandbox/json.ts';
 import { Label } from '../../../engine/annotations.ts';
 import { isResourceNotReady } from '../../../engine/status/dependencies.ts';
-import { listRuns } from '../../../engine/status/run.ts';
+import { isIncident, listRuns } from '../../../engine/status/run.ts';
 import { Annotation } from '../../operator.ts';
 
 const kind = 'OpenStackControlPlane';
@@ -36,7 +36,10 @@ async function startCloud(overrides: object = {}) {
     waitFor,
     patch,
     waitForReady: () => waitFor(() => !isResourceNotReady(cloud()) && cloud().status?.state === 'Ready'),
-    listFaults: () => listRuns(cloud()).flatMap(({ disruptions }) => disruptions.filter(({ planned }) => !planned)),
+    listFaults: () =>
+      listRuns(cloud())
+        .filter(isIncident)
+        .flatMap(({ disruptions }) => disruptions),
     hasLabel: (service: string) =>
       'team' in recordAt(cluster.cr(service, `c-${service.toLowerCase()}`), 'spec', 'podLabels'),
     failPods: (name: string, component: string) =>
