@@ -334,8 +334,7 @@ async function tryRevert(
 function classify(plan: Omit<Plan, 'result'>): Plan['result'] {
   const hasAny = (...lists: readonly unknown[][]): boolean => lists.some((list) => list.length > 0);
   if (hasAny(listLastingLosses(plan), plan.deletedData)) return 'Breaks';
-  if (hasAny(plan.downtime, plan.traffic)) return 'Disruptive';
+  if (hasAny(plan.downtime, plan.traffic, plan.irreversible)) return 'Disruptive';
   if (hasAny(plan.holds)) return 'Held';
-  if (hasAny(plan.irreversible)) return 'Disruptive';
   return hasAny(plan.changes, plan.jobs, plan.workloads, plan.files, plan.otherObjects) ? 'Change' : 'NoChange';
 }

@@ -115,11 +115,20 @@ it('lists a removed service with its deleted data, and keeps the spec that had i
   };
   const client = cloud.world.client({ manager: 'kubectl-client-side-apply' });
   await cloud.clock.advance(60_000);
-  const rows = await record(() =>
-    client.mergePatch(cloud.typeOf('OpenStackControlPlane'), { namespace, name: 'cloud' }, patch),
-  );
+  const apply = (body: object) =>
+    client.mergePatch(cloud.typeOf('OpenStackControlPlane'), { namespace, name: 'cloud' }, body);
+  const getApproval = () => controlPlane().status?.machine?.revision?.approval?.value;
+  const rows = await record(async () => {
+    await apply(patch);
+    expect(await cloud.clock.advanceUntil(() => getApproval() !== undefined, 60_000)).toBe(true);
+    await apply({ metadata: { annotations: { 'openstack.k8s.io/approve-change': getApproval() } } });
+  });
   expect(rows.map(describeEntry)).toEqual([
-    [mentioning('kubectl-client-side-apply', 'spec.heat (removed)'), mentioning('data of Heat/cloud-heat')],
+    [
+      mentioning('kubectl-client-side-apply', 'spec.heat (removed)'),
+      mentioning('approve-change'),
+      mentioning('data of Heat/cloud-heat'),
+    ],
   ]);
   expect(cloud.cr('Heat', 'cloud-heat')).toBeUndefined();
   expect(listRevisions(controlPlane()).find((each) => each.generation === generation)?.spec).toHaveProperty('heat');
