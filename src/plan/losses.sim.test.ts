@@ -144,3 +144,8 @@ describe('a plan of the site', () => {
     expect((await site.plan({ heat: {} })).result).toBe('Held');
   });
 });
+
+it('continues an edit after a step that restarts no Pod, without waiting for the deadline of the monitor', async () => {
+  const site = await startSite();
+  expect((await site.plan({ ceph: { monitors: ['192.0.2.1'] } })).holds).toEqual([]);
+});

@@ -74,6 +74,12 @@ function requestRound(scope: Scope, members: readonly Member[]) {
   return stored?.id === id ? stored : { id, deadline: scope.now + maxRoundMs };
 }
 
+/** The monitor gets a request only after the checkpoint has it, and a status update triggers no reconcile. */
+function getRoundRequeueTime({ checkpoint, now }: Scope, id: string | undefined): number {
+  const stored = roundEntry.read(checkpoint);
+  return stored !== undefined && stored.id === id ? stored.deadline : now + 1000;
+}
+
 /** Returns true until the monitor has repeated its checks, and has stopped retrying those that passed before. */
 function isRoundOpen(scope: Scope, { id, deadline }: { id: string; deadline: number }): boolean {
   const findings = getFindings(scope);
@@ -179,7 +185,7 @@ export function defineChange(
     const member = entries.find(({ id }) => id === declarationId)?.observe(scope);
     if (member?.isQueued !== true || member.unorderedUpdate !== undefined) return undefined;
     const unverified = findUnverified(scope);
-    const requeue = unverified && { requeueAt: getRound(scope)?.deadline ?? scope.now };
+    const requeue = unverified && { requeueAt: getRoundRequeueTime(scope, getRound(scope)?.id) };
     if (member.observation.health !== 'ready') return { ...requeue };
     const waiting = { health: 'progressing', reason: 'Waiting' } as const;
     const keeps = `${member.target.kind}/${member.target.name} keeps its previous spec until`;
