@@ -50,9 +50,9 @@ export async function expectPassingChecks(): Promise<void> {
 /** Fails if the control plane reports a failed check or is Degraded during `operation`, or before all checks pass again. */
 export async function expectNoFalseAlarmDuring(operation: () => Promise<unknown>): Promise<void> {
   const alarms = new Set<string>();
-  let isRunning = true;
+  const watching = new AbortController();
   const watch = async (): Promise<void> => {
-    for (; isRunning; await pause(2000)) {
+    for (; !watching.signal.aborted; await pause(2000)) {
       const controlPlane = await getObject(namespace, 'oscp', controlPlaneName);
       for (const [type, status] of Object.entries({ ChecksPassing: 'False', Degraded: 'True' })) {
         const condition = conditionOf(controlPlane, type);
@@ -61,7 +61,7 @@ export async function expectNoFalseAlarmDuring(operation: () => Promise<unknown>
     }
   };
   const run = operation().then(expectPassingChecks);
-  await Promise.all([run.finally(() => (isRunning = false)), watch()]);
+  await Promise.all([run.finally(() => watching.abort()), watch()]);
   expect([...alarms]).toEqual([]);
 }
 
