@@ -12,6 +12,7 @@ interface Definition {
   readonly type: string;
   readonly innerType?: z.core.$ZodType;
   readonly in?: z.core.$ZodType;
+  readonly element?: z.core.$ZodType;
   readonly shape?: Readonly<Record<string, z.core.$ZodType>>;
 }
 
@@ -22,12 +23,15 @@ function unwrap(schema: z.core.$ZodType | undefined): Definition | undefined {
 }
 
 /** The fields whose strings name an object, a version or a quantity. Any other string could hold a password. */
-const publicStrings = /(\.(image|release|name|size|cpu|memory|schedule)|Name|Ref|Interval)$/;
+const publicStrings = /(\.(image|release|name|size|cpu|memory|schedule|pool)|Name|Ref|Interval)$/;
+/** The lists and maps that select nodes, networks or domains. Any other one could hold a password. */
+const publicCollections = /\.(nodeSelector|matchLabels|matchExpressions|roles|networkMappings|nodeCIDRs|domains)$/;
 const maxValueLength = 100;
 
-/** Returns the text of a value, or undefined unless it is known to be public. Maps and lists are never shown. */
+/** Returns the text of a value, or undefined unless it is known to be public. */
 function formatValue(path: string, definition: Definition | undefined, value: unknown): string | undefined {
   if (definition === undefined) return undefined;
+  if (value !== undefined && publicCollections.test(path)) return JSON.stringify(value).slice(0, maxValueLength);
   if (typeof value === 'number' || typeof value === 'boolean') return String(value);
   const isPublic = ['enum', 'literal'].includes(definition.type) || publicStrings.test(path);
   return typeof value === 'string' && isPublic ? value.slice(0, maxValueLength) : undefined;
@@ -35,11 +39,25 @@ function formatValue(path: string, definition: Definition | undefined, value: un
 
 const getField = (parent: unknown, key: string): unknown => (isObject(parent) ? parent[key] : undefined);
 
+/** Returns the items of a list by their names. Returns undefined unless each item has its own name. */
+function indexByName(list: unknown): Map<string, unknown> | undefined {
+  if (!Array.isArray(list)) return undefined;
+  const items = new Map(list.map((item) => [String(getField(item, 'name') ?? ''), item]));
+  return items.size === list.length && [...items.keys()].every((name) => /^[\w.-]{1,63}$/.test(name))
+    ? items
+    : undefined;
+}
+
 function diff(path: string, definition: Definition | undefined, before: unknown, after: unknown): FieldChange[] {
   if (isDeepStrictEqual(before, after)) return [];
   if (definition?.shape !== undefined && isObject(before) && isObject(after))
     return Object.entries(definition.shape).flatMap(([key, schema]) =>
       diff(`${path}.${key}`, unwrap(schema), before[key], after[key]),
+    );
+  const [oldItems, newItems] = [before, after].map(indexByName);
+  if (definition?.element !== undefined && oldItems && newItems)
+    return [...new Set([...oldItems.keys(), ...newItems.keys()])].flatMap((name) =>
+      diff(`${path}[${name}]`, unwrap(definition.element), oldItems.get(name), newItems.get(name)),
     );
   const action = before === undefined ? 'added' : after === undefined ? 'removed' : 'changed';
   const [from, to] = [before, after].map((value) => formatValue(path, definition, value));
