@@ -55,6 +55,22 @@ describe('an edit that causes a lasting loss', () => {
     expect([hasCinder(), readHarm().lost]).toEqual([true, []]);
   });
 
+  it('deletes no data without an approval if the status is lost at the same time', async () => {
+    const site = await startSite();
+    const readHarm = observeHarm(site);
+    const [type, ref] = [site.typeOf('OpenStackControlPlane'), { namespace, name: 'c' }];
+    await site.apply({}, { [Annotation.paused]: 'true' });
+    await site.admin.mergePatch(type, ref, { status: null }, { subresource: 'status' });
+    await site.apply({ cinder: null }, { [Annotation.paused]: 'false' });
+    expect(site.controlPlane().status?.machine?.revision).toBeUndefined();
+    expect(readHarm().lost).toEqual([]);
+    const { reason, message = '' } = conditionOf(site.controlPlane(), 'Stalled') ?? {};
+    expect(reason).toBe('ChangeHeld');
+
+    await site.apply({}, { [Annotation.approveChange]: message.split('=').at(-1) ?? '' });
+    expect([site.cr('Cinder', 'c-cinder'), isReady(site.controlPlane())]).toEqual([undefined, true]);
+  });
+
   it('is held if a lower keep would delete backups, until it has the approval of its plan', async () => {
     const { admin, apply, clock, cr, names, patch, until } = await startCloud();
     const kind = 'OpenStackBackupSchedule';

@@ -27,7 +27,8 @@ const allNodes = { type: Builtin.Node };
 
 /**
  * Compares the capabilities that the accepted and the newest spec give the same cluster. A failed node therefore cannot
- * cause a hold. A child resource is not checked, because its parent has checked the edit.
+ * cause a hold. A child resource is not checked, because its parent has checked the edit. Without an accepted spec,
+ * only the stored data is compared with the newest spec.
  */
 export function checkLosses(
   kind: KindDefinition,
@@ -38,22 +39,22 @@ export function checkLosses(
   const { capabilities, predictCapabilities } = kind.plan;
   const isChild = getControllerRef(cr)?.apiVersion === cr.apiVersion;
   if (capabilities === undefined || predictCapabilities === undefined || isChild) return { watches: [] };
-  if (typeof acceptedSpec !== 'object') return { watches: [] };
   const [key, value] = [kind.operator.annotations.approveChange, computeApproval(cr)];
   if (cr.metadata.annotations?.[key] === value) return { watches: [] };
 
   const scopeOf = (spec: CustomResource<unknown>['spec']) =>
     createRenderContext(kind, { ...cr, spec }, cluster, cluster.checkpoint);
-  const accepted = scopeOf(acceptedSpec);
-  const existing = capabilities(accepted);
+  const accepted = typeof acceptedSpec === 'object' ? scopeOf(acceptedSpec) : undefined;
+  const existing = capabilities(accepted ?? scopeOf(cr.spec)).filter(({ type }) => accepted || type === 'Data');
   const watches = existing.some(({ type }) => type === 'Nodes') ? [allNodes] : [];
   if (watches.length > 0 && cluster.lookup.isLoading?.(allNodes) === true) {
     const message = 'The operator is listing the Nodes to check the change';
     const hold = { health: 'progressing', reason: 'Waiting', message, requeueAt: cluster.now + 1000 } as const;
     return { watches, blocker: toBlocker(kind, cr, hold, watches) };
   }
+  const before = accepted ? predictCapabilities(accepted) : existing;
   const losses = listLosses(
-    predictCapabilities(accepted).filter(({ name }) => existing.some((each) => each.name === name)),
+    before.filter(({ name }) => existing.some((each) => each.name === name)),
     predictCapabilities(scopeOf(cr.spec)),
   ).slice(0, maxListedLosses);
   if (losses.length === 0) return { watches };

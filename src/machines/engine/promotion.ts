@@ -78,7 +78,7 @@ function observeEdit(
   let blocker = refusal ?? unpassed;
   if (blocker === undefined) return promoted;
   // Without a revision, the holds of the single resources still keep the running Pods.
-  if (stored === undefined || typeof spec !== 'object') return newest;
+  if (stored === undefined || typeof spec !== 'object') return holdDeletions(kind, newest, losses.blocker);
   const { approval } = losses;
   const outdated = { spec: stored.spec, signature: stored.signature, isOutdated: true, ...(approval && { approval }) };
   // The result of the check arrives within this reconcile, so rendering the accepted revision would be wasted.
@@ -98,6 +98,19 @@ function observeEdit(
   const merged = { ...mergeWithNewest(kind, accepted, newest), unorderedActions, revision: outdated };
   const held = reportUnpassedCheck(kind, merged, blocker);
   return newest.isRefused === true ? reportRefusedUpgrade(kind, held, newest) : held;
+}
+
+/** Keeps the data that the newest spec would delete, if there is no revision to follow instead. */
+function holdDeletions(
+  kind: KindDefinition,
+  newest: ObservedState,
+  blocker: ObservedResource | undefined,
+): ObservedState {
+  if (blocker === undefined) return newest;
+  const isKept = ({ verb }: { readonly verb: string }): boolean => verb !== 'delete';
+  const actions = new Map([...newest.actions].map(([key, list]) => [key, list.filter(isKept)]));
+  const unorderedActions = newest.unorderedActions?.filter(isKept) ?? [];
+  return reportUnpassedCheck(kind, { ...newest, actions, unorderedActions }, blocker);
 }
 
 /** Shows the upgrade workflows in the states that the newest spec gives them, which name the refusal. */
@@ -161,7 +174,7 @@ function findUnpassedCheck({ operator }: KindDefinition, cr: StoredResource, res
 /** Adds the check of the newest spec to the state of the accepted revision. The progress of the steps is unchanged. */
 function reportUnpassedCheck(
   { plan, operator }: KindDefinition,
-  accepted: ObservedState & { readonly revision: AcceptedRevision },
+  accepted: ObservedState,
   { declarationId, observation }: ObservedResource,
 ): ObservedState {
   const { steps } = accepted.machineInput;
@@ -181,7 +194,7 @@ function reportUnpassedCheck(
     machineInput: { ...accepted.machineInput, steps: Object.fromEntries(withCheck) },
     watches: [...accepted.watches, ...(observation.watches ?? [])],
     requeueAt: requeueTimes.length === 0 ? undefined : Math.min(...requeueTimes),
-    revision: {
+    revision: accepted.revision && {
       ...accepted.revision,
       ...(isSettled(accepted.machineInput, accepted.revision) && check.stalled === true && { isReady: true }),
     },
