@@ -18,7 +18,7 @@ interface CloudKind {
 
 const spec = 'variables.cloud.spec';
 
-/** Builds the policies that protect a control plane, and a Nova without one, if they have real compute nodes (ADR 100). */
+/** Builds the policies that protect a control plane, and a Nova without one, if they have real compute nodes (ADR 15). */
 export function buildDeletionAdmissionPolicies(
   controlPlane: KindDefinition,
   components: readonly ComponentSection[],

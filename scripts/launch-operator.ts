@@ -1,5 +1,5 @@
 /**
- * The entry point of the built operator. It runs the bundle with the V8 code cache that the build created (ADR 52). If
+ * The entry point of the built operator. It runs the bundle with the V8 code cache that the build created (ADR 25). If
  * the cache is from another version of Node.js, V8 ignores it and compiles the bundle.
  */
 import { readFileSync, writeFileSync } from 'node:fs';

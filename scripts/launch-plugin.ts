@@ -1,6 +1,6 @@
 #!/usr/bin/env node
 /**
- * The entry point of the built kubectl plugin. It runs the bundle with a V8 code cache (ADR 52). The cache depends on
+ * The entry point of the built kubectl plugin. It runs the bundle with a V8 code cache (ADR 25). The cache depends on
  * the user's version of Node.js, so the first run creates it. The plugin also works if the cache cannot be written.
  */
 import * as fs from 'node:fs';

@@ -1,4 +1,4 @@
-/** The entry point of `npm start`. It runs `src/sandbox-main.ts` with a cheaper way to load its modules (ADR 52). */
+/** The entry point of `npm start`. It runs `src/sandbox-main.ts` with a cheaper way to load its modules (ADR 25). */
 import { enableCompileCache, registerHooks } from 'node:module';
 import { compileCacheDir } from './compile-cache.ts';
 import { kubernetesClientSubset } from './library-subsets.ts';

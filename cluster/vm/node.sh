@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Usage: vm/node.sh start [--real-time] | ssh [COMMAND]... | stop
-# Runs a node with systemd, cgroup v2, AppArmor, KVM and the openvswitch kernel module in an emulated VM (ADR 72).
+# Runs a node with systemd, cgroup v2, AppArmor, KVM and the openvswitch kernel module in an emulated VM (ADR 26).
 # Its kubelet runs the Pods in /etc/kubernetes/manifests. Stopping the VM discards all changes. Requires root.
 #
 # The node's clock advances by 1 ns for each instruction, so a busy host causes no timeouts and does not distort

@@ -1,4 +1,4 @@
-/** `npm run quickstart` and `npm run quickstart:remove` (ADR 78). Run this file from the root of the repository. */
+/** `npm run quickstart` and `npm run quickstart:remove` (ADR 25). Run this file from the root of the repository. */
 import { Command, Option } from 'commander';
 import { parseDurationMs, yesOption } from '../../src/cli/command.ts';
 import { addFlags, parseNamespace, reportFatalError } from '../../src/flags.ts';

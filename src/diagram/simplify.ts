@@ -1,4 +1,4 @@
-/** Turns the exact graph of a state machine into the graph that users see (ADR 64). */
+/** Turns the exact graph of a state machine into the graph that users see (ADR 25). */
 
 import type { KindDefinition } from '../machines/engine/kind.ts';
 import { neverProvisioned, notBeingDeleted, operationFailed, stepRepeats } from '../machines/engine/machine/guards.ts';

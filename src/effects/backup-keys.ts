@@ -72,7 +72,7 @@ export function derivePublicKey(privateKeyPem: string): string {
 }
 
 /**
- * Returns the key that authenticates backups, in base64. It is the signature of a fixed text (ADR 104).
+ * Returns the key that authenticates backups, in base64. It is the signature of a fixed text (ADR 13).
  * @throws TerminalError if the private key is invalid or has a passphrase.
  */
 export function deriveAuthenticationKey(privateKeyPem: string): string {

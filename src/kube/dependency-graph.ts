@@ -1,4 +1,4 @@
-/** Recomputes a value only if something that it read has changed (ADR 90). */
+/** Recomputes a value only if something that it read has changed (ADR 1). */
 
 import { liveViews } from './memoize.ts';
 

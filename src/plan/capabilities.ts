@@ -1,4 +1,4 @@
-/** Compares what the custom resources offer before, during and after a change (ADR 112). */
+/** Compares what the custom resources offer before, during and after a change (ADR 9). */
 import type { KindDefinition } from '../machines/engine/kind.ts';
 import { buildCapability, listLostMembers, type Capability } from '../machines/engine/status/capability.ts';
 import type { StoredResource } from '../machines/engine/status/stored-status.ts';

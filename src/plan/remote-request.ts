@@ -1,4 +1,4 @@
-/** The request with which a client lets the operator compute a plan (ADR 113). */
+/** The request with which a client lets the operator compute a plan (ADR 10). */
 import * as z from 'zod';
 import type { KubeObject, ResourceType } from '../kube/object.ts';
 import type { OperatorDefinition } from '../machines/engine/operator-definition.ts';

@@ -1,4 +1,4 @@
-/** Plans manifests for a user who can neither read Secrets nor change the cloud (ADR 113). */
+/** Plans manifests for a user who can neither read Secrets nor change the cloud (ADR 10). */
 import { isApiError } from '../kube/errors.ts';
 import { Builtin, ofType, type KubeObject, type Pod } from '../kube/object.ts';
 import { getOperatorOf } from '../machines/engine/operator-definition.ts';

@@ -1,4 +1,4 @@
-/** Defines which end-to-end test files share a cluster. The tags of a file determine its tier (ADR 27). */
+/** Defines which end-to-end test files share a cluster. The tags of a file determine its tier (ADR 26). */
 import { relative } from 'node:path';
 import { hasTag } from '../support/test-tags.ts';
 import { drawIndex, isGate, isInNightlySample, isOnDemand } from '../support/tier.ts';

@@ -10,7 +10,7 @@ interface AcceptedFinding {
 const operator = 'Deployment/openstack-operator';
 /**
  * The DaemonSets that run privileged Pods. The operator creates them only if its settings and the namespace both allow
- * such Pods (docs/adr/0011-limit-operator-permissions.md).
+ * such Pods (docs/adr/0015-admission-policies.md).
  */
 const nodeAgents = [
   'DaemonSet/cloud-neutron-metadata-agent',

@@ -1,4 +1,4 @@
-/** Selects test files by the `@module-tag` comments in their source, without importing them (ADR 27). */
+/** Selects test files by the `@module-tag` comments in their source, without importing them (ADR 26). */
 import { globSync, readFileSync } from 'node:fs';
 import { relative, resolve } from 'node:path';
 import { isGate, isInNightlySample } from './tier.ts';

@@ -1,5 +1,5 @@
 /**
- * Selects the test tier, which determines how much of each suite runs (ADR 27).
+ * Selects the test tier, which determines how much of each suite runs (ADR 26).
  *
  * - `TEST_TIER`: `gate` (default), `nightly` or `on-demand`, from the smallest to the largest tier.
  * - `TEST_SEED`: first seed of the randomized tests, a positive integer. It also selects the samples. Defaults to 1.

@@ -1,4 +1,4 @@
-/** The node agents on a host with systemd, cgroup v2 and KVM (ADR 72). Each test continues from the previous one. */
+/** The node agents on a host with systemd, cgroup v2 and KVM (ADR 26). Each test continues from the previous one. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { isPodReady, rebootNode, replacePod, run, startNode, stopNode, waitUntilReady } from './vm.ts';
 

@@ -1,6 +1,6 @@
 {{- /*
 Fails if a custom resource of version 0.2.0 exists. The new CRDs would hide some of its fields from the old operator,
-which keeps running until the rollout ends (ADR 92). `helm template` cannot read the cluster, so it checks nothing.
+which keeps running until the rollout ends (ADR 8). `helm template` cannot read the cluster, so it checks nothing.
 All operators share the CRDs, so a release that installs them checks every namespace.
 */ -}}
 {{- $values := include "openstack-operator.values" . | fromYaml -}}

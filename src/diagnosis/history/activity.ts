@@ -1,4 +1,4 @@
-/** Joins the runs of several custom resources by the IDs that they carry (ADR 114). */
+/** Joins the runs of several custom resources by the IDs that they carry (ADR 6). */
 
 import type { KubeObject } from '../../kube/object.ts';
 import {

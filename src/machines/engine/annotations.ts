@@ -34,7 +34,7 @@ export const annotationKeys = <Additional>(group: string, additional: Additional
     operator: `${group}/operator`,
     /** On a custom resource whose newest spec is held: a copy of its accepted revision, in case the status is lost. */
     acceptedRevision: `${group}/accepted-revision`,
-    /** On a child custom resource: the ID of the change for which its parent last wrote its spec (ADR 114). */
+    /** On a child custom resource: the ID of the change for which its parent last wrote its spec (ADR 6). */
     change: `${group}/change`,
     /** On a run-once operation: its UID. An exported copy has another UID, and therefore does not run. */
     originalUID: `${group}/original-uid`,

@@ -1,4 +1,4 @@
-/** Holds an edit that deletes data or removes a capability as a side effect, until a user approves it (ADR 112). */
+/** Holds an edit that deletes data or removes a capability as a side effect, until a user approves it (ADR 9). */
 
 import { isObject } from '../../kube/difference.ts';
 import { Builtin } from '../../kube/object.ts';

@@ -1,4 +1,4 @@
-/** Typed entries of the checkpoint, in which a kind stores progress that the cluster does not show (ADR 95). */
+/** Typed entries of the checkpoint, in which a kind stores progress that the cluster does not show (ADR 3). */
 
 import * as z from 'zod';
 import { parseJson, type Checkpoint, type CheckpointPatch } from './checkpoint.ts';

@@ -107,7 +107,7 @@ export function planDeletion(
 
 /**
  * Returns a status that delays deletion while a database migration runs, or undefined if none runs. During the delay,
- * the resource still refers to its database, so the database cannot be deleted (ADR 29).
+ * the resource still refers to its database, so the database cannot be deleted (ADR 11).
  */
 function migrationStatus(kind: KindDefinition, scope: RenderContext<unknown>): StepStatus | undefined {
   const [pod] = kind.managedResources.flatMap((managed) => managed.runningMigration?.(scope) ?? []);

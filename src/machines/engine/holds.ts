@@ -1,4 +1,4 @@
-/** Decides which pending actions may run. No other module removes an action from an observation (ADR 56). */
+/** Decides which pending actions may run. No other module removes an action from an observation (ADR 2). */
 
 import { checkLock, claimLock, type LockUse } from './lock.ts';
 import { effectKey } from './machine/machine.ts';

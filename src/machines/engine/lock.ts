@@ -1,4 +1,4 @@
-/** Orders the work of different custom resources on something that they share, such as a database (ADR 56). */
+/** Orders the work of different custom resources on something that they share, such as a database (ADR 2). */
 
 import { lifecycleOf } from './machine/machine-input.ts';
 import type { HoldReport, PendingAction } from './managed-resource.ts';

@@ -16,7 +16,7 @@ const checkpointShape = {
 } satisfies Partial<Record<keyof Checkpoint, Shape>>;
 
 /**
- * Keeps the results of `cachedPerContext` functions from one evaluation of a custom resource to the next (ADR 90). A cache
+ * Keeps the results of `cachedPerContext` functions from one evaluation of a custom resource to the next (ADR 1). A cache
  * belongs to one custom resource and one operator process. Discarding it never changes a result.
  */
 export class ObservationCache {

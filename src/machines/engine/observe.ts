@@ -71,7 +71,7 @@ export interface ObservedState {
    * deleted, the map also has an entry for each deletion step.
    */
   readonly actions: ReadonlyMap<string, readonly Action[]>;
-  /** The actions that run in every live state, even if an earlier step is incomplete (ADR 102). */
+  /** The actions that run in every live state, even if an earlier step is incomplete (ADR 17). */
   readonly unorderedActions?: readonly Action[];
   /** The expiry time of the certificate that the condition `CertificateExpiring` names, while it is true. */
   readonly certificateExpiry?: string | undefined;

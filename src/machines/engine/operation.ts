@@ -1,4 +1,4 @@
-/** The progress and the outcome of a custom resource that runs once, such as a backup (ADR 58). */
+/** The progress and the outcome of a custom resource that runs once, such as a backup (ADR 2). */
 
 import * as z from 'zod';
 import { toKubernetesTime, durationToSeconds } from '../../kube/time.ts';

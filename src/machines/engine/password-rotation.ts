@@ -47,7 +47,7 @@ export interface PasswordRotation<Spec> {
 /**
  * Defines the password rotation workflow for the Secrets that set `rotationRestarts`. Returns undefined if there are
  * none. Most old passwords stop working immediately, so the workflow first waits until every Pod that uses it can
- * restart (ADR 32).
+ * restart (ADR 19).
  */
 export function definePasswordRotation<Spec>(
   resources: readonly ManagedResource<Spec>[],

@@ -1,4 +1,4 @@
-/** Decides whether the operator reconciles the newest spec or the accepted revision (ADR 94). */
+/** Decides whether the operator reconciles the newest spec or the accepted revision (ADR 9). */
 
 import { checkLosses, heldState } from './approval.ts';
 import { applyCheckpointPatches, isProvisioned } from './checkpoint.ts';
@@ -18,7 +18,7 @@ import type { StoredResource } from './status/stored-status.ts';
  * Observes every managed resource of a custom resource and aggregates the results by step. It is pure and reads only
  * the snapshot. `cache` saves work, and does not change the result.
  *
- * The desired state follows the accepted revision until the newest spec has passed its checks (ADR 94).
+ * The desired state follows the accepted revision until the newest spec has passed its checks (ADR 9).
  */
 export function observeCustomResource(
   kind: KindDefinition,

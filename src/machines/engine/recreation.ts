@@ -9,7 +9,7 @@ import type { ClusterSnapshot } from './cluster-snapshot.ts';
 /**
  * Handles the deletion of a nested custom resource that its parent still needs. The parent recreates the resource.
  * Meanwhile, the parent owns the resource's objects so that they keep running. Deleting the parent during that time
- * also deletes those objects. See docs/adr/0034-replace-before-removing.md.
+ * also deletes those objects. See docs/adr/0004-sign-ownership-and-revert-drift.md.
  */
 
 /** Returns true if the parent of this terminating resource will create it again. */

@@ -259,7 +259,7 @@ function createDefaultStore(scope: RenderContext<unknown>): ResultStore {
 }
 
 /**
- * Returns a function that runs `compute` again only if a value that it read through the context has changed (ADR 90).
+ * Returns a function that runs `compute` again only if a value that it read through the context has changed (ADR 1).
  * The optional `key` is compared by identity, and must be immutable. Errors are not cached.
  *
  * `compute` must be pure: it reads only its arguments and constants. Callers must not modify the result.

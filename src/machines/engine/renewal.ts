@@ -1,4 +1,4 @@
-/** Reports and renews the certificates in use, independently of the steps and the holds (ADR 102). */
+/** Reports and renews the certificates in use, independently of the steps and the holds (ADR 17). */
 
 import { Builtin } from '../../kube/object.ts';
 import { toKubernetesTime } from '../../kube/time.ts';

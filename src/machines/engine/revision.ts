@@ -1,4 +1,4 @@
-/** The accepted revision: the last spec of a custom resource that has passed all checks (ADR 94). */
+/** The accepted revision: the last spec of a custom resource that has passed all checks (ADR 9). */
 
 import { memoizeByIdentity, memoizeRecent } from '../../kube/memoize.ts';
 import type { KubeObject } from '../../kube/object.ts';

@@ -1,4 +1,4 @@
-/** Recognizes the custom resources and the retained data of an incompatible operator version (ADR 92). */
+/** Recognizes the custom resources and the retained data of an incompatible operator version (ADR 8). */
 
 import { isObject } from '../../kube/difference.ts';
 import type { KubeObject } from '../../kube/object.ts';

@@ -1,4 +1,4 @@
-/** Adapts `KubeConfig` of @kubernetes/client-node (ADR 36). */
+/** Adapts `KubeConfig` of @kubernetes/client-node (ADR 5). */
 import { readFileSync } from 'node:fs';
 import type { RequestOptions } from 'node:https';
 import { homedir } from 'node:os';

@@ -28,7 +28,7 @@ import { parseCustomResource, declaredSecretNames, dependentsOf } from './snapsh
 /** How often a custom resource with a terminal error is retried when no watch event arrives. */
 const terminalErrorRetryMs = 60_000;
 
-/** The cost of a reconcile and the rate of events both grow with the Pods of a custom resource (ADR 85). */
+/** The cost of a reconcile and the rate of events both grow with the Pods of a custom resource (ADR 20). */
 const eventBatching = { minPods: 100, msPerPod: 5, maxMs: 5000 };
 
 /** A custom resource that a change affects: its work queue key (if any) and the significance of the change. */

@@ -62,7 +62,7 @@ export interface RedactionScope {
  * one set of reads.
  *
  * The operator cannot mask a Secret's previous value, because it keeps no copy. If a container may have read such a
- * value, its log is withheld (ADR 33).
+ * value, its log is withheld (ADR 5).
  */
 export class PodLogRedactor {
   readonly #operator: OperatorDefinition;

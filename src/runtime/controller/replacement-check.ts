@@ -1,4 +1,4 @@
-/** Queries the API server to find out whether a running Pod can be replaced (ADR 96). It changes no object. */
+/** Queries the API server to find out whether a running Pod can be replaced (ADR 9). It changes no object. */
 import { isDeepStrictEqual } from 'node:util';
 import type { KubeClient } from '../../kube/client.ts';
 import { ignoreApiError, isApiError } from '../../kube/errors.ts';

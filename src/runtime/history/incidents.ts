@@ -1,4 +1,4 @@
-/** Decides when an incident starts and ends, and what its cause is. An edit never ends an incident (ADR 114). */
+/** Decides when an incident starts and ends, and what its cause is. An edit never ends an incident (ADR 6). */
 
 import { omitUndefined } from '../../kube/object.ts';
 import { findRootPeriod, formatRunID, ifOpen, type Disruption, type Run } from '../../machines/engine/status/run.ts';

@@ -1,4 +1,4 @@
-/** Passes the IDs of changes and incidents from one custom resource to another (ADR 114). */
+/** Passes the IDs of changes and incidents from one custom resource to another (ADR 6). */
 
 import type { KubeObject } from '../../kube/object.ts';
 import type { Action } from '../../machines/engine/managed-resource.ts';

@@ -1,4 +1,4 @@
-/** Continues the two lists of the history, the changes and the incidents, after a reconcile (ADR 114). */
+/** Continues the two lists of the history, the changes and the incidents, after a reconcile (ADR 6). */
 
 import { isObject } from '../../kube/difference.ts';
 import { omitUndefined } from '../../kube/object.ts';

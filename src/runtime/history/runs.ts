@@ -1,4 +1,4 @@
-/** Decides when a change starts and ends, and what its outcome is (ADR 63 and ADR 114). */
+/** Decides when a change starts and ends, and what its outcome is (ADR 6). */
 
 import { omitUndefined } from '../../kube/object.ts';
 import { isOperatingState } from '../../machines/engine/machine/state-value.ts';

@@ -6,7 +6,7 @@ import { readStoredStatus } from '../../machines/engine/status/stored-status.ts'
 
 /**
  * Returns a function that lists the condition types with which a custom resource only repeats the problem of another
- * one. The alerts skip these conditions (ADR 66). A condition is listed only if the other resource has a condition
+ * one. The alerts skip these conditions (ADR 6). A condition is listed only if the other resource has a condition
  * that causes an alert, so a missing or paused dependency does not silence its dependents.
  *
  * @param resources The custom resources of all namespaces that are not in the state Ready.

@@ -44,7 +44,7 @@ interface ScenarioDriver {
 const minuteMs = 60_000;
 /** The time that a lasting condition has to show its effect before the change starts. */
 const settlingMs = 8 * minuteMs;
-/** The time after which a change must have its outcome. Every wait stalls after 30 minutes (ADR 97). */
+/** The time after which a change must have its outcome. Every wait stalls after 30 minutes (ADR 6). */
 const deadlineMs = 45 * minuteMs;
 
 /** @throws Error if there are conditions, but nothing that could run during them. */

@@ -1,4 +1,4 @@
-/** Renders the report of a model test as one HTML file that loads nothing else (ADR 111). */
+/** Renders the report of a model test as one HTML file that loads nothing else (ADR 26). */
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { buildCoverageOverlay, coverageLegend, toCoverageKey } from '../../diagram/coverage.ts';

@@ -1,4 +1,4 @@
-/** Divides the recording of a failed test into the steps that its report shows (ADR 111). */
+/** Divides the recording of a failed test into the steps that its report shows (ADR 26). */
 import { listReplayFrames } from '../../diagnosis/history/replay.ts';
 import { summarizeResource } from '../../diagnosis/summary.ts';
 import type { StateMachineGraph } from '../../diagram/graph.ts';

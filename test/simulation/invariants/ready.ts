@@ -229,7 +229,7 @@ export function createReadinessVerifier(ctx: InvariantContext): ReadinessVerifie
     // These Jobs exist only during a change of the storage.
     if (id === 'ceph-claim' || id === 's3-claim') return false;
     if (id === 'notifications-setup') return getPath(cr, 'spec', 'notifications') !== undefined;
-    // The object store has its own condition, which does not affect Ready (ADR 81).
+    // The object store has its own condition, which does not affect Ready (ADR 23).
     if (id === 'object-store') return false;
     if (id === 'discover-hosts') return usesFakeDriver(cr) || listComputeHosts(cr).length > 0;
     if (id === 'availability-zones') return usesZones(cr) && listComputeHosts(cr).length > 0;

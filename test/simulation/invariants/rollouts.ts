@@ -48,7 +48,7 @@ export function createRolloutChecker(ctx: InvariantContext): InvariantChecker {
   };
 }
 
-/** A new TLS mode counts as new configuration, because the Pods must drop their cached catalog (ADR 23). */
+/** A new TLS mode counts as new configuration, because the Pods must drop their cached catalog (ADR 18). */
 function tlsModeOf(ctx: InvariantContext, workload: KubeObject): unknown {
   const kind = findManagingKind(ctx, workload);
   const { namespace = '', labels } = workload.metadata;

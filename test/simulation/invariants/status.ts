@@ -128,7 +128,7 @@ function findMisreportedChange(before: KubeObject, after: KubeObject, isFaultFre
   const isTrue = (name: string) => conditionsOf(after).some(({ type, status }) => type === name && status === 'True');
   for (const state of ['Progressing', 'Degraded'])
     if ((to === state) !== isTrue(state)) return `is in ${to}, which contradicts its ${state} condition`;
-  // The deadline of a wait sets only the Stalled condition (ADR 97).
+  // The deadline of a wait sets only the Stalled condition (ADR 6).
   const isOverdue = conditionsOf(after).some((each) => getPath(each, 'reason') === 'WaitDeadlineExceeded');
   if (to === 'Progressing' && isTrue('Stalled') && !isOverdue) return 'is stalled, but reports a planned change';
   if (to === 'Degraded' && isTrue('Ready')) return 'is Degraded and Ready';

@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { MAX_LISTED_NODES } from './nodes.ts';
 
-/** Something that a custom resource offers to its users. It is an entry of `status.capabilities` (ADR 112). */
+/** Something that a custom resource offers to its users. It is an entry of `status.capabilities` (ADR 9). */
 export const Capability = z.object({
   name: z.string().max(128).describe('Name of the capability.'),
   type: z

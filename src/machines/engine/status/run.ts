@@ -1,4 +1,4 @@
-/** The format of the history of a custom resource (ADR 63). The CRDs and the HTTP API use these schemas. */
+/** The format of the history of a custom resource (ADR 6). The CRDs and the HTTP API use these schemas. */
 
 import * as z from 'zod';
 import { decompressJson } from '../../../kube/compressed-json.ts';

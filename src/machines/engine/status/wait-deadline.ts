@@ -1,4 +1,4 @@
-/** Gives every wait a deadline, and finds custom resources that wait for each other (ADR 97). */
+/** Gives every wait a deadline, and finds custom resources that wait for each other (ADR 6). */
 
 import { Builtin } from '../../../kube/object.ts';
 import { toKubernetesTime } from '../../../kube/time.ts';

@@ -1,4 +1,4 @@
-/** The OpenStackBackup kind, which creates one encrypted backup (ADR 49). */
+/** The OpenStackBackup kind, which creates one encrypted backup (ADR 13). */
 
 import * as z from 'zod';
 import { holdForLock, withHold } from '../../engine/holds.ts';

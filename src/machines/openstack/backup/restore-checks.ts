@@ -1,4 +1,4 @@
-/** The steps of a restore that leave the cloud unchanged: the checks, the confirmation and the undo backup (ADR 59). */
+/** The steps of a restore that leave the cloud unchanged: the checks, the confirmation and the undo backup (ADR 13). */
 
 import * as z from 'zod';
 import { Builtin } from '../../../kube/object.ts';

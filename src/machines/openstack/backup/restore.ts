@@ -1,4 +1,4 @@
-/** The OpenStackRestore kind, which replaces the databases and encryption keys of a control plane (ADR 49). */
+/** The OpenStackRestore kind, which replaces the databases and encryption keys of a control plane (ADR 13). */
 
 import * as z from 'zod';
 import { toKubernetesTime } from '../../../kube/time.ts';
@@ -95,7 +95,7 @@ const importStep = recordOnCompletion(
 );
 
 /**
- * Returns the part of the `acceptData` annotation that tells the services which Jobs to rerun (ADR 16). It is empty if
+ * Returns the part of the `acceptData` annotation that tells the services which Jobs to rerun (ADR 3). It is empty if
  * a service with another MariaDB uses a restored Keystone. Only a rerun of all Jobs makes that service register again.
  */
 function describeBackupTime(scope: Scope, kinds: DataKinds): string[] {

@@ -1,4 +1,4 @@
-/** Renews the client certificates in a configuration Secret whose other files cannot be updated (ADR 102). */
+/** Renews the client certificates in a configuration Secret whose other files cannot be updated (ADR 17). */
 
 import { parseCertificateIDs, shortKeyID } from '../../engine/certificates.ts';
 import type { CertificateState, FileTemplates } from '../../engine/managed-resource.ts';

@@ -1,5 +1,5 @@
 /**
- * Decides which components of a service receive an `extraConfig` entry (ADR 48). A component is a workload, such as
+ * Decides which components of a service receive an `extraConfig` entry (ADR 9). A component is a workload, such as
  * `api` or `scheduler`. Components share one copy of each configuration file. A component gets its own copy only if it
  * receives an entry that is limited to specific components.
  */

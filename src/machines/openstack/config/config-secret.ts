@@ -23,7 +23,7 @@ import { findCopiedLeaf, renewCertificateCopies } from './certificate-copies.ts'
 
 /**
  * The ID of the Secret with the files of a service's node agents. A kubelet can read every key of a Secret that one of
- * its Pods refers to, so the agents must not refer to the service's `-config` Secret (ADR 69).
+ * its Pods refers to, so the agents must not refer to the service's `-config` Secret (ADR 21).
  */
 export const nodeConfigSecretId = 'node-config';
 

@@ -55,7 +55,7 @@ export function databaseConfigSection(database: ServiceDatabase, name?: string):
 /**
  * Returns the `[cache]` section, which points to the first server of the resource's `cache` dependency. A service
  * invalidates these entries by writing. With a second server, a client that fails over would read entries that were
- * invalidated on the other one, such as a revoked token (ADR 84).
+ * invalidated on the other one, such as a revoked token (ADR 16).
  */
 export function cacheConfigSection<Spec>(scope: RenderContext<Spec>): Section {
   return {

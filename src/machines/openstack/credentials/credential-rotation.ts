@@ -27,7 +27,7 @@ type ObjectName = Observation['involvedObject'];
 
 /**
  * Defines the `CredentialRotation` workflow. It makes a new credential valid before any Pod uses it, and revokes the
- * old one only after every reachable Pod has been replaced (ADR 25).
+ * old one only after every reachable Pod has been replaced (ADR 19).
  *
  * @param users The managed resources whose Pods use the credentials. Resources other than workloads are ignored.
  */

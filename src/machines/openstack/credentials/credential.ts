@@ -12,7 +12,7 @@ import { Annotation } from '../operator.ts';
 
 /**
  * A credential that a service uses to authenticate to Keystone or RabbitMQ. A rotation causes no downtime, because the
- * old and the new credential are both valid until all Pods are replaced (ADR 25). See `defineCredentialRotation` for
+ * old and the new credential are both valid until all Pods are replaced (ADR 19). See `defineCredentialRotation` for
  * the stages of a rotation.
  */
 export interface RotatableCredential<Spec> {

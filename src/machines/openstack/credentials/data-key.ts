@@ -1,5 +1,5 @@
 /**
- * A key that encrypts data in a service's database, and its rotation (ADR 45). The entries of the Secret are the only
+ * A key that encrypts data in a service's database, and its rotation (ADR 19). The entries of the Secret are the only
  * state of a rotation, and one patch performs each transition:
  *
  * 1. A request adds the new key. The Pods restart, and can then decrypt with it.

@@ -1,4 +1,4 @@
-/** The Keystone user of the compute nodes, which has no `admin` role (ADR 69). */
+/** The Keystone user of the compute nodes, which has no `admin` role (ADR 21). */
 
 import { asset } from '../../engine/asset.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';

@@ -1,4 +1,4 @@
-/** The lock that orders all work on the databases of one MariaDB (ADR 56). */
+/** The lock that orders all work on the databases of one MariaDB (ADR 2). */
 
 import { Builtin } from '../../../kube/object.ts';
 import { Label } from '../../engine/annotations.ts';

@@ -287,7 +287,7 @@ function invalidateOutdatedJobs<Spec>(scope: RenderContext<Spec>, dataID: string
 
 /**
  * Returns true if the result of a Job's last run still holds after a restore. `backupTime` is in milliseconds since the
- * epoch: 0 for a backup of another installation, and NaN if nothing is known about the data (ADR 16).
+ * epoch: 0 for a backup of another installation, and NaN if nothing is known about the data (ADR 3).
  */
 function survivesRestore<Spec>(scope: RenderContext<Spec>, id: string, backupTime: number): boolean {
   const lastRun = scope.checkpoint.jobs[id];
@@ -343,7 +343,7 @@ const wildcardGrantCondition =
 
 /**
  * In a GRANT statement, `_` in a database name is a wildcard, so a grant on `a_b` also covers `axb`. Each `db-create`
- * Job therefore finishes by escaping the wildcards in the grants of all services on this MariaDB (ADR 12).
+ * Job therefore finishes by escaping the wildcards in the grants of all services on this MariaDB (ADR 16).
  */
 const escapeGrantWildcardsSql = [
   'USE mysql;',

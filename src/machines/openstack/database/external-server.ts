@@ -1,4 +1,4 @@
-/** A MariaDB or MySQL server that the operator does not run: its spec, its identity and its script (ADR 82). */
+/** A MariaDB or MySQL server that the operator does not run: its spec, its identity and its script (ADR 14). */
 
 import * as z from 'zod';
 import type { KubeObject } from '../../../kube/object.ts';

@@ -127,7 +127,7 @@ function serverDeployment(options: Parameters<typeof deploymentResource<Spec>>[0
 
 /**
  * Declares the Service and the Deployment of a server after the first. A StatefulSet would not replace the Pod of a lost
- * node. These Pods have no server for Keystone, which uses only the first Pod (ADR 84).
+ * node. These Pods have no server for Keystone, which uses only the first Pod (ADR 16).
  */
 function additionalServer(index: number): ManagedResource<Spec>[] {
   const id = memcachedSuffix(index);

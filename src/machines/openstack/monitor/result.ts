@@ -1,4 +1,4 @@
-/** The result that the monitor writes to its ConfigMap. `scripts/monitor.py` is the only writer (ADR 106). */
+/** The result that the monitor writes to its ConfigMap. `scripts/monitor.py` is the only writer (ADR 24). */
 
 import * as z from 'zod';
 import { Builtin } from '../../../kube/object.ts';

@@ -1,5 +1,5 @@
 /**
- * Moves nodes to another node group a few at a time, starting with a canary (ADR 98). The anti-affinity of an agent keeps
+ * Moves nodes to another node group a few at a time, starting with a canary (ADR 20). The anti-affinity of an agent keeps
  * the Pod of the new group pending until the old Pod has left, so the old group sets the pace.
  */
 import * as z from 'zod';

@@ -104,7 +104,7 @@ export function toNodesStatus({ unreachable, ...counts }: NodesStatus): NodesSta
 }
 
 /**
- * Returns a status condition that is True while at least one node is ready (ADR 15). The message names any unreachable
+ * Returns a status condition that is True while at least one node is ready (ADR 6). The message names any unreachable
  * or unusable nodes. Without such nodes, the reason is `Available`.
  */
 export function nodeAvailabilityCondition<Spec>(

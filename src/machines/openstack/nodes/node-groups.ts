@@ -1,4 +1,4 @@
-/** Node groups: sets of nodes with their own settings. Each group gets its own DaemonSet of a node agent (ADR 42). */
+/** Node groups: sets of nodes with their own settings. Each group gets its own DaemonSet of a node agent (ADR 20). */
 
 import type { V1Affinity } from '@kubernetes/client-node';
 import * as z from 'zod';

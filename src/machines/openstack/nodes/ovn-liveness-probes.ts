@@ -2,7 +2,7 @@
  * Liveness probes that reconnect clients after an OVN Raft cluster is rebuilt or restored.
  *
  * An OVSDB client remembers the highest Raft log index that it has received. It rejects every server with a lower index
- * ("clustered database server has stale data"). See docs/adr/0030-ovn-client-recovery-and-upgrade-order.md.
+ * ("clustered database server has stale data"). See docs/adr/0012-clusters-recover-without-the-operator.md.
  */
 import type { V1Probe } from '@kubernetes/client-node';
 import { asset, shellCommand } from '../../engine/asset.ts';

@@ -1,4 +1,4 @@
-/** The `NodeRollout` workflow, which tries each change of a node agent on a canary first (ADR 98). */
+/** The `NodeRollout` workflow, which tries each change of a node agent on a canary first (ADR 20). */
 import { Builtin } from '../../../kube/object.ts';
 import { applyWorkflows, waitingFor } from '../../engine/holds.ts';
 import {

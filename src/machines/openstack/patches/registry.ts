@@ -1,5 +1,5 @@
 /**
- * Every change that the operator makes to the Python code of an image (ADR 77). This file is also the source of
+ * Every change that the operator makes to the Python code of an image (ADR 22). This file is also the source of
  * docs/reference/runtime-patches.md. Add a patch only if no configuration option has the same effect.
  */
 
@@ -80,7 +80,7 @@ const patches = {
   'memcached-tls': {
     releases: ['2025.1', reviewed],
     reason:
-      "python-memcached connects without TLS. OpenStack's [TLS options](../adr/0068-memcached-requires-client-certificates.md) either do not work or lose the timeouts.",
+      "python-memcached connects without TLS. OpenStack's [TLS options](../adr/0016-one-security-mode.md) either do not work or lose the timeouts.",
     targets: [
       'memcache:_Host._get_socket(self) uses _check_dead family address socket_timeout buffer flush_on_next_connect mark_dead',
       'memcache:_Host.connect uses _get_socket',

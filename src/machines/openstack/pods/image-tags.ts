@@ -1,4 +1,4 @@
-/** Selects the tag and the digest of a Kolla image, from `spec.imagePins` or from `--distro` (ADR 76). */
+/** Selects the tag and the digest of a Kolla image, from `spec.imagePins` or from `--distro` (ADR 11). */
 
 import * as z from 'zod';
 import type { OperatorConfig } from '../../engine/operator-definition.ts';

@@ -62,7 +62,7 @@ export type KollaEnvValue = string | { readonly fieldPath: 'spec.nodeName' | 'st
 export type HostMount =
   | {
       readonly path: string;
-      /** The directory on the host. Defaults to `path`. Keep state under `/var/lib` or `/run` (ADR 73). */
+      /** The directory on the host. Defaults to `path`. Keep state under `/var/lib` or `/run` (ADR 21). */
       readonly source?: string;
       readonly readOnly?: true;
       /** Enables bidirectional mount propagation. */ readonly shared?: true;

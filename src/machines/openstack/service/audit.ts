@@ -1,4 +1,4 @@
-/** The read-only Job that compares a service's database with its instances, volumes or images (ADR 59). */
+/** The read-only Job that compares a service's database with its instances, volumes or images (ADR 13). */
 
 import * as z from 'zod';
 import { asset, withPythonModules } from '../../engine/asset.ts';

@@ -47,7 +47,7 @@ function assess(scope: RenderContext<unknown>, observation: Observation): Observ
 }
 
 /**
- * Declares the Job `-broker-claim`, which marks the external brokers of a service as its own (ADR 105). It belongs in a
+ * Declares the Job `-broker-claim`, which marks the external brokers of a service as its own (ADR 14). It belongs in a
  * step before those whose Pods use a broker.
  *
  * @param options `configFile` is the name of the main oslo.config file.

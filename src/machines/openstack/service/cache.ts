@@ -1,4 +1,4 @@
-/** The connection from an OpenStack service to the Memcached that is its `cache` dependency (ADR 68). */
+/** The connection from an OpenStack service to the Memcached that is its `cache` dependency (ADR 16). */
 
 import type { FileTemplates } from '../../engine/managed-resource.ts';
 import { cachedPerContext, managedResourceName, type RenderContext } from '../../engine/render-context.ts';

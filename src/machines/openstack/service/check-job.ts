@@ -22,7 +22,7 @@ export function withRejection<Spec>(
       .flatMap(({ status }) => status?.containerStatuses ?? [])
       .find(({ name }) => name === job.id)?.state?.terminated;
     // Keep the normal retry unless the termination message names the problem. The operator hides the message of a Pod
-    // that started before a Secret changed (ADR 33), and a retry produces a message that it can show.
+    // that started before a Secret changed (ADR 5), and a retry produces a message that it can show.
     if (exit?.exitCode !== rejectionExitCode || exit.message?.startsWith(prefix) !== true) return observation;
     const { requeueAt: _, ...rejected } =
       scope.pendingRequest('retry') === undefined ? withoutAction(observation) : observation;

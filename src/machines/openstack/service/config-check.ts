@@ -1,5 +1,5 @@
 /**
- * A Job checks `extraConfig` against the option definitions in the service's image (ADR 62). The operator updates the
+ * A Job checks `extraConfig` against the option definitions in the service's image (ADR 9). The operator updates the
  * configuration files only after that Job has succeeded.
  */
 

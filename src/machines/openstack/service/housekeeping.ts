@@ -1,5 +1,5 @@
 /**
- * Scheduled database housekeeping (ADR 50). The checkpoint stores the time of the next run. From that time on, the
+ * Scheduled database housekeeping (ADR 3). The checkpoint stores the time of the next run. From that time on, the
  * operator runs the Job `-housekeeping` until it succeeds, and then stores the next scheduled time.
  */
 

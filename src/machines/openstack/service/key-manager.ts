@@ -1,6 +1,6 @@
 /**
  * Configures Castellan, the library through which Cinder, Glance and Nova call Barbican. It finds Barbican in the
- * catalog when it needs a key, so the options do not depend on whether Barbican is deployed (ADR 54).
+ * catalog when it needs a key, so the options do not depend on whether Barbican is deployed (ADR 23).
  * Source: `castellan/key_manager/barbican_key_manager.py`.
  */
 

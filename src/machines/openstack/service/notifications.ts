@@ -1,4 +1,4 @@
-/** The oslo.messaging notifications of a service, and the broker that receives them (ADR 84). */
+/** The oslo.messaging notifications of a service, and the broker that receives them (ADR 23). */
 
 import * as z from 'zod';
 import type { Dependency } from '../../engine/kind.ts';

@@ -1,5 +1,5 @@
 /**
- * Policy overrides (ADR 48). A Job checks `spec.policyOverrides` with the service's own oslo.policy and default rules.
+ * Policy overrides (ADR 9). A Job checks `spec.policyOverrides` with the service's own oslo.policy and default rules.
  * The operator writes the overrides to the Secret `-policy`, which the Pods mount, only after that Job has succeeded.
  */
 

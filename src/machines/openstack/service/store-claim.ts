@@ -1,4 +1,4 @@
-/** A Job claims an external store before the configuration of the service names it (ADR 105). */
+/** A Job claims an external store before the configuration of the service names it (ADR 14). */
 
 import { waitingFor, withHold } from '../../engine/holds.ts';
 import { type FileTemplates, type ManagedResource, type Observation, unneeded } from '../../engine/managed-resource.ts';

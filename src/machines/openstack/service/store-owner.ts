@@ -1,4 +1,4 @@
-/** An external store records the installation that uses it. Another installation must confirm a takeover (ADR 105). */
+/** An external store records the installation that uses it. Another installation must confirm a takeover (ADR 14). */
 
 import * as z from 'zod';
 import { Builtin } from '../../../kube/object.ts';
@@ -68,7 +68,7 @@ function describeConflict(scope: Scope, id: string): Pick<Observation, 'message'
     const { ready, state, lastState } = status?.containerStatuses?.find(({ name }) => name === id) ?? {};
     const exit = state?.terminated ?? lastState?.terminated;
     if (ready === true || exit?.exitCode !== storeInUseExitCode) continue;
-    // The operator hides the message of a Pod that started before a Secret changed (ADR 33).
+    // The operator hides the message of a Pod that started before a Secret changed (ADR 5).
     const fallback = `A store belongs to another installation, whose ID is in the log of Pod/${metadata.name}`;
     const [cause = fallback, owner = 'ID'] = conflictPattern.exec(exit.message ?? '') ?? [];
     const { kind, name } = getControllerRef(scope.cr) ?? scope;

@@ -56,7 +56,7 @@ interface Rollover {
 }
 
 /**
- * Defines the workflow that replaces a dedicated CA, so that the Pods trust each other at all times (ADR 31). Its state
+ * Defines the workflow that replaces a dedicated CA, so that the Pods trust each other at all times (ADR 17). Its state
  * is derived from the CA's Secret, the certificate's Secret and the Pods.
  */
 export function defineCARollover<Spec>(options: CARolloverOptions<Spec>): CARollover<Spec> {

@@ -23,7 +23,7 @@ export interface CertificateReload {
 
 /**
  * Makes a container reload each renewed certificate and verify it with a handshake. If that keeps failing, the container
- * restarts (ADR 101).
+ * restarts (ADR 17).
  */
 export function withCertificateReload(options: ContainerOptions & CertificateReload): ContainerOptions {
   const { tlsListeners, reloadCommand = [], ...container } = options;

@@ -1,4 +1,4 @@
-/** The versions of the infrastructure servers in each release, and their upgrade paths (ADR 75). */
+/** The versions of the infrastructure servers in each release, and their upgrade paths (ADR 11). */
 
 import type { RenderContext } from '../../engine/render-context.ts';
 import { isOlderVersion, isReleaseVersion, serverSpecPath } from './downgrade-guard.ts';

@@ -1,5 +1,5 @@
 /**
- * Builds the `Upgrade` workflow of a kind from a list of stages (ADR 39). The workflow's state decides which workloads
+ * Builds the `Upgrade` workflow of a kind from a list of stages (ADR 11). The workflow's state decides which workloads
  * may receive a new image, and which Jobs may start.
  */
 

@@ -4,7 +4,7 @@ import { findDrainingPod, findUnfinishedRollout } from '../workloads/outdated.ts
 import { rotateAction } from './secret.ts';
 
 /**
- * Removes the previous password from a Secret when the `clients` no longer use it (ADR 25). A resource without a
+ * Removes the previous password from a Secret when the `clients` no longer use it (ADR 19). A resource without a
  * `previousPasswordKey` is returned unchanged.
  */
 export function withPreviousPasswordRemoval<Spec>(

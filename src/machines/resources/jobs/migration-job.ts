@@ -7,7 +7,7 @@ import { optionalResource } from '../optional-resource.ts';
 import { hasPodFinished, hasAnyPodStarted, isNodeUnreachable, listComponentPods } from '../pods/pods.ts';
 
 /**
- * Settings that protect the Pod of a migration Job from interruption (ADR 29). MariaDB cannot roll back a schema
+ * Settings that protect the Pod of a migration Job from interruption (ADR 11). MariaDB cannot roll back a schema
  * change, so an interrupted migration can fail on every retry.
  */
 export const migrationPodSettings = {

@@ -1,4 +1,4 @@
-/** The HTTP proxy through which Pods reach servers outside the cluster (ADR 84). */
+/** The HTTP proxy through which Pods reach servers outside the cluster (ADR 23). */
 
 import * as z from 'zod';
 import type { KubeObject } from '../../../kube/object.ts';

@@ -29,7 +29,7 @@ const readinessScript = asset(import.meta.url, 'scripts/serve_readiness.py');
 const startReadinessServer = `python3 -ISc ${quoteShellWord(readinessScript)} ${readinessPort} &\n`;
 
 /**
- * Wraps the command of a container (ADR 55). The wrapper waits for `servers`, which are `host:port` addresses. It also
+ * Wraps the command of a container (ADR 22). The wrapper waits for `servers`, which are `host:port` addresses. It also
  * sets the open-file limit, for which a Pod spec has no field.
  *
  * @param servesReadiness Whether the wrapper also starts `serve_readiness.py`.

@@ -13,7 +13,7 @@ import type { OperatorDefinition } from '../../engine/operator-definition.ts';
 
 /**
  * An annotation in every Pod template lists the certificates that the Pods mount. A renewal changes the annotation and
- * so replaces the Pods, unless they reload their certificates (ADR 101). During a CA rollover, the annotation
+ * so replaces the Pods, unless they reload their certificates (ADR 17). During a CA rollover, the annotation
  * also shows which CAs each running Pod trusts.
  */
 

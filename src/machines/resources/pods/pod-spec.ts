@@ -80,7 +80,7 @@ export interface ContainerOptions {
   readonly startup?: V1Probe;
   readonly readiness?: V1Probe;
   /**
-   * Whether the container runs the command of `readiness` itself, when the kubelet sends an HTTP request (ADR 86). That
+   * Whether the container runs the command of `readiness` itself, when the kubelet sends an HTTP request (ADR 22). That
    * costs much less CPU time than an exec probe. The command has 5 seconds, and its output goes to the log instead of
    * the status. The image needs `python3`.
    */

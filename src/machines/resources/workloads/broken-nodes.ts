@@ -1,4 +1,4 @@
-/** Finds the nodes whose agent is broken although no rollout has broken it. They block no change (ADR 98). */
+/** Finds the nodes whose agent is broken although no rollout has broken it. They block no change (ADR 20). */
 import * as z from 'zod';
 import type { DaemonSet } from '../../../kube/object.ts';
 import { Label } from '../../engine/annotations.ts';

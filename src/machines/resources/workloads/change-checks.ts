@@ -1,4 +1,4 @@
-/** Checks that a change to a running workload can succeed, before any Pod stops (ADR 61). */
+/** Checks that a change to a running workload can succeed, before any Pod stops (ADR 9). */
 
 import { findFirstDifference } from '../../../kube/difference.ts';
 import { findMisfit, type Misfit, type PodPlacement } from '../../../kube/node-fit.ts';

@@ -58,7 +58,7 @@ export interface DaemonSetOptions<Spec> extends WorkloadOptions<Spec>, AgentIds 
   readonly canSkipNode?: (scope: RenderContext<Spec>, node: string) => boolean;
 }
 
-/** Node agents are infrastructure, like a CNI agent, so no taint may stop them (ADR 103). */
+/** Node agents are infrastructure, like a CNI agent, so no taint may stop them (ADR 21). */
 const tolerations = [{ operator: 'Exists' }];
 
 export const nodeRolloutName = 'NodeRollout';
@@ -75,7 +75,7 @@ const pausingStates = {
 export type NodeRolloutState = keyof typeof pausingStates;
 
 /**
- * Declares a DaemonSet that counts as ready once it is rolled out on all reachable nodes (ADR 32). Its kind must declare
+ * Declares a DaemonSet that counts as ready once it is rolled out on all reachable nodes (ADR 20). Its kind must declare
  * the `NodeRollout` workflow.
  */
 export function daemonSetResource<Spec>(options: DaemonSetOptions<Spec>): ManagedResource<Spec> {

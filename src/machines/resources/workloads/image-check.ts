@@ -1,6 +1,6 @@
 /**
  * A Job starts the new images of a custom resource first, because most workloads stop a Pod before they pull the image
- * of its replacement (ADR 61). The Job exists only while a change of an image is pending.
+ * of its replacement (ADR 9). The Job exists only while a change of an image is pending.
  */
 
 import * as z from 'zod';

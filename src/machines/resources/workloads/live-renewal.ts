@@ -1,4 +1,4 @@
-/** Finds the certificates of a workload's Pods, and renews them if the workload cannot be updated (ADR 102). */
+/** Finds the certificates of a workload's Pods, and renews them if the workload cannot be updated (ADR 17). */
 
 import type { V1PodSpec } from '@kubernetes/client-node';
 import { asWorkload, Builtin, refOf, type Workload } from '../../../kube/object.ts';

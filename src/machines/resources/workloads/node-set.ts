@@ -1,6 +1,6 @@
 /**
  * Detects that nodes join or leave a DaemonSet. The first Pod of a new node looks like the replacement of a lost Pod,
- * so the checkpoint records the number and a hash of the nodes on which the DaemonSet was last ready (ADR 38).
+ * so the checkpoint records the number and a hash of the nodes on which the DaemonSet was last ready (ADR 6).
  */
 import type { DaemonSet } from '../../../kube/object.ts';
 import { unkeyedHash } from '../../engine/digest.ts';

@@ -1,4 +1,4 @@
-/** Decides how many Pods of a DaemonSet Kubernetes may replace at the same time (ADR 32 and ADR 85). */
+/** Decides how many Pods of a DaemonSet Kubernetes may replace at the same time (ADR 20). */
 import type { DaemonSet } from '../../../kube/object.ts';
 import { KubernetesLabel, templateGenerationAnnotation } from '../../engine/annotations.ts';
 import type { CachedPod } from '../../engine/render-context.ts';

@@ -1,4 +1,4 @@
-/** Finds the unreachable nodes that the rollout of a DaemonSet may have disconnected (ADR 32). */
+/** Finds the unreachable nodes that the rollout of a DaemonSet may have disconnected (ADR 20). */
 import * as z from 'zod';
 import { Builtin, type DaemonSet } from '../../../kube/object.ts';
 import { KubernetesLabel, templateGenerationAnnotation } from '../../engine/annotations.ts';

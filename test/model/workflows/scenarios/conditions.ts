@@ -351,11 +351,11 @@ const stalls: Readonly<Record<ConditionName, readonly OperationName[]>> = {
 
 /** The stalls of a highly available cloud that has lost a control node. */
 const stallsWithoutMember: readonly OperationName[] = [
-  // A change of MariaDB, RabbitMQ or OVN needs all members (ADR 28).
+  // A change of MariaDB, RabbitMQ or OVN needs all members (ADR 12).
   'infrastructure upgrade',
   'cluster scale-down',
   'database CA rollover',
-  // An API Pod on the lost node could still write, or encrypt with the old key (ADR 45).
+  // An API Pod on the lost node could still write, or encrypt with the old key (ADR 19).
   'restore',
   'key rotation',
 ];

@@ -37,7 +37,7 @@ MANIFEST, UNVERIFIED = "manifest.json", "unverified.json"
 CHUNK_BYTES, AGE_CHUNK_BYTES, TAG_BYTES = 1 << 20, 1 << 16, 16
 # `check` returns the key file in a termination message.
 MAX_OUTPUT_BYTES = 4096
-# The signature of this text is the authentication key (ADR 104).
+# The signature of this text is the authentication key (ADR 13).
 AUTHENTICATION_TEXT = b"backup manifest authentication v1"
 # The undo backups of this many restores are kept, and so are all younger ones.
 UNDO_RESTORES, UNDO_AGE = 3, timedelta(days=30)

@@ -1,5 +1,5 @@
 #!/bin/bash
-# Works on an external MariaDB or MySQL server, as the administrative account (ADR 82).
+# Works on an external MariaDB or MySQL server, as the administrative account (ADR 14).
 #
 # Usage: external_server.sh check OWNER USER DATABASE SETTING...
 #          Checks the server repeatedly, and exits with the code of the first problem. Each SETTING must be OFF. USER and
@@ -11,7 +11,7 @@
 #
 # The comment of the empty table `openstack_operator` in a database is `created by OWNER`, or `adopted by OWNER` if an
 # administrator has handed over the database. Any other database belongs to another application or cloud. `create` and
-# `update` adopt the databases of the comma-separated owners in $TAKE_OVER_FROM (ADR 105).
+# `update` adopt the databases of the comma-separated owners in $TAKE_OVER_FROM (ADR 14).
 set -euo pipefail
 
 action=$1 owner=$2 account="'$3'@'%'"

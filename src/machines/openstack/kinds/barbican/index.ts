@@ -34,7 +34,7 @@ export const barbican = defineOpenStackService({
   config: {
     '/etc/barbican/barbican.conf': (scope) => ({
       DEFAULT: { host_href: resolvePublicUrl(scope.cr.spec, ownServiceUrl(scope, 'api', port)) },
-      // Up to 2026.1, Barbican defaults to its legacy policy, which rejects the role `member` (ADR 54).
+      // Up to 2026.1, Barbican defaults to its legacy policy, which rejects the role `member` (ADR 23).
       oslo_policy: { enforce_new_defaults: true },
       queue: { enable: false },
       // Without an explicit key encryption key (KEK), Barbican uses a default key that is published in its source code.

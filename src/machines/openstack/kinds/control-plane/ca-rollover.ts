@@ -29,7 +29,7 @@ export interface ApiCARollover {
 }
 
 /**
- * Defines the workflow that replaces the CA of the APIs (ADR 24). All services trust the new CA before it signs a
+ * Defines the workflow that replaces the CA of the APIs (ADR 17). All services trust the new CA before it signs a
  * certificate, and they trust the old CA while any API uses it. A service trusts the CAs in both `caBundle` and
  * `nextCABundle`, but serves a new certificate only if its CA is in `caBundle`.
  */

@@ -1,4 +1,4 @@
-/** What a control plane offers: the capabilities of its components, its public URLs and its stored data (ADR 112). */
+/** What a control plane offers: the capabilities of its components, its public URLs and its stored data (ADR 9). */
 
 import { Builtin, type KubeObject } from '../../../../kube/object.ts';
 import type { ReconcilePlan } from '../../../engine/kind.ts';

@@ -1,4 +1,4 @@
-/** Records which edits of the control plane each component has not finished yet (ADR 99). */
+/** Records which edits of the control plane each component has not finished yet (ADR 9). */
 
 import * as z from 'zod';
 import { createMergePatch } from '../../../../kube/foreign-fields.ts';

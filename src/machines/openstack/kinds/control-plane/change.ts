@@ -1,4 +1,4 @@
-/** The `Change` workflow, which checks an edit of the control plane and applies it one component at a time (ADR 99). */
+/** The `Change` workflow, which checks an edit of the control plane and applies it one component at a time (ADR 9). */
 
 import * as z from 'zod';
 import { heldState } from '../../../engine/approval.ts';

@@ -1,4 +1,4 @@
-/** Relates the versions of MariaDB, RabbitMQ and OVN to the release of the OpenStack services (ADR 75). */
+/** Relates the versions of MariaDB, RabbitMQ and OVN to the release of the OpenStack services (ADR 11). */
 
 import { Label } from '../../../engine/annotations.ts';
 import type { ConditionInput } from '../../../engine/kind.ts';

@@ -1,4 +1,4 @@
-/** Reads the current findings of a control plane's monitor (ADR 107). */
+/** Reads the current findings of a control plane's monitor (ADR 24). */
 
 import * as z from 'zod';
 import { defineEntry } from '../../../engine/checkpoint-entry.ts';

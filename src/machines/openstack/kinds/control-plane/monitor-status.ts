@@ -1,4 +1,4 @@
-/** Turns the findings of the monitor into the health of the control plane, and requests repairs (ADR 107). */
+/** Turns the findings of the monitor into the health of the control plane, and requests repairs (ADR 24). */
 
 import * as z from 'zod';
 import { toKubernetesTime } from '../../../../kube/time.ts';

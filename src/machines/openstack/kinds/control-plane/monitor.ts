@@ -1,4 +1,4 @@
-/** The monitor, which uses the cloud as a project member and writes its result to a ConfigMap (ADR 106). */
+/** The monitor, which uses the cloud as a project member and writes its result to a ConfigMap (ADR 24). */
 
 import { lazy } from '../../../../kube/memoize.ts';
 import { Builtin, type ResourceType } from '../../../../kube/object.ts';

@@ -60,7 +60,7 @@ const stages: Readonly<Record<string, { mode: TlsMode; change: TlsChange; caller
 };
 
 /**
- * Defines the workflow that enables or disables TLS without interrupting requests (ADRs 23 and 53). Its state is
+ * Defines the workflow that enables or disables TLS without interrupting requests (ADR 18). Its state is
  * derived from the TLS modes in the specs of the services. A new control plane starts directly in the target mode.
  *
  * @param needsPlainHttp Returns true if a client, such as an Ingress, connects over plain HTTP regardless of the

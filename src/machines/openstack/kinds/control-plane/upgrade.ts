@@ -1,4 +1,4 @@
-/** The `Upgrade` workflow of a control plane, which changes the release of one service at a time (ADR 21, ADR 39). */
+/** The `Upgrade` workflow of a control plane, which changes the release of one service at a time (ADR 11). */
 
 import * as z from 'zod';
 import { cachedPerContext, managedResourceName, type RenderContext } from '../../../engine/render-context.ts';

@@ -1,5 +1,5 @@
 /**
- * The DNS servers of Designate (ADR 80). Each Pod runs BIND, which loads all zones from the designate-mdns process of
+ * The DNS servers of Designate (ADR 23). Each Pod runs BIND, which loads all zones from the designate-mdns process of
  * the same Pod. A relay next to each worker stands for all servers, so the pool contains only loopback addresses.
  */
 

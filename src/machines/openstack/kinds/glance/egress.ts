@@ -1,4 +1,4 @@
-/** The egress policy of Glance, which must also allow its image stores (ADR 81). */
+/** The egress policy of Glance, which must also allow its image stores (ADR 16). */
 
 import type { ManagedResource } from '../../../engine/managed-resource.ts';
 import { serviceEgressPolicy } from '../../service/egress.ts';

@@ -1,4 +1,4 @@
-/** The image import API of Glance (ADR 81). */
+/** The image import API of Glance (ADR 23). */
 
 import type { RenderContext } from '../../../engine/render-context.ts';
 import type { IniSections } from '../../config/secret-encodings.ts';

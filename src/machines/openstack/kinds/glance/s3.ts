@@ -1,4 +1,4 @@
-/** The S3 store of Glance, and the Deployment that checks it (ADR 81). */
+/** The S3 store of Glance, and the Deployment that checks it (ADR 14). */
 
 import { asset, withPythonModules } from '../../../engine/asset.ts';
 import type { FileTemplates } from '../../../engine/managed-resource.ts';

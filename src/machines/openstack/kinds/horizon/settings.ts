@@ -1,4 +1,4 @@
-/** The Django settings of Horizon (ADR 46). */
+/** The Django settings of Horizon (ADR 23). */
 
 import type { RenderContext, ResolvedDependency } from '../../../engine/render-context.ts';
 import { getKeystoneRegion, keystoneDependencyUrl } from '../../service/identity.ts';

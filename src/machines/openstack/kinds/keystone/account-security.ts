@@ -1,4 +1,4 @@
-/** The password policy, the lockout policy, TOTP and audit events of Keystone (ADR 71). */
+/** The password policy, the lockout policy, TOTP and audit events of Keystone (ADR 23). */
 
 import * as z from 'zod';
 import { omitUndefined } from '../../../../kube/object.ts';

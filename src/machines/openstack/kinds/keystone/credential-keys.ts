@@ -1,5 +1,5 @@
 /**
- * The keys that encrypt Keystone's credentials, such as TOTP secrets and EC2 keys, and their rotation (ADR 71).
+ * The keys that encrypt Keystone's credentials, such as TOTP secrets and EC2 keys, and their rotation (ADR 19).
  *
  * Keystone encrypts with the key that has the highest number, and decrypts with every key. The new key, the old key and
  * the retired keys therefore have negative numbers.

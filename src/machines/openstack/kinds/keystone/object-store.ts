@@ -1,4 +1,4 @@
-/** Registers an existing Ceph RGW in the catalog, and checks that it accepts Keystone tokens (ADR 81). */
+/** Registers an existing Ceph RGW in the catalog, and checks that it accepts Keystone tokens (ADR 23). */
 
 import * as z from 'zod';
 import {

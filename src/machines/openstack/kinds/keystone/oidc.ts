@@ -2,7 +2,7 @@
  * The configuration, the Secrets and the proxy of Keystone's OpenID Connect provider.
  *
  * Keystone has no OpenID Connect client. uWSGI forwards only the federation URLs to an Apache sidecar with
- * mod_auth_openidc, which authenticates the request and sends it back with the claims (ADR 47).
+ * mod_auth_openidc, which authenticates the request and sends it back with the claims (ADR 23).
  */
 
 import { asset, shellCommand } from '../../../engine/asset.ts';

@@ -6,7 +6,7 @@ const rootPasswordScript = asset(import.meta.url, 'scripts/root_password.sh');
 
 /**
  * The local database account in a MariaDB Pod. It is used by probes, the Galera agent, state transfers (SST) and
- * backups. It has no password, so a password rotation cannot lock them out (ADR 33). The `unix_socket` plugin requires
+ * backups. It has no password, so a password rotation cannot lock them out (ADR 19). The `unix_socket` plugin requires
  * the name to match the operating system user, which is `mysql` in Kolla's images.
  */
 export const mariadbSocketUser = 'mysql';

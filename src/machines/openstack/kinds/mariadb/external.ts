@@ -1,4 +1,4 @@
-/** The resources of a MariaDB with `spec.external`, which checks a server instead of running one (ADR 82). */
+/** The resources of a MariaDB with `spec.external`, which checks a server instead of running one (ADR 14). */
 
 import { Builtin } from '../../../../kube/object.ts';
 import type { CelValidationRule } from '../../../engine/kind.ts';

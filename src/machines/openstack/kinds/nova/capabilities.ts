@@ -1,4 +1,4 @@
-/** The compute hosts that Nova offers (ADR 112). */
+/** The compute hosts that Nova offers (ADR 9). */
 
 import type { RenderContext } from '../../../engine/render-context.ts';
 import { buildCapability, type Capability } from '../../../engine/status/capability.ts';

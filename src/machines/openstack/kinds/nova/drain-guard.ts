@@ -1,5 +1,5 @@
 /**
- * Makes a drain wait until the instances have left a compute node (ADR 43).
+ * Makes a drain wait until the instances have left a compute node (ADR 21).
  *
  * A drain ignores DaemonSet Pods, and Kubernetes does not record a refused eviction. Each compute node therefore runs
  * two idle "guard" Pods, with a PodDisruptionBudget that requires one of them. The eviction of the first Pod signals to

@@ -1,4 +1,4 @@
-/** How the tools that drain nodes mark a node, and which Pod settings make them skip a Pod (ADR 43). */
+/** How the tools that drain nodes mark a node, and which Pod settings make them skip a Pod (ADR 21). */
 
 import type { V1Toleration } from '@kubernetes/client-node';
 import { Builtin, ofType } from '../../../../kube/object.ts';

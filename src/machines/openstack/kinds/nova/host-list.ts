@@ -1,4 +1,4 @@
-/** Lists of compute hosts in the inputs of a Job. A long list is stored as a hash, which bounds the checkpoint (ADR 85). */
+/** Lists of compute hosts in the inputs of a Job. A long list is stored as a hash, which bounds the checkpoint (ADR 20). */
 
 import { unkeyedHash } from '../../../engine/digest.ts';
 

@@ -1,5 +1,5 @@
 /**
- * The Pod that runs libvirt and the SSH server for instance migration on each compute node (ADR 43). Its template
+ * The Pod that runs libvirt and the SSH server for instance migration on each compute node (ADR 21). Its template
  * contains no Nova option and no credential, so a configuration change or a credential rotation does not restart it.
  */
 

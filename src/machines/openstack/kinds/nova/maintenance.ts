@@ -1,4 +1,4 @@
-/** The NodeMaintenance workflow, which reacts to `kubectl cordon`, `drain` and `uncordon` of compute nodes (ADR 43). */
+/** The NodeMaintenance workflow, which reacts to `kubectl cordon`, `drain` and `uncordon` of compute nodes (ADR 21). */
 
 import * as z from 'zod';
 import { asset, withPythonModules } from '../../../engine/asset.ts';

@@ -1,4 +1,4 @@
-/** The certificates and SSH keys with which compute nodes authenticate each other to migrate instances (ADR 51). */
+/** The certificates and SSH keys with which compute nodes authenticate each other to migrate instances (ADR 21). */
 
 import type { ManagedResource } from '../../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../../engine/render-context.ts';

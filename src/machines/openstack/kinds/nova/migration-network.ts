@@ -1,4 +1,4 @@
-/** A separate network for the live and cold migration of instances (ADR 83). */
+/** A separate network for the live and cold migration of instances (ADR 21). */
 
 import * as z from 'zod';
 import { canonicalIPAddress } from '../../../../kube/ip-address.ts';

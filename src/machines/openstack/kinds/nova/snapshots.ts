@@ -1,4 +1,4 @@
-/** Warns if Nova suspends an instance on Ceph to take a snapshot, which Nova itself only logs (ADR 73). */
+/** Warns if Nova suspends an instance on Ceph to take a snapshot, which Nova itself only logs (ADR 21). */
 
 import type { ConditionInput } from '../../../engine/kind.ts';
 import type { RenderContext, ResolvedDependency } from '../../../engine/render-context.ts';

@@ -52,7 +52,7 @@ function usesNewRpcVersion<Spec extends ImageSpec>(scope: RenderContext<Spec>, i
 }
 
 /**
- * Returns the order of a Nova upgrade after the schema migration. Sources: ADR 29, and `doc/source/admin/upgrades.rst`
+ * Returns the order of a Nova upgrade after the schema migration. Sources: ADR 11, and `doc/source/admin/upgrades.rst`
  * in Nova. `ids` lists the workloads by role. `isDeployed` returns false for a workload that the spec does not need.
  */
 export function novaUpgradeOrder<Spec extends ImageSpec>(

@@ -1,4 +1,4 @@
-/** Octavia, the Load Balancer service, with the OVN provider (ADR 79). */
+/** Octavia, the Load Balancer service, with the OVN provider (ADR 23). */
 
 import { asset } from '../../../engine/asset.ts';
 import { managedResourceName, type RenderContext } from '../../../engine/render-context.ts';

@@ -1,4 +1,4 @@
-/** Rebuilds load balancers in OVN after the loss of the northbound database or of an API process (ADR 79). */
+/** Rebuilds load balancers in OVN after the loss of the northbound database or of an API process (ADR 23). */
 
 import { asset, withPythonModules } from '../../../engine/asset.ts';
 import type { ManagedResource } from '../../../engine/managed-resource.ts';

@@ -1,4 +1,4 @@
-/** The network nodes and gateways that an OVNNetwork offers (ADR 112). */
+/** The network nodes and gateways that an OVNNetwork offers (ADR 9). */
 
 import { matchAddressRanges } from '../../../../kube/ip-address.ts';
 import { Builtin } from '../../../../kube/object.ts';

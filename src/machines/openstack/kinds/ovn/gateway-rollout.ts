@@ -1,6 +1,6 @@
 /**
  * The `GatewayRollout` workflow, which orders the rollouts of Open vSwitch and ovn-controller. A gateway needs both
- * agents, so concurrent rollouts could stop one agent on each gateway (ADR 85).
+ * agents, so concurrent rollouts could stop one agent on each gateway (ADR 20).
  */
 import { isSameImage } from '../../../../kube/difference.ts';
 import { Builtin } from '../../../../kube/object.ts';

@@ -133,7 +133,7 @@ const chassisAvailableCondition = nodeAvailabilityCondition<Spec>({
 /** The certificate that the databases share with ovn-northd and Neutron. */
 const certificate = certificateWithDedicatedCA<Spec>({ id: CertificateSecretID.transport, usage: 'peer' });
 
-/** The certificate of the node agents. Only the southbound database trusts it (ADR 69). */
+/** The certificate of the node agents. Only the southbound database trusts it (ADR 21). */
 const chassisCertificate = certificateWithDedicatedCA<Spec>({
   id: CertificateSecretID.chassis,
   usage: 'peer',

@@ -1,4 +1,4 @@
-/** Selects the image that a broker runs on its way to the requested version (ADR 75). */
+/** Selects the image that a broker runs on its way to the requested version (ADR 11). */
 
 import * as z from 'zod';
 import { cachedPerContext, type RenderContext } from '../../../engine/render-context.ts';

@@ -1,4 +1,4 @@
-/** The `Upgrade` workflow of RabbitMQ. It runs once for each version on the path (ADR 75). */
+/** The `Upgrade` workflow of RabbitMQ. It runs once for each version on the path (ADR 11). */
 
 import { unneeded, type ManagedResource } from '../../../engine/managed-resource.ts';
 import type { RenderContext } from '../../../engine/render-context.ts';

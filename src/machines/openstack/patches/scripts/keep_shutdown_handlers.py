@@ -1,4 +1,4 @@
-"""Keeps the signal handlers of a uWSGI worker (ADR 55)."""
+"""Keeps the signal handlers of a uWSGI worker (ADR 22)."""
 
 import signal
 from typing import Any

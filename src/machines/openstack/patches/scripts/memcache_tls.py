@@ -1,4 +1,4 @@
-"""Makes python-memcached connect with mutual TLS (ADR 68)."""
+"""Makes python-memcached connect with mutual TLS (ADR 16)."""
 
 import logging
 import socket

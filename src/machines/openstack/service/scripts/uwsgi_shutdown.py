@@ -1,4 +1,4 @@
-"""Keeps an idle uWSGI worker from delaying the termination of its Pod (ADR 55). It runs before the application loads."""
+"""Keeps an idle uWSGI worker from delaying the termination of its Pod (ADR 22). It runs before the application loads."""
 
 import contextlib
 import faulthandler

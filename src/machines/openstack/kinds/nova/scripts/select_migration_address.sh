@@ -1,5 +1,5 @@
 #!/bin/sh -e
-# Finds the address of this node in $MIGRATION_CIDR, and passes it to the other parties of a migration (ADR 83).
+# Finds the address of this node in $MIGRATION_CIDR, and passes it to the other parties of a migration (ADR 21).
 # nova-compute and the libvirt Pod read it from $ADDRESS_FILE. The operator reads it from the termination message.
 #
 # Exits with code 78 if the node cannot use the network. Without $MIGRATION_CIDR, the script only removes the file.

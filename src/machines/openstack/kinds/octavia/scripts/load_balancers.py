@@ -1,4 +1,4 @@
-"""Rebuilds the OVN rows of a load balancer from Octavia's database, with the requests that created them (ADR 79).
+"""Rebuilds the OVN rows of a load balancer from Octavia's database, with the requests that created them (ADR 23).
 
 Octavia's configuration must be loaded, and the sockets of a driver agent must exist.
 """

@@ -1,6 +1,6 @@
 #!/bin/sh -e
 # Usage: run_vswitchd.sh READY_FILE COMMAND...
-# Runs ovs-vswitchd so that established traffic continues during a restart (ADR 72). Creates READY_FILE when a rollout
+# Runs ovs-vswitchd so that established traffic continues during a restart (ADR 20). Creates READY_FILE when a rollout
 # may continue with the next node.
 #
 # The kernel forwards with its cached flows while no daemon runs. A new daemon would flush that cache at once, so
