@@ -1,6 +1,6 @@
 import { existsSync, globSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 
 const pages = globSync(['*.md', '{cluster,docs,findings,src,test}/**/*.md'], {
   exclude: (path) => path.endsWith('node_modules'),
@@ -55,4 +55,27 @@ it('shows only code in the README that the linked source files contain', () => {
   const excerpts = readFileSync('README.md', 'utf8').match(/(?<=```ts\n)[^`]+/g) ?? [];
   expect(excerpts).not.toEqual([]);
   expect(excerpts.filter((excerpt) => !sources.some((source) => source.includes(excerpt)))).toEqual([]);
+});
+
+describe('the page of guarantees', () => {
+  const guarantees = readFileSync('docs/overview/guarantees.md', 'utf8').match(/^- .*/gm) ?? [];
+  const listCitations = (text: string) => [...text.matchAll(/\[([^\]]+)\]\(\.\.\/\.\.\/([^)]+\.ts)\)/g)];
+
+  /** Returns true if the file reports the invariant, such as `I8`, or has a string that contains the title. */
+  function isEnforcedBy(title: string, path: string): boolean {
+    const code = readFileSync(path, 'utf8').replaceAll(/^\s*(\/\/|\/?\*).*/gm, '');
+    if (/^I\d+$/.test(title)) return new RegExp(`reportViolation\\(\\s*'${title}'`).test(code);
+    const strings = code.match(/'[^'\n]*'|"[^"\n]*"|`[^`\n]*`/g) ?? [];
+    return /^test\/|\.test\.ts$/.test(path) && strings.some((text) => text.includes(title));
+  }
+
+  it('cites a test for each guarantee', () => {
+    expect(guarantees.length).toBeGreaterThan(50);
+    expect(guarantees.filter((guarantee) => listCitations(guarantee).length === 0)).toEqual([]);
+  });
+
+  it('cites only tests and invariants that exist', () => {
+    const stale = guarantees.flatMap(listCitations).filter(([, title = '', path = '']) => !isEnforcedBy(title, path));
+    expect(stale.map(([link]) => link)).toEqual([]);
+  });
 });

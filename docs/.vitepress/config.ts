@@ -44,6 +44,7 @@ export default defineConfig({
         collapsed: false,
         items: [
           page('Project status and limitations', '/overview/status'),
+          page('Guarantees', '/overview/guarantees'),
           page('Comparison with other projects', '/overview/comparison'),
           page('FAQ', '/overview/faq'),
         ],
@@ -175,7 +176,6 @@ export default defineConfig({
           page('Failure modes', '/concepts/failure-modes'),
           page('Held changes', '/concepts/held-changes'),
           page('Waiting and deadlines', '/concepts/waiting'),
-          page('Guarantees', '/concepts/guarantees'),
           page('Deletion and data retention', '/concepts/deletion'),
           page('Security model and RBAC', '/concepts/security'),
         ],
@@ -204,18 +204,7 @@ export default defineConfig({
       {
         text: 'Test results',
         collapsed: true,
-        items: [
-          page('Test coverage', '/test-results/coverage'),
-          page('Latest test results', '/test-results/latest'),
-          page('Disruption test results', '/test-results/disruptions'),
-          page('Security tests', '/test-results/security-claims'),
-          page('Storage test results', '/test-results/storage'),
-          page('VM node test results', '/test-results/vm-node'),
-          page('Service and identity test results', '/test-results/services'),
-          page('Backup and recovery test results', '/test-results/operations'),
-          page('Tempest results', '/test-results/tempest'),
-          page('Performance', '/test-results/performance'),
-        ],
+        items: [page('Test coverage', '/test-results/coverage'), page('Latest test results', '/test-results/latest')],
       },
       {
         text: 'Contributing',

@@ -13,16 +13,6 @@ import { createTestCluster, isReady, namespace } from '../support/test-cluster.t
 
 const read = (path: string): string => readFileSync(path, 'utf8');
 
-it('cites only tests that exist', () => {
-  const citations = [
-    ...read('docs/test-results/security-claims.md').matchAll(/\[([^\]]+)\]\(\.\.\/\.\.\/(\S+\.ts)\)/g),
-  ];
-  expect(citations.length).toBeGreaterThan(30);
-  expect(citations.filter(([, title = '', file = '']) => !read(file).includes(title)).map(([link]) => link)).toEqual(
-    [],
-  );
-});
-
 it('documents exactly the kinds that the operator can read and write', () => {
   const documented = [
     ...read('docs/concepts/security.md').matchAll(/^\| (?!OpenStack|Leases)(.*?) +\| Read and write/gm),
