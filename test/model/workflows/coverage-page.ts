@@ -56,13 +56,25 @@ export async function renderCoveragePage(rows: readonly CoverageRow[]): Promise<
   const exceptions = (field: 'unreachable' | 'statusOnlyMutants'): string[][] => {
     const entries = rows.flatMap(({ subject }) =>
       Object.entries(Object.assign({}, ...subject.scenarios.map((scenario) => scenario[field]))).map(
-        ([name, reason]) => ({ subject, cells: [subject.workflow.name, `\`${name}\``, String(reason)] }),
+        ([name, reason]) => ({
+          kind: subject.kind.type.kind,
+          workflow: subject.workflow.name,
+          name,
+          reason: String(reason),
+        }),
       ),
     );
-    return [...Map.groupBy(entries, ({ cells }) => cells.join()).values()].map((group) => [
-      group.map(({ subject }) => subject.kind.type.kind).join(', '),
-      ...group[0]!.cells,
-    ]);
+    const shared = [
+      ...Map.groupBy(entries, ({ workflow, name, reason }) => `${workflow} ${name} ${reason}`).values(),
+    ].map((group) => ({ ...group[0]!, kinds: group.map(({ kind }) => kind).join(', ') }));
+    return [...Map.groupBy(shared, ({ kinds, workflow, reason }) => `${kinds} ${workflow} ${reason}`).values()].map(
+      (group) => [
+        group[0]!.kinds,
+        group[0]!.workflow,
+        group.map(({ name }) => `\`${name}\``).join(', '),
+        group[0]!.reason,
+      ],
+    );
   };
   const page = [
     '# Workflow test coverage',
@@ -71,10 +83,10 @@ export async function renderCoveragePage(rows: readonly CoverageRow[]): Promise<
     'Each row shows the latest recorded run of the generated paths and of the mutants. The mutants that are not detected [change only the status](#mutants-that-change-only-the-status). The page does not report results of the exhaustive on-demand set or the [overlap tests](workflows.md#generated-tests).',
     renderTable(['Kind', 'Workflow', 'Covered transitions', 'Interrupted states', 'Detected mutants'], coverage),
     '## Unreachable transitions and states',
-    renderTable(['Kinds', 'Workflow', 'Transition or state', 'Reason'], exceptions('unreachable')),
+    renderTable(['Kinds', 'Workflow', 'Transitions and states', 'Reason'], exceptions('unreachable')),
     '## Mutants that change only the status',
     'The mutation tests remove each declared transition, and separately its guard. Every mutant that is not listed here must change the objects that the operator writes.',
-    renderTable(['Kinds', 'Workflow', 'Mutant', 'Reason'], exceptions('statusOnlyMutants')),
+    renderTable(['Kinds', 'Workflow', 'Mutants', 'Reason'], exceptions('statusOnlyMutants')),
   ];
   return format(page.join('\n\n'), { ...(await resolveConfig(coveragePagePath)), parser: 'markdown' });
 }
