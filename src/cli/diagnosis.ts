@@ -207,7 +207,8 @@ function findLastChange({ cr }: ResourceEntry, entries: readonly ResourceEntry[]
   const last = own?.changes.at(-1);
   if (own === undefined || last === undefined || isStoppedByRestore(cr)) return undefined;
   const { run, edit } = index.findRootEdit(own, last);
-  return { ...edit, resource: nameOf(run) };
+  // While the owner is first deployed, it completes the specs of its children without an edit of a user.
+  return edit === last && index.find(own, edit.origin)?.id === 1 ? undefined : { ...edit, resource: nameOf(run) };
 }
 
 /** Returns the entry with the given namespace, kind and name. */

@@ -49,6 +49,14 @@ it('reports a crash that happens while an upgrade is refused', async () => {
   expect(capturedStdout).toMatch(/Unavailable: .*CrashLoopBackOff/);
 });
 
+it('does not report a step of the first deployment as the last change', async () => {
+  await startCliFixture([[controlPlane, 'c', fakeCloud]]);
+  cliTestCluster.world.faults.inject('pod-crash:c-keystone-api');
+  await cliTestCluster.clock.advance(60_000);
+  const { root, changed } = await why('keystone/c-keystone');
+  expect([root?.kind, changed]).toEqual(['Pod', undefined]);
+});
+
 it('shows the rollback option while an upgrade is blocked', async () => {
   await startCliFixture([[controlPlane, 'c', fakeCloud]]);
   expect((await why('oscp/c')).rollback).toBeUndefined();

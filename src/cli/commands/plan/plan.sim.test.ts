@@ -186,7 +186,8 @@ describe('kubectl openstack plan', () => {
 
   it('reports that a blocked deletion cannot be undone', async () => {
     expect(await plan(await createReadyCluster(keystoneStack), [manifest('MariaDB')], '--delete')).toMatchObject({
-      code: 4,
+      code: 2,
+      holds: [{}],
       irreversible: [{ object: 'MariaDB/mariadb' }],
     });
   });
