@@ -100,8 +100,9 @@ export function createHistoryChecker(ctx: InvariantContext): InvariantChecker {
     for (const { path: field, from, to } of changes.flatMap(({ fields }) => fields)) {
       const [root, section = '', ...key] = field.split('.');
       const values = specs.map((spec) => getPath(spec, section, ...key) ?? getPath(spec, section, key.join('.')));
+      const texts = values.map((each) => (typeof each === 'string' ? each : JSON.stringify(each ?? null)));
       for (const value of [from, to])
-        if (value !== undefined && !values.some((each) => String(each).startsWith(value)))
+        if (value !== undefined && !texts.some((text) => text.startsWith(value)))
           report(latest, `invents the value ${value} of ${field}`);
       if (root === 'spec' && values.every((value) => isDeepStrictEqual(value, values[0])))
         report(latest, `invents a change of ${field}`);

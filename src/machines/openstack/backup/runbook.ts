@@ -32,7 +32,7 @@ export const backupRunbook: Readonly<Record<string, RunbookEntry>> = {
   RestoreIncomplete: {
     requiresUserAction: true,
     description:
-      'A restore failed or was deleted after it had paused the services. If the message says that it changed no data, resume each service. Otherwise, the databases may be incomplete, and neither resuming a service nor recreating the control plane starts it. Restore the same backup or the undo backup, and skip the backup of the current data. If you have replaced the data in another way, for example on an external server, remove the annotation `openstack.k8s.io/restore` from the MariaDB and from its root password Secret.',
+      'A restore failed or was deleted after it had paused the services. If the message says that it changed no data, resume each service. Otherwise, the databases may be incomplete, and neither resuming a service nor recreating the control plane starts it. Restore the same backup or the undo backup, and skip the backup of the current data. If you have replaced the data in another way, for example on an external server, remove the annotation `openstack.k8s.io/restore` from the MariaDB, its root password Secret and, for a managed server, its first PersistentVolumeClaim.',
     commands: ['kubectl openstack backup list -n $NS', 'kubectl openstack restore -n $NS --no-backup BACKUP'],
     docsPage: 'operate/restore.md',
   },
