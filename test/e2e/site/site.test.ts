@@ -4,6 +4,7 @@ import { controlPlaneNamespace as namespace } from '../support/minimal-control-p
 import { describe, expect, it } from 'vitest';
 import { isInNightlySample } from '../../support/tier.ts';
 import { outside } from '../guest/cloud.ts';
+import { expectPassingChecks } from '../smoke/monitor.ts';
 import { bootGuest, createFloatingIP, createRoutedNetwork, ensureSiteCloud, type SiteCloud } from './cloud.ts';
 import { describeServiceSettings } from './service-settings.ts';
 import { describeDns } from './dns.ts';
@@ -16,6 +17,10 @@ let cloud: SiteCloud;
 useDeploymentFixture([namespace], async () => (cloud = await ensureSiteCloud()));
 
 describe('A site', () => {
+  it('passes the checks of the monitor, including those of Designate and Octavia', async () => {
+    await expectPassingChecks({ designate: 'catalog read write', octavia: 'catalog read write' });
+  });
+
   it('serves the instance of a member through a floating IP', async () => {
     const { portID } = await bootGuest(cloud, await createRoutedNetwork(cloud));
     const { address } = await createFloatingIP(cloud, portID);

@@ -29,7 +29,7 @@ async function readResult(): Promise<string[]> {
   ];
 }
 
-const passedChecks = Object.entries({
+const referenceChecks = {
   barbican: 'catalog read write',
   cinder: 'catalog read write queue',
   glance: 'catalog read write',
@@ -39,9 +39,13 @@ const passedChecks = Object.entries({
   neutron: 'catalog read write ovn',
   nova: 'catalog read write queue',
   placement: 'catalog read',
-}).flatMap(([service, names]) => names.split(' ').map((name) => `${service} ${name} Passed`));
+};
 
-export async function expectPassingChecks(): Promise<void> {
+/** Waits until the checks of the reference cloud and `additional` pass. Each value lists the checks of a service. */
+export async function expectPassingChecks(additional: Readonly<Record<string, string>> = {}): Promise<void> {
+  const passedChecks = Object.entries({ ...referenceChecks, ...additional }).flatMap(([service, names]) =>
+    names.split(' ').map((name) => `${service} ${name} Passed`),
+  );
   const poll = async () => (await readResult()).toSorted();
   await expect.poll(poll, { timeout: 300_000, interval: 2000 }).toEqual(passedChecks.toSorted());
   await waitForCondition(namespace, controlPlaneRef, 'ChecksPassing', 120);
@@ -60,7 +64,7 @@ export async function expectNoFalseAlarmDuring(operation: () => Promise<unknown>
       }
     }
   };
-  const run = operation().then(expectPassingChecks);
+  const run = operation().then(() => expectPassingChecks());
   await Promise.all([run.finally(() => watching.abort()), watch()]);
   expect([...alarms]).toEqual([]);
 }
