@@ -95,7 +95,10 @@ export function defineTlsMigration(
         return target === 'Required' && hasReached('Preferred') && haveOldPodsExited(scope);
       },
       'ready to disable TLS': when(({ change, hasReturnedTo }) => change === 'disable' && hasReturnedTo('Required')),
-      'all APIs serve HTTP': when(({ target, hasReturnedTo }) => target === undefined && hasReturnedTo('Preferred')),
+      'all APIs serve HTTP': when(
+        ({ target, isPartlyOnHttp, hasReturnedTo }) =>
+          isPartlyOnHttp || (target === undefined && hasReturnedTo('Preferred')),
+      ),
       'all clients use HTTP': when(({ hasReturnedTo }) => hasReturnedTo('Optional')),
       'certificate never issued': when(({ change, target }) => change === 'cancel' && target === undefined),
     },
@@ -193,7 +196,11 @@ function observeModes(scope: Scope, apis: readonly KubeObject[], target: TlsMode
   const ranks = apis.length === 0 ? [rankOf(target)] : apis.map((api) => rankOf(currentMode(api)));
   const [lowest, highest] = [Math.min(...ranks), Math.max(...ranks)];
   const areSettled = lowest === highest && apis.every(isSettled);
+  // An interrupted move to HTTP must finish before it is reversed. Otherwise, the clients would restart before the
+  // catalog lists HTTPS again, and keep the HTTP URLs.
+  const isPartlyOnHttp = lowest === rankOf('Optional') && highest === rankOf('Preferred');
   const findChange = (): TlsChange | undefined => {
+    if (isPartlyOnHttp) return 'disable';
     if (rankOf(target) > lowest) return 'enable';
     if (rankOf(target) === highest)
       return (['enable', 'disable', 'cancel'] as const).find((change) => isRollingOut(scope, apis, change));
@@ -206,6 +213,7 @@ function observeModes(scope: Scope, apis: readonly KubeObject[], target: TlsMode
   return {
     target,
     change: findChange(),
+    isPartlyOnHttp,
     isAnyHttpPortClosed: highest === rankOf('Required'),
     modeOfNewApi: modeSequence[rankOf(target) > lowest ? highest : lowest],
     /** Returns true if all APIs are Ready in `mode`, or if an API has already moved on to a stricter mode. */

@@ -1,6 +1,7 @@
 // @module-tag nightly
 import { expect, it } from 'vitest';
 import { startHeldWorkflow } from '../../../../../test/support/held-workflow.ts';
+import { namespace } from '../../../../../test/support/test-cluster.ts';
 import { mergePemBundles } from '../../tls/ca-bundle.ts';
 import { readStatusCheckpoint } from '../../../engine/status/stored-status.ts';
 import { getTlsSpec, tlsChangesEntry } from './service-tls.ts';
@@ -77,6 +78,22 @@ it('disables TLS one state at a time, and stays active until the last API has re
   await holdIn('ClosingTLSPorts', /^c-keystone-api-/);
   expect(modes()).toEqual(forAll(undefined));
   await finish();
+});
+
+it('lists HTTPS in the catalog before the clients restart, if TLS is enabled again while they move to HTTP', async () => {
+  const { cloud, annotate, setTls, modes, holdIn, finish } = await start('TLSMigration', true);
+  await setTls({ enabled: false });
+  await holdIn('OpeningHTTPPorts');
+  // The operator is interrupted after it has moved only Glance.
+  await annotate('paused', 'true');
+  const [glance, patch] = [{ namespace, name: 'c-glance' }, { spec: { tls: { mode: 'Optional' } } }];
+  await cloud.admin.mergePatch(cloud.typeOf('Glance'), glance, patch);
+  await setTls({ enabled: true });
+  await annotate('paused', null);
+  await holdIn('AdvertisingTLS', /^c-glance-endpoint-create-/);
+  expect(modes()).toEqual(forAll('Advertised'));
+  await finish();
+  expect(modes()).toEqual(forAll('Required'));
 });
 
 it('replaces the CA of the APIs one state at a time', async () => {
