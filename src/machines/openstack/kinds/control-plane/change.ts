@@ -144,7 +144,7 @@ export function defineChange(
     ...passedChecksEntry.write(hasQueuedUpdate(scope) ? listPassedChecks(scope) : undefined),
     ...roundEntry.write(getRound(scope)),
   }));
-  /** Returns the component whose step stays open until the monitor has checked the cloud again. */
+  /** Returns the updated component after which the next one waits until the monitor has checked the cloud again. */
   const findUnverified = cachedPerContext((scope: Scope) => {
     const round = getRound(scope);
     if (round === undefined || !isRoundOpen(scope, round)) return undefined;
@@ -167,19 +167,6 @@ export function defineChange(
     'checks passed': (scope) => findCheckResult(scope) === undefined,
     'backup exists or not required': (scope) => findBackupWait(scope) === undefined,
   };
-  const updatingStates = entries.map(({ id, kind, resource, observe }, index) => {
-    const next = entries[index + 1];
-    if (next !== undefined)
-      guards[updatedGuard(kind)] = (scope) =>
-        !hasWork(observe(scope), getEdit(scope) ?? Infinity) && findUnverified(scope)?.kind !== kind;
-    const state: WorkflowState<string, string, ControlPlaneSpec> = {
-      description: `${kind} checks and applies its part of the edit.`,
-      runs: [id],
-      isSkipped: ({ cr }) => resource.isDesired?.(cr.spec) === false,
-      transitions: next === undefined ? [] : [{ guard: updatedGuard(kind), target: updatingState(next.kind) }],
-    };
-    return [updatingState(kind), state] as const;
-  });
 
   const holdQueuedUpdate: Hold<ControlPlaneSpec> = ({ scope, declarationId }) => {
     const member = entries.find(({ id }) => id === declarationId)?.observe(scope);
@@ -200,6 +187,20 @@ export function defineChange(
     const message = `${keeps} ${awaited?.kind}/${awaited?.name} has applied the change and is Ready`;
     return { ...waiting, message, ...(awaited && { involvedObject: awaited }), ...findBackupWait(scope) };
   };
+
+  const updatingStates = entries.map(({ id, kind, resource, observe }, index) => {
+    const next = entries[index + 1];
+    if (next !== undefined)
+      guards[updatedGuard(kind)] = (scope) => !hasWork(observe(scope), getEdit(scope) ?? Infinity);
+    const state: WorkflowState<string, string, ControlPlaneSpec> = {
+      description: `${kind} checks and applies its part of the edit.`,
+      runs: [id],
+      holds: { update: (subject) => findUnverified(subject.scope) && holdQueuedUpdate(subject) },
+      isSkipped: ({ cr }) => resource.isDesired?.(cr.spec) === false,
+      transitions: next === undefined ? [] : [{ guard: updatedGuard(kind), target: updatingState(next.kind) }],
+    };
+    return [updatingState(kind), state] as const;
+  });
 
   const workflow = defineWorkflow<ControlPlaneSpec, string, string>({
     name: 'Change',
@@ -248,7 +249,8 @@ export function defineChange(
       // A component that fails after it was Ready still stops the edit, so keep its record while others wait.
       const isKept = change?.firstGeneration !== 0 || hasQueuedUpdate(scope);
       const { entries: saved, digests } = saveProgress(id, { readyDigest, ...(isKept && { change, isQueued }) });
-      const isEarly = unorderedUpdate !== undefined && scope.workflowState(workflow) !== updatingState(kind);
+      const hasTurn = () => scope.workflowState(workflow) === updatingState(kind) && !findUnverified(scope);
+      const isEarly = unorderedUpdate !== undefined && !hasTurn();
       return {
         ...observation,
         ...(isQueued === true &&

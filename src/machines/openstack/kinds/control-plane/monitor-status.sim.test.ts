@@ -199,7 +199,7 @@ it('waits three minutes at most for new results after a step of an edit', async 
   await patch({ spec: { placement: label, nova: label } });
   await waitFor(() => hasLabel('Placement') && !isResourceNotReady(cr('Placement', 'c-placement')!));
   await clock.advance(2.9 * minuteMs);
-  expect(cloud().status).toMatchObject({ state: 'Progressing', workflows: [{ state: 'UpdatingPlacement' }] });
+  expect(cloud().status).toMatchObject({ state: 'Progressing', workflows: [{ state: 'UpdatingNova' }] });
   expect(hasLabel('Nova')).toBe(false);
   await waitFor(() => hasLabel('Nova'), 0.2 * minuteMs);
 });
