@@ -136,6 +136,20 @@ it('does not report a rollout as Degraded because of an old evicted Pod', async 
   expect(await why('keystone/keystone')).toMatchObject({ activity: 'Progressing', root: { reason: 'RollingOut' } });
 });
 
+it('reports a rollout as Degraded only if its Pod stays unschedulable', async () => {
+  await startCliFixture(keystoneStack);
+  const { admin, clock, world } = cliTestCluster;
+  await patch('Keystone', 'keystone', { metadata: { annotations: { [Annotation.skipChecks]: 'scheduling' } } });
+  for (const { metadata } of world.api.store.list(Builtin.Node))
+    await admin.mergePatch(Builtin.Node, { name: metadata.name }, { spec: { unschedulable: true } });
+  await patch('Keystone', 'keystone', { spec: { podLabels: { team: 'a' } } });
+  await waitFor(() => keystone()?.status?.cause?.reason === 'Unschedulable');
+  await clock.advance(25_000);
+  expect(keystone()?.status).toMatchObject({ state: 'Progressing' });
+  await clock.advance(10_000);
+  expect(keystone()?.status).toMatchObject({ state: 'Degraded', cause: { reason: 'Unschedulable' } });
+});
+
 it('finds the unready Pod of a workload with more than 100 Pods', async () => {
   await startCliFixture(keystoneStack);
   const { admin, world } = cliTestCluster;

@@ -184,17 +184,22 @@ export function podReadinessTimes(
 /** A Pod failure is reported as stalled after this time, because it then rarely resolves without intervention. */
 const stalledAfterMs = 5 * 60_000;
 
+/** On a full node, a new Pod often waits until another one has exited. */
+const normalSchedulingDelayMs = 30_000;
+
 /**
  * Returns the severity of a Pod failure. A failure starts as a warning and becomes stalled after five minutes. A crash
- * loop becomes stalled after five restarts.
+ * loop becomes stalled after five restarts. A short scheduling delay causes no warning.
  */
 export function escalatePodFailure(
   { reason, since, isPersistent }: PodFailure,
   now: number,
   stuckAt = Infinity,
-): { readonly warning: true; readonly stalled?: true; readonly requeueAt?: number } {
+): { readonly warning?: true; readonly stalled?: true; readonly requeueAt?: number } {
   if (isPersistent === true) return { warning: true, stalled: true };
   if (since === undefined || reason === crashLoopBackOff) return { warning: true };
+  const warningAt = since + normalSchedulingDelayMs;
+  if (reason === 'Unschedulable' && warningAt > now) return { requeueAt: Math.min(warningAt, stuckAt) };
   const stalledAt = since + stalledAfterMs;
   return stalledAt <= now
     ? { warning: true, stalled: true }
