@@ -57,6 +57,18 @@ it('repeats all checks on request, and deletes the credential of a killed monito
   expect(report['round']).toEqual(['a', 404]);
 });
 
+it('repeats a failed instance check as soon as another check recovers', () => {
+  expect(report['isRepeated']).toBe(true);
+});
+
+it('does not report the old failure of a check that was removed and added again', () => {
+  expect(report['checks']).toEqual(['read']);
+});
+
+it('renews the token for the metrics before a lifetime of one hour ends', () => {
+  expect(report['adminLoginSeconds']).toBeLessThan(3000);
+});
+
 it('reports a changed endpoint of Keystone, unless the admin user is disabled', () => {
   expect(report['ownEndpoint']).toEqual(['keystone EndpointChanged public endpoint of identity']);
   expect(report['adminDisabled']).toEqual(['keystone Disabled user admin']);

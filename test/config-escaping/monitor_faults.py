@@ -9,6 +9,7 @@ import runpy
 import sys
 import threading
 import time
+from unittest import mock
 
 from keystoneauth1.identity import v3
 from keystoneauth1.session import Session
@@ -93,7 +94,28 @@ def use_exchanged_token():
     return response.status_code
 
 
+def follow_failed_instance_check():
+    """Runs single attempts of a monitor whose tasks are not started."""
+    monitor = program["Monitor"](mock.Mock(), mock.Mock(), "test")
+    base = {"interval": 60, "failureSeconds": 0, "services": [{"name": "nova"}]}
+    settings = {**base, "instance": {"interval": 3600}}
+    with mock.patch.object(program["Task"], "start"):
+        monitor.configure(settings)
+        for name in ("read", "instance"):
+            monitor.outcomes["nova", name] = program["Outcome"]("Failed", 0)
+        monitor.define_check("nova", "read", lambda _: None, 60)()
+        is_repeated = monitor.tasks["check", "nova", "instance", "3600"].wake.is_set()
+        monitor.configure(base)
+        monitor.configure(settings)
+    return {
+        "isRepeated": is_repeated,
+        "checks": [each["name"] for each in monitor.build_result()["checks"]],
+        "adminLoginSeconds": monitor.keep_admin_token(),
+    }
+
+
 with contextlib.redirect_stdout(sys.stderr):
+    report.update(follow_failed_instance_check())
     report["writes"] = [*list_write_statuses(), use_exchanged_token()]
     monitor = start_monitor()
     record("healthy", 0)

@@ -47,6 +47,8 @@ SYNC_SECONDS = 15
 CURRENT_SECONDS = 120
 # Keystone needs about 0.3 s of CPU time to verify a password, and much less to exchange a token.
 PASSWORD_LOGIN_SECONDS = 900
+# The checks that use the application credential are Unknown if its token is about to expire.
+ADMIN_LOGIN_SECONDS = 1800
 COLLECT_EVERY = 5
 
 
@@ -224,6 +226,12 @@ class Monitor:
 
     def configure(self, settings: dict[str, Any]) -> None:
         """Starts and stops tasks. A task whose period has changed is replaced."""
+        if self.settings:
+            # A check that was removed earlier starts without its old outcome.
+            listed = {(service, name) for service, name, *_ in self.list_checks()}
+            for outcomes in (self.outcomes, self.inherited):
+                for check in set(outcomes) - listed:
+                    del outcomes[check]
         self.settings = settings
         self.renew_catalogs()
         interval = settings["interval"]
@@ -269,12 +277,21 @@ class Monitor:
                 # One write keeps the lines of different threads apart.
                 sys.stdout.write(f"{service} {name} {outcome.status} {outcome.cause or ''} {outcome.message or ''}\n")
                 self.changed.set()
+            if previous is not None and (previous.status, outcome.status) == ("Failed", "Passed"):
+                self.repeat_failed_instance_check()
             self.record_round(service, name, current_round)
             # Each attempt of the rare instance check leaves rows behind.
             retry = period / 6 if name == "instance" and outcome.status != "Unknown" else RETRY_SECONDS
             return period if outcome.status == "Passed" else min(period, retry)
 
         return attempt
+
+    def repeat_failed_instance_check(self) -> None:
+        """Its next attempt can be hours away, so its failure would outlast the outage that caused it."""
+        outcome = self.outcomes.get(("nova", "instance"))
+        for key, task in list(self.tasks.items()):
+            if key[:3] == ("check", "nova", "instance") and outcome is not None and outcome.status == "Failed":
+                task.wake.set()
 
     def record_round(self, service: str, name: str, value: Optional[str]) -> None:
         if self.rounds.get((service, name)) == value:
@@ -335,7 +352,7 @@ class Monitor:
         return None
 
     def keep_admin_token(self) -> float:
-        """Runs again when a request finds the token missing or rejected."""
+        """Also runs when a request finds the token missing or rejected."""
         try:
             self.admin.log_in()
         except Exception as error:
@@ -344,7 +361,7 @@ class Monitor:
         else:
             # One service that rejects every token must not cause continuous logins.
             time.sleep(self.settings["failureSeconds"] / 2)
-        return 86_400
+        return ADMIN_LOGIN_SECONDS
 
     def observe_drift(self) -> float:
         now = time.time()
