@@ -12,14 +12,18 @@ export const specWarningReasons: ReadonlySet<string> = new Set(['InsecureOptions
 
 /**
  * Returns messages about problems that do not affect readiness: unavailable capabilities (such as starting instances),
- * a pending rotation, risky settings, outdated servers, invalid annotations and a silent monitor. The specific cause of
- * a failed check is included if the resource reports another fault first.
+ * a pending rotation, risky settings, outdated servers, invalid annotations and a silent monitor. The cause of a failed
+ * check is included if the resource reports another fault first.
  */
 export function getResourceWarnings(kind: KindDefinition, cr: KubeObject): string[] {
   const { conditions = [], cause } = readStoredStatus(cr) ?? {};
+  // A general failure usually repeats the outage of a component, unless it is the reason for the unavailability.
+  const isExplained = (reason: string): boolean =>
+    reason === cause?.reason ||
+    (reason === 'CheckFailed' && !conditions.some((each) => each.type === 'Available' && each.reason === reason));
   const warningConditions = conditions.filter(
     ({ type, status, reason }) =>
-      (type === checksConditionType && status === 'False' && ![cause?.reason, 'CheckFailed'].includes(reason)) ||
+      (type === checksConditionType && status === 'False' && !isExplained(reason)) ||
       reason === 'MonitorNotReporting' ||
       type === ROTATION_PENDING ||
       specWarningReasons.has(reason) ||

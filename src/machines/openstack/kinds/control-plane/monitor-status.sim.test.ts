@@ -99,6 +99,38 @@ it('reports Unknown for a broken monitor, and does not take its silence for a re
   expect(await cli('why')).toContain('deployment/c-monitor');
 });
 
+it('continues an outage while the monitor confirms the failure again after the loss of its result', async () => {
+  const { admin, world, clock, statusOf, waitFor, listFaults } = await startCloud();
+  world.faults.inject('database-read-only');
+  await waitFor(() => statusOf('Degraded') === 'True');
+  await admin.delete(Builtin.ConfigMap, { namespace, name: 'c-monitor-result' });
+  await clock.advance(minuteMs / 2);
+  expect(statusOf('Available')).toBe('False');
+  await clock.advance(10 * minuteMs);
+  expect(listFaults()).toHaveLength(1);
+});
+
+it('names a failed check and repairs an endpoint while a change of the service is held', async () => {
+  const { world, clock, cr, patch, statusOf, waitFor, cli } = await startCloud();
+  const listPods = () =>
+    world.api.store
+      .list(Builtin.Pod)
+      .flatMap(({ metadata }) => (metadata.labels?.[Label.component] === 'api' ? metadata.uid : []));
+  const pods = listPods();
+  await patch({ spec: { glance: { nodeSelector: { role: 'missing' } } } });
+  await waitFor(() => statusOf('Stalled') === 'True');
+  world.faults.inject('service-errors:nova');
+  await clock.advance(5 * minuteMs);
+  expect.soft(await cli('why')).toContain('nova/read');
+
+  world.faults.clear();
+  await waitFor(() => statusOf('Available') === 'True');
+  world.faults.inject('endpoint-deleted:glance');
+  await waitFor(() => statusOf('Available') === 'False');
+  await waitFor(() => statusOf('Available') === 'True', 5 * minuteMs);
+  expect([cr('Glance', 'c-glance')?.status?.cause?.reason, listPods()]).toEqual(['ChangeHeld', pods]);
+});
+
 it('names the failed check, and not a component that has only lost its redundancy', async () => {
   const { world, clock, cloud, cr } = await startCloud({ availability: 'HA' });
   world.overridePodBehavior(({ metadata }) => metadata.name === 'c-rabbitmq-1', { neverReady: true });

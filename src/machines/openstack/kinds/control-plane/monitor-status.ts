@@ -7,7 +7,7 @@ import { defineEntry, withEntries } from '../../../engine/checkpoint-entry.ts';
 import type { ManagedResource, Observation } from '../../../engine/managed-resource.ts';
 import { hasPassed, managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
 import { checksConditionType, type ChecksStatus } from '../../../engine/status/checks.ts';
-import { dependencyUnavailable, isSettled } from '../../../engine/status/dependencies.ts';
+import { dependencyUnavailable, isServingWithHeldChange, isSettled } from '../../../engine/status/dependencies.ts';
 import { readStoredStatus, type StoredResource } from '../../../engine/status/stored-status.ts';
 import { monitorId, monitorResultId } from '../../monitor/result.ts';
 import { Annotation } from '../../operator.ts';
@@ -125,12 +125,12 @@ function getFaultTime(scope: Scope, components: Components, { since }: Problem):
   return Math.max(...times);
 }
 
-/** Returns the recorded incident while its check has no result, because silence is not a recovery. */
+/** Returns the recorded incident while its check has no confirmed result, because silence is not a recovery. */
 function continueIncident(scope: Scope, findings: Findings | undefined): Problem | undefined {
   const incident = incidentEntry.read(scope.checkpoint);
   if (incident?.check === undefined || findRestoreOfCloud(scope) !== undefined) return undefined;
   const check = findings?.checks.find((each) => nameOfCheck(each) === incident.check);
-  if (findings !== undefined && check?.status !== 'Unknown') return undefined;
+  if (findings !== undefined && check?.status !== 'Unknown' && check?.status !== 'Failing') return undefined;
   const { unknownSince = scope.now } = incident;
   return hasPassed(scope, unknownSince + startupMs) ? undefined : { ...incident, unknownSince };
 }
@@ -216,7 +216,8 @@ function requestRepair(scope: Scope, components: Components): Pick<Observation, 
   for (const { id, kind } of components) {
     const found = drift.find(({ service, reason }) => service === id && reason !== 'Disabled');
     const live = found && getComponent(scope, kind, id);
-    if (found === undefined || live === undefined || !isSettled(live)) continue;
+    if (found === undefined || live === undefined) continue;
+    if (!isSettled(live) && !isServingWithHeldChange({ kind: kind.type.kind, name: id, object: live })) continue;
     const requests = (live.metadata.annotations?.[Annotation.repair] ?? '')
       .split(',')
       .map((time) => Date.parse(time))
