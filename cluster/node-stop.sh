@@ -41,6 +41,7 @@ if is_running "$dir/run/containerd.pid"; then
 fi
 stop_daemons 15 containerd
 for proc in /proc/[0-9]*; do   # by design, shims keep running after containerd exits
+  [ "$proc/ns/pid" -ef /proc/self/ns/pid ] || continue   # a node of run-isolated.sh has the same socket path
   mapfile -d '' -t argv 2>/dev/null <"$proc/cmdline" || continue
   if [[ "${argv[0]:-}" == *containerd-shim-runc-v2 && " ${argv[*]} " == *" $containerd_sock "* ]]; then kill -9 "${proc#/proc/}" 2>/dev/null || true; fi
 done
