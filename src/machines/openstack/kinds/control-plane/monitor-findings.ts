@@ -1,8 +1,10 @@
 /** Reads the current findings of a control plane's monitor (ADR 24). */
 
 import * as z from 'zod';
+import type { KubeObject } from '../../../../kube/object.ts';
 import { defineEntry } from '../../../engine/checkpoint-entry.ts';
 import { cachedPerContext, managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
+import { dependencyUnavailable, isResourceNotReady } from '../../../engine/status/dependencies.ts';
 import { findPausingRestore } from '../../database/restore-state.ts';
 import { monitorId, readMonitorResult, type MonitorResult } from '../../monitor/result.ts';
 import { isNodeUnreachable, isPodReady, listComponentPods } from '../../../resources/pods/pods.ts';
@@ -24,14 +26,26 @@ export function findRestoreOfCloud(scope: Scope): string | undefined {
   return keystone && findPausingRestore(scope, keystone);
 }
 
+/** Returns true if a component is unavailable as its spec requests, because it has no replicas. */
+export function isScaledToZero(object: KubeObject | undefined): boolean {
+  if (object === undefined || isResourceNotReady(object)) return false;
+  return dependencyUnavailable({ kind: object.kind, name: object.metadata.name, object }) !== undefined;
+}
+
 /**
- * Returns the findings about the enabled services, or undefined if the monitor has no current result. Its Pod is ready
- * only while it completes its rounds and stores their result, so the operator needs no heartbeat and no timer.
+ * Returns the findings about the services that should run, or undefined if the monitor has no current result. Its Pod is
+ * ready only while it completes its rounds and stores their result, so the operator needs no heartbeat and no timer.
  */
 export const getFindings = cachedPerContext((scope: Scope): Findings | undefined => {
   const isReporting = listComponentPods(scope, monitorId).some((pod) => isPodReady(pod) && !isNodeUnreachable(pod));
   const result = isReporting && findRestoreOfCloud(scope) === undefined ? readMonitorResult(scope) : undefined;
   const isEnabled = ({ service }: { readonly service: string }): boolean =>
     service === monitorId || sectionOf(scope.cr.spec, service) !== undefined;
-  return result && { ...result, checks: result.checks.filter(isEnabled), drift: result.drift.filter(isEnabled) };
+  const isExpected = (check: Check): boolean => {
+    const kind = check.service.replace(/^./, (first) => first.toUpperCase());
+    return (
+      isEnabled(check) && !isScaledToZero(scope.getCustomResource(kind, managedResourceName(scope, check.service)))
+    );
+  };
+  return result && { ...result, checks: result.checks.filter(isExpected), drift: result.drift.filter(isEnabled) };
 });

@@ -110,6 +110,26 @@ it('continues an outage while the monitor confirms the failure again after the l
   expect(listFaults()).toHaveLength(1);
 });
 
+it.each(['glance', 'placement', 'keystone'])('reports no fault for %s without replicas', async (service) => {
+  const { clock, patch, statusOf, listFaults, waitForReady } = await startCloud();
+  await patch({ spec: { [service]: { replicas: 0 } } });
+  await clock.advance(20 * minuteMs);
+  expect(['Available', 'Degraded'].map((type) => statusOf(type) === 'True')).toEqual([false, false]);
+  await patch({ spec: { [service]: { replicas: 1 } } });
+  await waitForReady();
+  expect(listFaults()).toEqual([]);
+});
+
+it('reports a failed check while another service is scaled to zero', async () => {
+  const { world, clock, cloud, patch, statusOf } = await startCloud();
+  await patch({ spec: { glance: { replicas: 0 } } });
+  await clock.advance(10 * minuteMs);
+  expect(['Ready', 'ChecksPassing'].map(statusOf)).toEqual(['True', 'True']);
+  world.faults.inject('database-read-only');
+  await clock.advance(5 * minuteMs);
+  expect(cloud().status).toMatchObject({ state: 'Degraded', cause: { reason: 'DatabaseReadOnly' } });
+});
+
 it('names a failed check and repairs an endpoint while a change of the service is held', async () => {
   const { world, clock, cr, patch, statusOf, waitFor, cli } = await startCloud();
   const listPods = () =>

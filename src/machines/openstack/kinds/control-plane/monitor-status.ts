@@ -14,7 +14,14 @@ import { Annotation } from '../../operator.ts';
 import { annotate } from '../../../resources/operation.ts';
 import type { ControlPlaneComponent } from './component-resource.ts';
 import { getComponent } from './components.ts';
-import { findRestoreOfCloud, getFindings, nameOfCheck, type Check, type Findings } from './monitor-findings.ts';
+import {
+  findRestoreOfCloud,
+  getFindings,
+  isScaledToZero,
+  nameOfCheck,
+  type Check,
+  type Findings,
+} from './monitor-findings.ts';
 import { isMonitorEnabled } from './monitor.ts';
 import type { ControlPlaneSpec } from './spec.ts';
 
@@ -111,6 +118,7 @@ function getFaultTime(scope: Scope, components: Components, { since }: Problem):
   for (const { id, kind, isEnabled, isAuxiliary } of components) {
     if (!isEnabled(scope.cr.spec) || scope.checkpoint.completed[id] !== 'Ready') continue;
     const object: StoredResource | undefined = getComponent(scope, kind, id);
+    if (isScaledToZero(object)) continue;
     const isDown = dependencyUnavailable({ kind: kind.type.kind, name: id, object }) !== undefined;
     if (object === undefined || (isDown && isAuxiliary !== true)) return undefined;
     const { state, machine, conditions = [], observedGeneration } = readStoredStatus(object) ?? {};
