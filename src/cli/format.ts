@@ -45,11 +45,11 @@ export function formatStatusTable(
   { withNamespace, isWide }: TableLayout,
 ): string {
   const isAllReady = entries.every(({ summary }) => summary.ready === 'True' && summary.available !== 'False');
-  const rows = entries.map(({ summary }) => [
+  const rows = entries.map(({ kind, summary }) => [
     ...(withNamespace ? [summary.namespace] : []),
     `${healthGlyphs[summary.health]} ${summary.kind}/${summary.name}`,
     describeState(summary),
-    ...(isAllReady ? [] : [availabilityLabels[summary.available]]),
+    ...(isAllReady ? [] : [kind.plan.operation === undefined ? availabilityLabels[summary.available] : '']),
     summary.since === undefined ? '' : `${formatDuration(now - Date.parse(summary.since))} ago`,
     isUnreadyOrOutdated(summary) || summary.activity !== undefined ? getStatusMessage(summary) : '',
   ]);

@@ -47,6 +47,14 @@ describe('kubectl openstack backup', () => {
     expect(backup?.spec).not.toHaveProperty('keep');
   });
 
+  it('has no availability in the output of status', async () => {
+    await backUp();
+    await cloud.apply('Keystone', 'waiting', { mariadbRef: 'missing' });
+    const { output } = await run('status');
+    expect(output).toContain('AVAILABLE');
+    expect(output).toMatch(/OpenStackBackup\/\S+ +Succeeded +\S+ ago/);
+  });
+
   it('needs exactly one location', async () => {
     expect(await run('backup')).toMatchObject({ code: 3, output: expect.stringContaining('OpenStackBackupSchedule') });
     await addSchedule();

@@ -19,19 +19,20 @@ export function formatTeardownPlan(
   ownerless: readonly KubeObject[] | undefined,
   namespace: string | undefined,
 ): string {
-  const serviceData = 'databases and Keystone catalog entries (if any)';
   const rows = groups.flatMap(({ members }) =>
     members.map((entry, index) => {
       const { kind, name, namespace: resourceNamespace } = entry.summary;
       const dataObjects = ownerless?.filter((object) => belongsTo(object, entry)).map(kindAndName) ?? [];
+      const serviceData = entry.kind.plan.cleanUp?.length ? ['databases and Keystone catalog entries (if any)'] : [];
+      const retained = (dataObjects.length === 0 ? serviceData : dataObjects).join(', ');
       const policy = getDeletionPolicy(entry, members);
       return [
         ...(namespace === undefined ? [resourceNamespace] : []),
         `${index === 0 ? '' : '  '}${kind}/${name}`,
         policy,
         ...(policy === 'Delete'
-          ? [['workloads', serviceData, ...dataObjects].join(', '), 'none']
-          : ['workloads', dataObjects.length === 0 ? serviceData : dataObjects.join(', ')]),
+          ? [['workloads', ...serviceData, ...dataObjects].join(', '), 'none']
+          : ['workloads', retained || (ownerless === undefined ? 'unknown' : 'none')]),
       ];
     }),
   );
