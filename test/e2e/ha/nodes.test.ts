@@ -167,10 +167,13 @@ it('records the downtime that a member sees when the node of the Galera writer l
   const client = ['mariadb', '--defaults-file=/etc/mariadb/admin.cnf', '-BNe', 'SELECT @@wsrep_node_name'];
   const writer = await kubectl(['exec', '-n', controlPlaneNamespace, `${controlPlaneName}-mariadb-0`, '--', ...client]);
   const node = nodeOf(await getObject(controlPlaneNamespace, 'pod', writer.trim()));
+  // A check sends no request while one is pending. The timeout must therefore be much shorter than the monitor's interval.
+  await restartTraffic(10);
   await waitForAllChecksToPass(Date.now());
   const start = Date.now();
   await expectFaultsTolerated([powerFailure(Number(node.replace('node', '')), 180)]);
   await expectAccurateDowntime(start);
+  await restartTraffic(requestTimeoutSeconds);
 });
 
 it.runIf(sampledFaults.includes('disconnect'))(
