@@ -1,4 +1,3 @@
-import { readdirSync, readFileSync } from 'node:fs';
 import { expect } from 'vitest';
 import { installOperator, createRestrictedNamespace } from '../support/cluster.ts';
 import { kubectl, waitFor } from '../support/kubectl.ts';
@@ -141,17 +140,6 @@ async function waitForChecksToPass(checks: readonly ApiCheckName[], since: numbe
     return checks.every((service) => last.get(service));
   };
   await waitFor(`the checks ${checks.join(', ')} to pass`, 60, haveAllPassed, 2000);
-}
-
-/** Sends SIGKILL to all processes of a container. This works for any node, because all nodes run on this host. */
-export function killContainerProcesses(container: string): void {
-  for (const pid of readdirSync('/proc').filter((entry) => /^\d+$/.test(entry))) {
-    try {
-      if (readFileSync(`/proc/${pid}/cgroup`, 'utf8').includes(container)) process.kill(Number(pid), 'SIGKILL');
-    } catch (error) {
-      if (!['ENOENT', 'ESRCH'].includes((error as NodeJS.ErrnoException).code ?? '')) throw error;
-    }
-  }
 }
 
 /**

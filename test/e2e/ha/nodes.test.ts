@@ -37,7 +37,6 @@ import { applyBackupSchedule } from '../support/reference-cloud.ts';
 import { expectAccurateDowntime } from './downtime.ts';
 import {
   deployHaControlPlane,
-  killContainerProcesses,
   expectFaultsTolerated,
   waitForAllChecksToPass,
   formatElapsedSeconds,
@@ -142,7 +141,7 @@ it('recovers when the process of any single container is killed', async () => {
         description: `${container.name} of ${pod} crashed`,
         canAffectMariaDB: pod.includes('mariadb'),
         pod,
-        inject: () => crashPodContainer(pod, container.name, killContainerProcesses),
+        inject: () => crashPodContainer(pod, container.name),
       }));
     }),
   );

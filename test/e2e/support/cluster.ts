@@ -1,4 +1,5 @@
 import { execFileSync } from 'node:child_process';
+import { readdirSync, readFileSync } from 'node:fs';
 import type { KubeObject } from '../../../src/kube/object.ts';
 import { runKubectlPlugin } from '../../support/plugin.ts';
 import {
@@ -171,9 +172,16 @@ export async function getRunningContainerId(
   return status?.state.running === undefined ? undefined : status.containerID?.replace('containerd://', '');
 }
 
-/** Sends SIGKILL to a container to simulate a crash. */
+/** Sends SIGKILL to all processes of a container. This works for any node, because all nodes run on this host. */
 export function killContainer(id: string): void {
-  runContainerdCli('task', 'kill', '--signal', 'SIGKILL', id);
+  if (!/^[\da-f]{64}$/.test(id)) throw new Error(`"${id}" is not a container ID`);
+  for (const pid of readdirSync('/proc').filter((entry) => /^\d+$/.test(entry))) {
+    try {
+      if (readFileSync(`/proc/${pid}/cgroup`, 'utf8').includes(id)) process.kill(Number(pid), 'SIGKILL');
+    } catch (error) {
+      if (!['ENOENT', 'ESRCH'].includes((error as NodeJS.ErrnoException).code ?? '')) throw error;
+    }
+  }
 }
 
 /** Adds another name to an image on the node. */

@@ -214,11 +214,11 @@ export async function listComponentPods(...components: string[]): Promise<string
 }
 
 /** Kills a container and waits until the kubelet has restarted it in the same Pod. */
-export async function crashPodContainer(pod: string, container?: string, kill = killContainer): Promise<void> {
+export async function crashPodContainer(pod: string, container?: string): Promise<void> {
   const id = await waitFor(`a container in Pod/${pod}`, 60, () =>
     getRunningContainerId(controlPlaneNamespace, pod, container),
   );
-  kill(id);
+  killContainer(id);
   await waitFor(`a new container in Pod/${pod}`, 60, async () => {
     const currentId = await getRunningContainerId(controlPlaneNamespace, pod, container);
     return currentId !== undefined && currentId !== id;
