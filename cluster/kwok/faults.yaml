@@ -26,13 +26,17 @@ spec:
     expression: variables.labels[?"app.kubernetes.io/instance"].orValue("")
   - name: prefixes
     expression: '["sim/", variables.component + ".sim/", variables.instance + "-" + variables.component + ".sim/"]'
+  # One list of annotation keys for each prefix. Kubernetes 1.34 has no function that joins a list of lists.
+  - name: keys
+    expression: variables.prefixes.map(p, variables.namespaceAnnotations.filter(k, k.startsWith(p)))
   mutations:
   - patchType: JSONPatch
     jsonPatch:
       expression: >-
         (has(object.metadata.annotations) ? [] : [JSONPatch{op: "add", path: "/metadata/annotations", value: {}}]) +
-        variables.prefixes.map(p, variables.namespaceAnnotations.filter(k, k.startsWith(p) && !(("sim/" + k.substring(p.size())) in variables.podAnnotations))
-          .map(k, JSONPatch{op: "add", path: "/metadata/annotations/" + jsonpatch.escapeKey("sim/" + k.substring(p.size())), value: variables.namespaceAnnotations[k]})).flatten()
+        (variables.keys[0] + variables.keys[1] + variables.keys[2])
+          .filter(k, !(("sim/" + k.split("/")[1]) in variables.podAnnotations))
+          .map(k, JSONPatch{op: "add", path: "/metadata/annotations/sim~1" + k.split("/")[1], value: variables.namespaceAnnotations[k]})
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: MutatingAdmissionPolicyBinding
