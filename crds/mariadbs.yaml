@@ -142,49 +142,39 @@ spec:
                     - "2026.2"
                 resources:
                   x-kubernetes-validations:
-                    - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.cpu) || !has(self.limits.cpu) || [string(self.requests.cpu)].all(a, [string(self.limits.cpu)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
-                      message: requests.cpu must not exceed limits.cpu. Lower the request, or raise the limit
-                    - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.memory) || !has(self.limits.memory) || [string(self.requests.memory)].all(a, [string(self.limits.memory)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
-                      message: requests.memory must not exceed limits.memory. Lower the request, or raise the limit
-                  description: CPU and memory requests and limits for each container. By default, the operator sets requests and no limits.
+                    - rule: "!has(self.requests) || !has(self.limits) || self.requests.all(k, !(k in self.limits) || [self.requests[k]].all(v, [string(v)].all(a, [self.limits[k]].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0)))))"
+                      message: each entry of requests must not exceed the same entry of limits. Lower the request, or raise the limit
+                  description: Resource requests and limits for each container. By default, the operator sets requests and no limits.
                   type: object
                   properties:
                     requests:
-                      description: CPU and memory that Kubernetes reserves for each container.
+                      maxProperties: 3
+                      x-kubernetes-validations:
+                        - rule: self.all(k, k in ['cpu', 'memory', 'ephemeral-storage'])
+                          message: each key must be cpu, memory or ephemeral-storage
+                        - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
+                          message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
+                        - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
+                          message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
+                      description: Amounts of cpu, memory and ephemeral-storage that Kubernetes reserves for each container.
                       type: object
-                      properties:
-                        cpu:
-                          description: Amount of CPU in cores, such as "500m" or 2.
-                          x-kubernetes-validations:
-                            - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0))"
-                              message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
-                          maxLength: 32
-                          x-kubernetes-int-or-string: true
-                        memory:
-                          description: Amount of memory, such as 512Mi or 2Gi.
-                          x-kubernetes-validations:
-                            - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))"
-                              message: memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes
-                          maxLength: 32
-                          x-kubernetes-int-or-string: true
+                      additionalProperties:
+                        maxLength: 32
+                        x-kubernetes-int-or-string: true
                     limits:
-                      description: Maximum CPU and memory that each container can use.
+                      maxProperties: 3
+                      x-kubernetes-validations:
+                        - rule: self.all(k, k in ['cpu', 'memory', 'ephemeral-storage'])
+                          message: each key must be cpu, memory or ephemeral-storage
+                        - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
+                          message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
+                        - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
+                          message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
+                      description: Maximum amounts of the same resources that each container can use.
                       type: object
-                      properties:
-                        cpu:
-                          description: Amount of CPU in cores, such as "500m" or 2.
-                          x-kubernetes-validations:
-                            - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0))"
-                              message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
-                          maxLength: 32
-                          x-kubernetes-int-or-string: true
-                        memory:
-                          description: Amount of memory, such as 512Mi or 2Gi.
-                          x-kubernetes-validations:
-                            - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))"
-                              message: memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes
-                          maxLength: 32
-                          x-kubernetes-int-or-string: true
+                      additionalProperties:
+                        maxLength: 32
+                        x-kubernetes-int-or-string: true
                 nodeSelector:
                   maxProperties: 16
                   x-kubernetes-validations:
@@ -208,7 +198,7 @@ spec:
                     x-kubernetes-validations:
                       - rule: "!has(self.operator) || self.operator != 'Exists' || !has(self.value) || self.value == ''"
                         message: value must be empty when the toleration operator is Exists. Remove value, or set operator to Equal
-                      - rule: has(self.key) || (has(self.operator) && self.operator == 'Exists')
+                      - rule: (has(self.key) && self.key != '') || (has(self.operator) && self.operator == 'Exists')
                         message: operator must be Exists when a toleration has no key. Set key, or set operator to Exists to tolerate all taints
                       - rule: "!has(self.tolerationSeconds) || (has(self.effect) && self.effect == 'NoExecute')"
                         message: tolerationSeconds must not be set unless effect is NoExecute. Set effect to NoExecute, or remove tolerationSeconds
@@ -217,9 +207,9 @@ spec:
                         description: Taint key that the toleration matches. To match all taints, omit the key and set the `operator` field to Exists.
                         type: string
                         maxLength: 253
-                        pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
+                        pattern: ^$|^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
                         x-kubernetes-validations:
-                          - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
+                          - rule: self.matches(r'^$|^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
                             message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
                       operator:
                         description: How the toleration is compared with a taint. Equal matches only a taint with the same value. Exists matches a taint with any value. Defaults to Equal.
@@ -227,6 +217,7 @@ spec:
                         enum:
                           - Exists
                           - Equal
+                          - ""
                       value:
                         description: Taint value that the toleration matches. Must be empty if the `operator` field is Exists.
                         type: string
@@ -242,15 +233,16 @@ spec:
                           - NoSchedule
                           - PreferNoSchedule
                           - NoExecute
+                          - ""
                       tolerationSeconds:
                         description: Number of seconds that a Pod stays on a node after a matching NoExecute taint is added. If omitted, the Pod is not evicted.
                         type: integer
                         minimum: 0
-                        maximum: 86400
+                        maximum: 1000000
                 priorityClassName:
                   description: Name of the PriorityClass for the Pods of this custom resource. DaemonSet Pods, such as nova-compute, use nodePriorityClassName instead.
                   type: string
-                  maxLength: 63
+                  maxLength: 253
                   pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                   x-kubernetes-validations:
                     - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
@@ -282,7 +274,7 @@ spec:
                   type: object
                   additionalProperties:
                     type: string
-                    maxLength: 1024
+                    maxLength: 8192
                 serviceLabels:
                   maxProperties: 16
                   x-kubernetes-validations:
@@ -302,7 +294,7 @@ spec:
                   type: object
                   additionalProperties:
                     type: string
-                    maxLength: 1024
+                    maxLength: 8192
                 storage:
                   description: Size and StorageClass of the persistent volume that stores the data.
                   default: {}
@@ -312,7 +304,7 @@ spec:
                       default: 10Gi
                       description: Size of the volume. Can be increased but not decreased. Defaults to 10Gi.
                       x-kubernetes-validations:
-                        - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0))"
+                        - rule: "[self].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0)))"
                           message: size must be at least 1Mi. Include a unit, such as 10Gi, because a plain number means bytes
                       maxLength: 32
                       x-kubernetes-int-or-string: true
@@ -356,7 +348,7 @@ spec:
                       description: Name of the administrative account, which creates the databases and the users of the services.
                     secretName:
                       type: string
-                      maxLength: 63
+                      maxLength: 253
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                       x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
@@ -364,7 +356,7 @@ spec:
                       description: Name of a Secret that contains the password of the administrative account in the key `password`.
                     caSecretName:
                       type: string
-                      maxLength: 63
+                      maxLength: 253
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                       x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
@@ -426,7 +418,7 @@ spec:
                 scratchSize:
                   description: Size limit of each scratch volume (emptyDir), from 1Gi to 64Ti. Kubernetes evicts a Pod that exceeds it. Defaults to 20Gi.
                   x-kubernetes-validations:
-                    - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Gi')) >= 0 && q.compareTo(quantity('64Ti')) <= 0))"
+                    - rule: "[self].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Gi')) >= 0 && q.compareTo(quantity('64Ti')) <= 0)))"
                       message: size must be from 1Gi to 64Ti. Include a unit, such as 10Gi, because a plain number means bytes
                   maxLength: 32
                   x-kubernetes-int-or-string: true
@@ -469,7 +461,7 @@ spec:
                   message: replicas must be 0, 1, 3 or 5 when galeraEnabled is true, because an even number of members does not improve fault tolerance
                 - rule: self.galeraEnabled || !oldSelf.galeraEnabled
                   message: galeraEnabled must remain true, because a Galera cluster cannot be converted to a standalone server. To run one member, set replicas to 1
-                - rule: "[string(oldSelf.storage.size)].all(a, [string(self.storage.size)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
+                - rule: "[oldSelf.storage.size].all(v, [string(v)].all(a, [self.storage.size].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))))"
                   message: storage.size must not be decreased. Specify the current size or a larger one
                 - rule: has(self.storage.storageClassName) == has(oldSelf.storage.storageClassName) && (!has(self.storage.storageClassName) || self.storage.storageClassName == oldSelf.storage.storageClassName)
                   message: storage.storageClassName must not be changed. To use a different StorageClass, create a new resource and migrate the data

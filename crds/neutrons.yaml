@@ -151,49 +151,39 @@ spec:
                     - "2026.2"
                 resources:
                   x-kubernetes-validations:
-                    - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.cpu) || !has(self.limits.cpu) || [string(self.requests.cpu)].all(a, [string(self.limits.cpu)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
-                      message: requests.cpu must not exceed limits.cpu. Lower the request, or raise the limit
-                    - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.memory) || !has(self.limits.memory) || [string(self.requests.memory)].all(a, [string(self.limits.memory)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
-                      message: requests.memory must not exceed limits.memory. Lower the request, or raise the limit
-                  description: CPU and memory requests and limits for each container. By default, the operator sets requests and no limits.
+                    - rule: "!has(self.requests) || !has(self.limits) || self.requests.all(k, !(k in self.limits) || [self.requests[k]].all(v, [string(v)].all(a, [self.limits[k]].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0)))))"
+                      message: each entry of requests must not exceed the same entry of limits. Lower the request, or raise the limit
+                  description: Resource requests and limits for each container. By default, the operator sets requests and no limits.
                   type: object
                   properties:
                     requests:
-                      description: CPU and memory that Kubernetes reserves for each container.
+                      maxProperties: 3
+                      x-kubernetes-validations:
+                        - rule: self.all(k, k in ['cpu', 'memory', 'ephemeral-storage'])
+                          message: each key must be cpu, memory or ephemeral-storage
+                        - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
+                          message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
+                        - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
+                          message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
+                      description: Amounts of cpu, memory and ephemeral-storage that Kubernetes reserves for each container.
                       type: object
-                      properties:
-                        cpu:
-                          description: Amount of CPU in cores, such as "500m" or 2.
-                          x-kubernetes-validations:
-                            - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0))"
-                              message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
-                          maxLength: 32
-                          x-kubernetes-int-or-string: true
-                        memory:
-                          description: Amount of memory, such as 512Mi or 2Gi.
-                          x-kubernetes-validations:
-                            - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))"
-                              message: memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes
-                          maxLength: 32
-                          x-kubernetes-int-or-string: true
+                      additionalProperties:
+                        maxLength: 32
+                        x-kubernetes-int-or-string: true
                     limits:
-                      description: Maximum CPU and memory that each container can use.
+                      maxProperties: 3
+                      x-kubernetes-validations:
+                        - rule: self.all(k, k in ['cpu', 'memory', 'ephemeral-storage'])
+                          message: each key must be cpu, memory or ephemeral-storage
+                        - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
+                          message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
+                        - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
+                          message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
+                      description: Maximum amounts of the same resources that each container can use.
                       type: object
-                      properties:
-                        cpu:
-                          description: Amount of CPU in cores, such as "500m" or 2.
-                          x-kubernetes-validations:
-                            - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0))"
-                              message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
-                          maxLength: 32
-                          x-kubernetes-int-or-string: true
-                        memory:
-                          description: Amount of memory, such as 512Mi or 2Gi.
-                          x-kubernetes-validations:
-                            - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))"
-                              message: memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes
-                          maxLength: 32
-                          x-kubernetes-int-or-string: true
+                      additionalProperties:
+                        maxLength: 32
+                        x-kubernetes-int-or-string: true
                 nodeSelector:
                   maxProperties: 16
                   x-kubernetes-validations:
@@ -217,7 +207,7 @@ spec:
                     x-kubernetes-validations:
                       - rule: "!has(self.operator) || self.operator != 'Exists' || !has(self.value) || self.value == ''"
                         message: value must be empty when the toleration operator is Exists. Remove value, or set operator to Equal
-                      - rule: has(self.key) || (has(self.operator) && self.operator == 'Exists')
+                      - rule: (has(self.key) && self.key != '') || (has(self.operator) && self.operator == 'Exists')
                         message: operator must be Exists when a toleration has no key. Set key, or set operator to Exists to tolerate all taints
                       - rule: "!has(self.tolerationSeconds) || (has(self.effect) && self.effect == 'NoExecute')"
                         message: tolerationSeconds must not be set unless effect is NoExecute. Set effect to NoExecute, or remove tolerationSeconds
@@ -226,9 +216,9 @@ spec:
                         description: Taint key that the toleration matches. To match all taints, omit the key and set the `operator` field to Exists.
                         type: string
                         maxLength: 253
-                        pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
+                        pattern: ^$|^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
                         x-kubernetes-validations:
-                          - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
+                          - rule: self.matches(r'^$|^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
                             message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
                       operator:
                         description: How the toleration is compared with a taint. Equal matches only a taint with the same value. Exists matches a taint with any value. Defaults to Equal.
@@ -236,6 +226,7 @@ spec:
                         enum:
                           - Exists
                           - Equal
+                          - ""
                       value:
                         description: Taint value that the toleration matches. Must be empty if the `operator` field is Exists.
                         type: string
@@ -251,15 +242,16 @@ spec:
                           - NoSchedule
                           - PreferNoSchedule
                           - NoExecute
+                          - ""
                       tolerationSeconds:
                         description: Number of seconds that a Pod stays on a node after a matching NoExecute taint is added. If omitted, the Pod is not evicted.
                         type: integer
                         minimum: 0
-                        maximum: 86400
+                        maximum: 1000000
                 priorityClassName:
                   description: Name of the PriorityClass for the Pods of this custom resource. DaemonSet Pods, such as nova-compute, use nodePriorityClassName instead.
                   type: string
-                  maxLength: 63
+                  maxLength: 253
                   pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                   x-kubernetes-validations:
                     - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
@@ -291,7 +283,7 @@ spec:
                   type: object
                   additionalProperties:
                     type: string
-                    maxLength: 1024
+                    maxLength: 8192
                 serviceLabels:
                   maxProperties: 16
                   x-kubernetes-validations:
@@ -311,7 +303,7 @@ spec:
                   type: object
                   additionalProperties:
                     type: string
-                    maxLength: 1024
+                    maxLength: 8192
                 mariadbRef:
                   default: mariadb
                   description: Name of the MariaDB resource to use, in the same namespace. Defaults to mariadb.
@@ -389,7 +381,7 @@ spec:
                     caSecretName:
                       description: Name of a Secret that contains your own CA. If issuerRef is omitted, the operator signs the API certificates with the `tls.crt` and `tls.key` in this Secret. If issuerRef is set, you need this Secret only if the issuer does not provide its CA certificate. In that case, put the CA certificate in the key `ca.crt`.
                       type: string
-                      maxLength: 63
+                      maxLength: 253
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                       x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
@@ -509,7 +501,7 @@ spec:
                 scratchSize:
                   description: Size limit of each scratch volume (emptyDir), from 1Gi to 64Ti. Kubernetes evicts a Pod that exceeds it. Defaults to 20Gi.
                   x-kubernetes-validations:
-                    - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Gi')) >= 0 && q.compareTo(quantity('64Ti')) <= 0))"
+                    - rule: "[self].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Gi')) >= 0 && q.compareTo(quantity('64Ti')) <= 0)))"
                       message: size must be from 1Gi to 64Ti. Include a unit, such as 10Gi, because a plain number means bytes
                   maxLength: 32
                   x-kubernetes-int-or-string: true
@@ -554,7 +546,7 @@ spec:
                     secretName:
                       description: Name of a Secret with the keys `username` and `password`, for basic authentication to the proxy.
                       type: string
-                      maxLength: 63
+                      maxLength: 253
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                       x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
@@ -575,7 +567,7 @@ spec:
                     secretName:
                       description: Name of a Secret that contains the password of the database user in the key `password`. If omitted, the operator generates a password.
                       type: string
-                      maxLength: 63
+                      maxLength: 253
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                       x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
@@ -604,7 +596,7 @@ spec:
                     secretName:
                       description: Name of a Secret that contains the URL of an external RabbitMQ in the key `transport_url` (`rabbit://<user>:<password>@<host>:5672/<vhost>`). Each host in the URL requires a user, a password and a port. IPv6 addresses are not supported. If this field is set, rabbitmqRef is ignored.
                       type: string
-                      maxLength: 63
+                      maxLength: 253
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                       x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
@@ -630,7 +622,7 @@ spec:
                       properties:
                         secretName:
                           type: string
-                          maxLength: 63
+                          maxLength: 253
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                           x-kubernetes-validations:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
@@ -775,7 +767,7 @@ spec:
                 nodePriorityClassName:
                   description: Name of the PriorityClass for the DaemonSet Pods on compute and network nodes. Defaults to system-node-critical.
                   type: string
-                  maxLength: 63
+                  maxLength: 253
                   pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                   x-kubernetes-validations:
                     - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')

@@ -154,7 +154,7 @@ spec:
                               message: region must contain only letters, digits, hyphens and underscores
                         secretName:
                           type: string
-                          maxLength: 63
+                          maxLength: 253
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                           x-kubernetes-validations:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
@@ -167,7 +167,7 @@ spec:
                     claimName:
                       description: Name of an existing PersistentVolumeClaim that stores the backups.
                       type: string
-                      maxLength: 63
+                      maxLength: 253
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                       x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
@@ -190,52 +190,42 @@ spec:
                   description: Time after which a Job is stopped and retried. Defaults to 4h. Must be a duration from 1m to 48h.
                 resources:
                   x-kubernetes-validations:
-                    - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.cpu) || !has(self.limits.cpu) || [string(self.requests.cpu)].all(a, [string(self.limits.cpu)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
-                      message: requests.cpu must not exceed limits.cpu. Lower the request, or raise the limit
-                    - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.memory) || !has(self.limits.memory) || [string(self.requests.memory)].all(a, [string(self.limits.memory)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
-                      message: requests.memory must not exceed limits.memory. Lower the request, or raise the limit
-                  description: CPU and memory requests and limits for each container. By default, the operator sets requests and no limits.
+                    - rule: "!has(self.requests) || !has(self.limits) || self.requests.all(k, !(k in self.limits) || [self.requests[k]].all(v, [string(v)].all(a, [self.limits[k]].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0)))))"
+                      message: each entry of requests must not exceed the same entry of limits. Lower the request, or raise the limit
+                  description: Resource requests and limits for each container. By default, the operator sets requests and no limits.
                   type: object
                   properties:
                     requests:
-                      description: CPU and memory that Kubernetes reserves for each container.
+                      maxProperties: 3
+                      x-kubernetes-validations:
+                        - rule: self.all(k, k in ['cpu', 'memory', 'ephemeral-storage'])
+                          message: each key must be cpu, memory or ephemeral-storage
+                        - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
+                          message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
+                        - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
+                          message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
+                      description: Amounts of cpu, memory and ephemeral-storage that Kubernetes reserves for each container.
                       type: object
-                      properties:
-                        cpu:
-                          description: Amount of CPU in cores, such as "500m" or 2.
-                          x-kubernetes-validations:
-                            - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0))"
-                              message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
-                          maxLength: 32
-                          x-kubernetes-int-or-string: true
-                        memory:
-                          description: Amount of memory, such as 512Mi or 2Gi.
-                          x-kubernetes-validations:
-                            - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))"
-                              message: memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes
-                          maxLength: 32
-                          x-kubernetes-int-or-string: true
+                      additionalProperties:
+                        maxLength: 32
+                        x-kubernetes-int-or-string: true
                     limits:
-                      description: Maximum CPU and memory that each container can use.
+                      maxProperties: 3
+                      x-kubernetes-validations:
+                        - rule: self.all(k, k in ['cpu', 'memory', 'ephemeral-storage'])
+                          message: each key must be cpu, memory or ephemeral-storage
+                        - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
+                          message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
+                        - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
+                          message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
+                      description: Maximum amounts of the same resources that each container can use.
                       type: object
-                      properties:
-                        cpu:
-                          description: Amount of CPU in cores, such as "500m" or 2.
-                          x-kubernetes-validations:
-                            - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0))"
-                              message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
-                          maxLength: 32
-                          x-kubernetes-int-or-string: true
-                        memory:
-                          description: Amount of memory, such as 512Mi or 2Gi.
-                          x-kubernetes-validations:
-                            - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))"
-                              message: memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes
-                          maxLength: 32
-                          x-kubernetes-int-or-string: true
+                      additionalProperties:
+                        maxLength: 32
+                        x-kubernetes-int-or-string: true
                 publicKeySecretName:
                   type: string
-                  maxLength: 63
+                  maxLength: 253
                   pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                   x-kubernetes-validations:
                     - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')

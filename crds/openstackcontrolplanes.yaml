@@ -193,14 +193,14 @@ spec:
                       minItems: 1
                       maxItems: 7
                       type: array
-                      description: Addresses of the Ceph monitors, such as 10.0.0.1 or mon1.example.org:3300. For a port other than 3300 or 6789, specify an IP address with the protocol, such as v2:10.0.0.1:13300.
+                      description: Addresses of the Ceph monitors, such as 10.0.0.1 or mon1.example.org:3300. For a port other than 3300 or 6789, specify an IP address with the protocol, such as v2:10.0.0.1:13300. The forms that Rook and `ceph mon dump` print are also accepted.
                       items:
                         type: string
                         maxLength: 253
-                        pattern: ^(v[12]:[0-9.]+|[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?)(:[0-9]{1,5})?$
+                        pattern: ^([-a-z0-9]+=)?(v[12]:[0-9.]+|[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?)(:[0-9]{1,5}(\/0)?)?$|^\[v2:[0-9.]+:[0-9]{1,5}(\/0)?(,v1:[0-9.]+:[0-9]{1,5}(\/0)?)?\]$
                         x-kubernetes-validations:
-                          - rule: self.matches(r'^(v[12]:[0-9.]+|[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?)(:[0-9]{1,5})?$')
-                            message: each monitor must be a hostname or an IPv4 address with an optional port, such as 10.0.0.1 or v2:10.0.0.1:3300
+                          - rule: self.matches(r'^([-a-z0-9]+=)?(v[12]:[0-9.]+|[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?)(:[0-9]{1,5}(\/0)?)?$|^\[v2:[0-9.]+:[0-9]{1,5}(\/0)?(,v1:[0-9.]+:[0-9]{1,5}(\/0)?)?\]$')
+                            message: "each entry must be one monitor: a hostname or an IPv4 address with an optional port, such as 10.0.0.1 or v2:10.0.0.1:3300"
                   required:
                     - fsid
                     - monitors
@@ -276,7 +276,7 @@ spec:
                           properties:
                             name:
                               type: string
-                              maxLength: 63
+                              maxLength: 253
                               pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                               x-kubernetes-validations:
                                 - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
@@ -286,10 +286,10 @@ spec:
                               description: Namespace of the Gateway. Defaults to the namespace of the control plane.
                               type: string
                               maxLength: 63
-                              pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                              pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                               x-kubernetes-validations:
-                                - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
-                                  message: the name of a namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
+                                - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')
+                                  message: namespace must contain only a-z, 0-9 and hyphens, and must start and end with a letter or digit
                             sectionName:
                               description: Name of the Gateway listener to attach the routes to. Defaults to all compatible listeners.
                               type: string
@@ -321,13 +321,13 @@ spec:
                             annotations:
                               maxProperties: 32
                               x-kubernetes-validations:
-                                - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
+                                - rule: self.all(key, key.size() <= 253 && key.matches(r'^([A-Za-z0-9]([-A-Za-z0-9]*[A-Za-z0-9])?(\.[A-Za-z0-9]([-A-Za-z0-9]*[A-Za-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                                   message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
                               description: Annotations for each Ingress, such as one that removes the upload size limit.
                               type: object
                               additionalProperties:
                                 type: string
-                                maxLength: 1024
+                                maxLength: 8192
                             secretName:
                               description: Name of a TLS Secret whose certificate covers the hostnames of all APIs. If omitted, each Ingress refers to its own Secret, named CONTROL_PLANE-API-tls (such as cloud-keystone-tls), which you or cert-manager must create.
                               type: string
@@ -358,13 +358,13 @@ spec:
                             annotations:
                               maxProperties: 32
                               x-kubernetes-validations:
-                                - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
+                                - rule: self.all(key, key.size() <= 253 && key.matches(r'^([A-Za-z0-9]([-A-Za-z0-9]*[A-Za-z0-9])?(\.[A-Za-z0-9]([-A-Za-z0-9]*[A-Za-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                                   message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
                               description: Annotations for each Service, such as settings for the load balancer controller.
                               type: object
                               additionalProperties:
                                 type: string
-                                maxLength: 1024
+                                maxLength: 8192
                             apiAnnotations:
                               maxProperties: 16
                               description: Annotations for the Service of a single API, for example to set its load balancer IP address. Each map key is an API name, such as keystone. These annotations override those in spec.endpoints.public.service.annotations.
@@ -373,19 +373,19 @@ spec:
                                 type: object
                                 maxProperties: 32
                                 x-kubernetes-validations:
-                                  - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
+                                  - rule: self.all(key, key.size() <= 253 && key.matches(r'^([A-Za-z0-9]([-A-Za-z0-9]*[A-Za-z0-9])?(\.[A-Za-z0-9]([-A-Za-z0-9]*[A-Za-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                                     message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
                                 additionalProperties:
                                   type: string
-                                  maxLength: 1024
+                                  maxLength: 8192
                             loadBalancerClass:
                               description: Load balancer class of the Services. Set it if the cluster has more than one load balancer implementation.
                               type: string
                               maxLength: 253
-                              pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                              pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
                               x-kubernetes-validations:
-                                - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
-                                  message: the name of a class must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
+                                - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
+                                  message: the class must be a name with an optional domain prefix, such as io.cilium/l2-announcer
                           required:
                             - type
                 httpProxy:
@@ -414,7 +414,7 @@ spec:
                     secretName:
                       description: Name of a Secret with the keys `username` and `password`, for basic authentication to the proxy.
                       type: string
-                      maxLength: 63
+                      maxLength: 253
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                       x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
@@ -474,7 +474,7 @@ spec:
                       properties:
                         secretName:
                           type: string
-                          maxLength: 63
+                          maxLength: 253
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                           x-kubernetes-validations:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
@@ -489,7 +489,7 @@ spec:
                     maxQueueSize:
                       description: Maximum size of the messages in each notification queue, from 1Mi to 10Gi. A full queue drops its oldest messages. Defaults to 64Mi.
                       x-kubernetes-validations:
-                        - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 && q.compareTo(quantity('10Gi')) <= 0))"
+                        - rule: "[self].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 && q.compareTo(quantity('10Gi')) <= 0)))"
                           message: size must be from 1Mi to 10Gi. Include a unit, such as 10Gi, because a plain number means bytes
                       maxLength: 32
                       x-kubernetes-int-or-string: true
@@ -663,94 +663,74 @@ spec:
                         properties:
                           novaCompute:
                             x-kubernetes-validations:
-                              - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.cpu) || !has(self.limits.cpu) || [string(self.requests.cpu)].all(a, [string(self.limits.cpu)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
-                                message: requests.cpu must not exceed limits.cpu. Lower the request, or raise the limit
-                              - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.memory) || !has(self.limits.memory) || [string(self.requests.memory)].all(a, [string(self.limits.memory)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
-                                message: requests.memory must not exceed limits.memory. Lower the request, or raise the limit
+                              - rule: "!has(self.requests) || !has(self.limits) || self.requests.all(k, !(k in self.limits) || [self.requests[k]].all(v, [string(v)].all(a, [self.limits[k]].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0)))))"
+                                message: each entry of requests must not exceed the same entry of limits. Lower the request, or raise the limit
                             description: Resources of nova-compute. They do not apply to instances.
                             type: object
                             properties:
                               requests:
-                                description: CPU and memory that Kubernetes reserves for each container.
+                                maxProperties: 3
+                                x-kubernetes-validations:
+                                  - rule: self.all(k, k in ['cpu', 'memory', 'ephemeral-storage'])
+                                    message: each key must be cpu, memory or ephemeral-storage
+                                  - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
+                                    message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
+                                  - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
+                                    message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
+                                description: Amounts of cpu, memory and ephemeral-storage that Kubernetes reserves for each container.
                                 type: object
-                                properties:
-                                  cpu:
-                                    description: Amount of CPU in cores, such as "500m" or 2.
-                                    x-kubernetes-validations:
-                                      - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0))"
-                                        message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
-                                    maxLength: 32
-                                    x-kubernetes-int-or-string: true
-                                  memory:
-                                    description: Amount of memory, such as 512Mi or 2Gi.
-                                    x-kubernetes-validations:
-                                      - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))"
-                                        message: memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes
-                                    maxLength: 32
-                                    x-kubernetes-int-or-string: true
+                                additionalProperties:
+                                  maxLength: 32
+                                  x-kubernetes-int-or-string: true
                               limits:
-                                description: Maximum CPU and memory that each container can use.
+                                maxProperties: 3
+                                x-kubernetes-validations:
+                                  - rule: self.all(k, k in ['cpu', 'memory', 'ephemeral-storage'])
+                                    message: each key must be cpu, memory or ephemeral-storage
+                                  - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
+                                    message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
+                                  - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
+                                    message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
+                                description: Maximum amounts of the same resources that each container can use.
                                 type: object
-                                properties:
-                                  cpu:
-                                    description: Amount of CPU in cores, such as "500m" or 2.
-                                    x-kubernetes-validations:
-                                      - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0))"
-                                        message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
-                                    maxLength: 32
-                                    x-kubernetes-int-or-string: true
-                                  memory:
-                                    description: Amount of memory, such as 512Mi or 2Gi.
-                                    x-kubernetes-validations:
-                                      - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))"
-                                        message: memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes
-                                    maxLength: 32
-                                    x-kubernetes-int-or-string: true
+                                additionalProperties:
+                                  maxLength: 32
+                                  x-kubernetes-int-or-string: true
                           ovnController:
                             x-kubernetes-validations:
-                              - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.cpu) || !has(self.limits.cpu) || [string(self.requests.cpu)].all(a, [string(self.limits.cpu)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
-                                message: requests.cpu must not exceed limits.cpu. Lower the request, or raise the limit
-                              - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.memory) || !has(self.limits.memory) || [string(self.requests.memory)].all(a, [string(self.limits.memory)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
-                                message: requests.memory must not exceed limits.memory. Lower the request, or raise the limit
+                              - rule: "!has(self.requests) || !has(self.limits) || self.requests.all(k, !(k in self.limits) || [self.requests[k]].all(v, [string(v)].all(a, [self.limits[k]].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0)))))"
+                                message: each entry of requests must not exceed the same entry of limits. Lower the request, or raise the limit
                             description: Resources of ovn-controller.
                             type: object
                             properties:
                               requests:
-                                description: CPU and memory that Kubernetes reserves for each container.
+                                maxProperties: 3
+                                x-kubernetes-validations:
+                                  - rule: self.all(k, k in ['cpu', 'memory', 'ephemeral-storage'])
+                                    message: each key must be cpu, memory or ephemeral-storage
+                                  - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
+                                    message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
+                                  - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
+                                    message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
+                                description: Amounts of cpu, memory and ephemeral-storage that Kubernetes reserves for each container.
                                 type: object
-                                properties:
-                                  cpu:
-                                    description: Amount of CPU in cores, such as "500m" or 2.
-                                    x-kubernetes-validations:
-                                      - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0))"
-                                        message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
-                                    maxLength: 32
-                                    x-kubernetes-int-or-string: true
-                                  memory:
-                                    description: Amount of memory, such as 512Mi or 2Gi.
-                                    x-kubernetes-validations:
-                                      - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))"
-                                        message: memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes
-                                    maxLength: 32
-                                    x-kubernetes-int-or-string: true
+                                additionalProperties:
+                                  maxLength: 32
+                                  x-kubernetes-int-or-string: true
                               limits:
-                                description: Maximum CPU and memory that each container can use.
+                                maxProperties: 3
+                                x-kubernetes-validations:
+                                  - rule: self.all(k, k in ['cpu', 'memory', 'ephemeral-storage'])
+                                    message: each key must be cpu, memory or ephemeral-storage
+                                  - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
+                                    message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
+                                  - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
+                                    message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
+                                description: Maximum amounts of the same resources that each container can use.
                                 type: object
-                                properties:
-                                  cpu:
-                                    description: Amount of CPU in cores, such as "500m" or 2.
-                                    x-kubernetes-validations:
-                                      - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0))"
-                                        message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
-                                    maxLength: 32
-                                    x-kubernetes-int-or-string: true
-                                  memory:
-                                    description: Amount of memory, such as 512Mi or 2Gi.
-                                    x-kubernetes-validations:
-                                      - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))"
-                                        message: memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes
-                                    maxLength: 32
-                                    x-kubernetes-int-or-string: true
+                                additionalProperties:
+                                  maxLength: 32
+                                  x-kubernetes-int-or-string: true
                       extraConfig:
                         description: Options for nova-compute on the nodes of this group. They override Nova's extraConfig and have the same restrictions, except that device_spec is allowed for PCI passthrough.
                         maxItems: 16
@@ -853,7 +833,7 @@ spec:
                     x-kubernetes-validations:
                       - rule: "!has(self.operator) || self.operator != 'Exists' || !has(self.value) || self.value == ''"
                         message: value must be empty when the toleration operator is Exists. Remove value, or set operator to Equal
-                      - rule: has(self.key) || (has(self.operator) && self.operator == 'Exists')
+                      - rule: (has(self.key) && self.key != '') || (has(self.operator) && self.operator == 'Exists')
                         message: operator must be Exists when a toleration has no key. Set key, or set operator to Exists to tolerate all taints
                       - rule: "!has(self.tolerationSeconds) || (has(self.effect) && self.effect == 'NoExecute')"
                         message: tolerationSeconds must not be set unless effect is NoExecute. Set effect to NoExecute, or remove tolerationSeconds
@@ -862,9 +842,9 @@ spec:
                         description: Taint key that the toleration matches. To match all taints, omit the key and set the `operator` field to Exists.
                         type: string
                         maxLength: 253
-                        pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
+                        pattern: ^$|^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
                         x-kubernetes-validations:
-                          - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
+                          - rule: self.matches(r'^$|^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
                             message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
                       operator:
                         description: How the toleration is compared with a taint. Equal matches only a taint with the same value. Exists matches a taint with any value. Defaults to Equal.
@@ -872,6 +852,7 @@ spec:
                         enum:
                           - Exists
                           - Equal
+                          - ""
                       value:
                         description: Taint value that the toleration matches. Must be empty if the `operator` field is Exists.
                         type: string
@@ -887,11 +868,12 @@ spec:
                           - NoSchedule
                           - PreferNoSchedule
                           - NoExecute
+                          - ""
                       tolerationSeconds:
                         description: Number of seconds that a Pod stays on a node after a matching NoExecute taint is added. If omitted, the Pod is not evicted.
                         type: integer
                         minimum: 0
-                        maximum: 86400
+                        maximum: 1000000
                 podLabels:
                   maxProperties: 16
                   x-kubernetes-validations:
@@ -911,7 +893,7 @@ spec:
                 podAnnotations:
                   maxProperties: 16
                   x-kubernetes-validations:
-                    - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
+                    - rule: self.all(key, key.size() <= 253 && key.matches(r'^([A-Za-z0-9]([-A-Za-z0-9]*[A-Za-z0-9])?(\.[A-Za-z0-9]([-A-Za-z0-9]*[A-Za-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                       message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
                     - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
                       message: keys must not start with openstack.k8s.io/ or select a security profile
@@ -919,7 +901,7 @@ spec:
                   type: object
                   additionalProperties:
                     type: string
-                    maxLength: 1024
+                    maxLength: 8192
                 serviceLabels:
                   maxProperties: 16
                   x-kubernetes-validations:
@@ -939,7 +921,7 @@ spec:
                 serviceAnnotations:
                   maxProperties: 16
                   x-kubernetes-validations:
-                    - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
+                    - rule: self.all(key, key.size() <= 253 && key.matches(r'^([A-Za-z0-9]([-A-Za-z0-9]*[A-Za-z0-9])?(\.[A-Za-z0-9]([-A-Za-z0-9]*[A-Za-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                       message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
                     - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
                       message: keys must not start with openstack.k8s.io/ or select a security profile
@@ -947,7 +929,7 @@ spec:
                   type: object
                   additionalProperties:
                     type: string
-                    maxLength: 1024
+                    maxLength: 8192
                 tls:
                   description: TLS configuration of all OpenStack APIs. The operator generates a CA unless issuerRef or caSecretName is set. You can change these settings on a running control plane.
                   default: {}
@@ -992,7 +974,7 @@ spec:
                     caSecretName:
                       description: Name of a Secret that contains your own CA. If issuerRef is omitted, the operator signs the API certificates with the `tls.crt` and `tls.key` in this Secret. If issuerRef is set, you need this Secret only if the issuer does not provide its CA certificate. In that case, put the CA certificate in the key `ca.crt`.
                       type: string
-                      maxLength: 63
+                      maxLength: 253
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                       x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
@@ -1130,7 +1112,7 @@ spec:
                   x-kubernetes-validations:
                     - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
                       message: the release field must match the OpenStack release in the tag of the image field, such as 2026.1. Change one of the two fields, or remove the release field
-                    - rule: "[string(oldSelf.storage.size)].all(a, [string(self.storage.size)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
+                    - rule: "[oldSelf.storage.size].all(v, [string(v)].all(a, [self.storage.size].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))))"
                       message: storage.size must not be decreased. Specify the current size or a larger one
                     - rule: has(self.storage.storageClassName) == has(oldSelf.storage.storageClassName) && (!has(self.storage.storageClassName) || self.storage.storageClassName == oldSelf.storage.storageClassName)
                       message: storage.storageClassName must not be changed. To use a different StorageClass, create a new resource and migrate the data
@@ -1164,49 +1146,39 @@ spec:
                         - "2026.2"
                     resources:
                       x-kubernetes-validations:
-                        - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.cpu) || !has(self.limits.cpu) || [string(self.requests.cpu)].all(a, [string(self.limits.cpu)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
-                          message: requests.cpu must not exceed limits.cpu. Lower the request, or raise the limit
-                        - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.memory) || !has(self.limits.memory) || [string(self.requests.memory)].all(a, [string(self.limits.memory)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
-                          message: requests.memory must not exceed limits.memory. Lower the request, or raise the limit
-                      description: CPU and memory requests and limits for each container. By default, the operator sets requests and no limits.
+                        - rule: "!has(self.requests) || !has(self.limits) || self.requests.all(k, !(k in self.limits) || [self.requests[k]].all(v, [string(v)].all(a, [self.limits[k]].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0)))))"
+                          message: each entry of requests must not exceed the same entry of limits. Lower the request, or raise the limit
+                      description: Resource requests and limits for each container. By default, the operator sets requests and no limits.
                       type: object
                       properties:
                         requests:
-                          description: CPU and memory that Kubernetes reserves for each container.
+                          maxProperties: 3
+                          x-kubernetes-validations:
+                            - rule: self.all(k, k in ['cpu', 'memory', 'ephemeral-storage'])
+                              message: each key must be cpu, memory or ephemeral-storage
+                            - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
+                              message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
+                            - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
+                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
+                          description: Amounts of cpu, memory and ephemeral-storage that Kubernetes reserves for each container.
                           type: object
-                          properties:
-                            cpu:
-                              description: Amount of CPU in cores, such as "500m" or 2.
-                              x-kubernetes-validations:
-                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0))"
-                                  message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
-                              maxLength: 32
-                              x-kubernetes-int-or-string: true
-                            memory:
-                              description: Amount of memory, such as 512Mi or 2Gi.
-                              x-kubernetes-validations:
-                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))"
-                                  message: memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes
-                              maxLength: 32
-                              x-kubernetes-int-or-string: true
+                          additionalProperties:
+                            maxLength: 32
+                            x-kubernetes-int-or-string: true
                         limits:
-                          description: Maximum CPU and memory that each container can use.
+                          maxProperties: 3
+                          x-kubernetes-validations:
+                            - rule: self.all(k, k in ['cpu', 'memory', 'ephemeral-storage'])
+                              message: each key must be cpu, memory or ephemeral-storage
+                            - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
+                              message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
+                            - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
+                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
+                          description: Maximum amounts of the same resources that each container can use.
                           type: object
-                          properties:
-                            cpu:
-                              description: Amount of CPU in cores, such as "500m" or 2.
-                              x-kubernetes-validations:
-                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0))"
-                                  message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
-                              maxLength: 32
-                              x-kubernetes-int-or-string: true
-                            memory:
-                              description: Amount of memory, such as 512Mi or 2Gi.
-                              x-kubernetes-validations:
-                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))"
-                                  message: memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes
-                              maxLength: 32
-                              x-kubernetes-int-or-string: true
+                          additionalProperties:
+                            maxLength: 32
+                            x-kubernetes-int-or-string: true
                     nodeSelector:
                       maxProperties: 16
                       x-kubernetes-validations:
@@ -1230,7 +1202,7 @@ spec:
                         x-kubernetes-validations:
                           - rule: "!has(self.operator) || self.operator != 'Exists' || !has(self.value) || self.value == ''"
                             message: value must be empty when the toleration operator is Exists. Remove value, or set operator to Equal
-                          - rule: has(self.key) || (has(self.operator) && self.operator == 'Exists')
+                          - rule: (has(self.key) && self.key != '') || (has(self.operator) && self.operator == 'Exists')
                             message: operator must be Exists when a toleration has no key. Set key, or set operator to Exists to tolerate all taints
                           - rule: "!has(self.tolerationSeconds) || (has(self.effect) && self.effect == 'NoExecute')"
                             message: tolerationSeconds must not be set unless effect is NoExecute. Set effect to NoExecute, or remove tolerationSeconds
@@ -1239,9 +1211,9 @@ spec:
                             description: Taint key that the toleration matches. To match all taints, omit the key and set the `operator` field to Exists.
                             type: string
                             maxLength: 253
-                            pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
+                            pattern: ^$|^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
                             x-kubernetes-validations:
-                              - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
+                              - rule: self.matches(r'^$|^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
                                 message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
                           operator:
                             description: How the toleration is compared with a taint. Equal matches only a taint with the same value. Exists matches a taint with any value. Defaults to Equal.
@@ -1249,6 +1221,7 @@ spec:
                             enum:
                               - Exists
                               - Equal
+                              - ""
                           value:
                             description: Taint value that the toleration matches. Must be empty if the `operator` field is Exists.
                             type: string
@@ -1264,15 +1237,16 @@ spec:
                               - NoSchedule
                               - PreferNoSchedule
                               - NoExecute
+                              - ""
                           tolerationSeconds:
                             description: Number of seconds that a Pod stays on a node after a matching NoExecute taint is added. If omitted, the Pod is not evicted.
                             type: integer
                             minimum: 0
-                            maximum: 86400
+                            maximum: 1000000
                     priorityClassName:
                       description: Name of the PriorityClass for the Pods of this custom resource. DaemonSet Pods, such as nova-compute, use nodePriorityClassName instead.
                       type: string
-                      maxLength: 63
+                      maxLength: 253
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                       x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
@@ -1304,7 +1278,7 @@ spec:
                       type: object
                       additionalProperties:
                         type: string
-                        maxLength: 1024
+                        maxLength: 8192
                     serviceLabels:
                       maxProperties: 16
                       x-kubernetes-validations:
@@ -1324,7 +1298,7 @@ spec:
                       type: object
                       additionalProperties:
                         type: string
-                        maxLength: 1024
+                        maxLength: 8192
                     storage:
                       description: Size and StorageClass of the persistent volume that stores the data.
                       default: {}
@@ -1334,7 +1308,7 @@ spec:
                           default: 10Gi
                           description: Size of the volume. Can be increased but not decreased. Defaults to 10Gi.
                           x-kubernetes-validations:
-                            - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0))"
+                            - rule: "[self].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0)))"
                               message: size must be at least 1Mi. Include a unit, such as 10Gi, because a plain number means bytes
                           maxLength: 32
                           x-kubernetes-int-or-string: true
@@ -1378,7 +1352,7 @@ spec:
                           description: Name of the administrative account, which creates the databases and the users of the services.
                         secretName:
                           type: string
-                          maxLength: 63
+                          maxLength: 253
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                           x-kubernetes-validations:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
@@ -1386,7 +1360,7 @@ spec:
                           description: Name of a Secret that contains the password of the administrative account in the key `password`.
                         caSecretName:
                           type: string
-                          maxLength: 63
+                          maxLength: 253
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                           x-kubernetes-validations:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
@@ -1448,7 +1422,7 @@ spec:
                     scratchSize:
                       description: Size limit of each scratch volume (emptyDir), from 1Gi to 64Ti. Kubernetes evicts a Pod that exceeds it. Defaults to 20Gi.
                       x-kubernetes-validations:
-                        - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Gi')) >= 0 && q.compareTo(quantity('64Ti')) <= 0))"
+                        - rule: "[self].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Gi')) >= 0 && q.compareTo(quantity('64Ti')) <= 0)))"
                           message: size must be from 1Gi to 64Ti. Include a unit, such as 10Gi, because a plain number means bytes
                       maxLength: 32
                       x-kubernetes-int-or-string: true
@@ -1466,7 +1440,7 @@ spec:
                   x-kubernetes-validations:
                     - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
                       message: the release field must match the OpenStack release in the tag of the image field, such as 2026.1. Change one of the two fields, or remove the release field
-                    - rule: "[string(oldSelf.storage.size)].all(a, [string(self.storage.size)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
+                    - rule: "[oldSelf.storage.size].all(v, [string(v)].all(a, [self.storage.size].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))))"
                       message: storage.size must not be decreased. Specify the current size or a larger one
                     - rule: has(self.storage.storageClassName) == has(oldSelf.storage.storageClassName) && (!has(self.storage.storageClassName) || self.storage.storageClassName == oldSelf.storage.storageClassName)
                       message: storage.storageClassName must not be changed. To use a different StorageClass, create a new resource and migrate the data
@@ -1496,49 +1470,39 @@ spec:
                         - "2026.2"
                     resources:
                       x-kubernetes-validations:
-                        - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.cpu) || !has(self.limits.cpu) || [string(self.requests.cpu)].all(a, [string(self.limits.cpu)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
-                          message: requests.cpu must not exceed limits.cpu. Lower the request, or raise the limit
-                        - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.memory) || !has(self.limits.memory) || [string(self.requests.memory)].all(a, [string(self.limits.memory)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
-                          message: requests.memory must not exceed limits.memory. Lower the request, or raise the limit
-                      description: CPU and memory requests and limits for each container. By default, the operator sets requests and no limits.
+                        - rule: "!has(self.requests) || !has(self.limits) || self.requests.all(k, !(k in self.limits) || [self.requests[k]].all(v, [string(v)].all(a, [self.limits[k]].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0)))))"
+                          message: each entry of requests must not exceed the same entry of limits. Lower the request, or raise the limit
+                      description: Resource requests and limits for each container. By default, the operator sets requests and no limits.
                       type: object
                       properties:
                         requests:
-                          description: CPU and memory that Kubernetes reserves for each container.
+                          maxProperties: 3
+                          x-kubernetes-validations:
+                            - rule: self.all(k, k in ['cpu', 'memory', 'ephemeral-storage'])
+                              message: each key must be cpu, memory or ephemeral-storage
+                            - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
+                              message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
+                            - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
+                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
+                          description: Amounts of cpu, memory and ephemeral-storage that Kubernetes reserves for each container.
                           type: object
-                          properties:
-                            cpu:
-                              description: Amount of CPU in cores, such as "500m" or 2.
-                              x-kubernetes-validations:
-                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0))"
-                                  message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
-                              maxLength: 32
-                              x-kubernetes-int-or-string: true
-                            memory:
-                              description: Amount of memory, such as 512Mi or 2Gi.
-                              x-kubernetes-validations:
-                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))"
-                                  message: memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes
-                              maxLength: 32
-                              x-kubernetes-int-or-string: true
+                          additionalProperties:
+                            maxLength: 32
+                            x-kubernetes-int-or-string: true
                         limits:
-                          description: Maximum CPU and memory that each container can use.
+                          maxProperties: 3
+                          x-kubernetes-validations:
+                            - rule: self.all(k, k in ['cpu', 'memory', 'ephemeral-storage'])
+                              message: each key must be cpu, memory or ephemeral-storage
+                            - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
+                              message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
+                            - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
+                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
+                          description: Maximum amounts of the same resources that each container can use.
                           type: object
-                          properties:
-                            cpu:
-                              description: Amount of CPU in cores, such as "500m" or 2.
-                              x-kubernetes-validations:
-                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0))"
-                                  message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
-                              maxLength: 32
-                              x-kubernetes-int-or-string: true
-                            memory:
-                              description: Amount of memory, such as 512Mi or 2Gi.
-                              x-kubernetes-validations:
-                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))"
-                                  message: memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes
-                              maxLength: 32
-                              x-kubernetes-int-or-string: true
+                          additionalProperties:
+                            maxLength: 32
+                            x-kubernetes-int-or-string: true
                     nodeSelector:
                       maxProperties: 16
                       x-kubernetes-validations:
@@ -1562,7 +1526,7 @@ spec:
                         x-kubernetes-validations:
                           - rule: "!has(self.operator) || self.operator != 'Exists' || !has(self.value) || self.value == ''"
                             message: value must be empty when the toleration operator is Exists. Remove value, or set operator to Equal
-                          - rule: has(self.key) || (has(self.operator) && self.operator == 'Exists')
+                          - rule: (has(self.key) && self.key != '') || (has(self.operator) && self.operator == 'Exists')
                             message: operator must be Exists when a toleration has no key. Set key, or set operator to Exists to tolerate all taints
                           - rule: "!has(self.tolerationSeconds) || (has(self.effect) && self.effect == 'NoExecute')"
                             message: tolerationSeconds must not be set unless effect is NoExecute. Set effect to NoExecute, or remove tolerationSeconds
@@ -1571,9 +1535,9 @@ spec:
                             description: Taint key that the toleration matches. To match all taints, omit the key and set the `operator` field to Exists.
                             type: string
                             maxLength: 253
-                            pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
+                            pattern: ^$|^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
                             x-kubernetes-validations:
-                              - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
+                              - rule: self.matches(r'^$|^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
                                 message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
                           operator:
                             description: How the toleration is compared with a taint. Equal matches only a taint with the same value. Exists matches a taint with any value. Defaults to Equal.
@@ -1581,6 +1545,7 @@ spec:
                             enum:
                               - Exists
                               - Equal
+                              - ""
                           value:
                             description: Taint value that the toleration matches. Must be empty if the `operator` field is Exists.
                             type: string
@@ -1596,15 +1561,16 @@ spec:
                               - NoSchedule
                               - PreferNoSchedule
                               - NoExecute
+                              - ""
                           tolerationSeconds:
                             description: Number of seconds that a Pod stays on a node after a matching NoExecute taint is added. If omitted, the Pod is not evicted.
                             type: integer
                             minimum: 0
-                            maximum: 86400
+                            maximum: 1000000
                     priorityClassName:
                       description: Name of the PriorityClass for the Pods of this custom resource. DaemonSet Pods, such as nova-compute, use nodePriorityClassName instead.
                       type: string
-                      maxLength: 63
+                      maxLength: 253
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                       x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
@@ -1636,7 +1602,7 @@ spec:
                       type: object
                       additionalProperties:
                         type: string
-                        maxLength: 1024
+                        maxLength: 8192
                     serviceLabels:
                       maxProperties: 16
                       x-kubernetes-validations:
@@ -1656,7 +1622,7 @@ spec:
                       type: object
                       additionalProperties:
                         type: string
-                        maxLength: 1024
+                        maxLength: 8192
                     storage:
                       description: Size and StorageClass of the persistent volume that stores the data.
                       default: {}
@@ -1666,7 +1632,7 @@ spec:
                           default: 10Gi
                           description: Size of the volume. Can be increased but not decreased. Defaults to 10Gi.
                           x-kubernetes-validations:
-                            - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0))"
+                            - rule: "[self].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0)))"
                               message: size must be at least 1Mi. Include a unit, such as 10Gi, because a plain number means bytes
                           maxLength: 32
                           x-kubernetes-int-or-string: true
@@ -1757,49 +1723,39 @@ spec:
                         - "2026.2"
                     resources:
                       x-kubernetes-validations:
-                        - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.cpu) || !has(self.limits.cpu) || [string(self.requests.cpu)].all(a, [string(self.limits.cpu)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
-                          message: requests.cpu must not exceed limits.cpu. Lower the request, or raise the limit
-                        - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.memory) || !has(self.limits.memory) || [string(self.requests.memory)].all(a, [string(self.limits.memory)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
-                          message: requests.memory must not exceed limits.memory. Lower the request, or raise the limit
-                      description: CPU and memory requests and limits for each container. By default, the operator sets requests and no limits.
+                        - rule: "!has(self.requests) || !has(self.limits) || self.requests.all(k, !(k in self.limits) || [self.requests[k]].all(v, [string(v)].all(a, [self.limits[k]].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0)))))"
+                          message: each entry of requests must not exceed the same entry of limits. Lower the request, or raise the limit
+                      description: Resource requests and limits for each container. By default, the operator sets requests and no limits.
                       type: object
                       properties:
                         requests:
-                          description: CPU and memory that Kubernetes reserves for each container.
+                          maxProperties: 3
+                          x-kubernetes-validations:
+                            - rule: self.all(k, k in ['cpu', 'memory', 'ephemeral-storage'])
+                              message: each key must be cpu, memory or ephemeral-storage
+                            - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
+                              message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
+                            - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
+                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
+                          description: Amounts of cpu, memory and ephemeral-storage that Kubernetes reserves for each container.
                           type: object
-                          properties:
-                            cpu:
-                              description: Amount of CPU in cores, such as "500m" or 2.
-                              x-kubernetes-validations:
-                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0))"
-                                  message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
-                              maxLength: 32
-                              x-kubernetes-int-or-string: true
-                            memory:
-                              description: Amount of memory, such as 512Mi or 2Gi.
-                              x-kubernetes-validations:
-                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))"
-                                  message: memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes
-                              maxLength: 32
-                              x-kubernetes-int-or-string: true
+                          additionalProperties:
+                            maxLength: 32
+                            x-kubernetes-int-or-string: true
                         limits:
-                          description: Maximum CPU and memory that each container can use.
+                          maxProperties: 3
+                          x-kubernetes-validations:
+                            - rule: self.all(k, k in ['cpu', 'memory', 'ephemeral-storage'])
+                              message: each key must be cpu, memory or ephemeral-storage
+                            - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
+                              message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
+                            - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
+                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
+                          description: Maximum amounts of the same resources that each container can use.
                           type: object
-                          properties:
-                            cpu:
-                              description: Amount of CPU in cores, such as "500m" or 2.
-                              x-kubernetes-validations:
-                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0))"
-                                  message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
-                              maxLength: 32
-                              x-kubernetes-int-or-string: true
-                            memory:
-                              description: Amount of memory, such as 512Mi or 2Gi.
-                              x-kubernetes-validations:
-                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))"
-                                  message: memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes
-                              maxLength: 32
-                              x-kubernetes-int-or-string: true
+                          additionalProperties:
+                            maxLength: 32
+                            x-kubernetes-int-or-string: true
                     nodeSelector:
                       maxProperties: 16
                       x-kubernetes-validations:
@@ -1823,7 +1779,7 @@ spec:
                         x-kubernetes-validations:
                           - rule: "!has(self.operator) || self.operator != 'Exists' || !has(self.value) || self.value == ''"
                             message: value must be empty when the toleration operator is Exists. Remove value, or set operator to Equal
-                          - rule: has(self.key) || (has(self.operator) && self.operator == 'Exists')
+                          - rule: (has(self.key) && self.key != '') || (has(self.operator) && self.operator == 'Exists')
                             message: operator must be Exists when a toleration has no key. Set key, or set operator to Exists to tolerate all taints
                           - rule: "!has(self.tolerationSeconds) || (has(self.effect) && self.effect == 'NoExecute')"
                             message: tolerationSeconds must not be set unless effect is NoExecute. Set effect to NoExecute, or remove tolerationSeconds
@@ -1832,9 +1788,9 @@ spec:
                             description: Taint key that the toleration matches. To match all taints, omit the key and set the `operator` field to Exists.
                             type: string
                             maxLength: 253
-                            pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
+                            pattern: ^$|^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
                             x-kubernetes-validations:
-                              - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
+                              - rule: self.matches(r'^$|^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
                                 message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
                           operator:
                             description: How the toleration is compared with a taint. Equal matches only a taint with the same value. Exists matches a taint with any value. Defaults to Equal.
@@ -1842,6 +1798,7 @@ spec:
                             enum:
                               - Exists
                               - Equal
+                              - ""
                           value:
                             description: Taint value that the toleration matches. Must be empty if the `operator` field is Exists.
                             type: string
@@ -1857,15 +1814,16 @@ spec:
                               - NoSchedule
                               - PreferNoSchedule
                               - NoExecute
+                              - ""
                           tolerationSeconds:
                             description: Number of seconds that a Pod stays on a node after a matching NoExecute taint is added. If omitted, the Pod is not evicted.
                             type: integer
                             minimum: 0
-                            maximum: 86400
+                            maximum: 1000000
                     priorityClassName:
                       description: Name of the PriorityClass for the Pods of this custom resource. DaemonSet Pods, such as nova-compute, use nodePriorityClassName instead.
                       type: string
-                      maxLength: 63
+                      maxLength: 253
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                       x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
@@ -1897,7 +1855,7 @@ spec:
                       type: object
                       additionalProperties:
                         type: string
-                        maxLength: 1024
+                        maxLength: 8192
                     serviceLabels:
                       maxProperties: 16
                       x-kubernetes-validations:
@@ -1917,7 +1875,7 @@ spec:
                       type: object
                       additionalProperties:
                         type: string
-                        maxLength: 1024
+                        maxLength: 8192
                     deletionPolicy:
                       description: Whether the data, passwords and keys of this component are kept when its custom resource is deleted. Retain keeps them. Delete removes them permanently. Defaults to spec.deletionPolicy of the control plane.
                       type: string
@@ -1932,7 +1890,7 @@ spec:
                       message: northboundDBReplicas and southboundDBReplicas must be 0, 1, 3 or 5, because an even number of members does not improve fault tolerance
                     - rule: "!has(self.image) || !self.image.matches('(^|/)ovn-nb-db-server(:[^/@]*)?@')"
                       message: image must use a tag instead of a digest, because the operator reuses the tag of the ovn-nb-db-server image to pull the other images of this service. To use digests, set spec.imagePins instead
-                    - rule: "[string(oldSelf.dbStorage.size)].all(a, [string(self.dbStorage.size)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
+                    - rule: "[oldSelf.dbStorage.size].all(v, [string(v)].all(a, [self.dbStorage.size].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))))"
                       message: dbStorage.size must not be decreased. Specify the current size or a larger one
                     - rule: has(self.dbStorage.storageClassName) == has(oldSelf.dbStorage.storageClassName) && (!has(self.dbStorage.storageClassName) || self.dbStorage.storageClassName == oldSelf.dbStorage.storageClassName)
                       message: dbStorage.storageClassName must not be changed. To use a different StorageClass, create a new resource and migrate the data
@@ -1957,49 +1915,39 @@ spec:
                         - "2026.2"
                     resources:
                       x-kubernetes-validations:
-                        - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.cpu) || !has(self.limits.cpu) || [string(self.requests.cpu)].all(a, [string(self.limits.cpu)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
-                          message: requests.cpu must not exceed limits.cpu. Lower the request, or raise the limit
-                        - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.memory) || !has(self.limits.memory) || [string(self.requests.memory)].all(a, [string(self.limits.memory)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
-                          message: requests.memory must not exceed limits.memory. Lower the request, or raise the limit
-                      description: CPU and memory requests and limits for each container. By default, the operator sets requests and no limits.
+                        - rule: "!has(self.requests) || !has(self.limits) || self.requests.all(k, !(k in self.limits) || [self.requests[k]].all(v, [string(v)].all(a, [self.limits[k]].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0)))))"
+                          message: each entry of requests must not exceed the same entry of limits. Lower the request, or raise the limit
+                      description: Resource requests and limits for each container. By default, the operator sets requests and no limits.
                       type: object
                       properties:
                         requests:
-                          description: CPU and memory that Kubernetes reserves for each container.
+                          maxProperties: 3
+                          x-kubernetes-validations:
+                            - rule: self.all(k, k in ['cpu', 'memory', 'ephemeral-storage'])
+                              message: each key must be cpu, memory or ephemeral-storage
+                            - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
+                              message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
+                            - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
+                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
+                          description: Amounts of cpu, memory and ephemeral-storage that Kubernetes reserves for each container.
                           type: object
-                          properties:
-                            cpu:
-                              description: Amount of CPU in cores, such as "500m" or 2.
-                              x-kubernetes-validations:
-                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0))"
-                                  message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
-                              maxLength: 32
-                              x-kubernetes-int-or-string: true
-                            memory:
-                              description: Amount of memory, such as 512Mi or 2Gi.
-                              x-kubernetes-validations:
-                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))"
-                                  message: memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes
-                              maxLength: 32
-                              x-kubernetes-int-or-string: true
+                          additionalProperties:
+                            maxLength: 32
+                            x-kubernetes-int-or-string: true
                         limits:
-                          description: Maximum CPU and memory that each container can use.
+                          maxProperties: 3
+                          x-kubernetes-validations:
+                            - rule: self.all(k, k in ['cpu', 'memory', 'ephemeral-storage'])
+                              message: each key must be cpu, memory or ephemeral-storage
+                            - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
+                              message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
+                            - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
+                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
+                          description: Maximum amounts of the same resources that each container can use.
                           type: object
-                          properties:
-                            cpu:
-                              description: Amount of CPU in cores, such as "500m" or 2.
-                              x-kubernetes-validations:
-                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0))"
-                                  message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
-                              maxLength: 32
-                              x-kubernetes-int-or-string: true
-                            memory:
-                              description: Amount of memory, such as 512Mi or 2Gi.
-                              x-kubernetes-validations:
-                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))"
-                                  message: memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes
-                              maxLength: 32
-                              x-kubernetes-int-or-string: true
+                          additionalProperties:
+                            maxLength: 32
+                            x-kubernetes-int-or-string: true
                     nodeSelector:
                       maxProperties: 16
                       x-kubernetes-validations:
@@ -2023,7 +1971,7 @@ spec:
                         x-kubernetes-validations:
                           - rule: "!has(self.operator) || self.operator != 'Exists' || !has(self.value) || self.value == ''"
                             message: value must be empty when the toleration operator is Exists. Remove value, or set operator to Equal
-                          - rule: has(self.key) || (has(self.operator) && self.operator == 'Exists')
+                          - rule: (has(self.key) && self.key != '') || (has(self.operator) && self.operator == 'Exists')
                             message: operator must be Exists when a toleration has no key. Set key, or set operator to Exists to tolerate all taints
                           - rule: "!has(self.tolerationSeconds) || (has(self.effect) && self.effect == 'NoExecute')"
                             message: tolerationSeconds must not be set unless effect is NoExecute. Set effect to NoExecute, or remove tolerationSeconds
@@ -2032,9 +1980,9 @@ spec:
                             description: Taint key that the toleration matches. To match all taints, omit the key and set the `operator` field to Exists.
                             type: string
                             maxLength: 253
-                            pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
+                            pattern: ^$|^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
                             x-kubernetes-validations:
-                              - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
+                              - rule: self.matches(r'^$|^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
                                 message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
                           operator:
                             description: How the toleration is compared with a taint. Equal matches only a taint with the same value. Exists matches a taint with any value. Defaults to Equal.
@@ -2042,6 +1990,7 @@ spec:
                             enum:
                               - Exists
                               - Equal
+                              - ""
                           value:
                             description: Taint value that the toleration matches. Must be empty if the `operator` field is Exists.
                             type: string
@@ -2057,15 +2006,16 @@ spec:
                               - NoSchedule
                               - PreferNoSchedule
                               - NoExecute
+                              - ""
                           tolerationSeconds:
                             description: Number of seconds that a Pod stays on a node after a matching NoExecute taint is added. If omitted, the Pod is not evicted.
                             type: integer
                             minimum: 0
-                            maximum: 86400
+                            maximum: 1000000
                     priorityClassName:
                       description: Name of the PriorityClass for the Pods of this custom resource. DaemonSet Pods, such as nova-compute, use nodePriorityClassName instead.
                       type: string
-                      maxLength: 63
+                      maxLength: 253
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                       x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
@@ -2097,7 +2047,7 @@ spec:
                       type: object
                       additionalProperties:
                         type: string
-                        maxLength: 1024
+                        maxLength: 8192
                     serviceLabels:
                       maxProperties: 16
                       x-kubernetes-validations:
@@ -2117,7 +2067,7 @@ spec:
                       type: object
                       additionalProperties:
                         type: string
-                        maxLength: 1024
+                        maxLength: 8192
                     northboundDBReplicas:
                       description: Number of Pods that run the OVN northbound database. Set to 0 to stop the database and keep its data. Defaults to 3 if spec.availability is HA, and to 1 otherwise.
                       type: integer
@@ -2142,7 +2092,7 @@ spec:
                           default: 10Gi
                           description: Size of the volume. Can be increased but not decreased. Defaults to 10Gi.
                           x-kubernetes-validations:
-                            - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0))"
+                            - rule: "[self].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0)))"
                               message: size must be at least 1Mi. Include a unit, such as 10Gi, because a plain number means bytes
                           maxLength: 32
                           x-kubernetes-int-or-string: true
@@ -2192,7 +2142,7 @@ spec:
                     nodePriorityClassName:
                       description: Name of the PriorityClass for the DaemonSet Pods on compute and network nodes. Defaults to system-node-critical.
                       type: string
-                      maxLength: 63
+                      maxLength: 253
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                       x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
@@ -2251,49 +2201,39 @@ spec:
                         - "2026.2"
                     resources:
                       x-kubernetes-validations:
-                        - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.cpu) || !has(self.limits.cpu) || [string(self.requests.cpu)].all(a, [string(self.limits.cpu)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
-                          message: requests.cpu must not exceed limits.cpu. Lower the request, or raise the limit
-                        - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.memory) || !has(self.limits.memory) || [string(self.requests.memory)].all(a, [string(self.limits.memory)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
-                          message: requests.memory must not exceed limits.memory. Lower the request, or raise the limit
-                      description: CPU and memory requests and limits for each container. By default, the operator sets requests and no limits.
+                        - rule: "!has(self.requests) || !has(self.limits) || self.requests.all(k, !(k in self.limits) || [self.requests[k]].all(v, [string(v)].all(a, [self.limits[k]].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0)))))"
+                          message: each entry of requests must not exceed the same entry of limits. Lower the request, or raise the limit
+                      description: Resource requests and limits for each container. By default, the operator sets requests and no limits.
                       type: object
                       properties:
                         requests:
-                          description: CPU and memory that Kubernetes reserves for each container.
+                          maxProperties: 3
+                          x-kubernetes-validations:
+                            - rule: self.all(k, k in ['cpu', 'memory', 'ephemeral-storage'])
+                              message: each key must be cpu, memory or ephemeral-storage
+                            - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
+                              message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
+                            - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
+                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
+                          description: Amounts of cpu, memory and ephemeral-storage that Kubernetes reserves for each container.
                           type: object
-                          properties:
-                            cpu:
-                              description: Amount of CPU in cores, such as "500m" or 2.
-                              x-kubernetes-validations:
-                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0))"
-                                  message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
-                              maxLength: 32
-                              x-kubernetes-int-or-string: true
-                            memory:
-                              description: Amount of memory, such as 512Mi or 2Gi.
-                              x-kubernetes-validations:
-                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))"
-                                  message: memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes
-                              maxLength: 32
-                              x-kubernetes-int-or-string: true
+                          additionalProperties:
+                            maxLength: 32
+                            x-kubernetes-int-or-string: true
                         limits:
-                          description: Maximum CPU and memory that each container can use.
+                          maxProperties: 3
+                          x-kubernetes-validations:
+                            - rule: self.all(k, k in ['cpu', 'memory', 'ephemeral-storage'])
+                              message: each key must be cpu, memory or ephemeral-storage
+                            - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
+                              message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
+                            - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
+                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
+                          description: Maximum amounts of the same resources that each container can use.
                           type: object
-                          properties:
-                            cpu:
-                              description: Amount of CPU in cores, such as "500m" or 2.
-                              x-kubernetes-validations:
-                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0))"
-                                  message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
-                              maxLength: 32
-                              x-kubernetes-int-or-string: true
-                            memory:
-                              description: Amount of memory, such as 512Mi or 2Gi.
-                              x-kubernetes-validations:
-                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))"
-                                  message: memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes
-                              maxLength: 32
-                              x-kubernetes-int-or-string: true
+                          additionalProperties:
+                            maxLength: 32
+                            x-kubernetes-int-or-string: true
                     nodeSelector:
                       maxProperties: 16
                       x-kubernetes-validations:
@@ -2317,7 +2257,7 @@ spec:
                         x-kubernetes-validations:
                           - rule: "!has(self.operator) || self.operator != 'Exists' || !has(self.value) || self.value == ''"
                             message: value must be empty when the toleration operator is Exists. Remove value, or set operator to Equal
-                          - rule: has(self.key) || (has(self.operator) && self.operator == 'Exists')
+                          - rule: (has(self.key) && self.key != '') || (has(self.operator) && self.operator == 'Exists')
                             message: operator must be Exists when a toleration has no key. Set key, or set operator to Exists to tolerate all taints
                           - rule: "!has(self.tolerationSeconds) || (has(self.effect) && self.effect == 'NoExecute')"
                             message: tolerationSeconds must not be set unless effect is NoExecute. Set effect to NoExecute, or remove tolerationSeconds
@@ -2326,9 +2266,9 @@ spec:
                             description: Taint key that the toleration matches. To match all taints, omit the key and set the `operator` field to Exists.
                             type: string
                             maxLength: 253
-                            pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
+                            pattern: ^$|^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
                             x-kubernetes-validations:
-                              - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
+                              - rule: self.matches(r'^$|^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
                                 message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
                           operator:
                             description: How the toleration is compared with a taint. Equal matches only a taint with the same value. Exists matches a taint with any value. Defaults to Equal.
@@ -2336,6 +2276,7 @@ spec:
                             enum:
                               - Exists
                               - Equal
+                              - ""
                           value:
                             description: Taint value that the toleration matches. Must be empty if the `operator` field is Exists.
                             type: string
@@ -2351,15 +2292,16 @@ spec:
                               - NoSchedule
                               - PreferNoSchedule
                               - NoExecute
+                              - ""
                           tolerationSeconds:
                             description: Number of seconds that a Pod stays on a node after a matching NoExecute taint is added. If omitted, the Pod is not evicted.
                             type: integer
                             minimum: 0
-                            maximum: 86400
+                            maximum: 1000000
                     priorityClassName:
                       description: Name of the PriorityClass for the Pods of this custom resource. DaemonSet Pods, such as nova-compute, use nodePriorityClassName instead.
                       type: string
-                      maxLength: 63
+                      maxLength: 253
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                       x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
@@ -2391,7 +2333,7 @@ spec:
                       type: object
                       additionalProperties:
                         type: string
-                        maxLength: 1024
+                        maxLength: 8192
                     serviceLabels:
                       maxProperties: 16
                       x-kubernetes-validations:
@@ -2411,11 +2353,11 @@ spec:
                       type: object
                       additionalProperties:
                         type: string
-                        maxLength: 1024
+                        maxLength: 8192
                     scratchSize:
                       description: Size limit of each scratch volume (emptyDir), from 1Gi to 64Ti. Kubernetes evicts a Pod that exceeds it. Defaults to 20Gi.
                       x-kubernetes-validations:
-                        - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Gi')) >= 0 && q.compareTo(quantity('64Ti')) <= 0))"
+                        - rule: "[self].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Gi')) >= 0 && q.compareTo(quantity('64Ti')) <= 0)))"
                           message: size must be from 1Gi to 64Ti. Include a unit, such as 10Gi, because a plain number means bytes
                       maxLength: 32
                       x-kubernetes-int-or-string: true
@@ -2427,7 +2369,7 @@ spec:
                         secretName:
                           description: Name of a Secret that contains the password of the database user in the key `password`. If omitted, the operator generates a password.
                           type: string
-                          maxLength: 63
+                          maxLength: 253
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                           x-kubernetes-validations:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
@@ -2441,7 +2383,7 @@ spec:
                     adminPasswordSecretName:
                       description: Name of a Secret that contains the password of the OpenStack admin user in the key `password`. If omitted, the operator generates a password.
                       type: string
-                      maxLength: 63
+                      maxLength: 253
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                       x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
@@ -2556,7 +2498,7 @@ spec:
                           caSecretName:
                             description: Name of a Secret that contains the servers' CA in the key `ca.crt`. If it is set, ldap:// URLs use StartTLS. If it is omitted, passwords are sent unencrypted.
                             type: string
-                            maxLength: 63
+                            maxLength: 253
                             pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                             x-kubernetes-validations:
                               - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
@@ -2572,7 +2514,7 @@ spec:
                           secretName:
                             description: Name of a Secret that contains the password of the bindDN account in the key `bindPassword`.
                             type: string
-                            maxLength: 63
+                            maxLength: 253
                             pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                             x-kubernetes-validations:
                               - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
@@ -2850,7 +2792,7 @@ spec:
                           description: ID of the client that is registered for Keystone at the provider.
                         secretName:
                           type: string
-                          maxLength: 63
+                          maxLength: 253
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                           x-kubernetes-validations:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
@@ -2859,7 +2801,7 @@ spec:
                         caSecretName:
                           description: Name of a Secret that contains the provider's CA in the key `ca.crt`. Defaults to the CAs of the image.
                           type: string
-                          maxLength: 63
+                          maxLength: 253
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                           x-kubernetes-validations:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
@@ -3008,7 +2950,7 @@ spec:
                           default: ceph-rgw
                           description: Name of a Secret that contains the password of the Keystone user ceph-rgw in the key `password`. The operator never changes this Secret. Defaults to ceph-rgw.
                           type: string
-                          maxLength: 63
+                          maxLength: 253
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                           x-kubernetes-validations:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
@@ -3187,49 +3129,39 @@ spec:
                         - "2026.2"
                     resources:
                       x-kubernetes-validations:
-                        - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.cpu) || !has(self.limits.cpu) || [string(self.requests.cpu)].all(a, [string(self.limits.cpu)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
-                          message: requests.cpu must not exceed limits.cpu. Lower the request, or raise the limit
-                        - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.memory) || !has(self.limits.memory) || [string(self.requests.memory)].all(a, [string(self.limits.memory)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
-                          message: requests.memory must not exceed limits.memory. Lower the request, or raise the limit
-                      description: CPU and memory requests and limits for each container. By default, the operator sets requests and no limits.
+                        - rule: "!has(self.requests) || !has(self.limits) || self.requests.all(k, !(k in self.limits) || [self.requests[k]].all(v, [string(v)].all(a, [self.limits[k]].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0)))))"
+                          message: each entry of requests must not exceed the same entry of limits. Lower the request, or raise the limit
+                      description: Resource requests and limits for each container. By default, the operator sets requests and no limits.
                       type: object
                       properties:
                         requests:
-                          description: CPU and memory that Kubernetes reserves for each container.
+                          maxProperties: 3
+                          x-kubernetes-validations:
+                            - rule: self.all(k, k in ['cpu', 'memory', 'ephemeral-storage'])
+                              message: each key must be cpu, memory or ephemeral-storage
+                            - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
+                              message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
+                            - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
+                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
+                          description: Amounts of cpu, memory and ephemeral-storage that Kubernetes reserves for each container.
                           type: object
-                          properties:
-                            cpu:
-                              description: Amount of CPU in cores, such as "500m" or 2.
-                              x-kubernetes-validations:
-                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0))"
-                                  message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
-                              maxLength: 32
-                              x-kubernetes-int-or-string: true
-                            memory:
-                              description: Amount of memory, such as 512Mi or 2Gi.
-                              x-kubernetes-validations:
-                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))"
-                                  message: memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes
-                              maxLength: 32
-                              x-kubernetes-int-or-string: true
+                          additionalProperties:
+                            maxLength: 32
+                            x-kubernetes-int-or-string: true
                         limits:
-                          description: Maximum CPU and memory that each container can use.
+                          maxProperties: 3
+                          x-kubernetes-validations:
+                            - rule: self.all(k, k in ['cpu', 'memory', 'ephemeral-storage'])
+                              message: each key must be cpu, memory or ephemeral-storage
+                            - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
+                              message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
+                            - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
+                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
+                          description: Maximum amounts of the same resources that each container can use.
                           type: object
-                          properties:
-                            cpu:
-                              description: Amount of CPU in cores, such as "500m" or 2.
-                              x-kubernetes-validations:
-                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0))"
-                                  message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
-                              maxLength: 32
-                              x-kubernetes-int-or-string: true
-                            memory:
-                              description: Amount of memory, such as 512Mi or 2Gi.
-                              x-kubernetes-validations:
-                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))"
-                                  message: memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes
-                              maxLength: 32
-                              x-kubernetes-int-or-string: true
+                          additionalProperties:
+                            maxLength: 32
+                            x-kubernetes-int-or-string: true
                     nodeSelector:
                       maxProperties: 16
                       x-kubernetes-validations:
@@ -3253,7 +3185,7 @@ spec:
                         x-kubernetes-validations:
                           - rule: "!has(self.operator) || self.operator != 'Exists' || !has(self.value) || self.value == ''"
                             message: value must be empty when the toleration operator is Exists. Remove value, or set operator to Equal
-                          - rule: has(self.key) || (has(self.operator) && self.operator == 'Exists')
+                          - rule: (has(self.key) && self.key != '') || (has(self.operator) && self.operator == 'Exists')
                             message: operator must be Exists when a toleration has no key. Set key, or set operator to Exists to tolerate all taints
                           - rule: "!has(self.tolerationSeconds) || (has(self.effect) && self.effect == 'NoExecute')"
                             message: tolerationSeconds must not be set unless effect is NoExecute. Set effect to NoExecute, or remove tolerationSeconds
@@ -3262,9 +3194,9 @@ spec:
                             description: Taint key that the toleration matches. To match all taints, omit the key and set the `operator` field to Exists.
                             type: string
                             maxLength: 253
-                            pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
+                            pattern: ^$|^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
                             x-kubernetes-validations:
-                              - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
+                              - rule: self.matches(r'^$|^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
                                 message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
                           operator:
                             description: How the toleration is compared with a taint. Equal matches only a taint with the same value. Exists matches a taint with any value. Defaults to Equal.
@@ -3272,6 +3204,7 @@ spec:
                             enum:
                               - Exists
                               - Equal
+                              - ""
                           value:
                             description: Taint value that the toleration matches. Must be empty if the `operator` field is Exists.
                             type: string
@@ -3287,15 +3220,16 @@ spec:
                               - NoSchedule
                               - PreferNoSchedule
                               - NoExecute
+                              - ""
                           tolerationSeconds:
                             description: Number of seconds that a Pod stays on a node after a matching NoExecute taint is added. If omitted, the Pod is not evicted.
                             type: integer
                             minimum: 0
-                            maximum: 86400
+                            maximum: 1000000
                     priorityClassName:
                       description: Name of the PriorityClass for the Pods of this custom resource. DaemonSet Pods, such as nova-compute, use nodePriorityClassName instead.
                       type: string
-                      maxLength: 63
+                      maxLength: 253
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                       x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
@@ -3327,7 +3261,7 @@ spec:
                       type: object
                       additionalProperties:
                         type: string
-                        maxLength: 1024
+                        maxLength: 8192
                     serviceLabels:
                       maxProperties: 16
                       x-kubernetes-validations:
@@ -3347,11 +3281,11 @@ spec:
                       type: object
                       additionalProperties:
                         type: string
-                        maxLength: 1024
+                        maxLength: 8192
                     scratchSize:
                       description: Size limit of each scratch volume (emptyDir), from 1Gi to 64Ti. Kubernetes evicts a Pod that exceeds it. Defaults to 20Gi.
                       x-kubernetes-validations:
-                        - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Gi')) >= 0 && q.compareTo(quantity('64Ti')) <= 0))"
+                        - rule: "[self].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Gi')) >= 0 && q.compareTo(quantity('64Ti')) <= 0)))"
                           message: size must be from 1Gi to 64Ti. Include a unit, such as 10Gi, because a plain number means bytes
                       maxLength: 32
                       x-kubernetes-int-or-string: true
@@ -3363,7 +3297,7 @@ spec:
                         secretName:
                           description: Name of a Secret that contains the password of the database user in the key `password`. If omitted, the operator generates a password.
                           type: string
-                          maxLength: 63
+                          maxLength: 253
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                           x-kubernetes-validations:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
@@ -3382,7 +3316,7 @@ spec:
                         secretName:
                           description: Name of a Secret that contains the URL of an external RabbitMQ in the key `transport_url` (`rabbit://<user>:<password>@<host>:5672/<vhost>`). Each host in the URL requires a user, a password and a port. IPv6 addresses are not supported. If this field is set, rabbitmqRef is ignored.
                           type: string
-                          maxLength: 63
+                          maxLength: 253
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                           x-kubernetes-validations:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
@@ -3424,20 +3358,20 @@ spec:
                           description: Load balancer class of the Service. Set it if the cluster has several implementations.
                           type: string
                           maxLength: 253
-                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                          pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
                           x-kubernetes-validations:
-                            - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
-                              message: the name of a class must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
+                            - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
+                              message: the class must be a name with an optional domain prefix, such as io.cilium/l2-announcer
                         annotations:
                           maxProperties: 32
                           x-kubernetes-validations:
-                            - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
+                            - rule: self.all(key, key.size() <= 253 && key.matches(r'^([A-Za-z0-9]([-A-Za-z0-9]*[A-Za-z0-9])?(\.[A-Za-z0-9]([-A-Za-z0-9]*[A-Za-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
                               message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
                           description: Annotations for the Service, for example to set its IP address.
                           type: object
                           additionalProperties:
                             type: string
-                            maxLength: 1024
+                            maxLength: 8192
                     extraConfig:
                       default: []
                       description: Options to add or override in the OpenStack configuration files of the service. The operator rejects options that it must control, such as the database connection. It also rejects options that hold credentials, affect access control or execute code.
@@ -3571,7 +3505,7 @@ spec:
                       message: extraConfig must not set show_image_direct_url if s3 is set, because an S3 location can contain the key
                     - rule: "!has(self.replicas) || self.replicas <= 1 || (has(self.rbd) && !self.rbd.keepFileStore) || (has(self.s3) && !self.s3.keepFileStore)"
                       message: replicas must be 0 or 1, because only one Glance Pod can write to the image volume. To run more replicas, set rbd or s3 without keepFileStore
-                    - rule: "[string(oldSelf.storage.size)].all(a, [string(self.storage.size)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
+                    - rule: "[oldSelf.storage.size].all(v, [string(v)].all(a, [self.storage.size].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))))"
                       message: storage.size must not be decreased. Specify the current size or a larger one
                     - rule: has(self.storage.storageClassName) == has(oldSelf.storage.storageClassName) && (!has(self.storage.storageClassName) || self.storage.storageClassName == oldSelf.storage.storageClassName)
                       message: storage.storageClassName must not be changed. To use a different StorageClass, create a new resource and migrate the data
@@ -3606,49 +3540,39 @@ spec:
                         - "2026.2"
                     resources:
                       x-kubernetes-validations:
-                        - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.cpu) || !has(self.limits.cpu) || [string(self.requests.cpu)].all(a, [string(self.limits.cpu)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
-                          message: requests.cpu must not exceed limits.cpu. Lower the request, or raise the limit
-                        - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.memory) || !has(self.limits.memory) || [string(self.requests.memory)].all(a, [string(self.limits.memory)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
-                          message: requests.memory must not exceed limits.memory. Lower the request, or raise the limit
-                      description: CPU and memory requests and limits for each container. By default, the operator sets requests and no limits.
+                        - rule: "!has(self.requests) || !has(self.limits) || self.requests.all(k, !(k in self.limits) || [self.requests[k]].all(v, [string(v)].all(a, [self.limits[k]].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0)))))"
+                          message: each entry of requests must not exceed the same entry of limits. Lower the request, or raise the limit
+                      description: Resource requests and limits for each container. By default, the operator sets requests and no limits.
                       type: object
                       properties:
                         requests:
-                          description: CPU and memory that Kubernetes reserves for each container.
+                          maxProperties: 3
+                          x-kubernetes-validations:
+                            - rule: self.all(k, k in ['cpu', 'memory', 'ephemeral-storage'])
+                              message: each key must be cpu, memory or ephemeral-storage
+                            - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
+                              message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
+                            - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
+                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
+                          description: Amounts of cpu, memory and ephemeral-storage that Kubernetes reserves for each container.
                           type: object
-                          properties:
-                            cpu:
-                              description: Amount of CPU in cores, such as "500m" or 2.
-                              x-kubernetes-validations:
-                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0))"
-                                  message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
-                              maxLength: 32
-                              x-kubernetes-int-or-string: true
-                            memory:
-                              description: Amount of memory, such as 512Mi or 2Gi.
-                              x-kubernetes-validations:
-                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))"
-                                  message: memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes
-                              maxLength: 32
-                              x-kubernetes-int-or-string: true
+                          additionalProperties:
+                            maxLength: 32
+                            x-kubernetes-int-or-string: true
                         limits:
-                          description: Maximum CPU and memory that each container can use.
+                          maxProperties: 3
+                          x-kubernetes-validations:
+                            - rule: self.all(k, k in ['cpu', 'memory', 'ephemeral-storage'])
+                              message: each key must be cpu, memory or ephemeral-storage
+                            - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
+                              message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
+                            - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
+                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
+                          description: Maximum amounts of the same resources that each container can use.
                           type: object
-                          properties:
-                            cpu:
-                              description: Amount of CPU in cores, such as "500m" or 2.
-                              x-kubernetes-validations:
-                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0))"
-                                  message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
-                              maxLength: 32
-                              x-kubernetes-int-or-string: true
-                            memory:
-                              description: Amount of memory, such as 512Mi or 2Gi.
-                              x-kubernetes-validations:
-                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))"
-                                  message: memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes
-                              maxLength: 32
-                              x-kubernetes-int-or-string: true
+                          additionalProperties:
+                            maxLength: 32
+                            x-kubernetes-int-or-string: true
                     nodeSelector:
                       maxProperties: 16
                       x-kubernetes-validations:
@@ -3672,7 +3596,7 @@ spec:
                         x-kubernetes-validations:
                           - rule: "!has(self.operator) || self.operator != 'Exists' || !has(self.value) || self.value == ''"
                             message: value must be empty when the toleration operator is Exists. Remove value, or set operator to Equal
-                          - rule: has(self.key) || (has(self.operator) && self.operator == 'Exists')
+                          - rule: (has(self.key) && self.key != '') || (has(self.operator) && self.operator == 'Exists')
                             message: operator must be Exists when a toleration has no key. Set key, or set operator to Exists to tolerate all taints
                           - rule: "!has(self.tolerationSeconds) || (has(self.effect) && self.effect == 'NoExecute')"
                             message: tolerationSeconds must not be set unless effect is NoExecute. Set effect to NoExecute, or remove tolerationSeconds
@@ -3681,9 +3605,9 @@ spec:
                             description: Taint key that the toleration matches. To match all taints, omit the key and set the `operator` field to Exists.
                             type: string
                             maxLength: 253
-                            pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
+                            pattern: ^$|^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
                             x-kubernetes-validations:
-                              - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
+                              - rule: self.matches(r'^$|^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
                                 message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
                           operator:
                             description: How the toleration is compared with a taint. Equal matches only a taint with the same value. Exists matches a taint with any value. Defaults to Equal.
@@ -3691,6 +3615,7 @@ spec:
                             enum:
                               - Exists
                               - Equal
+                              - ""
                           value:
                             description: Taint value that the toleration matches. Must be empty if the `operator` field is Exists.
                             type: string
@@ -3706,15 +3631,16 @@ spec:
                               - NoSchedule
                               - PreferNoSchedule
                               - NoExecute
+                              - ""
                           tolerationSeconds:
                             description: Number of seconds that a Pod stays on a node after a matching NoExecute taint is added. If omitted, the Pod is not evicted.
                             type: integer
                             minimum: 0
-                            maximum: 86400
+                            maximum: 1000000
                     priorityClassName:
                       description: Name of the PriorityClass for the Pods of this custom resource. DaemonSet Pods, such as nova-compute, use nodePriorityClassName instead.
                       type: string
-                      maxLength: 63
+                      maxLength: 253
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                       x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
@@ -3746,7 +3672,7 @@ spec:
                       type: object
                       additionalProperties:
                         type: string
-                        maxLength: 1024
+                        maxLength: 8192
                     serviceLabels:
                       maxProperties: 16
                       x-kubernetes-validations:
@@ -3766,11 +3692,11 @@ spec:
                       type: object
                       additionalProperties:
                         type: string
-                        maxLength: 1024
+                        maxLength: 8192
                     scratchSize:
                       description: Size limit of each scratch volume (emptyDir), from 1Gi to 64Ti. Kubernetes evicts a Pod that exceeds it. Defaults to 20Gi.
                       x-kubernetes-validations:
-                        - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Gi')) >= 0 && q.compareTo(quantity('64Ti')) <= 0))"
+                        - rule: "[self].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Gi')) >= 0 && q.compareTo(quantity('64Ti')) <= 0)))"
                           message: size must be from 1Gi to 64Ti. Include a unit, such as 10Gi, because a plain number means bytes
                       maxLength: 32
                       x-kubernetes-int-or-string: true
@@ -3782,7 +3708,7 @@ spec:
                         secretName:
                           description: Name of a Secret that contains the password of the database user in the key `password`. If omitted, the operator generates a password.
                           type: string
-                          maxLength: 63
+                          maxLength: 253
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                           x-kubernetes-validations:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
@@ -3802,7 +3728,7 @@ spec:
                           default: 10Gi
                           description: Size of the volume. Can be increased but not decreased. Defaults to 10Gi.
                           x-kubernetes-validations:
-                            - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0))"
+                            - rule: "[self].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0)))"
                               message: size must be at least 1Mi. Include a unit, such as 10Gi, because a plain number means bytes
                           maxLength: 32
                           x-kubernetes-int-or-string: true
@@ -3840,7 +3766,7 @@ spec:
                           default: ceph-glance
                           description: Name of a Secret that contains the key of the Ceph user in the key `userKey`. Defaults to ceph-glance.
                           type: string
-                          maxLength: 63
+                          maxLength: 253
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                           x-kubernetes-validations:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
@@ -3880,7 +3806,7 @@ spec:
                               message: region must contain only letters, digits, hyphens and underscores
                         secretName:
                           type: string
-                          maxLength: 63
+                          maxLength: 253
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                           x-kubernetes-validations:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
@@ -4076,49 +4002,39 @@ spec:
                         - "2026.2"
                     resources:
                       x-kubernetes-validations:
-                        - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.cpu) || !has(self.limits.cpu) || [string(self.requests.cpu)].all(a, [string(self.limits.cpu)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
-                          message: requests.cpu must not exceed limits.cpu. Lower the request, or raise the limit
-                        - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.memory) || !has(self.limits.memory) || [string(self.requests.memory)].all(a, [string(self.limits.memory)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
-                          message: requests.memory must not exceed limits.memory. Lower the request, or raise the limit
-                      description: CPU and memory requests and limits for each container. By default, the operator sets requests and no limits.
+                        - rule: "!has(self.requests) || !has(self.limits) || self.requests.all(k, !(k in self.limits) || [self.requests[k]].all(v, [string(v)].all(a, [self.limits[k]].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0)))))"
+                          message: each entry of requests must not exceed the same entry of limits. Lower the request, or raise the limit
+                      description: Resource requests and limits for each container. By default, the operator sets requests and no limits.
                       type: object
                       properties:
                         requests:
-                          description: CPU and memory that Kubernetes reserves for each container.
+                          maxProperties: 3
+                          x-kubernetes-validations:
+                            - rule: self.all(k, k in ['cpu', 'memory', 'ephemeral-storage'])
+                              message: each key must be cpu, memory or ephemeral-storage
+                            - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
+                              message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
+                            - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
+                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
+                          description: Amounts of cpu, memory and ephemeral-storage that Kubernetes reserves for each container.
                           type: object
-                          properties:
-                            cpu:
-                              description: Amount of CPU in cores, such as "500m" or 2.
-                              x-kubernetes-validations:
-                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0))"
-                                  message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
-                              maxLength: 32
-                              x-kubernetes-int-or-string: true
-                            memory:
-                              description: Amount of memory, such as 512Mi or 2Gi.
-                              x-kubernetes-validations:
-                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))"
-                                  message: memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes
-                              maxLength: 32
-                              x-kubernetes-int-or-string: true
+                          additionalProperties:
+                            maxLength: 32
+                            x-kubernetes-int-or-string: true
                         limits:
-                          description: Maximum CPU and memory that each container can use.
+                          maxProperties: 3
+                          x-kubernetes-validations:
+                            - rule: self.all(k, k in ['cpu', 'memory', 'ephemeral-storage'])
+                              message: each key must be cpu, memory or ephemeral-storage
+                            - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
+                              message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
+                            - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
+                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
+                          description: Maximum amounts of the same resources that each container can use.
                           type: object
-                          properties:
-                            cpu:
-                              description: Amount of CPU in cores, such as "500m" or 2.
-                              x-kubernetes-validations:
-                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0))"
-                                  message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
-                              maxLength: 32
-                              x-kubernetes-int-or-string: true
-                            memory:
-                              description: Amount of memory, such as 512Mi or 2Gi.
-                              x-kubernetes-validations:
-                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))"
-                                  message: memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes
-                              maxLength: 32
-                              x-kubernetes-int-or-string: true
+                          additionalProperties:
+                            maxLength: 32
+                            x-kubernetes-int-or-string: true
                     nodeSelector:
                       maxProperties: 16
                       x-kubernetes-validations:
@@ -4142,7 +4058,7 @@ spec:
                         x-kubernetes-validations:
                           - rule: "!has(self.operator) || self.operator != 'Exists' || !has(self.value) || self.value == ''"
                             message: value must be empty when the toleration operator is Exists. Remove value, or set operator to Equal
-                          - rule: has(self.key) || (has(self.operator) && self.operator == 'Exists')
+                          - rule: (has(self.key) && self.key != '') || (has(self.operator) && self.operator == 'Exists')
                             message: operator must be Exists when a toleration has no key. Set key, or set operator to Exists to tolerate all taints
                           - rule: "!has(self.tolerationSeconds) || (has(self.effect) && self.effect == 'NoExecute')"
                             message: tolerationSeconds must not be set unless effect is NoExecute. Set effect to NoExecute, or remove tolerationSeconds
@@ -4151,9 +4067,9 @@ spec:
                             description: Taint key that the toleration matches. To match all taints, omit the key and set the `operator` field to Exists.
                             type: string
                             maxLength: 253
-                            pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
+                            pattern: ^$|^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
                             x-kubernetes-validations:
-                              - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
+                              - rule: self.matches(r'^$|^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
                                 message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
                           operator:
                             description: How the toleration is compared with a taint. Equal matches only a taint with the same value. Exists matches a taint with any value. Defaults to Equal.
@@ -4161,6 +4077,7 @@ spec:
                             enum:
                               - Exists
                               - Equal
+                              - ""
                           value:
                             description: Taint value that the toleration matches. Must be empty if the `operator` field is Exists.
                             type: string
@@ -4176,15 +4093,16 @@ spec:
                               - NoSchedule
                               - PreferNoSchedule
                               - NoExecute
+                              - ""
                           tolerationSeconds:
                             description: Number of seconds that a Pod stays on a node after a matching NoExecute taint is added. If omitted, the Pod is not evicted.
                             type: integer
                             minimum: 0
-                            maximum: 86400
+                            maximum: 1000000
                     priorityClassName:
                       description: Name of the PriorityClass for the Pods of this custom resource. DaemonSet Pods, such as nova-compute, use nodePriorityClassName instead.
                       type: string
-                      maxLength: 63
+                      maxLength: 253
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                       x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
@@ -4216,7 +4134,7 @@ spec:
                       type: object
                       additionalProperties:
                         type: string
-                        maxLength: 1024
+                        maxLength: 8192
                     serviceLabels:
                       maxProperties: 16
                       x-kubernetes-validations:
@@ -4236,11 +4154,11 @@ spec:
                       type: object
                       additionalProperties:
                         type: string
-                        maxLength: 1024
+                        maxLength: 8192
                     scratchSize:
                       description: Size limit of each scratch volume (emptyDir), from 1Gi to 64Ti. Kubernetes evicts a Pod that exceeds it. Defaults to 20Gi.
                       x-kubernetes-validations:
-                        - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Gi')) >= 0 && q.compareTo(quantity('64Ti')) <= 0))"
+                        - rule: "[self].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Gi')) >= 0 && q.compareTo(quantity('64Ti')) <= 0)))"
                           message: size must be from 1Gi to 64Ti. Include a unit, such as 10Gi, because a plain number means bytes
                       maxLength: 32
                       x-kubernetes-int-or-string: true
@@ -4252,7 +4170,7 @@ spec:
                         secretName:
                           description: Name of a Secret that contains the password of the database user in the key `password`. If omitted, the operator generates a password.
                           type: string
-                          maxLength: 63
+                          maxLength: 253
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                           x-kubernetes-validations:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
@@ -4271,7 +4189,7 @@ spec:
                         secretName:
                           description: Name of a Secret that contains the URL of an external RabbitMQ in the key `transport_url` (`rabbit://<user>:<password>@<host>:5672/<vhost>`). Each host in the URL requires a user, a password and a port. IPv6 addresses are not supported. If this field is set, rabbitmqRef is ignored.
                           type: string
-                          maxLength: 63
+                          maxLength: 253
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                           x-kubernetes-validations:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
@@ -4305,7 +4223,7 @@ spec:
                           default: ceph-cinder
                           description: Name of a Secret that contains the key of the Ceph user in the key `userKey`. Defaults to ceph-cinder.
                           type: string
-                          maxLength: 63
+                          maxLength: 253
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                           x-kubernetes-validations:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
@@ -4369,7 +4287,7 @@ spec:
                           default: ceph-cinder-backup
                           description: Name of a Secret that contains the key of the Ceph user in the key `userKey`. Defaults to ceph-cinder-backup.
                           type: string
-                          maxLength: 63
+                          maxLength: 253
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                           x-kubernetes-validations:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
@@ -4552,49 +4470,39 @@ spec:
                         - "2026.2"
                     resources:
                       x-kubernetes-validations:
-                        - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.cpu) || !has(self.limits.cpu) || [string(self.requests.cpu)].all(a, [string(self.limits.cpu)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
-                          message: requests.cpu must not exceed limits.cpu. Lower the request, or raise the limit
-                        - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.memory) || !has(self.limits.memory) || [string(self.requests.memory)].all(a, [string(self.limits.memory)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
-                          message: requests.memory must not exceed limits.memory. Lower the request, or raise the limit
-                      description: CPU and memory requests and limits for each container. By default, the operator sets requests and no limits.
+                        - rule: "!has(self.requests) || !has(self.limits) || self.requests.all(k, !(k in self.limits) || [self.requests[k]].all(v, [string(v)].all(a, [self.limits[k]].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0)))))"
+                          message: each entry of requests must not exceed the same entry of limits. Lower the request, or raise the limit
+                      description: Resource requests and limits for each container. By default, the operator sets requests and no limits.
                       type: object
                       properties:
                         requests:
-                          description: CPU and memory that Kubernetes reserves for each container.
+                          maxProperties: 3
+                          x-kubernetes-validations:
+                            - rule: self.all(k, k in ['cpu', 'memory', 'ephemeral-storage'])
+                              message: each key must be cpu, memory or ephemeral-storage
+                            - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
+                              message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
+                            - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
+                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
+                          description: Amounts of cpu, memory and ephemeral-storage that Kubernetes reserves for each container.
                           type: object
-                          properties:
-                            cpu:
-                              description: Amount of CPU in cores, such as "500m" or 2.
-                              x-kubernetes-validations:
-                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0))"
-                                  message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
-                              maxLength: 32
-                              x-kubernetes-int-or-string: true
-                            memory:
-                              description: Amount of memory, such as 512Mi or 2Gi.
-                              x-kubernetes-validations:
-                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))"
-                                  message: memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes
-                              maxLength: 32
-                              x-kubernetes-int-or-string: true
+                          additionalProperties:
+                            maxLength: 32
+                            x-kubernetes-int-or-string: true
                         limits:
-                          description: Maximum CPU and memory that each container can use.
+                          maxProperties: 3
+                          x-kubernetes-validations:
+                            - rule: self.all(k, k in ['cpu', 'memory', 'ephemeral-storage'])
+                              message: each key must be cpu, memory or ephemeral-storage
+                            - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
+                              message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
+                            - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
+                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
+                          description: Maximum amounts of the same resources that each container can use.
                           type: object
-                          properties:
-                            cpu:
-                              description: Amount of CPU in cores, such as "500m" or 2.
-                              x-kubernetes-validations:
-                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0))"
-                                  message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
-                              maxLength: 32
-                              x-kubernetes-int-or-string: true
-                            memory:
-                              description: Amount of memory, such as 512Mi or 2Gi.
-                              x-kubernetes-validations:
-                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))"
-                                  message: memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes
-                              maxLength: 32
-                              x-kubernetes-int-or-string: true
+                          additionalProperties:
+                            maxLength: 32
+                            x-kubernetes-int-or-string: true
                     nodeSelector:
                       maxProperties: 16
                       x-kubernetes-validations:
@@ -4618,7 +4526,7 @@ spec:
                         x-kubernetes-validations:
                           - rule: "!has(self.operator) || self.operator != 'Exists' || !has(self.value) || self.value == ''"
                             message: value must be empty when the toleration operator is Exists. Remove value, or set operator to Equal
-                          - rule: has(self.key) || (has(self.operator) && self.operator == 'Exists')
+                          - rule: (has(self.key) && self.key != '') || (has(self.operator) && self.operator == 'Exists')
                             message: operator must be Exists when a toleration has no key. Set key, or set operator to Exists to tolerate all taints
                           - rule: "!has(self.tolerationSeconds) || (has(self.effect) && self.effect == 'NoExecute')"
                             message: tolerationSeconds must not be set unless effect is NoExecute. Set effect to NoExecute, or remove tolerationSeconds
@@ -4627,9 +4535,9 @@ spec:
                             description: Taint key that the toleration matches. To match all taints, omit the key and set the `operator` field to Exists.
                             type: string
                             maxLength: 253
-                            pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
+                            pattern: ^$|^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
                             x-kubernetes-validations:
-                              - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
+                              - rule: self.matches(r'^$|^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
                                 message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
                           operator:
                             description: How the toleration is compared with a taint. Equal matches only a taint with the same value. Exists matches a taint with any value. Defaults to Equal.
@@ -4637,6 +4545,7 @@ spec:
                             enum:
                               - Exists
                               - Equal
+                              - ""
                           value:
                             description: Taint value that the toleration matches. Must be empty if the `operator` field is Exists.
                             type: string
@@ -4652,15 +4561,16 @@ spec:
                               - NoSchedule
                               - PreferNoSchedule
                               - NoExecute
+                              - ""
                           tolerationSeconds:
                             description: Number of seconds that a Pod stays on a node after a matching NoExecute taint is added. If omitted, the Pod is not evicted.
                             type: integer
                             minimum: 0
-                            maximum: 86400
+                            maximum: 1000000
                     priorityClassName:
                       description: Name of the PriorityClass for the Pods of this custom resource. DaemonSet Pods, such as nova-compute, use nodePriorityClassName instead.
                       type: string
-                      maxLength: 63
+                      maxLength: 253
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                       x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
@@ -4692,7 +4602,7 @@ spec:
                       type: object
                       additionalProperties:
                         type: string
-                        maxLength: 1024
+                        maxLength: 8192
                     serviceLabels:
                       maxProperties: 16
                       x-kubernetes-validations:
@@ -4712,11 +4622,11 @@ spec:
                       type: object
                       additionalProperties:
                         type: string
-                        maxLength: 1024
+                        maxLength: 8192
                     scratchSize:
                       description: Size limit of each scratch volume (emptyDir), from 1Gi to 64Ti. Kubernetes evicts a Pod that exceeds it. Defaults to 20Gi.
                       x-kubernetes-validations:
-                        - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Gi')) >= 0 && q.compareTo(quantity('64Ti')) <= 0))"
+                        - rule: "[self].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Gi')) >= 0 && q.compareTo(quantity('64Ti')) <= 0)))"
                           message: size must be from 1Gi to 64Ti. Include a unit, such as 10Gi, because a plain number means bytes
                       maxLength: 32
                       x-kubernetes-int-or-string: true
@@ -4728,7 +4638,7 @@ spec:
                         secretName:
                           description: Name of a Secret that contains the password of the database user in the key `password`. If omitted, the operator generates a password.
                           type: string
-                          maxLength: 63
+                          maxLength: 253
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                           x-kubernetes-validations:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
@@ -4886,49 +4796,39 @@ spec:
                         - "2026.2"
                     resources:
                       x-kubernetes-validations:
-                        - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.cpu) || !has(self.limits.cpu) || [string(self.requests.cpu)].all(a, [string(self.limits.cpu)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
-                          message: requests.cpu must not exceed limits.cpu. Lower the request, or raise the limit
-                        - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.memory) || !has(self.limits.memory) || [string(self.requests.memory)].all(a, [string(self.limits.memory)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
-                          message: requests.memory must not exceed limits.memory. Lower the request, or raise the limit
-                      description: CPU and memory requests and limits for each container. By default, the operator sets requests and no limits.
+                        - rule: "!has(self.requests) || !has(self.limits) || self.requests.all(k, !(k in self.limits) || [self.requests[k]].all(v, [string(v)].all(a, [self.limits[k]].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0)))))"
+                          message: each entry of requests must not exceed the same entry of limits. Lower the request, or raise the limit
+                      description: Resource requests and limits for each container. By default, the operator sets requests and no limits.
                       type: object
                       properties:
                         requests:
-                          description: CPU and memory that Kubernetes reserves for each container.
+                          maxProperties: 3
+                          x-kubernetes-validations:
+                            - rule: self.all(k, k in ['cpu', 'memory', 'ephemeral-storage'])
+                              message: each key must be cpu, memory or ephemeral-storage
+                            - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
+                              message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
+                            - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
+                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
+                          description: Amounts of cpu, memory and ephemeral-storage that Kubernetes reserves for each container.
                           type: object
-                          properties:
-                            cpu:
-                              description: Amount of CPU in cores, such as "500m" or 2.
-                              x-kubernetes-validations:
-                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0))"
-                                  message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
-                              maxLength: 32
-                              x-kubernetes-int-or-string: true
-                            memory:
-                              description: Amount of memory, such as 512Mi or 2Gi.
-                              x-kubernetes-validations:
-                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))"
-                                  message: memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes
-                              maxLength: 32
-                              x-kubernetes-int-or-string: true
+                          additionalProperties:
+                            maxLength: 32
+                            x-kubernetes-int-or-string: true
                         limits:
-                          description: Maximum CPU and memory that each container can use.
+                          maxProperties: 3
+                          x-kubernetes-validations:
+                            - rule: self.all(k, k in ['cpu', 'memory', 'ephemeral-storage'])
+                              message: each key must be cpu, memory or ephemeral-storage
+                            - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
+                              message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
+                            - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
+                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
+                          description: Maximum amounts of the same resources that each container can use.
                           type: object
-                          properties:
-                            cpu:
-                              description: Amount of CPU in cores, such as "500m" or 2.
-                              x-kubernetes-validations:
-                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0))"
-                                  message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
-                              maxLength: 32
-                              x-kubernetes-int-or-string: true
-                            memory:
-                              description: Amount of memory, such as 512Mi or 2Gi.
-                              x-kubernetes-validations:
-                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))"
-                                  message: memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes
-                              maxLength: 32
-                              x-kubernetes-int-or-string: true
+                          additionalProperties:
+                            maxLength: 32
+                            x-kubernetes-int-or-string: true
                     nodeSelector:
                       maxProperties: 16
                       x-kubernetes-validations:
@@ -4952,7 +4852,7 @@ spec:
                         x-kubernetes-validations:
                           - rule: "!has(self.operator) || self.operator != 'Exists' || !has(self.value) || self.value == ''"
                             message: value must be empty when the toleration operator is Exists. Remove value, or set operator to Equal
-                          - rule: has(self.key) || (has(self.operator) && self.operator == 'Exists')
+                          - rule: (has(self.key) && self.key != '') || (has(self.operator) && self.operator == 'Exists')
                             message: operator must be Exists when a toleration has no key. Set key, or set operator to Exists to tolerate all taints
                           - rule: "!has(self.tolerationSeconds) || (has(self.effect) && self.effect == 'NoExecute')"
                             message: tolerationSeconds must not be set unless effect is NoExecute. Set effect to NoExecute, or remove tolerationSeconds
@@ -4961,9 +4861,9 @@ spec:
                             description: Taint key that the toleration matches. To match all taints, omit the key and set the `operator` field to Exists.
                             type: string
                             maxLength: 253
-                            pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
+                            pattern: ^$|^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
                             x-kubernetes-validations:
-                              - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
+                              - rule: self.matches(r'^$|^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
                                 message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
                           operator:
                             description: How the toleration is compared with a taint. Equal matches only a taint with the same value. Exists matches a taint with any value. Defaults to Equal.
@@ -4971,6 +4871,7 @@ spec:
                             enum:
                               - Exists
                               - Equal
+                              - ""
                           value:
                             description: Taint value that the toleration matches. Must be empty if the `operator` field is Exists.
                             type: string
@@ -4986,15 +4887,16 @@ spec:
                               - NoSchedule
                               - PreferNoSchedule
                               - NoExecute
+                              - ""
                           tolerationSeconds:
                             description: Number of seconds that a Pod stays on a node after a matching NoExecute taint is added. If omitted, the Pod is not evicted.
                             type: integer
                             minimum: 0
-                            maximum: 86400
+                            maximum: 1000000
                     priorityClassName:
                       description: Name of the PriorityClass for the Pods of this custom resource. DaemonSet Pods, such as nova-compute, use nodePriorityClassName instead.
                       type: string
-                      maxLength: 63
+                      maxLength: 253
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                       x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
@@ -5026,7 +4928,7 @@ spec:
                       type: object
                       additionalProperties:
                         type: string
-                        maxLength: 1024
+                        maxLength: 8192
                     serviceLabels:
                       maxProperties: 16
                       x-kubernetes-validations:
@@ -5046,11 +4948,11 @@ spec:
                       type: object
                       additionalProperties:
                         type: string
-                        maxLength: 1024
+                        maxLength: 8192
                     scratchSize:
                       description: Size limit of each scratch volume (emptyDir), from 1Gi to 64Ti. Kubernetes evicts a Pod that exceeds it. Defaults to 20Gi.
                       x-kubernetes-validations:
-                        - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Gi')) >= 0 && q.compareTo(quantity('64Ti')) <= 0))"
+                        - rule: "[self].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Gi')) >= 0 && q.compareTo(quantity('64Ti')) <= 0)))"
                           message: size must be from 1Gi to 64Ti. Include a unit, such as 10Gi, because a plain number means bytes
                       maxLength: 32
                       x-kubernetes-int-or-string: true
@@ -5062,7 +4964,7 @@ spec:
                         secretName:
                           description: Name of a Secret that contains the password of the database user in the key `password`. If omitted, the operator generates a password.
                           type: string
-                          maxLength: 63
+                          maxLength: 253
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                           x-kubernetes-validations:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
@@ -5081,7 +4983,7 @@ spec:
                         secretName:
                           description: Name of a Secret that contains the URL of an external RabbitMQ in the key `transport_url` (`rabbit://<user>:<password>@<host>:5672/<vhost>`). Each host in the URL requires a user, a password and a port. IPv6 addresses are not supported. If this field is set, rabbitmqRef is ignored.
                           type: string
-                          maxLength: 63
+                          maxLength: 253
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                           x-kubernetes-validations:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
@@ -5181,7 +5083,7 @@ spec:
                     nodePriorityClassName:
                       description: Name of the PriorityClass for the DaemonSet Pods on compute and network nodes. Defaults to system-node-critical.
                       type: string
-                      maxLength: 63
+                      maxLength: 253
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                       x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
@@ -5370,49 +5272,39 @@ spec:
                         - "2026.2"
                     resources:
                       x-kubernetes-validations:
-                        - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.cpu) || !has(self.limits.cpu) || [string(self.requests.cpu)].all(a, [string(self.limits.cpu)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
-                          message: requests.cpu must not exceed limits.cpu. Lower the request, or raise the limit
-                        - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.memory) || !has(self.limits.memory) || [string(self.requests.memory)].all(a, [string(self.limits.memory)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
-                          message: requests.memory must not exceed limits.memory. Lower the request, or raise the limit
-                      description: CPU and memory requests and limits for each container. By default, the operator sets requests and no limits.
+                        - rule: "!has(self.requests) || !has(self.limits) || self.requests.all(k, !(k in self.limits) || [self.requests[k]].all(v, [string(v)].all(a, [self.limits[k]].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0)))))"
+                          message: each entry of requests must not exceed the same entry of limits. Lower the request, or raise the limit
+                      description: Resource requests and limits for each container. By default, the operator sets requests and no limits.
                       type: object
                       properties:
                         requests:
-                          description: CPU and memory that Kubernetes reserves for each container.
+                          maxProperties: 3
+                          x-kubernetes-validations:
+                            - rule: self.all(k, k in ['cpu', 'memory', 'ephemeral-storage'])
+                              message: each key must be cpu, memory or ephemeral-storage
+                            - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
+                              message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
+                            - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
+                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
+                          description: Amounts of cpu, memory and ephemeral-storage that Kubernetes reserves for each container.
                           type: object
-                          properties:
-                            cpu:
-                              description: Amount of CPU in cores, such as "500m" or 2.
-                              x-kubernetes-validations:
-                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0))"
-                                  message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
-                              maxLength: 32
-                              x-kubernetes-int-or-string: true
-                            memory:
-                              description: Amount of memory, such as 512Mi or 2Gi.
-                              x-kubernetes-validations:
-                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))"
-                                  message: memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes
-                              maxLength: 32
-                              x-kubernetes-int-or-string: true
+                          additionalProperties:
+                            maxLength: 32
+                            x-kubernetes-int-or-string: true
                         limits:
-                          description: Maximum CPU and memory that each container can use.
+                          maxProperties: 3
+                          x-kubernetes-validations:
+                            - rule: self.all(k, k in ['cpu', 'memory', 'ephemeral-storage'])
+                              message: each key must be cpu, memory or ephemeral-storage
+                            - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
+                              message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
+                            - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
+                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
+                          description: Maximum amounts of the same resources that each container can use.
                           type: object
-                          properties:
-                            cpu:
-                              description: Amount of CPU in cores, such as "500m" or 2.
-                              x-kubernetes-validations:
-                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0))"
-                                  message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
-                              maxLength: 32
-                              x-kubernetes-int-or-string: true
-                            memory:
-                              description: Amount of memory, such as 512Mi or 2Gi.
-                              x-kubernetes-validations:
-                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))"
-                                  message: memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes
-                              maxLength: 32
-                              x-kubernetes-int-or-string: true
+                          additionalProperties:
+                            maxLength: 32
+                            x-kubernetes-int-or-string: true
                     nodeSelector:
                       maxProperties: 16
                       x-kubernetes-validations:
@@ -5436,7 +5328,7 @@ spec:
                         x-kubernetes-validations:
                           - rule: "!has(self.operator) || self.operator != 'Exists' || !has(self.value) || self.value == ''"
                             message: value must be empty when the toleration operator is Exists. Remove value, or set operator to Equal
-                          - rule: has(self.key) || (has(self.operator) && self.operator == 'Exists')
+                          - rule: (has(self.key) && self.key != '') || (has(self.operator) && self.operator == 'Exists')
                             message: operator must be Exists when a toleration has no key. Set key, or set operator to Exists to tolerate all taints
                           - rule: "!has(self.tolerationSeconds) || (has(self.effect) && self.effect == 'NoExecute')"
                             message: tolerationSeconds must not be set unless effect is NoExecute. Set effect to NoExecute, or remove tolerationSeconds
@@ -5445,9 +5337,9 @@ spec:
                             description: Taint key that the toleration matches. To match all taints, omit the key and set the `operator` field to Exists.
                             type: string
                             maxLength: 253
-                            pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
+                            pattern: ^$|^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
                             x-kubernetes-validations:
-                              - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
+                              - rule: self.matches(r'^$|^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
                                 message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
                           operator:
                             description: How the toleration is compared with a taint. Equal matches only a taint with the same value. Exists matches a taint with any value. Defaults to Equal.
@@ -5455,6 +5347,7 @@ spec:
                             enum:
                               - Exists
                               - Equal
+                              - ""
                           value:
                             description: Taint value that the toleration matches. Must be empty if the `operator` field is Exists.
                             type: string
@@ -5470,15 +5363,16 @@ spec:
                               - NoSchedule
                               - PreferNoSchedule
                               - NoExecute
+                              - ""
                           tolerationSeconds:
                             description: Number of seconds that a Pod stays on a node after a matching NoExecute taint is added. If omitted, the Pod is not evicted.
                             type: integer
                             minimum: 0
-                            maximum: 86400
+                            maximum: 1000000
                     priorityClassName:
                       description: Name of the PriorityClass for the Pods of this custom resource. DaemonSet Pods, such as nova-compute, use nodePriorityClassName instead.
                       type: string
-                      maxLength: 63
+                      maxLength: 253
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                       x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
@@ -5510,7 +5404,7 @@ spec:
                       type: object
                       additionalProperties:
                         type: string
-                        maxLength: 1024
+                        maxLength: 8192
                     serviceLabels:
                       maxProperties: 16
                       x-kubernetes-validations:
@@ -5530,11 +5424,11 @@ spec:
                       type: object
                       additionalProperties:
                         type: string
-                        maxLength: 1024
+                        maxLength: 8192
                     scratchSize:
                       description: Size limit of each scratch volume (emptyDir), from 1Gi to 64Ti. Kubernetes evicts a Pod that exceeds it. Defaults to 20Gi.
                       x-kubernetes-validations:
-                        - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Gi')) >= 0 && q.compareTo(quantity('64Ti')) <= 0))"
+                        - rule: "[self].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Gi')) >= 0 && q.compareTo(quantity('64Ti')) <= 0)))"
                           message: size must be from 1Gi to 64Ti. Include a unit, such as 10Gi, because a plain number means bytes
                       maxLength: 32
                       x-kubernetes-int-or-string: true
@@ -5546,7 +5440,7 @@ spec:
                         secretName:
                           description: Name of a Secret that contains the password of the database user in the key `password`. If omitted, the operator generates a password.
                           type: string
-                          maxLength: 63
+                          maxLength: 253
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                           x-kubernetes-validations:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
@@ -5565,7 +5459,7 @@ spec:
                         secretName:
                           description: Name of a Secret that contains the URL of an external RabbitMQ in the key `transport_url` (`rabbit://<user>:<password>@<host>:5672/<vhost>`). Each host in the URL requires a user, a password and a port. IPv6 addresses are not supported. If this field is set, rabbitmqRef is ignored.
                           type: string
-                          maxLength: 63
+                          maxLength: 253
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                           x-kubernetes-validations:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
@@ -5629,7 +5523,7 @@ spec:
                           default: ceph-nova
                           description: Name of a Secret that contains the key of the Ceph user in the key `userKey`. Defaults to ceph-nova.
                           type: string
-                          maxLength: 63
+                          maxLength: 253
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                           x-kubernetes-validations:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
@@ -5656,7 +5550,7 @@ spec:
                     nodePriorityClassName:
                       description: Name of the PriorityClass for the DaemonSet Pods on compute and network nodes. Defaults to system-node-critical.
                       type: string
-                      maxLength: 63
+                      maxLength: 253
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                       x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
@@ -5849,49 +5743,39 @@ spec:
                         - "2026.2"
                     resources:
                       x-kubernetes-validations:
-                        - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.cpu) || !has(self.limits.cpu) || [string(self.requests.cpu)].all(a, [string(self.limits.cpu)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
-                          message: requests.cpu must not exceed limits.cpu. Lower the request, or raise the limit
-                        - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.memory) || !has(self.limits.memory) || [string(self.requests.memory)].all(a, [string(self.limits.memory)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
-                          message: requests.memory must not exceed limits.memory. Lower the request, or raise the limit
-                      description: CPU and memory requests and limits for each container. By default, the operator sets requests and no limits.
+                        - rule: "!has(self.requests) || !has(self.limits) || self.requests.all(k, !(k in self.limits) || [self.requests[k]].all(v, [string(v)].all(a, [self.limits[k]].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0)))))"
+                          message: each entry of requests must not exceed the same entry of limits. Lower the request, or raise the limit
+                      description: Resource requests and limits for each container. By default, the operator sets requests and no limits.
                       type: object
                       properties:
                         requests:
-                          description: CPU and memory that Kubernetes reserves for each container.
+                          maxProperties: 3
+                          x-kubernetes-validations:
+                            - rule: self.all(k, k in ['cpu', 'memory', 'ephemeral-storage'])
+                              message: each key must be cpu, memory or ephemeral-storage
+                            - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
+                              message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
+                            - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
+                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
+                          description: Amounts of cpu, memory and ephemeral-storage that Kubernetes reserves for each container.
                           type: object
-                          properties:
-                            cpu:
-                              description: Amount of CPU in cores, such as "500m" or 2.
-                              x-kubernetes-validations:
-                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0))"
-                                  message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
-                              maxLength: 32
-                              x-kubernetes-int-or-string: true
-                            memory:
-                              description: Amount of memory, such as 512Mi or 2Gi.
-                              x-kubernetes-validations:
-                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))"
-                                  message: memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes
-                              maxLength: 32
-                              x-kubernetes-int-or-string: true
+                          additionalProperties:
+                            maxLength: 32
+                            x-kubernetes-int-or-string: true
                         limits:
-                          description: Maximum CPU and memory that each container can use.
+                          maxProperties: 3
+                          x-kubernetes-validations:
+                            - rule: self.all(k, k in ['cpu', 'memory', 'ephemeral-storage'])
+                              message: each key must be cpu, memory or ephemeral-storage
+                            - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
+                              message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
+                            - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
+                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
+                          description: Maximum amounts of the same resources that each container can use.
                           type: object
-                          properties:
-                            cpu:
-                              description: Amount of CPU in cores, such as "500m" or 2.
-                              x-kubernetes-validations:
-                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0))"
-                                  message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
-                              maxLength: 32
-                              x-kubernetes-int-or-string: true
-                            memory:
-                              description: Amount of memory, such as 512Mi or 2Gi.
-                              x-kubernetes-validations:
-                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))"
-                                  message: memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes
-                              maxLength: 32
-                              x-kubernetes-int-or-string: true
+                          additionalProperties:
+                            maxLength: 32
+                            x-kubernetes-int-or-string: true
                     nodeSelector:
                       maxProperties: 16
                       x-kubernetes-validations:
@@ -5915,7 +5799,7 @@ spec:
                         x-kubernetes-validations:
                           - rule: "!has(self.operator) || self.operator != 'Exists' || !has(self.value) || self.value == ''"
                             message: value must be empty when the toleration operator is Exists. Remove value, or set operator to Equal
-                          - rule: has(self.key) || (has(self.operator) && self.operator == 'Exists')
+                          - rule: (has(self.key) && self.key != '') || (has(self.operator) && self.operator == 'Exists')
                             message: operator must be Exists when a toleration has no key. Set key, or set operator to Exists to tolerate all taints
                           - rule: "!has(self.tolerationSeconds) || (has(self.effect) && self.effect == 'NoExecute')"
                             message: tolerationSeconds must not be set unless effect is NoExecute. Set effect to NoExecute, or remove tolerationSeconds
@@ -5924,9 +5808,9 @@ spec:
                             description: Taint key that the toleration matches. To match all taints, omit the key and set the `operator` field to Exists.
                             type: string
                             maxLength: 253
-                            pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
+                            pattern: ^$|^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
                             x-kubernetes-validations:
-                              - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
+                              - rule: self.matches(r'^$|^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
                                 message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
                           operator:
                             description: How the toleration is compared with a taint. Equal matches only a taint with the same value. Exists matches a taint with any value. Defaults to Equal.
@@ -5934,6 +5818,7 @@ spec:
                             enum:
                               - Exists
                               - Equal
+                              - ""
                           value:
                             description: Taint value that the toleration matches. Must be empty if the `operator` field is Exists.
                             type: string
@@ -5949,15 +5834,16 @@ spec:
                               - NoSchedule
                               - PreferNoSchedule
                               - NoExecute
+                              - ""
                           tolerationSeconds:
                             description: Number of seconds that a Pod stays on a node after a matching NoExecute taint is added. If omitted, the Pod is not evicted.
                             type: integer
                             minimum: 0
-                            maximum: 86400
+                            maximum: 1000000
                     priorityClassName:
                       description: Name of the PriorityClass for the Pods of this custom resource. DaemonSet Pods, such as nova-compute, use nodePriorityClassName instead.
                       type: string
-                      maxLength: 63
+                      maxLength: 253
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                       x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
@@ -5989,7 +5875,7 @@ spec:
                       type: object
                       additionalProperties:
                         type: string
-                        maxLength: 1024
+                        maxLength: 8192
                     serviceLabels:
                       maxProperties: 16
                       x-kubernetes-validations:
@@ -6009,11 +5895,11 @@ spec:
                       type: object
                       additionalProperties:
                         type: string
-                        maxLength: 1024
+                        maxLength: 8192
                     scratchSize:
                       description: Size limit of each scratch volume (emptyDir), from 1Gi to 64Ti. Kubernetes evicts a Pod that exceeds it. Defaults to 20Gi.
                       x-kubernetes-validations:
-                        - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Gi')) >= 0 && q.compareTo(quantity('64Ti')) <= 0))"
+                        - rule: "[self].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Gi')) >= 0 && q.compareTo(quantity('64Ti')) <= 0)))"
                           message: size must be from 1Gi to 64Ti. Include a unit, such as 10Gi, because a plain number means bytes
                       maxLength: 32
                       x-kubernetes-int-or-string: true
@@ -6025,7 +5911,7 @@ spec:
                         secretName:
                           description: Name of a Secret that contains the password of the database user in the key `password`. If omitted, the operator generates a password.
                           type: string
-                          maxLength: 63
+                          maxLength: 253
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                           x-kubernetes-validations:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
@@ -6174,49 +6060,39 @@ spec:
                         - "2026.2"
                     resources:
                       x-kubernetes-validations:
-                        - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.cpu) || !has(self.limits.cpu) || [string(self.requests.cpu)].all(a, [string(self.limits.cpu)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
-                          message: requests.cpu must not exceed limits.cpu. Lower the request, or raise the limit
-                        - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.memory) || !has(self.limits.memory) || [string(self.requests.memory)].all(a, [string(self.limits.memory)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
-                          message: requests.memory must not exceed limits.memory. Lower the request, or raise the limit
-                      description: CPU and memory requests and limits for each container. By default, the operator sets requests and no limits.
+                        - rule: "!has(self.requests) || !has(self.limits) || self.requests.all(k, !(k in self.limits) || [self.requests[k]].all(v, [string(v)].all(a, [self.limits[k]].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0)))))"
+                          message: each entry of requests must not exceed the same entry of limits. Lower the request, or raise the limit
+                      description: Resource requests and limits for each container. By default, the operator sets requests and no limits.
                       type: object
                       properties:
                         requests:
-                          description: CPU and memory that Kubernetes reserves for each container.
+                          maxProperties: 3
+                          x-kubernetes-validations:
+                            - rule: self.all(k, k in ['cpu', 'memory', 'ephemeral-storage'])
+                              message: each key must be cpu, memory or ephemeral-storage
+                            - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
+                              message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
+                            - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
+                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
+                          description: Amounts of cpu, memory and ephemeral-storage that Kubernetes reserves for each container.
                           type: object
-                          properties:
-                            cpu:
-                              description: Amount of CPU in cores, such as "500m" or 2.
-                              x-kubernetes-validations:
-                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0))"
-                                  message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
-                              maxLength: 32
-                              x-kubernetes-int-or-string: true
-                            memory:
-                              description: Amount of memory, such as 512Mi or 2Gi.
-                              x-kubernetes-validations:
-                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))"
-                                  message: memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes
-                              maxLength: 32
-                              x-kubernetes-int-or-string: true
+                          additionalProperties:
+                            maxLength: 32
+                            x-kubernetes-int-or-string: true
                         limits:
-                          description: Maximum CPU and memory that each container can use.
+                          maxProperties: 3
+                          x-kubernetes-validations:
+                            - rule: self.all(k, k in ['cpu', 'memory', 'ephemeral-storage'])
+                              message: each key must be cpu, memory or ephemeral-storage
+                            - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
+                              message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
+                            - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
+                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
+                          description: Maximum amounts of the same resources that each container can use.
                           type: object
-                          properties:
-                            cpu:
-                              description: Amount of CPU in cores, such as "500m" or 2.
-                              x-kubernetes-validations:
-                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0))"
-                                  message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
-                              maxLength: 32
-                              x-kubernetes-int-or-string: true
-                            memory:
-                              description: Amount of memory, such as 512Mi or 2Gi.
-                              x-kubernetes-validations:
-                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))"
-                                  message: memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes
-                              maxLength: 32
-                              x-kubernetes-int-or-string: true
+                          additionalProperties:
+                            maxLength: 32
+                            x-kubernetes-int-or-string: true
                     nodeSelector:
                       maxProperties: 16
                       x-kubernetes-validations:
@@ -6240,7 +6116,7 @@ spec:
                         x-kubernetes-validations:
                           - rule: "!has(self.operator) || self.operator != 'Exists' || !has(self.value) || self.value == ''"
                             message: value must be empty when the toleration operator is Exists. Remove value, or set operator to Equal
-                          - rule: has(self.key) || (has(self.operator) && self.operator == 'Exists')
+                          - rule: (has(self.key) && self.key != '') || (has(self.operator) && self.operator == 'Exists')
                             message: operator must be Exists when a toleration has no key. Set key, or set operator to Exists to tolerate all taints
                           - rule: "!has(self.tolerationSeconds) || (has(self.effect) && self.effect == 'NoExecute')"
                             message: tolerationSeconds must not be set unless effect is NoExecute. Set effect to NoExecute, or remove tolerationSeconds
@@ -6249,9 +6125,9 @@ spec:
                             description: Taint key that the toleration matches. To match all taints, omit the key and set the `operator` field to Exists.
                             type: string
                             maxLength: 253
-                            pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
+                            pattern: ^$|^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
                             x-kubernetes-validations:
-                              - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
+                              - rule: self.matches(r'^$|^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
                                 message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
                           operator:
                             description: How the toleration is compared with a taint. Equal matches only a taint with the same value. Exists matches a taint with any value. Defaults to Equal.
@@ -6259,6 +6135,7 @@ spec:
                             enum:
                               - Exists
                               - Equal
+                              - ""
                           value:
                             description: Taint value that the toleration matches. Must be empty if the `operator` field is Exists.
                             type: string
@@ -6274,15 +6151,16 @@ spec:
                               - NoSchedule
                               - PreferNoSchedule
                               - NoExecute
+                              - ""
                           tolerationSeconds:
                             description: Number of seconds that a Pod stays on a node after a matching NoExecute taint is added. If omitted, the Pod is not evicted.
                             type: integer
                             minimum: 0
-                            maximum: 86400
+                            maximum: 1000000
                     priorityClassName:
                       description: Name of the PriorityClass for the Pods of this custom resource. DaemonSet Pods, such as nova-compute, use nodePriorityClassName instead.
                       type: string
-                      maxLength: 63
+                      maxLength: 253
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                       x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
@@ -6314,7 +6192,7 @@ spec:
                       type: object
                       additionalProperties:
                         type: string
-                        maxLength: 1024
+                        maxLength: 8192
                     serviceLabels:
                       maxProperties: 16
                       x-kubernetes-validations:
@@ -6334,11 +6212,11 @@ spec:
                       type: object
                       additionalProperties:
                         type: string
-                        maxLength: 1024
+                        maxLength: 8192
                     scratchSize:
                       description: Size limit of each scratch volume (emptyDir), from 1Gi to 64Ti. Kubernetes evicts a Pod that exceeds it. Defaults to 20Gi.
                       x-kubernetes-validations:
-                        - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Gi')) >= 0 && q.compareTo(quantity('64Ti')) <= 0))"
+                        - rule: "[self].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Gi')) >= 0 && q.compareTo(quantity('64Ti')) <= 0)))"
                           message: size must be from 1Gi to 64Ti. Include a unit, such as 10Gi, because a plain number means bytes
                       maxLength: 32
                       x-kubernetes-int-or-string: true
@@ -6350,7 +6228,7 @@ spec:
                         secretName:
                           description: Name of a Secret that contains the password of the database user in the key `password`. If omitted, the operator generates a password.
                           type: string
-                          maxLength: 63
+                          maxLength: 253
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                           x-kubernetes-validations:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
@@ -6369,7 +6247,7 @@ spec:
                         secretName:
                           description: Name of a Secret that contains the URL of an external RabbitMQ in the key `transport_url` (`rabbit://<user>:<password>@<host>:5672/<vhost>`). Each host in the URL requires a user, a password and a port. IPv6 addresses are not supported. If this field is set, rabbitmqRef is ignored.
                           type: string
-                          maxLength: 63
+                          maxLength: 253
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                           x-kubernetes-validations:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
@@ -6556,49 +6434,39 @@ spec:
                         - "2026.2"
                     resources:
                       x-kubernetes-validations:
-                        - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.cpu) || !has(self.limits.cpu) || [string(self.requests.cpu)].all(a, [string(self.limits.cpu)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
-                          message: requests.cpu must not exceed limits.cpu. Lower the request, or raise the limit
-                        - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.memory) || !has(self.limits.memory) || [string(self.requests.memory)].all(a, [string(self.limits.memory)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
-                          message: requests.memory must not exceed limits.memory. Lower the request, or raise the limit
-                      description: CPU and memory requests and limits for each container. By default, the operator sets requests and no limits.
+                        - rule: "!has(self.requests) || !has(self.limits) || self.requests.all(k, !(k in self.limits) || [self.requests[k]].all(v, [string(v)].all(a, [self.limits[k]].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0)))))"
+                          message: each entry of requests must not exceed the same entry of limits. Lower the request, or raise the limit
+                      description: Resource requests and limits for each container. By default, the operator sets requests and no limits.
                       type: object
                       properties:
                         requests:
-                          description: CPU and memory that Kubernetes reserves for each container.
+                          maxProperties: 3
+                          x-kubernetes-validations:
+                            - rule: self.all(k, k in ['cpu', 'memory', 'ephemeral-storage'])
+                              message: each key must be cpu, memory or ephemeral-storage
+                            - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
+                              message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
+                            - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
+                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
+                          description: Amounts of cpu, memory and ephemeral-storage that Kubernetes reserves for each container.
                           type: object
-                          properties:
-                            cpu:
-                              description: Amount of CPU in cores, such as "500m" or 2.
-                              x-kubernetes-validations:
-                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0))"
-                                  message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
-                              maxLength: 32
-                              x-kubernetes-int-or-string: true
-                            memory:
-                              description: Amount of memory, such as 512Mi or 2Gi.
-                              x-kubernetes-validations:
-                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))"
-                                  message: memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes
-                              maxLength: 32
-                              x-kubernetes-int-or-string: true
+                          additionalProperties:
+                            maxLength: 32
+                            x-kubernetes-int-or-string: true
                         limits:
-                          description: Maximum CPU and memory that each container can use.
+                          maxProperties: 3
+                          x-kubernetes-validations:
+                            - rule: self.all(k, k in ['cpu', 'memory', 'ephemeral-storage'])
+                              message: each key must be cpu, memory or ephemeral-storage
+                            - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
+                              message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
+                            - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
+                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
+                          description: Maximum amounts of the same resources that each container can use.
                           type: object
-                          properties:
-                            cpu:
-                              description: Amount of CPU in cores, such as "500m" or 2.
-                              x-kubernetes-validations:
-                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0))"
-                                  message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
-                              maxLength: 32
-                              x-kubernetes-int-or-string: true
-                            memory:
-                              description: Amount of memory, such as 512Mi or 2Gi.
-                              x-kubernetes-validations:
-                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))"
-                                  message: memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes
-                              maxLength: 32
-                              x-kubernetes-int-or-string: true
+                          additionalProperties:
+                            maxLength: 32
+                            x-kubernetes-int-or-string: true
                     nodeSelector:
                       maxProperties: 16
                       x-kubernetes-validations:
@@ -6622,7 +6490,7 @@ spec:
                         x-kubernetes-validations:
                           - rule: "!has(self.operator) || self.operator != 'Exists' || !has(self.value) || self.value == ''"
                             message: value must be empty when the toleration operator is Exists. Remove value, or set operator to Equal
-                          - rule: has(self.key) || (has(self.operator) && self.operator == 'Exists')
+                          - rule: (has(self.key) && self.key != '') || (has(self.operator) && self.operator == 'Exists')
                             message: operator must be Exists when a toleration has no key. Set key, or set operator to Exists to tolerate all taints
                           - rule: "!has(self.tolerationSeconds) || (has(self.effect) && self.effect == 'NoExecute')"
                             message: tolerationSeconds must not be set unless effect is NoExecute. Set effect to NoExecute, or remove tolerationSeconds
@@ -6631,9 +6499,9 @@ spec:
                             description: Taint key that the toleration matches. To match all taints, omit the key and set the `operator` field to Exists.
                             type: string
                             maxLength: 253
-                            pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
+                            pattern: ^$|^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
                             x-kubernetes-validations:
-                              - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
+                              - rule: self.matches(r'^$|^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
                                 message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
                           operator:
                             description: How the toleration is compared with a taint. Equal matches only a taint with the same value. Exists matches a taint with any value. Defaults to Equal.
@@ -6641,6 +6509,7 @@ spec:
                             enum:
                               - Exists
                               - Equal
+                              - ""
                           value:
                             description: Taint value that the toleration matches. Must be empty if the `operator` field is Exists.
                             type: string
@@ -6656,15 +6525,16 @@ spec:
                               - NoSchedule
                               - PreferNoSchedule
                               - NoExecute
+                              - ""
                           tolerationSeconds:
                             description: Number of seconds that a Pod stays on a node after a matching NoExecute taint is added. If omitted, the Pod is not evicted.
                             type: integer
                             minimum: 0
-                            maximum: 86400
+                            maximum: 1000000
                     priorityClassName:
                       description: Name of the PriorityClass for the Pods of this custom resource. DaemonSet Pods, such as nova-compute, use nodePriorityClassName instead.
                       type: string
-                      maxLength: 63
+                      maxLength: 253
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                       x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
@@ -6696,7 +6566,7 @@ spec:
                       type: object
                       additionalProperties:
                         type: string
-                        maxLength: 1024
+                        maxLength: 8192
                     serviceLabels:
                       maxProperties: 16
                       x-kubernetes-validations:
@@ -6716,11 +6586,11 @@ spec:
                       type: object
                       additionalProperties:
                         type: string
-                        maxLength: 1024
+                        maxLength: 8192
                     scratchSize:
                       description: Size limit of each scratch volume (emptyDir), from 1Gi to 64Ti. Kubernetes evicts a Pod that exceeds it. Defaults to 20Gi.
                       x-kubernetes-validations:
-                        - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Gi')) >= 0 && q.compareTo(quantity('64Ti')) <= 0))"
+                        - rule: "[self].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Gi')) >= 0 && q.compareTo(quantity('64Ti')) <= 0)))"
                           message: size must be from 1Gi to 64Ti. Include a unit, such as 10Gi, because a plain number means bytes
                       maxLength: 32
                       x-kubernetes-int-or-string: true
@@ -6732,7 +6602,7 @@ spec:
                         secretName:
                           description: Name of a Secret that contains the password of the database user in the key `password`. If omitted, the operator generates a password.
                           type: string
-                          maxLength: 63
+                          maxLength: 253
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                           x-kubernetes-validations:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
@@ -6903,49 +6773,39 @@ spec:
                         - "2026.2"
                     resources:
                       x-kubernetes-validations:
-                        - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.cpu) || !has(self.limits.cpu) || [string(self.requests.cpu)].all(a, [string(self.limits.cpu)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
-                          message: requests.cpu must not exceed limits.cpu. Lower the request, or raise the limit
-                        - rule: "!has(self.requests) || !has(self.limits) || !has(self.requests.memory) || !has(self.limits.memory) || [string(self.requests.memory)].all(a, [string(self.limits.memory)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))"
-                          message: requests.memory must not exceed limits.memory. Lower the request, or raise the limit
-                      description: CPU and memory requests and limits for each container. By default, the operator sets requests and no limits.
+                        - rule: "!has(self.requests) || !has(self.limits) || self.requests.all(k, !(k in self.limits) || [self.requests[k]].all(v, [string(v)].all(a, [self.limits[k]].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0)))))"
+                          message: each entry of requests must not exceed the same entry of limits. Lower the request, or raise the limit
+                      description: Resource requests and limits for each container. By default, the operator sets requests and no limits.
                       type: object
                       properties:
                         requests:
-                          description: CPU and memory that Kubernetes reserves for each container.
+                          maxProperties: 3
+                          x-kubernetes-validations:
+                            - rule: self.all(k, k in ['cpu', 'memory', 'ephemeral-storage'])
+                              message: each key must be cpu, memory or ephemeral-storage
+                            - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
+                              message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
+                            - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
+                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
+                          description: Amounts of cpu, memory and ephemeral-storage that Kubernetes reserves for each container.
                           type: object
-                          properties:
-                            cpu:
-                              description: Amount of CPU in cores, such as "500m" or 2.
-                              x-kubernetes-validations:
-                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0))"
-                                  message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
-                              maxLength: 32
-                              x-kubernetes-int-or-string: true
-                            memory:
-                              description: Amount of memory, such as 512Mi or 2Gi.
-                              x-kubernetes-validations:
-                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))"
-                                  message: memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes
-                              maxLength: 32
-                              x-kubernetes-int-or-string: true
+                          additionalProperties:
+                            maxLength: 32
+                            x-kubernetes-int-or-string: true
                         limits:
-                          description: Maximum CPU and memory that each container can use.
+                          maxProperties: 3
+                          x-kubernetes-validations:
+                            - rule: self.all(k, k in ['cpu', 'memory', 'ephemeral-storage'])
+                              message: each key must be cpu, memory or ephemeral-storage
+                            - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
+                              message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
+                            - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
+                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
+                          description: Maximum amounts of the same resources that each container can use.
                           type: object
-                          properties:
-                            cpu:
-                              description: Amount of CPU in cores, such as "500m" or 2.
-                              x-kubernetes-validations:
-                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0))"
-                                  message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
-                              maxLength: 32
-                              x-kubernetes-int-or-string: true
-                            memory:
-                              description: Amount of memory, such as 512Mi or 2Gi.
-                              x-kubernetes-validations:
-                                - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))"
-                                  message: memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes
-                              maxLength: 32
-                              x-kubernetes-int-or-string: true
+                          additionalProperties:
+                            maxLength: 32
+                            x-kubernetes-int-or-string: true
                     nodeSelector:
                       maxProperties: 16
                       x-kubernetes-validations:
@@ -6969,7 +6829,7 @@ spec:
                         x-kubernetes-validations:
                           - rule: "!has(self.operator) || self.operator != 'Exists' || !has(self.value) || self.value == ''"
                             message: value must be empty when the toleration operator is Exists. Remove value, or set operator to Equal
-                          - rule: has(self.key) || (has(self.operator) && self.operator == 'Exists')
+                          - rule: (has(self.key) && self.key != '') || (has(self.operator) && self.operator == 'Exists')
                             message: operator must be Exists when a toleration has no key. Set key, or set operator to Exists to tolerate all taints
                           - rule: "!has(self.tolerationSeconds) || (has(self.effect) && self.effect == 'NoExecute')"
                             message: tolerationSeconds must not be set unless effect is NoExecute. Set effect to NoExecute, or remove tolerationSeconds
@@ -6978,9 +6838,9 @@ spec:
                             description: Taint key that the toleration matches. To match all taints, omit the key and set the `operator` field to Exists.
                             type: string
                             maxLength: 253
-                            pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
+                            pattern: ^$|^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$
                             x-kubernetes-validations:
-                              - rule: self.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
+                              - rule: self.matches(r'^$|^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')
                                 message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
                           operator:
                             description: How the toleration is compared with a taint. Equal matches only a taint with the same value. Exists matches a taint with any value. Defaults to Equal.
@@ -6988,6 +6848,7 @@ spec:
                             enum:
                               - Exists
                               - Equal
+                              - ""
                           value:
                             description: Taint value that the toleration matches. Must be empty if the `operator` field is Exists.
                             type: string
@@ -7003,15 +6864,16 @@ spec:
                               - NoSchedule
                               - PreferNoSchedule
                               - NoExecute
+                              - ""
                           tolerationSeconds:
                             description: Number of seconds that a Pod stays on a node after a matching NoExecute taint is added. If omitted, the Pod is not evicted.
                             type: integer
                             minimum: 0
-                            maximum: 86400
+                            maximum: 1000000
                     priorityClassName:
                       description: Name of the PriorityClass for the Pods of this custom resource. DaemonSet Pods, such as nova-compute, use nodePriorityClassName instead.
                       type: string
-                      maxLength: 63
+                      maxLength: 253
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                       x-kubernetes-validations:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
@@ -7043,7 +6905,7 @@ spec:
                       type: object
                       additionalProperties:
                         type: string
-                        maxLength: 1024
+                        maxLength: 8192
                     serviceLabels:
                       maxProperties: 16
                       x-kubernetes-validations:
@@ -7063,11 +6925,11 @@ spec:
                       type: object
                       additionalProperties:
                         type: string
-                        maxLength: 1024
+                        maxLength: 8192
                     scratchSize:
                       description: Size limit of each scratch volume (emptyDir), from 1Gi to 64Ti. Kubernetes evicts a Pod that exceeds it. Defaults to 20Gi.
                       x-kubernetes-validations:
-                        - rule: "[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Gi')) >= 0 && q.compareTo(quantity('64Ti')) <= 0))"
+                        - rule: "[self].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Gi')) >= 0 && q.compareTo(quantity('64Ti')) <= 0)))"
                           message: size must be from 1Gi to 64Ti. Include a unit, such as 10Gi, because a plain number means bytes
                       maxLength: 32
                       x-kubernetes-int-or-string: true

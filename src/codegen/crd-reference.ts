@@ -163,7 +163,7 @@ function row(...cells: readonly (string | undefined)[]): string {
 }
 
 function typeOf(field: Schema): string {
-  return field.enum?.map((value) => `\`${String(value)}\``).join(', ') ?? field.type ?? 'integer or string';
+  return field.enum?.map((value) => `\`${String(value) || '""'}\``).join(', ') ?? field.type ?? 'integer or string';
 }
 
 /**

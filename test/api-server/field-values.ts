@@ -19,6 +19,8 @@ interface Assignment {
  */
 const QUANTITIES = [0, 2, '0.5', '1500m', '1e3', '0.0001', 1_073_741_824, '1024Mi', '1.1Gi', '1.0001Mi', '1e9', '16Ei'];
 
+const RESOURCE_NAMES = ['cpu', 'memory', 'ephemeral-storage'];
+
 /** Test values for integer fields. Small replica counts test the rounding of percentages and quorums. */
 const SMALL_INTEGERS = [1, 2, 3, 4, 5];
 
@@ -105,6 +107,8 @@ function assignmentsIn(schema: OpenApiSchema, path: Assignment['path']): Assignm
   // The names of the LDAP options change only the content of a Secret, and each one would need its own spec.
   if (path.join('.').endsWith('ldap.0.options')) return [];
   if (schema.items !== undefined) return assignmentsIn(schema.items, [...path, 0]);
+  if ('x-kubernetes-int-or-string' in (schema.additionalProperties ?? {}))
+    return RESOURCE_NAMES.flatMap((name) => QUANTITIES.map((value) => ({ path: [...path, name], value })));
   if (schema.properties === undefined) return valuesOf(schema).map((value) => ({ path, value }));
   return Object.entries(schema.properties).flatMap(([name, property]) => assignmentsIn(property, [...path, name]));
 }

@@ -70,7 +70,7 @@ async function reconcileInSandbox(kind: string, spec: object) {
   const { admin, clock, world } = cloud;
   const labels = { [KubernetesLabel.podSecurity]: 'privileged' };
   await admin.mergePatch(Builtin.Namespace, { name: namespace }, { metadata: { labels } });
-  const status = { allocatable: { cpu: '1E', memory: '1e30', pods: '1k' } };
+  const status = { allocatable: { cpu: '1E', memory: '1e30', 'ephemeral-storage': '1e30', pods: '1k' } };
   for (const { name } of nodes) await admin.mergePatch(Builtin.Node, { name }, { status }, { subresource: 'status' });
   await createCephKeySecrets(admin, namespace);
   await createIdentitySecret(admin, namespace);

@@ -9,6 +9,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { cephCheckScript as script } from '../../src/machines/openstack/ceph/check.ts';
+import { cephClusterField, listMonitorAddresses } from '../../src/machines/openstack/ceph/spec.ts';
 import { storeInUseExitCode } from '../../src/machines/openstack/service/store-owner.ts';
 import { cephExitCodes } from '../../src/sandbox/faults/fault-spec.ts';
 import { RealCeph } from '../support/real-ceph.ts';
@@ -65,6 +66,15 @@ it('passes although one monitor is down, leaves no image behind and exits on SIG
   child.kill('SIGTERM');
   expect(await exitCode).toBe(0);
   expect(ceph.run('rbd', 'ls', 'volumes') + ceph.run('rbd', 'trash', 'ls', 'volumes')).toBe('');
+});
+
+it('passes with the monitor address that ceph mon dump prints', async () => {
+  const [, printed] = /^0: (\S+) mon\./m.exec(ceph.run('ceph', 'mon', 'dump')) ?? [];
+  const pod = createPod({
+    monitors: listMonitorAddresses(cephClusterField.parse({ ...ceph.spec, monitors: [printed] })),
+  });
+  const { exitCode } = pod.start();
+  expect(await Promise.race([pod.waitUntilReady(), exitCode])).toBe(true);
 });
 
 it.each([

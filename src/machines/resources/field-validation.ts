@@ -31,7 +31,7 @@ const objectNamePattern = /^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[
  * Returns the schema of a Kubernetes object name. `subject` describes the object in the error message, such as "a
  * StorageClass".
  */
-export function objectNameField(subject: string, maxLength = 63) {
+export function objectNameField(subject: string, maxLength = 253) {
   return patternStringField(
     maxLength,
     objectNamePattern,
@@ -43,8 +43,8 @@ export function objectNameField(subject: string, maxLength = 63) {
  * Returns the schema of a reference to a Secret in the same namespace. A spec can choose the Secret but not the data
  * key, so it cannot select an arbitrary value of a Secret and send it to an external server.
  */
-export function secretNameField(maxLength?: number) {
-  return objectNameField('a Secret in this namespace', maxLength);
+export function secretNameField() {
+  return objectNameField('a Secret in this namespace');
 }
 
 /** Returns a CEL expression that is true if `duration(value)` can parse the string. */
@@ -79,17 +79,26 @@ export function durationField(
 }
 
 /**
- * Returns the schema of a Kubernetes quantity with bounds. `boundsExpression` is a CEL expression over the parsed
- * quantity `q`.
+ * Returns a CEL expression that evaluates `expression` with the variable `name` set to the text of an int-or-string.
  *
- * A CEL rule checks the format, because the error for a `pattern` would only quote the regular expression. The rule
- * parses the string only once, because Kubernetes before 1.34 overestimates the cost of parsing and can reject the CRD.
+ * Kubernetes before 1.34 ignores the `maxLength` of an int-or-string when it estimates the cost of a rule, and can
+ * reject the CRD. It sizes the variable of a list like `self` instead, which is small for an object or a map.
  */
-export function quantitySchema(boundsExpression: string, errorMessage: string) {
-  const rule = `[string(self)].all(s, isQuantity(s) && [quantity(s)].all(q, ${boundsExpression}))`;
-  return z
-    .union([z.int().min(0), z.string().max(32).refine(isQuantity, errorMessage)])
-    .meta(celValidations({ rule, message: errorMessage }));
+export function withQuantityText(value: string, name: string, expression: string): string {
+  return `[${value}].all(v, [string(v)].all(${name}, ${expression}))`;
+}
+
+/** Returns a CEL expression that is true if `value` is a quantity, and `boundsExpression` holds for it as `q`. */
+export function isQuantityExpression(value: string, boundsExpression: string): string {
+  return withQuantityText(value, 's', `isQuantity(s) && [quantity(s)].all(q, ${boundsExpression})`);
+}
+
+/**
+ * Returns the schema of a Kubernetes quantity. The caller must add a CEL rule with `isQuantityExpression`. The schema
+ * has no `pattern`, because its error would only quote the regular expression.
+ */
+export function quantitySchema(errorMessage: string) {
+  return z.union([z.int().min(0), z.string().max(32).refine(isQuantity, errorMessage)]);
 }
 
 function isQuantity(text: string): boolean {
@@ -100,8 +109,7 @@ function isQuantity(text: string): boolean {
 export function sizeField({ min, max }: { readonly min: string; readonly max?: string }) {
   const upperBound = max === undefined ? '' : ` && q.compareTo(quantity('${max}')) <= 0`;
   const range = max === undefined ? `at least ${min}` : `from ${min} to ${max}`;
-  return quantitySchema(
-    `q.compareTo(quantity('${min}')) >= 0${upperBound}`,
-    `size must be ${range}. Include a unit, such as 10Gi, because a plain number means bytes`,
-  );
+  const message = `size must be ${range}. Include a unit, such as 10Gi, because a plain number means bytes`;
+  const rule = isQuantityExpression('self', `q.compareTo(quantity('${min}')) >= 0${upperBound}`);
+  return quantitySchema(message).meta(celValidations({ rule, message }));
 }

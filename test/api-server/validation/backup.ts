@@ -26,7 +26,7 @@ const storageCases: FieldValidationCases = {
       stringFieldCases(s3Field('bucket'), 63, ['', 'Backups', 'backups/cloud'], {}),
       stringFieldCases(s3Field('prefix'), 200, ['', '/cloud', 'cloud/', '../cloud'], {}),
       stringFieldCases(s3Field('region'), 63, ['', 'eu west'], {}),
-      stringFieldCases(s3Field('secretName'), 63, ['', 'Mine'], {}),
+      stringFieldCases(s3Field('secretName'), 253, ['', 'Mine'], {}),
       secretNameCases('storage.claimName'),
     ].flatMap(({ invalid }) => invalid),
     ...Object.keys(s3).map((name) => invalidValueCase(s3Field(name), null, 'Required value')),
@@ -120,7 +120,7 @@ export const backupValidationCases = {
     fields: {
       ...commonFields,
       ...immutableSpec,
-      backupID: secretNameCases('backupID'),
+      backupID: secretNameCases('backupID', 63),
       backupRef: {
         invalid: stringFieldCases({ path: 'backupRef', toSpec: withBackupRef }, 63, ['', 'Mine'], {}).invalid,
         valid: [{ description: 'a backup that is named by its resource', spec: withBackupRef('b') }],

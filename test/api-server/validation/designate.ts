@@ -23,7 +23,10 @@ export const designateCases: Readonly<Record<string, FieldValidationCases>> = {
   },
   loadBalancer: objectFieldCases('loadBalancer', {
     className: {
-      ...stringFieldCases('loadBalancer.className', 253, ['', 'Mine', 'a..b'], { typical: 'metallb', boundary: 'a' }),
+      ...stringFieldCases('loadBalancer.className', 253, ['', 'a/b/c', 'a..b/c'], {
+        typical: 'io.cilium/l2-announcer',
+        boundary: 'a',
+      }),
       invalidUpdates: ['other', null].map((className) => ({
         description: `changing loadBalancer.className to ${className}`,
         spec: withClass('metallb'),
@@ -41,7 +44,7 @@ export const designateCases: Readonly<Record<string, FieldValidationCases>> = {
           Object.fromEntries(Array.from({ length: 33 }, (_, index) => [`a${index}`, 'x'])),
           'at most 32 items',
         ),
-        invalidValueCase(`${annotations}.size`, 'x'.repeat(1025), 'may not be more than 1024'),
+        invalidValueCase(`${annotations}.size`, 'x'.repeat(8193), 'may not be more than 8192'),
         invalidValueCase(`${annotations}.size`, 0, 'must be of type string: "integer"'),
       ],
       typical: { 'example.org/address': '192.0.2.53' },

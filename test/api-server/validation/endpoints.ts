@@ -58,7 +58,7 @@ const invalidAnnotations = (path: string, base: object): readonly InvalidSpecCas
     'at most 32 items',
   ),
   invalidValueCase(nestedField(path, base), [], 'must be of type object: "array"'),
-  invalidValueCase(nestedField(`${path}.size`, base), 'x'.repeat(1025), 'may not be more than 1024'),
+  invalidValueCase(nestedField(`${path}.size`, base), 'x'.repeat(8193), 'may not be more than 8192'),
   invalidValueCase(nestedField(`${path}.size`, base), 0, 'must be of type string: "integer"'),
 ];
 
@@ -149,7 +149,7 @@ export const publicEndpointCases: FieldValidationCases = {
     }),
     invalidValueCase(nestedField('gateway'), [], 'must be of type object: "array"'),
     invalidValueCase(nestedField('gateway.name'), null, 'Required value'),
-    ...invalidNames('gateway.name', 63),
+    ...invalidNames('gateway.name', 253),
     ...invalidNames('gateway.namespace', 63),
     ...invalidNames('gateway.sectionName', 253),
     invalidValueCase(nestedField('gateway.backendTLS'), 'no', 'must be of type boolean: "string"'),
@@ -178,7 +178,7 @@ export const publicEndpointCases: FieldValidationCases = {
     invalidValueCase(nestedField('service', viaNodePort), [], 'must be of type object: "array"'),
     invalidValueCase(nestedField('service.type', viaNodePort), null, 'Required value'),
     ...enumFieldCases(nestedField('service.type', viaNodePort), ['LoadBalancer', 'NodePort']).invalid,
-    ...invalidNames('service.loadBalancerClass', 253, viaNodePort),
+    ...stringFieldCases(nestedField('service.loadBalancerClass', viaNodePort), 253, ['', 'a/b/c'], {}).invalid,
     ...invalidAnnotations('service.annotations', viaNodePort),
     invalidValueCase(nestedField('service.apiAnnotations', viaNodePort), [], 'must be of type object: "array"'),
     invalidValueCase(
@@ -207,8 +207,8 @@ export const publicEndpointCases: FieldValidationCases = {
     ),
     invalidValueCase(
       nestedField('service.apiAnnotations.nova.size', viaNodePort),
-      'x'.repeat(1025),
-      'may not be more than 1024',
+      'x'.repeat(8193),
+      'may not be more than 8192',
     ),
   ],
   invalidUpdates: [

@@ -13,8 +13,8 @@ export const externalDatabaseCases: FieldValidationCases = {
       ...strings('host', 253, ['', 'db:3306', 'a b', '$(id)', '::1']),
       ...integerFieldCases('port', 65_535, 1).invalid,
       ...strings('user', 80, ['', 'a\nhost = b', '-a']),
-      ...strings('secretName', 63, ['', 'My']),
-      ...strings('caSecretName', 63, ['', 'My']),
+      ...strings('secretName', 253, ['', 'My']),
+      ...strings('caSecretName', 253, ['', 'My']),
     ]),
     rejectedByRule({ external, galeraEnabled: true }, '!has(self.external) || !self.galeraEnabled'),
     ...[

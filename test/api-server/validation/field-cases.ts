@@ -184,7 +184,7 @@ export function enumFieldCases(
   return {
     invalid: [
       invalidValueCase(locator, 'other', supported),
-      invalidValueCase(locator, '', supported),
+      ...(values.includes('') ? [] : [invalidValueCase(locator, '', supported)]),
       invalidValueCase(locator, 1, 'must be of type string: "integer"'),
     ],
     typical,

@@ -16,7 +16,7 @@ import { sharedFieldCases } from './shared-fields.ts';
 import { objectCases } from './storage.ts';
 
 const secret = 'identity';
-const secretNameCases = (path: string) => strings(path, 63, ['', 'My']);
+const secretNameCases = (path: string) => strings(path, 253, ['', 'My']);
 const stringListCases = (path: string, maxItems: number, item: string, maxLength: number, invalid: string[]) => [
   ...listCases(path, maxItems, () => item),
   ...stringFieldCases(itemOf(path), maxLength, invalid, {}).invalid,

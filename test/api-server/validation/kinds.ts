@@ -332,7 +332,7 @@ export const validationCasesByKind: Readonly<Record<string, KindValidationCases>
       notifications: cloudNotificationCases,
       backupBeforeUpgrade: objectFieldCases('backupBeforeUpgrade', {
         maxAge: durationFieldCases('backupBeforeUpgrade.maxAge', '1m', '168h'),
-        scheduleRef: secretNameCases('backupBeforeUpgrade.scheduleRef'),
+        scheduleRef: secretNameCases('backupBeforeUpgrade.scheduleRef', 63),
       }),
       availability: {
         ...enumFieldCases('availability', ['Single', 'HA']),

@@ -15,20 +15,26 @@ import {
 } from './field-cases.ts';
 
 function resourceListCases(path: string): FieldValidationCases {
-  const invalidCpu = ['', 'two', '1Gi', '-1', -1, 10_001];
-  const invalidMemory = ['512m', '2GB', '-1Gi', 2];
-  return objectFieldCases(path, {
-    cpu: quantityFieldCases(`${path}.cpu`, invalidCpu, {
-      typical: '500m',
-      boundary: '9999.999',
-      valid: [2, '.5', '0.0005', 0],
-    }),
-    memory: quantityFieldCases(`${path}.memory`, invalidMemory, {
-      typical: '512Mi',
-      boundary: '1Mi',
-      valid: [1_073_741_824, 0],
-    }),
-  });
+  const invalid = (name: string, rule: string, ...amounts: readonly unknown[]) =>
+    amounts.map((amount) => invalidValueCase(path, { [name]: amount }, celRuleMatching(rule)));
+  const valid = (name: string, ...amounts: readonly unknown[]) => amounts.map((amount) => ({ [name]: amount }));
+  return withValidValues(
+    {
+      invalid: [
+        ...invalid('cpu', '[self.cpu]', '', 'two', '1Gi', '-1', -1, 10_001),
+        ...['memory', 'ephemeral-storage'].flatMap((name) => invalid(name, '[self[k]]', '512m', '2GB', '-1Gi', 2)),
+        ...['mem', 'example.com/gpu'].flatMap((name) => invalid(name, "k in ['cpu'", '1Gi')),
+        ...quantityFieldCases(`${path}.cpu`, [], { valid: [] }).invalid,
+        invalidValueCase(path, { a: 0, b: 0, c: 0, d: 0 }, 'at most 3 items'),
+        invalidValueCase(path, [], 'must be of type object: "array"'),
+      ],
+      typical: { cpu: '500m', memory: '512Mi', 'ephemeral-storage': '20Gi' },
+      boundary: { cpu: '9999.999', memory: '1Mi', 'ephemeral-storage': '1Mi' },
+    },
+    path,
+    ...valid('cpu', 2, '.5', '0.0005', 0),
+    ...valid('memory', 1_073_741_824, 0),
+  );
 }
 
 export const resourceRequirementsCases: FieldValidationCases = withValidValues(
@@ -36,17 +42,10 @@ export const resourceRequirementsCases: FieldValidationCases = withValidValues(
     'resources',
     { requests: resourceListCases('resources.requests'), limits: resourceListCases('resources.limits') },
     [
-      invalidValueCase(
-        'resources',
-        { requests: { cpu: '2' }, limits: { cpu: '1500m' } },
-        celRuleMatching('self.limits.cpu'),
-      ),
-      invalidValueCase(
-        'resources',
-        { requests: { memory: '1Gi' }, limits: { memory: '1000Mi' } },
-        celRuleMatching('self.limits.memory'),
-      ),
-    ],
+      { requests: { cpu: '2' }, limits: { cpu: '1500m' } },
+      { requests: { memory: '1Gi' }, limits: { memory: '1000Mi' } },
+      { requests: { 'ephemeral-storage': '2Gi' }, limits: { 'ephemeral-storage': '1Gi' } },
+    ].map((resources) => invalidValueCase('resources', resources, celRuleMatching('self.limits[k]'))),
   ),
   'resources',
   null,
@@ -102,8 +101,8 @@ export const extraMetadataCases = {
     'pod-template-hash',
   ]),
   serviceLabels: metadataCases('serviceLabels', 63, ['service.kubernetes.io/service-proxy-name']),
-  podAnnotations: metadataCases('podAnnotations', 1024, ['container.apparmor.security.beta.kubernetes.io/api']),
-  serviceAnnotations: metadataCases('serviceAnnotations', 1024, ['openstack.k8s.io/owner']),
+  podAnnotations: metadataCases('podAnnotations', 8192, ['container.apparmor.security.beta.kubernetes.io/api']),
+  serviceAnnotations: metadataCases('serviceAnnotations', 8192, ['openstack.k8s.io/owner']),
 };
 
 /** The API server also checks the format of the labels and annotations of the whole cloud. */
@@ -145,16 +144,16 @@ export const tolerationCases: FieldValidationCases = {
     invalidValueCase(tolerationItem, null, 'must be of type object: "null"'),
     unknownFieldCase(tolerationItem),
     ...stringFieldCases(tolerationField('key'), 253, ['a/b/c', 'a b'], {}).invalid,
-    ...enumFieldCases(tolerationField('operator'), ['Exists', 'Equal']).invalid,
+    ...enumFieldCases(tolerationField('operator'), ['Exists', 'Equal', '']).invalid,
     ...stringFieldCases(tolerationField('value', equal), 63, ['x y', '-'], {}).invalid,
-    ...enumFieldCases(tolerationField('effect'), ['NoSchedule', 'PreferNoSchedule', 'NoExecute']).invalid,
-    ...integerFieldCases(tolerationField('tolerationSeconds', evicting), 86_400).invalid,
+    ...enumFieldCases(tolerationField('effect'), ['NoSchedule', 'PreferNoSchedule', 'NoExecute', '']).invalid,
+    ...integerFieldCases(tolerationField('tolerationSeconds', evicting), 1_000_000).invalid,
     invalidValueCase(
       tolerationItem,
       { key: 'a', operator: 'Exists', value: 'x' },
       celRuleMatching("self.operator != 'Exists'"),
     ),
-    invalidValueCase(tolerationItem, {}, celRuleMatching('has(self.key) ||')),
+    invalidValueCase(tolerationItem, {}, celRuleMatching('has(self.key) &&')),
     ...['NoSchedule', 'PreferNoSchedule'].map((effect) =>
       invalidValueCase(
         tolerationItem,
@@ -168,6 +167,6 @@ export const tolerationCases: FieldValidationCases = {
     ...toleration,
     key: `${'a'.repeat(187)}/${'b'.repeat(61)}${String(i).padStart(2, '0')}`,
     value: 'x'.repeat(63),
-    tolerationSeconds: 86_400,
+    tolerationSeconds: 1_000_000,
   })),
 };

@@ -46,10 +46,10 @@ export function invalidNameCases(maxLength: number): readonly InvalidSpecCase[] 
   }));
 }
 
-export const secretNameCases = (path: string): FieldValidationCases =>
-  stringFieldCases(path, 63, ['', 'Mine', 'a..b', 'vault/admin'], {
+export const secretNameCases = (path: string, maxLength = 253): FieldValidationCases =>
+  stringFieldCases(path, maxLength, ['', 'Mine', 'a..b', 'vault/admin'], {
     typical: '0-my.own',
-    boundary: 'a'.repeat(63),
+    boundary: 'a'.repeat(maxLength),
   });
 
 export const cronScheduleCases = (path: string): FieldValidationCases =>
@@ -355,7 +355,7 @@ export const nodeRolloutCases: FieldValidationCases = {
 };
 
 export const nodePriorityClassCases: FieldValidationCases = {
-  invalid: stringFieldCases('nodePriorityClassName', 63, ['', 'High'], {}).invalid,
+  invalid: stringFieldCases('nodePriorityClassName', 253, ['', 'High'], {}).invalid,
   valid: [{ description: 'a PriorityClass for node agents', spec: { nodePriorityClassName: 'high' } }],
 };
 
@@ -442,9 +442,9 @@ export const sharedFieldCases: Readonly<Record<string, FieldValidationCases>> = 
     ],
   ),
   publicEndpoint: endpointUrlCases('publicEndpoint'),
-  priorityClassName: stringFieldCases('priorityClassName', 63, ['', 'High'], {
+  priorityClassName: stringFieldCases('priorityClassName', 253, ['', 'High'], {
     typical: 'cloud-data',
-    boundary: 'a'.repeat(63),
+    boundary: 'a'.repeat(253),
   }),
   topologyKey: stringFieldCases('topologyKey', 253, ['', 'a rack', 'Example.com/rack'], {
     typical: 'topology.kubernetes.io/zone',

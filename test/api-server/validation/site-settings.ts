@@ -20,7 +20,7 @@ type Locator = ReturnType<typeof inObject>;
 const missing = (path: string, field: string) =>
   invalidValueCase(path, {}, 'Required value', { field: `spec.${path}.${field}` });
 
-const nameCases = (locator: Locator | string, max = 63) =>
+const nameCases = (locator: Locator | string, max = 253) =>
   stringFieldCases(locator, max, ['', 'Mine', 'a/b'], { typical: 'mine', boundary: 'a'.repeat(max) });
 
 function stringListCases(list: Locator, maxItems: number, maxLength: number, invalid: readonly string[]) {

@@ -32,14 +32,19 @@ const cephCases: FieldValidationCases = {
     ...strings('fsid', 36, ['', 'ceph', 'AAAAAAAA-2222-4333-8444-555555555555']),
     ...listCases('monitors', 7, (index) => `192.0.2.${index}`),
     invalidValueCase('monitors', [], 'at least 1 items'),
-    ...stringFieldCases(itemOf('monitors'), 253, ['', 'a,b', 'a\nkeyring = /x', 'v2:mon-a:3300', '[::1]'], {}).invalid,
+    ...stringFieldCases(
+      itemOf('monitors'),
+      253,
+      ['', 'a,b', 'a\nkeyring = /x', 'v2:mon-a:3300', '[::1]', 'a=192.0.2.1,b=192.0.2.2'],
+      {},
+    ).invalid,
   ]),
 };
 
 const poolCases = strings('pool', 64, ['', 'a b', '-a', 'a/b']);
 const userCases = [
   ...strings('user', 64, ['', 'client.cinder', 'a/b', 'a]']),
-  ...strings('secretName', 63, ['', 'My']),
+  ...strings('secretName', 253, ['', 'My']),
 ];
 const user = { user: 'openstack', secretName: 'ceph-key' };
 
@@ -71,7 +76,7 @@ export const glanceStorageCases: Readonly<Record<string, FieldValidationCases>> 
         ...strings('endpoint', 253, ['s3.example.org', 'https://key:secret@s3', 'https://s3/bucket']),
         ...strings('bucket', 63, ['', 'Images', 'images/cloud']),
         ...strings('region', 63, ['', 'eu west']),
-        ...strings('secretName', 63, ['', 'My']),
+        ...strings('secretName', 253, ['', 'My']),
         notABoolean('keepFileStore'),
       ]),
       rejectedByRule({ s3, rbd: {} }, '!has(self.rbd) || !has(self.s3)'),
@@ -107,7 +112,7 @@ export const objectStoreCases: FieldValidationCases = {
     ...required('publicURL'),
     ...strings('publicURL', 253, invalidGatewayUrls),
     ...strings('internalURL', 253, invalidGatewayUrls),
-    ...strings('secretName', 63, ['', 'My']),
+    ...strings('secretName', 253, ['', 'My']),
     ...strings('caBundle', 32_768, ['', 'AAAA']),
     notABoolean('accountInURL'),
   ]),
@@ -182,6 +187,16 @@ export const controlPlaneCephCases: FieldValidationCases = {
     {
       description: 'all forms of monitor addresses',
       spec: { cinder: {}, ceph: { ...testCeph, monitors: ['mon-a.example.org', 'mon-b:3300', 'v2:192.0.2.1:13300'] } },
+    },
+    {
+      description: 'monitor addresses as Rook and Ceph print them',
+      spec: {
+        cinder: {},
+        ceph: {
+          ...testCeph,
+          monitors: ['a=192.0.2.1:6789', 'v2:192.0.2.2:3300/0', '[v2:192.0.2.3:3300/0,v1:192.0.2.3:6789/0]'],
+        },
+      },
     },
   ],
 };

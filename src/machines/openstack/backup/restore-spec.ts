@@ -11,10 +11,10 @@ export const restoreSpec = z.strictObject({
   storage: commonFields.storage
     .optional()
     .describe('Location of the backup in backupID. Specify either s3 or claimName. Omit it with backupRef.'),
-  backupID: objectNameField('a backup')
+  backupID: objectNameField('a backup', 63)
     .optional()
     .describe('ID of the backup to restore. Requires storage. To list the IDs, run kubectl openstack backup list.'),
-  backupRef: objectNameField('an OpenStackBackup')
+  backupRef: objectNameField('an OpenStackBackup', 63)
     .optional()
     .describe('Name of the OpenStackBackup to restore. Specify either this field, or backupID and storage.'),
   privateKeySecretName: secretNameField().describe(

@@ -8,7 +8,7 @@ import type { PodScheduling } from '../../resources/pods/pod-spec.ts';
 import { secretDigest, userSecret } from '../../resources/data/secret.ts';
 import { defineStorageCheck, type StorageClient } from '../service/storage-check.ts';
 import { cephCheckScript, describeCephExitCode, type CheckSettings } from './check.ts';
-import type { CephSpec } from './spec.ts';
+import { listMonitorAddresses, type CephSpec } from './spec.ts';
 import {
   checkStorageChange,
   listUsedLocations,
@@ -92,7 +92,7 @@ export function defineCephClient<Spec extends CephSpec & PodScheduling>(
     });
   const settings = (spec: Spec): CheckSettings => ({
     fsid: spec.ceph?.fsid ?? '',
-    monitors: spec.ceph?.monitors ?? [],
+    monitors: listMonitorAddresses(spec.ceph),
     targets: listUsers(spec).flatMap(({ user, secretName, pools }) =>
       pools.map((pool) => ({ user, secretName, pool })),
     ),
@@ -173,11 +173,11 @@ export function defineCephClient<Spec extends CephSpec & PodScheduling>(
   };
 }
 
-function renderCephConfig({ fsid, monitors }: NonNullable<CephSpec['ceph']>): string {
+function renderCephConfig(ceph: NonNullable<CephSpec['ceph']>): string {
   return [
     '[global]',
-    `fsid = ${fsid}`,
-    `mon_host = ${monitors.join(',')}`,
+    `fsid = ${ceph.fsid}`,
+    `mon_host = ${listMonitorAddresses(ceph).join(',')}`,
     // Shorten the wait for an unreachable monitor, which is five minutes by default.
     `client_mount_timeout = ${radosTimeoutSeconds}`,
     // Force clone format 2, because with format 1 Glance cannot delete an image that has clones. Ceph defaults to

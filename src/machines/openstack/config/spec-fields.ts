@@ -8,10 +8,12 @@ import { apiTlsField } from '../tls/tls-spec.ts';
 import {
   objectNameField,
   celValidations,
+  isQuantityExpression,
   patternStringField,
   quantitySchema,
   sizeField,
   secretNameField,
+  withQuantityText,
 } from '../../resources/field-validation.ts';
 import { networkPolicyField } from '../../resources/network/network-policy.ts';
 import { scratchSizeField } from '../../resources/pods/scratch-volumes.ts';
@@ -22,22 +24,31 @@ import { httpProxyField } from '../../resources/network/http-proxy.ts';
 export type { TlsSpec } from '../tls/tls-spec.ts';
 export { objectNameField, celValidations, patternStringField, apiTlsField };
 
+/** Extended resources are omitted, because a device plugin would give the containers access to devices of the host. */
+const resourceNames = ['cpu', 'memory', 'ephemeral-storage'] as const;
+
+/** A map takes less space in a CRD than an object with one field for each resource. */
 const resourceAmounts = z
-  .strictObject({
-    cpu: quantitySchema(
-      "q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0",
-      'cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"',
-    )
-      .optional()
-      .describe('Amount of CPU in cores, such as "500m" or 2.'),
-    memory: quantitySchema(
-      "q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0",
-      'memory must be 0 or at least 1Mi. Include a unit, such as 512Mi or 2Gi, because a plain number means bytes',
-    )
-      .optional()
-      .describe('Amount of memory, such as 512Mi or 2Gi.'),
-  })
-  .optional();
+  .partialRecord(z.enum(resourceNames), quantitySchema('the amount must be a quantity, such as 500m or 2Gi'))
+  .optional()
+  .meta({
+    maxProperties: resourceNames.length,
+    ...celValidations(
+      {
+        rule: `self.all(k, k in ['${resourceNames.join("', '")}'])`,
+        message: 'each key must be cpu, memory or ephemeral-storage',
+      },
+      {
+        rule: `!has(self.cpu) || ${isQuantityExpression('self.cpu', "q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0")}`,
+        message: 'cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"',
+      },
+      {
+        rule: `self.all(k, k == 'cpu' || ${isQuantityExpression('self[k]', "q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0")})`,
+        message:
+          'memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes',
+      },
+    ),
+  });
 
 const labelValueMessage =
   'a label value must contain only letters, digits, hyphens, underscores and dots, and must start and end with a letter or digit';
@@ -49,6 +60,19 @@ const labelKeyPattern =
   /^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$/;
 const labelKeyMessage = 'each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk';
 const labelKey = patternStringField(253, labelKeyPattern, labelKeyMessage);
+
+/** Unlike a label key, an annotation key can have uppercase letters in its prefix. */
+const annotationKeyPattern = new RegExp(labelKeyPattern.source.replaceAll(/(\[-?)a-z/g, '$1A-Za-z'));
+const annotationKey = patternStringField(253, annotationKeyPattern, labelKeyMessage);
+/** Kubernetes limits all annotations of an object to 256 KiB in total. */
+const annotationValue = z.string().max(8192);
+
+/** The `loadBalancerClass` of a Service, which has the format of a label key. */
+export const loadBalancerClassField = patternStringField(
+  253,
+  labelKeyPattern,
+  'the class must be a name with an optional domain prefix, such as io.cilium/l2-announcer',
+).optional();
 
 export const imageField = patternStringField(
   255,
@@ -67,7 +91,7 @@ const tolerationRules: readonly CelValidationRule[] = [
     message: 'value must be empty when the toleration operator is Exists. Remove value, or set operator to Equal',
   },
   {
-    rule: "has(self.key) || (has(self.operator) && self.operator == 'Exists')",
+    rule: "(has(self.key) && self.key != '') || (has(self.operator) && self.operator == 'Exists')",
     message:
       'operator must be Exists when a toleration has no key. Set key, or set operator to Exists to tolerate all taints',
   },
@@ -78,10 +102,10 @@ const tolerationRules: readonly CelValidationRule[] = [
   },
 ];
 
-const keyFormatRule: CelValidationRule = {
-  rule: `self.all(key, key.size() <= 253 && key.matches(r'${labelKeyPattern.source}'))`,
+const keyFormatRule = (pattern = labelKeyPattern): CelValidationRule => ({
+  rule: `self.all(key, key.size() <= 253 && key.matches(r'${pattern.source}'))`,
   message: labelKeyMessage,
-};
+});
 
 const labelRequirement = z
   .strictObject({
@@ -108,7 +132,7 @@ export const labelSelectorField = z
     matchLabels: z
       .record(labelKey, labelValue)
       .optional()
-      .meta({ maxProperties: 8, ...celValidations(keyFormatRule) })
+      .meta({ maxProperties: 8, ...celValidations(keyFormatRule()) })
       .describe('Labels that must all have the given values.'),
     matchExpressions: z
       .array(labelRequirement)
@@ -126,9 +150,9 @@ export const labelSelectorField = z
 
 /** A map of user-provided annotations that the operator sets on an object for other controllers. */
 export const annotationsField = z
-  .record(labelKey, z.string().max(1024))
+  .record(annotationKey, annotationValue)
   .optional()
-  .meta({ maxProperties: 32, ...celValidations(keyFormatRule) });
+  .meta({ maxProperties: 32, ...celValidations(keyFormatRule(annotationKeyPattern)) });
 
 /** Rejects user-provided labels that would override those that selectors, NetworkPolicies and controllers rely on. */
 const reservedLabelsRule: CelValidationRule = {
@@ -150,19 +174,22 @@ const reservedAnnotationsRule: CelValidationRule = {
  */
 export function extraMetadataFields(checkedBy: 'apiServer' | 'operator') {
   const isStrict = checkedBy === 'apiServer';
-  const field = (value: z.ZodString, reservedKeysRule: CelValidationRule) =>
+  const field = (keyPattern: RegExp, value: z.ZodString, reservedKeysRule: CelValidationRule) =>
     z
       .record(z.string(), value)
-      .refine((map) => Object.keys(map).every((key) => labelKey.safeParse(key).success), labelKeyMessage)
+      .refine((map) => Object.keys(map).every((key) => key.length <= 253 && keyPattern.test(key)), labelKeyMessage)
       .optional()
-      .meta({ maxProperties: 16, ...celValidations(...(isStrict ? [keyFormatRule] : []), reservedKeysRule) });
+      .meta({
+        maxProperties: 16,
+        ...celValidations(...(isStrict ? [keyFormatRule(keyPattern)] : []), reservedKeysRule),
+      });
   const lateCheckedValue = z
     .string()
     .max(63)
     .refine((value) => labelValue.safeParse(value).success, labelValueMessage);
   return {
-    labels: field(isStrict ? labelValue : lateCheckedValue, reservedLabelsRule),
-    annotations: field(z.string().max(1024), reservedAnnotationsRule),
+    labels: field(labelKeyPattern, isStrict ? labelValue : lateCheckedValue, reservedLabelsRule),
+    annotations: field(annotationKeyPattern, annotationValue, reservedAnnotationsRule),
   };
 }
 
@@ -178,18 +205,24 @@ export const serviceMetadataFields = {
 export const schedulingFields = {
   resources: z
     .strictObject({
-      requests: resourceAmounts.describe('CPU and memory that Kubernetes reserves for each container.'),
-      limits: resourceAmounts.describe('Maximum CPU and memory that each container can use.'),
+      requests: resourceAmounts.describe(
+        'Amounts of cpu, memory and ephemeral-storage that Kubernetes reserves for each container.',
+      ),
+      limits: resourceAmounts.describe('Maximum amounts of the same resources that each container can use.'),
     })
     .optional()
-    .meta(celValidations(requestWithinLimitRule('cpu'), requestWithinLimitRule('memory')))
-    .describe(
-      'CPU and memory requests and limits for each container. By default, the operator sets requests and no limits.',
-    ),
+    .meta(
+      celValidations({
+        rule: `!has(self.requests) || !has(self.limits) || self.requests.all(k, !(k in self.limits) || ${atMostExpression('self.requests[k]', 'self.limits[k]')})`,
+        message:
+          'each entry of requests must not exceed the same entry of limits. Lower the request, or raise the limit',
+      }),
+    )
+    .describe('Resource requests and limits for each container. By default, the operator sets requests and no limits.'),
   nodeSelector: z
     .record(labelKey, labelValue)
     .optional()
-    .meta({ maxProperties: 16, ...celValidations(keyFormatRule) })
+    .meta({ maxProperties: 16, ...celValidations(keyFormatRule()) })
     .describe(
       'Labels that a node must have to run the Pods of this custom resource. DaemonSet Pods, such as nova-compute and ovn-controller, ignore this field and run on the nodes that have the openstack.k8s.io/compute or openstack.k8s.io/network label.',
     ),
@@ -197,13 +230,13 @@ export const schedulingFields = {
     .array(
       z
         .strictObject({
-          key: labelKey
+          key: patternStringField(253, new RegExp(`^$|${labelKeyPattern.source}`), labelKeyMessage)
             .optional()
             .describe(
               'Taint key that the toleration matches. To match all taints, omit the key and set the `operator` field to Exists.',
             ),
           operator: z
-            .enum(['Exists', 'Equal'])
+            .enum(['Exists', 'Equal', ''])
             .optional()
             .describe(
               'How the toleration is compared with a taint. Equal matches only a taint with the same value. Exists matches a taint with any value. Defaults to Equal.',
@@ -212,13 +245,13 @@ export const schedulingFields = {
             .optional()
             .describe('Taint value that the toleration matches. Must be empty if the `operator` field is Exists.'),
           effect: z
-            .enum(['NoSchedule', 'PreferNoSchedule', 'NoExecute'])
+            .enum(['NoSchedule', 'PreferNoSchedule', 'NoExecute', ''])
             .optional()
             .describe('Taint effect that the toleration matches. If omitted, the toleration matches all effects.'),
           tolerationSeconds: z
             .int()
             .min(0)
-            .max(86_400)
+            .max(1_000_000)
             .optional()
             .describe(
               'Number of seconds that a Pod stays on a node after a matching NoExecute taint is added. If omitted, the Pod is not evicted.',
@@ -245,19 +278,13 @@ export const schedulingFields = {
   ),
 };
 
-function requestWithinLimitRule(resourceName: 'cpu' | 'memory'): CelValidationRule {
-  return {
-    rule: `!has(self.requests) || !has(self.limits) || !has(self.requests.${resourceName}) || !has(self.limits.${resourceName}) || ${atMostExpression(`self.requests.${resourceName}`, `self.limits.${resourceName}`)}`,
-    message: `requests.${resourceName} must not exceed limits.${resourceName}. Lower the request, or raise the limit`,
-  };
-}
-
 /**
  * Returns a CEL expression that checks `lower <= upper` for two quantities. An invalid quantity passes this check,
  * because the field's own rule reports it.
  */
 function atMostExpression(lower: string, upper: string): string {
-  return `[string(${lower})].all(a, [string(${upper})].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0))`;
+  const comparison = '!isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0';
+  return withQuantityText(lower, 'a', withQuantityText(upper, 'b', comparison));
 }
 
 export function replicasField(max = 32) {
@@ -288,7 +315,7 @@ export const storageField = z
     size: sizeField({ min: '1Mi' })
       .default('10Gi')
       .describe('Size of the volume. Can be increased but not decreased. Defaults to 10Gi.'),
-    storageClassName: objectNameField('a StorageClass', 253)
+    storageClassName: objectNameField('a StorageClass')
       .optional()
       .describe("Name of the StorageClass for the volume. Immutable. Defaults to the cluster's default StorageClass."),
   })

@@ -12,7 +12,7 @@ export const tlsModes = ['Optional', 'Advertised', 'Preferred', 'Required'] as c
 
 export const issuerRefField = z
   .strictObject({
-    name: objectNameField('an issuer', 253).describe('Name of the cert-manager issuer.'),
+    name: objectNameField('an issuer').describe('Name of the cert-manager issuer.'),
     kind: patternStringField(
       63,
       /^[A-Z][A-Za-z0-9]*$/,
@@ -20,7 +20,7 @@ export const issuerRefField = z
     )
       .default('Issuer')
       .describe('Kind of the issuer, such as Issuer or ClusterIssuer. Defaults to Issuer.'),
-    group: objectNameField('an API group', 253)
+    group: objectNameField('an API group')
       .default('cert-manager.io')
       .describe('API group of the issuer. Defaults to cert-manager.io.'),
   })

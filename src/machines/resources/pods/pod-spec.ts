@@ -13,7 +13,7 @@ import type { Quantity } from '../../../kube/quantity.ts';
 import { launchCommand, readinessPort, withProcessTimeout } from './launch.ts';
 import { scratchVolumeSource } from './scratch-volumes.ts';
 
-/** CPU and memory requests and limits, as specified in a custom resource. */
+/** Resource requests and limits, as specified in a custom resource. */
 type Resources = Readonly<
   Partial<Record<'requests' | 'limits', Readonly<Partial<Record<string, Quantity>>> | undefined>>
 >;
@@ -194,7 +194,7 @@ export function restrictedPodSpec(
     ...(options.scheduling?.nodeSelector === undefined ? {} : { nodeSelector: options.scheduling.nodeSelector }),
     ...(options.scheduling?.tolerations === undefined
       ? {}
-      : { tolerations: options.scheduling.tolerations as V1Toleration[] }),
+      : { tolerations: toPodTolerations(options.scheduling.tolerations) }),
     ...(options.scheduling?.priorityClassName === undefined
       ? {}
       : { priorityClassName: options.scheduling.priorityClassName }),
@@ -203,6 +203,11 @@ export function restrictedPodSpec(
     containers,
     ...(volumes.size === 0 ? {} : { volumes: [...volumes.values()] }),
   };
+}
+
+/** Omits the empty fields of tolerations, as the API server does when it stores a Pod template. */
+export function toPodTolerations(tolerations: readonly object[]): V1Toleration[] {
+  return tolerations.map((each) => Object.fromEntries(Object.entries(each).filter(([, value]) => value !== '')));
 }
 
 function selectDefaultEnv(env: ContainerOptions['env'], options: ContainerOptions): ContainerOptions['env'] {

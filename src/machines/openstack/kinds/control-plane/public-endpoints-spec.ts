@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import type { CelValidationRule, KindDefinition } from '../../../engine/kind.ts';
 import type { OpenStackServiceKind } from '../../service/service-descriptor.ts';
-import { annotationsField } from '../../config/spec-fields.ts';
+import { annotationsField, loadBalancerClassField } from '../../config/spec-fields.ts';
 import {
   celValidations,
   objectNameField,
@@ -22,10 +22,14 @@ const hosts = z.array(host).min(1).max(4);
 
 const gateway = z.strictObject({
   name: objectNameField('a Gateway').describe('Name of the Gateway.'),
-  namespace: objectNameField('a namespace')
+  namespace: patternStringField(
+    63,
+    /^[a-z0-9]([-a-z0-9]*[a-z0-9])?$/,
+    'namespace must contain only a-z, 0-9 and hyphens, and must start and end with a letter or digit',
+  )
     .optional()
     .describe('Namespace of the Gateway. Defaults to the namespace of the control plane.'),
-  sectionName: objectNameField('a listener', 253)
+  sectionName: objectNameField('a listener')
     .optional()
     .describe('Name of the Gateway listener to attach the routes to. Defaults to all compatible listeners.'),
   backendTLS: z
@@ -44,13 +48,13 @@ const issuerAnnotations = ['cert-manager.io/cluster-issuer', 'cert-manager.io/is
 
 const ingress = z
   .strictObject({
-    className: objectNameField('an IngressClass', 253)
+    className: objectNameField('an IngressClass')
       .optional()
       .describe("Name of the IngressClass. Defaults to the cluster's default IngressClass."),
     annotations: annotationsField.describe(
       'Annotations for each Ingress, such as one that removes the upload size limit.',
     ),
-    secretName: secretNameField(253)
+    secretName: secretNameField()
       .optional()
       .describe(
         'Name of a TLS Secret whose certificate covers the hostnames of all APIs. If omitted, each Ingress refers to its own Secret, named CONTROL_PLANE-API-tls (such as cloud-keystone-tls), which you or cert-manager must create.',
@@ -96,11 +100,9 @@ const service = z.strictObject({
     .describe(
       'Annotations for the Service of a single API, for example to set its load balancer IP address. Each map key is an API name, such as keystone. These annotations override those in spec.endpoints.public.service.annotations.',
     ),
-  loadBalancerClass: objectNameField('a class', 253)
-    .optional()
-    .describe(
-      'Load balancer class of the Services. Set it if the cluster has more than one load balancer implementation.',
-    ),
+  loadBalancerClass: loadBalancerClassField.describe(
+    'Load balancer class of the Services. Set it if the cluster has more than one load balancer implementation.',
+  ),
 });
 
 /** The fields of `spec.endpoints.public` that each enable one exposure method. */

@@ -77,7 +77,7 @@ const cloudFields = (services: readonly OpenStackServiceKind[]) => ({
         { min: '1m', max: '168h' },
         'Maximum age of the latest backup when the upgrade starts. Defaults to 1h.',
       ).default('1h'),
-      scheduleRef: objectNameField('an OpenStackBackupSchedule')
+      scheduleRef: objectNameField('an OpenStackBackupSchedule', 63)
         .optional()
         .describe(
           'Name of an OpenStackBackupSchedule of this control plane. If set, that schedule creates the backup as soon as an upgrade needs one. If omitted, the upgrade waits until a backup exists.',

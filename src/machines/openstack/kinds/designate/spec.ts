@@ -1,7 +1,7 @@
 import * as z from 'zod';
-import { annotationsField } from '../../config/spec-fields.ts';
+import { annotationsField, loadBalancerClassField } from '../../config/spec-fields.ts';
 import type { ServiceSpec } from '../../service/define-service-kind.ts';
-import { celValidations, objectNameField, patternStringField } from '../../../resources/field-validation.ts';
+import { celValidations, patternStringField } from '../../../resources/field-validation.ts';
 
 export const designateFields = {
   nameservers: z
@@ -21,9 +21,9 @@ export const designateFields = {
     ),
   loadBalancer: z
     .strictObject({
-      className: objectNameField('a class', 253)
-        .optional()
-        .describe('Load balancer class of the Service. Set it if the cluster has several implementations.'),
+      className: loadBalancerClassField.describe(
+        'Load balancer class of the Service. Set it if the cluster has several implementations.',
+      ),
       annotations: annotationsField.describe('Annotations for the Service, for example to set its IP address.'),
     })
     .meta(

@@ -1,6 +1,7 @@
 /** The egress policy of Glance, which must also allow its image stores (ADR 16). */
 
 import type { ManagedResource } from '../../../engine/managed-resource.ts';
+import { listMonitorAddresses } from '../../ceph/spec.ts';
 import { serviceEgressPolicy } from '../../service/egress.ts';
 import { serverEgressRule } from '../../../resources/network/http-proxy.ts';
 import { findOutdated } from '../../../resources/workloads/outdated.ts';
@@ -33,7 +34,10 @@ function s3Rules(endpoint: string): object[] {
 export function glanceEgressPolicy(deployed: readonly ManagedResource<GlanceSpec>[]): ManagedResource<GlanceSpec> {
   const api = deployed.filter(({ id }) => id === 'api');
   return serviceEgressPolicy<GlanceSpec>({
-    rules: ({ ceph, s3 }) => [...(ceph ? [cephRule(ceph.monitors)] : []), ...(s3 ? s3Rules(s3.endpoint) : [])],
+    rules: ({ ceph, s3 }) => [
+      ...(ceph ? [cephRule(listMonitorAddresses(ceph))] : []),
+      ...(s3 ? s3Rules(s3.endpoint) : []),
+    ],
     hasOutdatedPods: (scope) => findOutdated(scope, api) !== undefined,
   });
 }

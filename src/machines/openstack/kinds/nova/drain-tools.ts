@@ -4,7 +4,7 @@ import type { V1Toleration } from '@kubernetes/client-node';
 import { Builtin, ofType } from '../../../../kube/object.ts';
 import type { ObjectQuery } from '../../../engine/managed-resource.ts';
 import { cachedPerContext, type RenderContext } from '../../../engine/render-context.ts';
-import type { PodScheduling } from '../../../resources/pods/pod-spec.ts';
+import { toPodTolerations, type PodScheduling } from '../../../resources/pods/pod-spec.ts';
 
 /** The keys of the taints that Cluster Autoscaler, Karpenter (v1 and v1beta1) and medik8s add before they evict Pods. */
 const toolTaints = [
@@ -48,7 +48,7 @@ export function listCustomTaints(scope: RenderContext<unknown>, name: string): s
 
 /** Returns the tolerations that match no taint of a drain. One without a key would match all of them. */
 export function withoutDrainTolerations(tolerations: readonly V1Toleration[]): V1Toleration[] {
-  return tolerations.filter(({ key }) => key && !drainTaints.includes(key));
+  return toPodTolerations(tolerations).filter(({ key }) => key && !drainTaints.includes(key));
 }
 
 /** Returns the user's Pod labels and annotations, except those that exempt a Pod from drains. */

@@ -1,0 +1,15 @@
+import { expect, it } from 'vitest';
+import { testCeph } from '../../../../test/support/ceph.ts';
+import { cephClusterField, listMonitorAddresses } from './spec.ts';
+
+it.each([
+  ['mon-a.example.org', 'mon-a.example.org'],
+  ['v2:192.0.2.1:13300', 'v2:192.0.2.1:13300'],
+  ['a=192.0.2.1:6789', '192.0.2.1:6789'],
+  ['192.0.2.1:6789/0', '192.0.2.1:6789'],
+  ['v2:192.0.2.1:3300/0', 'v2:192.0.2.1:3300'],
+  ['[v2:192.0.2.1:3300]', 'v2:192.0.2.1:3300'],
+  ['[v2:192.0.2.1:3300/0,v1:192.0.2.1:6789/0]', 'v2:192.0.2.1:3300'],
+])('accepts the monitor %s, and passes it to the clients as %s', (monitor, address) => {
+  expect(listMonitorAddresses(cephClusterField.parse({ ...testCeph, monitors: [monitor] }))).toEqual([address]);
+});
