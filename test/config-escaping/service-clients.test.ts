@@ -81,6 +81,11 @@ describe.each(Object.keys(supportedReleases))('OpenStack %s', (release) => {
     },
   );
 
+  it('Cinder creates a volume for an instance in any availability zone, and Nova attaches it', async () => {
+    const paths = ['cinder', 'nova'].map((service) => writeConfig(service, `${service}.conf`).path);
+    expect(await run('volume_zone.py', [...paths, 'zone-a'])).toBe('nova');
+  });
+
   const listRoles = (overrides: object) =>
     run('barbican_roles.py', [writeConfig('barbican', 'barbican.conf').path], JSON.stringify(overrides));
 

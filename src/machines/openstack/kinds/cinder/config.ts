@@ -35,6 +35,8 @@ export function cinderSections(scope: RenderContext<CinderSpec>): IniSections {
       state_path: '/tmp',
       enabled_backends: backends.map(({ name }) => backendSection(name)).join(','),
       default_volume_type: backends[0]?.name ?? '',
+      // Clients request a volume in the zone of its instance. All backends are in one Ceph cluster, which serves every zone.
+      allow_availability_zone_fallback: true,
       glance_catalog_info: 'image::internalURL',
       glance_request_timeout: 600,
       ...(cafile && { glance_ca_certificates_file: cafile }),
