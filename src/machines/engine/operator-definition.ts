@@ -60,6 +60,8 @@ export interface OperatorDeclaration<Annotations> {
   readonly certificateSecrets?: ReadonlyMap<string, CertificateSecret>;
   /** The key of a node label. Unprivileged Pods prefer the nodes without it. */
   readonly avoidedNodeLabel?: string;
+  /** Whether the Pods of workloads opt out of service meshes by default. The Pods of Jobs always do. */
+  readonly avoidsServiceMesh?: boolean;
   /** The types of kind-specific conditions that are exported as metrics. */
   readonly conditionsInMetrics?: readonly string[];
   /** A condition with one of these reasons has no metric, because it describes a feature that is not in use. */

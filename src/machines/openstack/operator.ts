@@ -93,6 +93,8 @@ export const openStackOperator = defineOperator({
   certificateSecrets,
   // A node can read the Secrets of its Pods, and compute nodes run untrusted code.
   avoidedNodeLabel: `${API_GROUP}/compute`,
+  // Strict mutual TLS would reject the Jobs and the node agents, which cannot join a mesh.
+  avoidsServiceMesh: true,
   conditionsInMetrics: [
     'ComputesAvailable',
     'NodesDrainable',

@@ -26,6 +26,8 @@ export function serviceResource<Spec>(options: {
   readonly ports: Readonly<Record<string, number>> | ((scope: RenderContext<Spec>) => Readonly<Record<string, number>>);
   /** Set this to route all ports to a single container port. */
   readonly targetPort?: number;
+  /** Set this if a server speaks first or the protocol is unusual, so that a proxy does not try to detect it. */
+  readonly appProtocol?: 'tcp';
   /** Set this to also expose each port for UDP. */
   readonly hasUdp?: true;
   /** Set this for the type LoadBalancer. `field` is the path of the settings, for the status message. */
@@ -74,6 +76,7 @@ export function serviceResource<Spec>(options: {
                 name: name + suffix,
                 port,
                 protocol,
+                ...(options.appProtocol && { appProtocol: options.appProtocol }),
                 targetPort: options.targetPort ?? port,
               })),
           ),

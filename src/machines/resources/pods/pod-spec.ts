@@ -35,24 +35,46 @@ export interface PodMetadata {
   readonly annotations?: Readonly<Record<string, string>>;
 }
 
-/**
- * Merges the user's `podLabels` and `podAnnotations` with the operator's Pod metadata (`own`). The operator's values
- * win if a key is in both.
- */
-export function podMetadata({ podLabels, podAnnotations }: PodScheduling, own: PodMetadata): PodMetadata {
-  const annotations = { ...podAnnotations, ...own.annotations };
-  return { labels: { ...podLabels, ...own.labels }, ...(Object.keys(annotations).length === 0 ? {} : { annotations }) };
+/** Excludes a Pod from Istio (with sidecars or in ambient mode), Kuma and Linkerd. */
+const meshOptOut = {
+  labels: {
+    'sidecar.istio.io/inject': 'false',
+    'istio.io/dataplane-mode': 'none',
+    'kuma.io/sidecar-injection': 'disabled',
+  },
+  annotations: { 'linkerd.io/inject': 'disabled' },
+};
+
+/** Merges labels and annotations. A later layer wins. */
+function mergeMetadata(...layers: readonly PodMetadata[]): PodMetadata {
+  const merge = (field: keyof PodMetadata) =>
+    Object.fromEntries(layers.flatMap((layer) => Object.entries(layer[field] ?? {})));
+  const annotations = merge('annotations');
+  return { labels: merge('labels'), ...(Object.keys(annotations).length === 0 ? {} : { annotations }) };
+}
+
+function userMetadata({ podLabels = {}, podAnnotations = {} }: PodScheduling): PodMetadata {
+  return { labels: podLabels, annotations: podAnnotations };
 }
 
 /**
- * Returns the metadata of a Job's Pod. It disables service mesh injection, because a sidecar that keeps running would
+ * Returns the metadata of a workload's Pod. The user's `podLabels` and `podAnnotations` override the opt-out of
+ * `avoidsServiceMesh`, but not the operator's Pod metadata (`own`).
+ */
+export function podMetadata(
+  { avoidsServiceMesh }: RenderContext<unknown>['operator'],
+  spec: PodScheduling,
+  own: PodMetadata,
+): PodMetadata {
+  return mergeMetadata(...(avoidsServiceMesh === true ? [meshOptOut] : []), userMetadata(spec), own);
+}
+
+/**
+ * Returns the metadata of a Job's Pod. It always opts out of service meshes, because a sidecar that keeps running would
  * prevent the Job from completing.
  */
 export function jobPodMetadata(spec: PodScheduling, own: PodMetadata): PodMetadata {
-  return podMetadata(spec, {
-    labels: { 'sidecar.istio.io/inject': 'false', 'kuma.io/sidecar-injection': 'disabled', ...own.labels },
-    annotations: { 'linkerd.io/inject': 'disabled', ...own.annotations },
-  });
+  return mergeMetadata(userMetadata(spec), meshOptOut, own);
 }
 
 /** A container that runs an explicit command as a non-root user, bypassing the image's entry point. */

@@ -225,7 +225,10 @@ function buildWorkloadManifest<Spec>(
     ...configDigestMetadata(scope, podDigest).annotations,
     ...mountedCertificatesAnnotation(scope, pod, live),
   };
-  const template = { metadata: podMetadata(scope.cr.spec as PodScheduling, { labels, annotations }), spec: pod };
+  const template = {
+    metadata: podMetadata(scope.operator, scope.cr.spec as PodScheduling, { labels, annotations }),
+    spec: pod,
+  };
   return {
     ...buildManagedObject(scope, self, options.id, configDigestMetadata(scope, equivalentDigest).annotations),
     spec: { ...spec, selector: { matchLabels }, template },

@@ -41,8 +41,10 @@ it('applies the settings of the whole cloud to every Pod and Service, and remove
       team: 'cloud',
       tier: isGlance ? 'images' : 'default',
       'sidecar.istio.io/inject': String(ownerKind(pod) !== 'Job'),
+      'istio.io/dataplane-mode': 'none',
+      'kuma.io/sidecar-injection': 'disabled',
     });
-    expect(annotations, name).toMatchObject({ note: 'pod' });
+    expect(annotations, name).toMatchObject({ note: 'pod', 'linkerd.io/inject': 'disabled' });
     expect('kubernetes.io/hostname' in (specOf(pod).nodeSelector ?? {}), name).toBe(!isGlance && !isOnComputeNode);
     expect(
       specOf(pod).tolerations?.some(({ key }) => key === (ownerKind(pod) === 'DaemonSet' ? undefined : 'compute')) ===
@@ -51,6 +53,7 @@ it('applies the settings of the whole cloud to every Pod and Service, and remove
     ).toBe(!isGlance);
   }
   expect(services().map(({ metadata }) => metadata.name)).toContain('c-glance-public');
+  expect(cloud.get(Builtin.Service, 'c-mariadb')?.spec?.ports).toMatchObject([{ appProtocol: 'tcp' }]);
   for (const service of services()) {
     const labels = { team: isOf('glance', service) ? 'images' : 'cloud', [Label.managedBy]: 'openstack-operator' };
     expect(service.metadata, service.metadata.name).toMatchObject({ labels, annotations: { note: 'service' } });

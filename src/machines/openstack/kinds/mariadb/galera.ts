@@ -104,6 +104,7 @@ export const galeraProxyResources: readonly ManagedResource<GaleraSpec>[] = [
       suffix: 'members',
       workloadId: mariadbStatefulSetOptions.id,
       ports: { mysql: 3306, copy: 4444, galera: 4567, catchup: 4568, state: agentPort },
+      appProtocol: 'tcp',
       headless: true,
     }),
   ),

@@ -194,6 +194,7 @@ export const mariadb = defineKind(
               suffix: '',
               workloadId: selectMariadbServiceTarget,
               ports: { mysql: 3306 },
+              appProtocol: 'tcp',
               headless: true,
               // When the Service selects the proxies, publish only the ready ones. Clients would otherwise keep trying a
               // proxy on a failed node until its Pod is deleted.

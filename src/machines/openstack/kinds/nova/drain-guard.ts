@@ -173,7 +173,7 @@ export function drainGuards<Spec extends LibvirtSpec>(options: {
       replicas: isDrained(scope, host) ? 0 : guardReplicas,
       selector: { matchLabels: podLabels(scope, host) },
       template: {
-        metadata: podMetadata(withoutDrainOptOuts(scope.cr.spec), {
+        metadata: podMetadata(scope.operator, withoutDrainOptOuts(scope.cr.spec), {
           labels: { ...podLabels(scope, host), [Label.managedBy]: MANAGED_BY },
         }),
         spec: guardPodSpec(scope, host, options.user),

@@ -63,6 +63,7 @@ export const rabbitmqMemberResources: readonly ManagedResource<RabbitmqClusterSp
         workloadId: rabbitmqStatefulSetOptions.id,
         podIndex: name,
         ports: { epmd: 4369, distribution: distributionPort },
+        appProtocol: 'tcp',
         headless: true,
       }),
   }),
