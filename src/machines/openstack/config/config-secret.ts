@@ -109,6 +109,7 @@ function isDamagedPem<Spec>(
  * file or a referenced value changes. If `pod` is given, it covers only the CA files and the files that the Pod mounts
  * from the `-config` Secret. For Keystone, which calls no other API, it then omits the CA that signs the API
  * certificates. A renewal never changes the digest, because `mountedCertificatesAnnotation` restarts the Pods.
+ * The digest of a Pod also omits `www_authenticate_uri`, so that a new public URL of Keystone restarts no Pod (ADR 18).
  */
 export function configSourceDigest<Spec>(
   scope: RenderContext<Spec>,
@@ -135,8 +136,10 @@ const sourceDigestOf = memoizeByIdentity((buildFiles: BuildFiles) =>
     const isIncluded = (name: string): boolean =>
       isCAFileName(name) ? callsApis || name !== caFileName('apis') : (names?.includes(name) ?? true);
     const includedFiles = Object.entries(files).filter(([name]) => isIncluded(name));
-    const withDigest = (segment: SecretTemplate[number]): unknown =>
-      typeof segment === 'string' ? segment : [...describeSource(segment), secretDigest(scope, segment)];
+    const withDigest = (segment: SecretTemplate[number], index: number, text: SecretTemplate): unknown => {
+      if (names !== undefined && text[index - 1] === 'www_authenticate_uri = ') return '';
+      return typeof segment === 'string' ? segment : [...describeSource(segment), secretDigest(scope, segment)];
+    };
     const spec = scope.cr.spec as TlsSpec;
     // Clients cache the Keystone catalog, so they must restart when its URL scheme changes.
     const tlsInputs = spec.tls?.mode === undefined ? [] : [callsApis && catalogCacheKey(spec)];

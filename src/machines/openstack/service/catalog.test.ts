@@ -14,6 +14,29 @@ const registrationJob = catalogRegistrationJob<object>({
 const password = buildLiveObject(Builtin.Secret, 'a-service-password', { digests: { password: digest('p') } });
 const config = buildLiveObject(Builtin.Secret, 'a-config', { digests: {} });
 
+it('a public URL of Keystone reaches only www_authenticate_uri, and restarts no Pod', async () => {
+  const cluster = await createReadyCluster([...keystoneStack, ['RabbitMQ', 'rabbitmq'], ['Heat', 'heat']]);
+  const operator = await cluster.start();
+  onTestFinished(() => {
+    operator.kill();
+    cluster.world.stop();
+  });
+  const publicEndpoint = 'https://keystone.example.org';
+  const readLines = () => atob(cluster.get(Builtin.Secret, 'heat-config')?.data?.['heat.conf'] ?? '').split('\n');
+  const listHeatPods = () =>
+    cluster.world.api.store
+      .list(Builtin.Pod)
+      .flatMap(({ metadata }) => (metadata.name.startsWith('heat-') ? metadata.uid : []));
+  const [lines, pods] = [readLines(), listHeatPods()];
+  expect(lines).toContain('www_authenticate_uri = http://keystone-api.default.svc:5000');
+  await cluster.apply('Keystone', 'keystone', { publicEndpoint });
+  await cluster.clock.advance(600_000);
+  expect(readLines().filter((line) => !lines.includes(line))).toEqual([`www_authenticate_uri = ${publicEndpoint}`]);
+  // Without this option, Heat calls www_authenticate_uri.
+  expect(readLines()).toContain('auth_uri = http://keystone-api.default.svc:5000');
+  expect([isReady(cluster.cr('Heat', 'heat')), listHeatPods()]).toEqual([true, pods]);
+});
+
 describe('catalog registration Job', () => {
   it.each([
     { objects: [], missing: 'a-service-password' },

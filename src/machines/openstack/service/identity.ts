@@ -30,6 +30,7 @@ export function keystoneDependencyUrl<Spec>(scope: RenderContext<Spec>): string 
 export interface KeystoneSpec {
   readonly region?: string | undefined;
   readonly adminPasswordSecretName?: string | undefined;
+  readonly publicEndpoint?: string | undefined;
 }
 
 function keystoneSpec<Spec>(scope: RenderContext<Spec>): KeystoneSpec {
@@ -147,9 +148,9 @@ export function keystoneAuthtokenSection<Spec>(
 ): IniSections[string] {
   return {
     ...keystoneAuthOptions(scope, user),
-    // Use Keystone's internal URL here, so that a change of its public URL does not restart the APIs. This is safe
-    // because no OpenStack client uses the option.
-    www_authenticate_uri: keystoneDependencyUrl(scope),
+    // The API sends this URL to unauthenticated clients, and never calls it. Heat would call it, unless
+    // `[clients_keystone] auth_uri` is set. A change restarts no Pod (see `configSourceDigest`).
+    www_authenticate_uri: keystoneSpec(scope).publicEndpoint ?? keystoneDependencyUrl(scope),
     service_type: type,
     // A failover between servers is safe here, because these entries are never invalidated. They only expire.
     memcached_servers: memcachedAddresses(scope).join(','),
