@@ -91,13 +91,14 @@ export async function createLocalCloud(
       ]);
       const env: Record<string, string> = {
         ...Object.fromEntries(variables),
+        MEMORY_LIMIT: String(2 ** 30),
         PATH: `${dirname(python)}:${process.env['PATH']}`,
         OS_DATABASE__CONNECTION: `sqlite:///${folder}/keystone.db`,
         OS_PLACEMENT_DATABASE__CONNECTION: `sqlite:///${folder}/placement.db`,
       };
       // The launcher would wait for MariaDB.
       const command = launchedCommand(container).map(rewrite);
-      if (command[0] === 'memcached') command.push('--user=root');
+      if (command.includes('memcached')) command.push('--user=root');
       const wrapper = [...enter, 'unshare', '--mount', 'sh', '-c', mountScript, writeFiles(pod, container)];
       // Only the launcher opens the readiness port.
       return { wrapper, command, env, ports: (container.ports ?? []).filter(({ name }) => name !== 'readiness') };

@@ -85,6 +85,18 @@ describe.each(Object.keys(supportedReleases))('Memcached of a new %s control pla
   });
 });
 
+it.each([
+  { limit: 128 * 2 ** 20, cache: 64 * 2 ** 20 },
+  { limit: 2 ** 40, cache: 256 * 2 ** 20 },
+])('has a cache of $cache bytes with a memory limit of $limit bytes', async ({ limit, cache }) => {
+  const cloud = await createLocalCloud(await createTestCluster(), { release: defaultRelease });
+  onTestFinished(() => cloud.stop());
+  await cloud.start('memcached', { MEMORY_LIMIT: String(limit) });
+  const client = `-quiet -connect 127.0.0.1:${ports.Placement} -cert /etc/memcached/tls.crt -key /etc/memcached/tls.key`;
+  const stats = await cloud.run('memcached', ['sh', '-c', `openssl s_client ${client} || true`], 'stats\r\nquit\r\n');
+  expect(stats).toContain(`STAT limit_maxbytes ${cache}\r`);
+});
+
 it.each([1, 2])('drops an entry that Keystone invalidated while server 1 of %i was unreachable', async (replicas) => {
   const spec = { release: defaultRelease, memcached: { replicas } };
   const cloud = await createLocalCloud(await createTestCluster(), spec);

@@ -10,6 +10,7 @@ import { dirname, join } from 'node:path';
 import { beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { Builtin } from '../../src/kube/object.ts';
 import { heat } from '../../src/machines/openstack/kinds/heat/index.ts';
+import { rabbitmqTuningLines } from '../../src/machines/openstack/kinds/rabbitmq/tuning.ts';
 import { brokerClaimScript } from '../../src/machines/openstack/service/broker-claim.ts';
 import { storeInUseExitCode } from '../../src/machines/openstack/service/store-owner.ts';
 import { defaultRelease } from '../../src/machines/openstack/upgrade/releases.ts';
@@ -26,6 +27,7 @@ const folder = mkdtempSync(join(tmpdir(), 'rabbitmq-'));
 const [amqp, amqps, management, distribution, epmd] = await Promise.all(Array.from({ length: 5 }, () => reservePort()));
 const api = `http://127.0.0.1:${management}/api`;
 const oldestPython = process.env['TEST_PYTHON'] ?? '';
+const memoryLimit = 2 ** 30;
 const waiting = { timeout: 300_000, interval: 1000 };
 
 const callApi = (method: string, path: string) =>
@@ -48,6 +50,7 @@ ssl_options.keyfile = ${folder}/tls.key
 management.tcp.ip = 127.0.0.1
 management.tcp.port = ${management}
 distribution.listener.interface = 127.0.0.1
+${rabbitmqTuningLines({}).join('\n')}
 `,
   };
   for (const [name, content] of Object.entries(files)) writeFileSync(join(folder, name), content);
@@ -55,6 +58,7 @@ distribution.listener.interface = 127.0.0.1
   const env = {
     PATH: `${dirname(program)}:${process.env['PATH']}`,
     HOME: folder,
+    MEMORY_LIMIT: String(memoryLimit),
     ERL_EPMD_ADDRESS: '127.0.0.1',
     ERL_EPMD_PORT: String(epmd),
     RABBITMQ_DIST_PORT: String(distribution),
@@ -79,6 +83,11 @@ distribution.listener.interface = 127.0.0.1
     await exit;
     rmSync(folder, { recursive: true, maxRetries: 5 });
   };
+});
+
+it('sets the memory watermark to 60% of the limit of the container', async () => {
+  const expected = [{ mem_limit: Math.floor(0.6 * memoryLimit), mem_alarm: false }];
+  await vi.waitFor(async () => expect(await (await callApi('GET', 'nodes')).json()).toMatchObject(expected), waiting);
 });
 
 it.each([

@@ -34,12 +34,12 @@ it('MariaDB passes Galera provider options from extraConfig to the provider', ()
 const override = [{ key: 'vm_memory_high_watermark.absolute', value: '2GB' }];
 
 it.each([
-  { spec: { resources: { requests: { memory: '1Gi' }, limits: { memory: 0 } } }, watermark: 'relative = 0.4' },
-  { spec: { resources: { limits: { memory: '1G' } } }, watermark: 'absolute = 600000000' },
-  { spec: { resources: { limits: { memory: '4G' } }, extraConfig: override }, watermark: 'absolute = 2GB' },
+  { spec: {}, watermark: 'relative = 0.6' },
   { spec: { extraConfig: override }, watermark: 'absolute = 2GB' },
 ])('RabbitMQ has the one watermark $watermark with $spec', ({ spec, watermark }) => {
-  expect(rabbitmqTuningLines(spec)).toEqual([`vm_memory_high_watermark.${watermark}`]);
+  expect(rabbitmqTuningLines(spec).filter((line) => line.includes('watermark'))).toEqual([
+    `vm_memory_high_watermark.${watermark}`,
+  ]);
 });
 
 it('the tuning page lists every supported option', () => {

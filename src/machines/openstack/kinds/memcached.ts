@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import { imagePinsField } from '../pods/image-tags.ts';
 import { Builtin } from '../../../kube/object.ts';
+import { asset, shellCommand } from '../../engine/asset.ts';
 import { defineKind } from '../../engine/kind.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { secretDigest } from '../../resources/data/secret.ts';
@@ -8,6 +9,7 @@ import { ingressNetworkPolicy, networkPolicyField } from '../../resources/networ
 import {
   podAntiAffinityFor,
   restrictedPodSpec,
+  memoryLimitEnv,
   minimalResourceRequests,
   type ContainerOptions,
 } from '../../resources/pods/pod-spec.ts';
@@ -29,6 +31,8 @@ import { withCertificateReload } from '../tls/certificate-reload.ts';
 import { certificateWithDedicatedCA } from '../tls/internal-certificate.ts';
 import { optionalResource, optionalWorkload } from '../../resources/optional-resource.ts';
 import { type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
+
+const startScript = asset(import.meta.url, 'scripts/start_memcached.sh');
 
 const maxServers = 3;
 
@@ -191,12 +195,13 @@ function serverContainer(scope: Scope, server: keyof typeof cacheServers): Conta
   // Mode 2 rejects a client that has no certificate from the CA.
   const options = `ssl_chain_cert=${path}/tls.crt,ssl_key=${path}/tls.key,ssl_ca_cert=${path}/ca.crt,ssl_verify_mode=2`;
   // With `-v`, Memcached would log each probe as a failed handshake.
-  const command = ['memcached', '-l', '0.0.0.0', '-p', String(port), '-c', '5000', '-U', '0', '-m', '256'];
+  const command = ['memcached', '-l', '0.0.0.0', '-p', String(port), '-c', '5000', '-U', '0'];
   return withCertificateReload({
     name: server === 'services' ? 'memcached' : `memcached-${server}`,
     image: imageFor(scope, 'memcached'),
     user: 42457,
-    command: [...command, '--enable-ssl', '-o', options],
+    command: shellCommand(startScript, ...command, '--enable-ssl', '-o', options),
+    env: memoryLimitEnv,
     ports: { [server]: port },
     tlsListeners: [{ port, directory: path, protocol: 'memcached' }],
     mounts: [

@@ -177,7 +177,9 @@ describe('every Pod of every kind', () => {
           .slice(1)
           .filter(
             (word, index, words) =>
-              word.startsWith(`${kollaVenvPath}/bin/`) || (word === 'sh' && words[index + 1]?.endsWith('.sh')),
+              word.startsWith(`${kollaVenvPath}/bin/`) ||
+              word === 'memcached' ||
+              (word === 'sh' && words[index + 1]?.endsWith('.sh')),
           );
         for (const program of [command[0] ?? '', ...wrappedPrograms]) usage.programs.add(program);
         for (const { containerPort } of ports) usage.ports.add(containerPort);

@@ -137,8 +137,18 @@ export type AdditionalContainer = Omit<
   'user' | 'servesReadiness' | 'gracePeriodSeconds' | 'initContainers' | 'sidecars' | 'nativeSidecars'
 >;
 
-/** A literal value, one key of a Secret, or a field of the Pod such as `status.podIP`. */
-type EnvValue = string | { readonly secret: string; readonly key: string } | { readonly fieldPath: string };
+/** A literal value, one key of a Secret, a field of the Pod such as `status.podIP`, or a limit of the container. */
+type EnvValue =
+  | string
+  | { readonly secret: string; readonly key: string }
+  | { readonly fieldPath: string }
+  | { readonly resource: 'limits.memory' };
+
+/**
+ * Sets `MEMORY_LIMIT` to the container's limit in bytes, also if a LimitRange or a webhook has set it. Without a limit,
+ * the kubelet uses the allocatable memory of the node.
+ */
+export const memoryLimitEnv = { MEMORY_LIMIT: { resource: 'limits.memory' } } as const;
 
 export interface ResourceRequests {
   readonly cpu: string;
@@ -358,6 +368,7 @@ function stringifyQuantities(resources: Resources): V1ResourceRequirements {
 function envVar([name, value]: [string, EnvValue]): NonNullable<V1Container['env']>[number] {
   if (typeof value === 'string') return { name, value };
   if ('fieldPath' in value) return { name, valueFrom: { fieldRef: { apiVersion: 'v1', fieldPath: value.fieldPath } } };
+  if ('resource' in value) return { name, valueFrom: { resourceFieldRef: { resource: value.resource, divisor: '1' } } };
   return { name, valueFrom: { secretKeyRef: { name: value.secret, key: value.key } } };
 }
 

@@ -72,7 +72,7 @@ const clamp = (value: number, min: number, max: number): number => Math.min(Math
 /** Returns the tuning options of the server and of the Galera provider. `extraConfig` overrides the derived values. */
 export function mariadbTuning(spec: TuningSpec): { readonly server: Options; readonly provider: Options } {
   // Derive the options from the memory request, or else from the limit. A Pod that uses more than its request is among
-  // the first to be evicted.
+  // the first to be evicted. The result also fits a limit from a LimitRange, because no limit is below the request.
   const memory = toMebibytes(spec.resources?.requests?.['memory']) || toMebibytes(spec.resources?.limits?.['memory']);
   const entries = Object.entries({
     // The upper bound of 4000 equals `maxconn` of the HAProxy in front of a Galera cluster.

@@ -28,7 +28,7 @@ import {
   rabbitmqMetricsPort,
 } from '../../service/messaging.ts';
 import { ingressNetworkPolicy, networkPolicyField } from '../../../resources/network/network-policy.ts';
-import { infrequentReadiness } from '../../../resources/pods/pod-spec.ts';
+import { infrequentReadiness, memoryLimitEnv } from '../../../resources/pods/pod-spec.ts';
 import { serviceResource } from '../../../resources/network/service.ts';
 import { singleOrClusteredResource } from '../../../resources/for-each.ts';
 import { deletionPolicyField, spreadField } from '../../config/spec-fields.ts';
@@ -184,6 +184,7 @@ function brokerContainer(scope: RenderContext<Spec>): ServerContainer {
     // Bypass the wrapper script on the PATH, which redirects the broker's output to a file.
     command: ['/usr/lib/rabbitmq/bin/rabbitmq-server'],
     env: {
+      ...memoryLimitEnv,
       HOME: '/var/lib/rabbitmq',
       RABBITMQ_LOGS: '-',
       RABBITMQ_ERLANG_COOKIE: { secret: rabbitmqCredentialsSecretName(scope.name), key: 'cookie' },

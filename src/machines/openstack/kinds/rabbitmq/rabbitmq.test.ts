@@ -44,6 +44,17 @@ describe('the RabbitMQ Pod', () => {
     expect(readinessCommand).not.toContain('rabbitmq-diagnostics');
   });
 
+  it('has the memory limit in the variable that rabbitmq.conf reads', () => {
+    const [, name] =
+      /^total_memory\w+ = \$\((\w+)\)$/m.exec(
+        renderTemplate(createActionFor('config').files?.['rabbitmq.conf'] ?? [], () => ''),
+      ) ?? [];
+    expect(container()?.env).toContainEqual({
+      name,
+      valueFrom: { resourceFieldRef: { resource: 'limits.memory', divisor: '1' } },
+    });
+  });
+
   // detects-mutation: rabbitmq-definitions-not-loaded
   it('loads the password from the Secret on every start, because the environment is read only on the first start', () => {
     const renderFile = (file: string) =>

@@ -1,8 +1,6 @@
-/** The RabbitMQ options that depend on `spec.resources`, and those that `spec.extraConfig` can set. */
+/** The RabbitMQ options that depend on the memory limit, and those that `spec.extraConfig` can set. */
 
-import { parseQuantity } from '../../../../kube/quantity.ts';
 import { serverOptions, type ServerOptionGroup, type ServerOptionsSpec } from '../../config/server-options.ts';
-import type { PodScheduling } from '../../../resources/pods/pod-spec.ts';
 
 const absoluteWatermark = 'vm_memory_high_watermark.absolute';
 
@@ -35,15 +33,14 @@ export const rabbitmqOptionGroups: readonly ServerOptionGroup[] = [
 ];
 
 /**
- * Returns the tuning lines of `rabbitmq.conf`. If the container has a memory limit, the watermark at which RabbitMQ
- * blocks publishers is an absolute 60% of that limit. A relative watermark can refer to the node's memory, so the
- * container could be OOM-killed before reaching it.
+ * Returns the tuning lines of `rabbitmq.conf`. RabbitMQ blocks publishers at 60% of the limit in `memoryLimitEnv`. The
+ * memory that it detects itself can be that of the node, so the container could be OOM-killed before the watermark.
  */
-export function rabbitmqTuningLines(spec: ServerOptionsSpec & Pick<PodScheduling, 'resources'>): string[] {
-  const limit = parseQuantity(spec.resources?.limits?.['memory']) ?? 0;
-  const options = { ...(limit > 0 && { [absoluteWatermark]: Math.floor(limit * 0.6) }), ...serverOptions(spec) };
+export function rabbitmqTuningLines(spec: ServerOptionsSpec): string[] {
+  const options = serverOptions(spec);
   return [
-    ...(absoluteWatermark in options ? [] : ['vm_memory_high_watermark.relative = 0.4']),
+    'total_memory_available_override_value = $(MEMORY_LIMIT)',
+    ...(absoluteWatermark in options ? [] : ['vm_memory_high_watermark.relative = 0.6']),
     ...Object.entries(options).map((option) => option.join(' = ')),
   ];
 }
