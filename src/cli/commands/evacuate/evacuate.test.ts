@@ -46,6 +46,13 @@ it('runs a Job for the node after confirmation, and prints each line of its log 
   expect(JSON.stringify(listJobs())).toContain('{"name":"HOST","value":"n4"}');
 });
 
+it('restarts paused instances only with --restart-paused', async () => {
+  const variable = '{"name":"RESTART_PAUSED","value":"true"}';
+  expect(JSON.stringify(listJobs())).not.toContain(variable);
+  await evacuate(['n4', '--powered-off', '--restart-paused']);
+  expect(JSON.stringify(listJobs())).toContain(variable);
+});
+
 it('evacuates a host whose Node has been deleted', async () => {
   expect((await evacuate(['gone', '--powered-off'])).code).toBe(0);
   expect(JSON.stringify(listJobs())).toContain('{"name":"HOST","value":"gone"}');

@@ -14,6 +14,7 @@ import { buildAdminJob, findStartBlocker, isJobRunning, podStartGraceMs, readJob
 
 interface Flags {
   readonly poweredOff?: boolean;
+  readonly restartPaused?: boolean;
   /** The maximum time to wait for the evacuation, in milliseconds. */
   readonly timeout: number;
 }
@@ -36,10 +37,14 @@ export const evacuateCommand: CommandDefinition<Flags> = {
       '--powered-off',
       'Confirm that the node is powered off and that its local disks may be lost, instead of prompting',
     ),
+    new Option(
+      '--restart-paused',
+      'Also evacuate paused and suspended instances, which then boot and lose the contents of their memory',
+    ),
     timeoutOption,
   ],
   examples: { 'Evacuate the instances of node7': 'evacuate node7 -n openstack' },
-  async run(context, { poweredOff = false, timeout }) {
+  async run(context, { poweredOff = false, restartPaused = false, timeout }) {
     const { cli, client, args } = context;
     const [name = ''] = args;
     // Continue if the Node has been deleted. Nova still has a record of the host, so its instances can be evacuated.
@@ -67,7 +72,7 @@ export const evacuateCommand: CommandDefinition<Flags> = {
     const job = await buildAdminJob(client, keystone, {
       name: 'evacuate',
       script: evacuateScript,
-      env: { HOST: name, PYTHONUNBUFFERED: '1' },
+      env: { HOST: name, RESTART_PAUSED: String(restartPaused), PYTHONUNBUFFERED: '1' },
       timeoutMs: timeout,
     });
     await client.create(Builtin.Job, job);

@@ -1,13 +1,16 @@
 """Evacuates all instances of the compute host $HOST. Prints one line per result, and fails if an instance is left.
 
+Paused and suspended instances are evacuated only if $RESTART_PAUSED is "true".
+
 The compute service is not forced down. That flag would have to be removed manually when the node returns, and it would
 bypass Nova's own check that the host has stopped.
 """
 
 import os
+import random
 import sys
 import time
-from typing import Any
+from typing import Any, Optional
 
 import openstack
 from restore_lock import LOCK_REASON
@@ -16,6 +19,10 @@ from restore_lock import LOCK_REASON
 SERVICE_DOWN_SECONDS = 120
 # Nova records the new host of an instance only after it has cleared the task state.
 HOST_UPDATE_SECONDS = 60
+# The scheduler can select one host for two concurrent evacuations of an anti-affinity group. Nova then fails one or both
+# with this message, and does not reschedule them. See GroupAffinityViolation in nova/exception.py.
+GROUP_CONFLICT = "instance group policy was violated"
+MAX_RETRIES = 3
 
 host = os.environ["HOST"]
 compute = openstack.connect(app_name="kubectl-openstack", api_timeout=60).compute
@@ -60,8 +67,30 @@ def describe(server: Any) -> str:
     return f"Instance {server['id']} ({server['name']!r})"
 
 
-def wait_for_rebuild(server: Any) -> bool:
-    """Prints the result of an evacuation, and returns true if it succeeded."""
+def send_action(server: Any, action: str, body: Any) -> Optional[str]:
+    """Returns Nova's response if it rejects the action."""
+    reply = request("POST", f"/servers/{server['id']}/action", {action: body})
+    return None if reply.ok else str(reply.text)
+
+
+def start_evacuation(server: Any) -> Optional[str]:
+    """Returns the reason if the evacuation has not started."""
+    if (server.get("locked_reason") or "").startswith(LOCK_REASON):
+        return (
+            "no node has confirmed it since a restore. "
+            "It may run on another node. Run `kubectl openstack audit`, and unlock it if it does not."
+        )
+    if server["status"] in ("PAUSED", "SUSPENDED"):
+        if os.environ.get("RESTART_PAUSED") != "true":
+            return f"it is {server['status']}. To boot it on another node, run the command again with --restart-paused."
+        # Nova evacuates only active, stopped and failed instances.
+        if rejection := send_action(server, "os-resetState", {"state": "error"}):
+            return rejection
+    return send_action(server, "evacuate", {})
+
+
+def wait_for_rebuild(server: Any) -> Optional[str]:
+    """Prints the new host of an instance, or returns the reason why it has none."""
     deadline = time.monotonic() + HOST_UPDATE_SECONDS
     while True:
         current = get(f"/servers/{server['id']}")["server"]
@@ -72,25 +101,35 @@ def wait_for_rebuild(server: Any) -> bool:
             break
         time.sleep(2)
     if new_host == host or status == "ERROR":
-        print(f"{describe(server)} was not evacuated: {current.get('fault', {}).get('message', status)}")
-        return False
+        return str(current.get("fault", {}).get("message", status))
     print(f"{describe(server)} is {status} on {new_host}")
-    return True
+    # Nova always boots a failed instance, so a retry starts an instance that was stopped.
+    if (server["status"], status) == ("SHUTOFF", "ACTIVE"):
+        print(f"{describe(server)} was stopped before:", send_action(server, "os-stop", None) or "stopping it again")
+    return None
+
+
+def retry_group_conflict(server: Any, failure: Optional[str]) -> Optional[str]:
+    for _ in range(MAX_RETRIES):
+        if failure is None or GROUP_CONFLICT not in failure:
+            break
+        print(f"{describe(server)} conflicted with another member of its server group. Retrying.")
+        # The Job for another failed node may retry a member of the same group.
+        time.sleep(random.uniform(0, 10))
+        failure = send_action(server, "evacuate", {}) or wait_for_rebuild(server)
+    return failure
 
 
 wait_until_service_is_down()
 servers = list_servers()
-accepted = []
-for server in servers:
-    if (server.get("locked_reason") or "").startswith(LOCK_REASON):
-        advice = "It may run on another node. Run `kubectl openstack audit`, and unlock it if it does not."
-        print(f"{describe(server)} was not evacuated, because no node has confirmed it since a restore.", advice)
-        continue
-    reply = request("POST", f"/servers/{server['id']}/action", {"evacuate": {}})
-    if reply.ok:
-        accepted.append(server)
+rejections = [start_evacuation(server) for server in servers]
+failures = [rejections[index] or wait_for_rebuild(server) for index, server in enumerate(servers)]
+evacuated = 0
+# Retry one instance at a time, after all others have finished.
+for index, server in enumerate(servers):
+    if failure := retry_group_conflict(server, failures[index]):
+        print(f"{describe(server)} was not evacuated: {failure}")
     else:
-        print(f"{describe(server)} was not evacuated: {reply.text}")
-evacuated = sum(wait_for_rebuild(server) for server in accepted)
+        evacuated += 1
 print(f"Evacuated {evacuated} of {len(servers)} instances from {host}.")
 sys.exit(evacuated < len(servers))
