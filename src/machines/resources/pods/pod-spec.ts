@@ -13,7 +13,7 @@ import type { Quantity } from '../../../kube/quantity.ts';
 import { launchCommand, readinessPort, withProcessTimeout } from './launch.ts';
 import { scratchVolumeSource } from './scratch-volumes.ts';
 
-/** CPU and memory requests and limits, as specified in a custom resource. */
+/** Resource requests and limits, as specified in a custom resource. */
 type Resources = Readonly<
   Partial<Record<'requests' | 'limits', Readonly<Partial<Record<string, Quantity>>> | undefined>>
 >;
@@ -35,24 +35,46 @@ export interface PodMetadata {
   readonly annotations?: Readonly<Record<string, string>>;
 }
 
-/**
- * Merges the user's `podLabels` and `podAnnotations` with the operator's Pod metadata (`own`). The operator's values
- * win if a key is in both.
- */
-export function podMetadata({ podLabels, podAnnotations }: PodScheduling, own: PodMetadata): PodMetadata {
-  const annotations = { ...podAnnotations, ...own.annotations };
-  return { labels: { ...podLabels, ...own.labels }, ...(Object.keys(annotations).length === 0 ? {} : { annotations }) };
+/** Excludes a Pod from Istio (with sidecars or in ambient mode), Kuma and Linkerd. */
+const meshOptOut = {
+  labels: {
+    'sidecar.istio.io/inject': 'false',
+    'istio.io/dataplane-mode': 'none',
+    'kuma.io/sidecar-injection': 'disabled',
+  },
+  annotations: { 'linkerd.io/inject': 'disabled' },
+};
+
+/** Merges labels and annotations. A later layer wins. */
+function mergeMetadata(...layers: readonly PodMetadata[]): PodMetadata {
+  const merge = (field: keyof PodMetadata) =>
+    Object.fromEntries(layers.flatMap((layer) => Object.entries(layer[field] ?? {})));
+  const annotations = merge('annotations');
+  return { labels: merge('labels'), ...(Object.keys(annotations).length === 0 ? {} : { annotations }) };
+}
+
+function userMetadata({ podLabels = {}, podAnnotations = {} }: PodScheduling): PodMetadata {
+  return { labels: podLabels, annotations: podAnnotations };
 }
 
 /**
- * Returns the metadata of a Job's Pod. It disables service mesh injection, because a sidecar that keeps running would
+ * Returns the metadata of a workload's Pod. The user's `podLabels` and `podAnnotations` override the opt-out of
+ * `avoidsServiceMesh`, but not the operator's Pod metadata (`own`).
+ */
+export function podMetadata(
+  { avoidsServiceMesh }: RenderContext<unknown>['operator'],
+  spec: PodScheduling,
+  own: PodMetadata,
+): PodMetadata {
+  return mergeMetadata(...(avoidsServiceMesh === true ? [meshOptOut] : []), userMetadata(spec), own);
+}
+
+/**
+ * Returns the metadata of a Job's Pod. It always opts out of service meshes, because a sidecar that keeps running would
  * prevent the Job from completing.
  */
 export function jobPodMetadata(spec: PodScheduling, own: PodMetadata): PodMetadata {
-  return podMetadata(spec, {
-    labels: { 'sidecar.istio.io/inject': 'false', 'kuma.io/sidecar-injection': 'disabled', ...own.labels },
-    annotations: { 'linkerd.io/inject': 'disabled', ...own.annotations },
-  });
+  return mergeMetadata(userMetadata(spec), meshOptOut, own);
 }
 
 /** A container that runs an explicit command as a non-root user, bypassing the image's entry point. */
@@ -115,8 +137,18 @@ export type AdditionalContainer = Omit<
   'user' | 'servesReadiness' | 'gracePeriodSeconds' | 'initContainers' | 'sidecars' | 'nativeSidecars'
 >;
 
-/** A literal value, one key of a Secret, or a field of the Pod such as `status.podIP`. */
-type EnvValue = string | { readonly secret: string; readonly key: string } | { readonly fieldPath: string };
+/** A literal value, one key of a Secret, a field of the Pod such as `status.podIP`, or a limit of the container. */
+type EnvValue =
+  | string
+  | { readonly secret: string; readonly key: string }
+  | { readonly fieldPath: string }
+  | { readonly resource: 'limits.memory' };
+
+/**
+ * Sets `MEMORY_LIMIT` to the container's limit in bytes, also if a LimitRange or a webhook has set it. Without a limit,
+ * the kubelet uses the allocatable memory of the node.
+ */
+export const memoryLimitEnv = { MEMORY_LIMIT: { resource: 'limits.memory' } } as const;
 
 export interface ResourceRequests {
   readonly cpu: string;
@@ -194,7 +226,7 @@ export function restrictedPodSpec(
     ...(options.scheduling?.nodeSelector === undefined ? {} : { nodeSelector: options.scheduling.nodeSelector }),
     ...(options.scheduling?.tolerations === undefined
       ? {}
-      : { tolerations: options.scheduling.tolerations as V1Toleration[] }),
+      : { tolerations: toPodTolerations(options.scheduling.tolerations) }),
     ...(options.scheduling?.priorityClassName === undefined
       ? {}
       : { priorityClassName: options.scheduling.priorityClassName }),
@@ -203,6 +235,11 @@ export function restrictedPodSpec(
     containers,
     ...(volumes.size === 0 ? {} : { volumes: [...volumes.values()] }),
   };
+}
+
+/** Omits the empty fields of tolerations, as the API server does when it stores a Pod template. */
+export function toPodTolerations(tolerations: readonly object[]): V1Toleration[] {
+  return tolerations.map((each) => Object.fromEntries(Object.entries(each).filter(([, value]) => value !== '')));
 }
 
 function selectDefaultEnv(env: ContainerOptions['env'], options: ContainerOptions): ContainerOptions['env'] {
@@ -331,6 +368,7 @@ function stringifyQuantities(resources: Resources): V1ResourceRequirements {
 function envVar([name, value]: [string, EnvValue]): NonNullable<V1Container['env']>[number] {
   if (typeof value === 'string') return { name, value };
   if ('fieldPath' in value) return { name, valueFrom: { fieldRef: { apiVersion: 'v1', fieldPath: value.fieldPath } } };
+  if ('resource' in value) return { name, valueFrom: { resourceFieldRef: { resource: value.resource, divisor: '1' } } };
   return { name, valueFrom: { secretKeyRef: { name: value.secret, key: value.key } } };
 }
 
