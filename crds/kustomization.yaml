@@ -18,6 +18,7 @@ resources:
   - octavias.yaml
   - horizons.yaml
   - openstackcontrolplanes.yaml
+  - openstackinventories.yaml
   - openstackbackups.yaml
   - openstackbackupschedules.yaml
   - openstackrestores.yaml

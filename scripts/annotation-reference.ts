@@ -107,10 +107,10 @@ const annotations: Readonly<Record<keyof typeof Annotation, Entry>> = {
     description: 'Runs the [audit](../operate/after-restore.md) of the service. `kubectl openstack audit` sets it.',
   },
   repair: {
-    on: 'Services',
+    on: 'Services and OpenStackInventory',
     value: newValue,
     description:
-      'Reruns the Job that registers the service in Keystone. The control plane sets it to [repair drift](../operate/monitoring.md#drift-in-keystone).',
+      'Reruns the Job that registers the service in Keystone, or the Jobs of an [inventory](../configure/inventory.md). The control plane sets it on a service to [repair drift](../operate/monitoring.md#drift-in-keystone).',
   },
   restore: {
     on: 'MariaDB, its root password Secret and its first PVC',

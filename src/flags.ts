@@ -18,6 +18,7 @@ export interface OperatorFlags {
   readonly release?: string;
   readonly jobDeadline: number;
   readonly allowPrivileged?: boolean;
+  readonly allowedRoles?: string[];
   readonly imagePrefix: string;
   readonly distro: string;
   readonly allowedImages?: string[];
@@ -73,6 +74,10 @@ export const operatorFlagGroups: FlagGroups = {
       '--allow-privileged',
       'Allow the privileged Pods that compute and network nodes require. These Pods run only in namespaces that enforce the Pod Security level privileged.',
     ),
+    new Option(
+      '--allowed-roles <list>',
+      'Comma-separated Keystone roles that an OpenStackInventory may grant in addition to reader, member and manager. The roles admin and service apply to the whole cloud.',
+    ).argParser((text) => text.split(',').flatMap((role) => role.trim() || [])),
   ],
   'Container images': [
     new Option('--image-prefix <prefix>', 'Registry and repository path of the default images.').default(
@@ -137,7 +142,14 @@ export function addFlags(program: Command, flagGroups: FlagGroups): Command {
 /** The command-line flags that affect the Kubernetes objects that the operator creates. */
 export type OperatorConfigFlags = Pick<
   OperatorFlags,
-  'imagePrefix' | 'allowedImages' | 'distro' | 'release' | 'pullSecret' | 'jobDeadline' | 'allowPrivileged'
+  | 'imagePrefix'
+  | 'allowedImages'
+  | 'distro'
+  | 'release'
+  | 'pullSecret'
+  | 'jobDeadline'
+  | 'allowPrivileged'
+  | 'allowedRoles'
 >;
 
 export function operatorConfigFromFlags(flags: OperatorConfigFlags): OperatorConfig {
@@ -150,6 +162,7 @@ export function operatorConfigFromFlags(flags: OperatorConfigFlags): OperatorCon
     pullSecret,
     jobDeadlineSeconds: jobDeadline,
     allowPrivileged,
+    allowedRoles: flags.allowedRoles ?? [],
   };
 }
 

@@ -51,6 +51,7 @@ const sharedFlags = new Set<string>([
   'release',
   'jobDeadline',
   'allowPrivileged',
+  'allowedRoles',
   'imagePrefix',
   'distro',
   'allowedImages',

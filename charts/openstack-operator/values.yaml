@@ -78,6 +78,9 @@ clouds:
   # Whether to run the privileged Pods that compute and network nodes require, such as libvirt and Open vSwitch. The
   # namespace of the control plane must also enforce the `privileged` Pod Security level.
   allowPrivileged: false
+  # Keystone roles that an OpenStackInventory may grant in addition to `reader`, `member` and `manager`. The roles `admin`
+  # and `service` apply to the whole cloud.
+  allowedRoles: []
 
 # Whether to create a NetworkPolicy for the operator Pods. The policy allows access to the metrics only from namespaces
 # with the label `metrics: enabled`.

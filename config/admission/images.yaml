@@ -29,6 +29,7 @@ spec:
           - openstackbackups
           - openstackbackupschedules
           - openstackcontrolplanes
+          - openstackinventories
           - openstackrestores
           - ovnnetworks
           - placements

@@ -12,6 +12,7 @@ rules:
     resources:
       - openstackbackupschedules
       - openstackcontrolplanes
+      - openstackinventories
       - openstackrestores
     verbs:
       - get
@@ -62,6 +63,7 @@ rules:
       - openstackbackups/status
       - openstackbackupschedules/status
       - openstackcontrolplanes/status
+      - openstackinventories/status
       - openstackrestores/status
       - ovnnetworks/status
       - placements/status
@@ -86,6 +88,7 @@ rules:
       - openstackbackups/finalizers
       - openstackbackupschedules/finalizers
       - openstackcontrolplanes/finalizers
+      - openstackinventories/finalizers
       - openstackrestores/finalizers
       - ovnnetworks/finalizers
       - placements/finalizers

@@ -54,6 +54,7 @@ rules:
       - openstackbackups.openstack.k8s.io
       - openstackbackupschedules.openstack.k8s.io
       - openstackcontrolplanes.openstack.k8s.io
+      - openstackinventories.openstack.k8s.io
       - openstackrestores.openstack.k8s.io
       - ovnnetworks.openstack.k8s.io
       - placements.openstack.k8s.io

@@ -20,6 +20,7 @@ spec:
         resources:
           - openstackbackupschedules
           - openstackcontrolplanes
+          - openstackinventories
           - openstackrestores
       - apiGroups: ['openstack.k8s.io']
         apiVersions: ['*']
@@ -344,6 +345,7 @@ spec:
         resources:
           - openstackbackupschedules
           - openstackcontrolplanes
+          - openstackinventories
           - openstackrestores
       - apiGroups: ['openstack.k8s.io']
         apiVersions: ['*']

@@ -11,6 +11,7 @@ rules:
     resources:
       - openstackbackupschedules
       - openstackcontrolplanes
+      - openstackinventories
       - openstackrestores
     verbs:
       - get
@@ -61,6 +62,7 @@ rules:
       - openstackbackups/status
       - openstackbackupschedules/status
       - openstackcontrolplanes/status
+      - openstackinventories/status
       - openstackrestores/status
       - ovnnetworks/status
       - placements/status
@@ -85,6 +87,7 @@ rules:
       - openstackbackups/finalizers
       - openstackbackupschedules/finalizers
       - openstackcontrolplanes/finalizers
+      - openstackinventories/finalizers
       - openstackrestores/finalizers
       - ovnnetworks/finalizers
       - placements/finalizers
@@ -349,6 +352,7 @@ rules:
       - openstackbackups.openstack.k8s.io
       - openstackbackupschedules.openstack.k8s.io
       - openstackcontrolplanes.openstack.k8s.io
+      - openstackinventories.openstack.k8s.io
       - openstackrestores.openstack.k8s.io
       - ovnnetworks.openstack.k8s.io
       - placements.openstack.k8s.io

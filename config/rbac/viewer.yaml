@@ -25,6 +25,7 @@ rules:
       - openstackbackups
       - openstackbackupschedules
       - openstackcontrolplanes
+      - openstackinventories
       - openstackrestores
       - ovnnetworks
       - placements

@@ -87,6 +87,7 @@ export default defineConfig({
           page('Set up compute and network nodes', '/configure/nodes'),
           page('Node groups', '/configure/node-groups'),
           page('Provider networks and floating IPs', '/configure/provider-networks'),
+          page('Declare flavors, images and projects', '/configure/inventory'),
           page('Provide vendor data to instances', '/configure/vendor-data'),
           page('Set resource requests and limits', '/configure/resources'),
           page('Tune MariaDB, RabbitMQ and OVN', '/configure/tuning'),

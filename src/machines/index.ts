@@ -1,6 +1,7 @@
 import * as registeredServices from './openstack/kinds/services.ts';
 import type { KindDefinition } from './engine/kind.ts';
 import { defineBackupKinds } from './openstack/backup/index.ts';
+import { openStackInventory } from './openstack/inventory/index.ts';
 import { infrastructureComponents } from './openstack/kinds/control-plane/components.ts';
 import { defineControlPlane } from './openstack/kinds/control-plane/index.ts';
 import { sortByUpgradeOrder } from './openstack/kinds/control-plane/service-order.ts';
@@ -18,4 +19,8 @@ export const cloudKinds: readonly KindDefinition[] = [
 ];
 
 /** All kinds that the operator reconciles. */
-export const kinds: readonly KindDefinition[] = [...cloudKinds, ...defineBackupKinds({ mariadb, services })];
+export const kinds: readonly KindDefinition[] = [
+  ...cloudKinds,
+  openStackInventory,
+  ...defineBackupKinds({ mariadb, services }),
+];

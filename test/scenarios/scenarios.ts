@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect } from 'vitest';
-import { parse } from 'yaml';
+import { parseAllDocuments } from 'yaml';
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
 import { createCephKeySecrets } from '../support/ceph.ts';
 import { conditionOf, keystoneStack } from '../support/test-cluster.ts';
@@ -135,7 +135,9 @@ export function registerCoreScenarios(
         async ({ files }) => {
           const ctx = await newScenario();
           await createCephKeySecrets(harness.client, ctx.namespace);
-          const objects = files.map((file) => parse(readFileSync(join(folder, file), 'utf8')) as KubeObject);
+          const objects = files
+            .flatMap((file) => parseAllDocuments(readFileSync(join(folder, file), 'utf8')))
+            .map((document) => document.toJS() as KubeObject);
           for (const { kind, metadata, ...rest } of objects) await ctx.create(kind, metadata.name, rest);
           for (const { kind, metadata } of objects) await ctx.waitForReady(kind, metadata.name, 300);
           const pods = await ctx.list('Pod');

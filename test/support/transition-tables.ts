@@ -426,6 +426,12 @@ function operationRows(steps: readonly [string, ...string[]]): TransitionTableRo
 const baseTables: Readonly<Record<string, readonly TransitionTableRow[]>> = {
   'SecretsReady Scheduled': sequentialStepRows('SecretsReady', 'Scheduled'),
   Deployed: workloadOnlyRows,
+  'SecretsReady IdentityApplied ResourcesApplied ImagesApplied': sequentialStepRows(
+    'SecretsReady',
+    'IdentityApplied',
+    'ResourcesApplied',
+    'ImagesApplied',
+  ),
   'Deployed NodesReady': sequentialStepRows('Deployed', 'NodesReady'),
   'SecretsReady Deployed': serverRows,
   'SecretsReady DBCreated DBSynced Deployed Bootstrapped': serviceRows,

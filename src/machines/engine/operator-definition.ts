@@ -18,6 +18,8 @@ export interface OperatorConfig {
   readonly jobDeadlineSeconds: number;
   /** True if privileged node agents may run. The namespace must also allow them. */
   readonly allowPrivileged: boolean;
+  /** The roles in the application that a spec may grant, in addition to the unprivileged ones. */
+  readonly allowedRoles: readonly string[];
 }
 
 /** The input of `defineOperator`. */
@@ -168,6 +170,7 @@ export function defineOperator<Annotations extends object & Record<keyof Annotat
       pullSecret: undefined,
       jobDeadlineSeconds: 3600,
       allowPrivileged: false,
+      allowedRoles: [],
       ...settings,
     },
     annotations: annotationKeys(group, annotations),

@@ -50,7 +50,7 @@ const annotations = {
   takeOverFrom: `${API_GROUP}/take-over-from`,
   /** On a Glance, Cinder or Nova: a new value requests an audit of its data. */
   audit: `${API_GROUP}/audit`,
-  /** On a service: a new value reruns the Job that registers the service in Keystone. */
+  /** On a service: a new value reruns the Job that registers it in Keystone. On an inventory: reruns its Jobs. */
   repair: `${API_GROUP}/repair`,
   /**
    * On an HTTPRoute, Ingress or public Service: the exposure settings at the time of creation. When those settings

@@ -14,6 +14,7 @@ import {
   invalidValueCase,
   durationFieldCases,
 } from './field-cases.ts';
+import { inventoryValidationCases } from './inventory.ts';
 import { monitorCases } from './monitor.ts';
 import { backupValidationCases } from './backup.ts';
 import { designateCases } from './designate.ts';
@@ -153,6 +154,7 @@ const spread = enumFieldCases('spread', ['Required', 'Preferred']);
 
 export const validationCasesByKind: Readonly<Record<string, KindValidationCases>> = {
   ...backupValidationCases,
+  OpenStackInventory: inventoryValidationCases,
   MariaDB: {
     fields: {
       ...clusterableServerFields('galeraEnabled'),

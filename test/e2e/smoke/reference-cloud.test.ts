@@ -48,6 +48,7 @@ import {
   stopTrafficGenerator,
 } from '../support/requests.ts';
 import { runTempest } from '../support/tempest.ts';
+import { registerInventoryTests } from './inventory.ts';
 import {
   expectCloudMetrics,
   expectFaultsReported,
@@ -410,7 +411,14 @@ describe('The reference cloud', () => {
   it.skipIf(isGate).each(Object.entries(silentFaults))('reports %s until the repair', (_, faults) =>
     expectFaultsReported(cloud, faults),
   );
+});
 
+// These tests make Jobs fail, so they follow the last call of `expectNoPodFailures`.
+describe('An inventory', () => {
+  registerInventoryTests(() => cloud);
+});
+
+describe('The reference cloud', () => {
   it('does not block the deletion of its namespace', async () => {
     await kubectl(['delete', 'namespace', namespace, kubectlTimeoutFlag(180)]);
   });

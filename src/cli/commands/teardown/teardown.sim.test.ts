@@ -134,6 +134,21 @@ describe('kubectl openstack teardown', () => {
     expect(out).toMatch(/^default + {2}MariaDB\/cloud-mariadb +Retain/m);
   });
 
+  it('revokes the accounts of an inventory before it deletes the control plane', async () => {
+    connectTo(await createReadyCluster([minimalControlPlane]));
+    await cloud.start();
+    await cloud.apply('OpenStackInventory', 'site', { controlPlaneRef: 'cloud', deletionPolicy: 'Delete' });
+    expect(await cloud.clock.advanceUntil(() => isReady(cloud.cr('OpenStackInventory', 'site')))).toBe(true);
+    const cloudStates: boolean[] = [];
+    cloud.world.api.store.subscribe(Builtin.Job, ({ type, object }) => {
+      if (type === 'ADDED' && object.metadata.name === 'site-revoke')
+        cloudStates.push(isReady(cloud.cr('OpenStackControlPlane', 'cloud')));
+    });
+    expect(await runCommand('teardown', '-A', '-y')).toBe(0);
+    expect(cloudStates).toEqual([true]);
+    expect(out).toMatch(/OpenStackInventory\/site +Delete +workloads, Keystone accounts/);
+  });
+
   it('shows the instances of a cloud with compute nodes, and unlocks it only after confirmation', async () => {
     await cloud.start();
     await cloud.apply('OpenStackControlPlane', 'cloud', { ovnNetwork: {} });

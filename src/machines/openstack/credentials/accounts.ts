@@ -10,11 +10,12 @@ import { isSettled } from '../../engine/status/dependencies.ts';
 import type { StoredResource } from '../../engine/status/stored-status.ts';
 import { generatedSecret, passwordGenerator, secretDigest } from '../../resources/data/secret.ts';
 import { jobResource } from '../../resources/jobs/job.ts';
-import type { ContainerMount, PodScheduling } from '../../resources/pods/pod-spec.ts';
+import type { ContainerMount, ContainerOptions, PodScheduling } from '../../resources/pods/pod-spec.ts';
 import { findUnsettled } from '../../resources/unsettled.ts';
 import { caFileName } from '../tls/server-tls.ts';
 import type { TlsSpec } from '../tls/tls-spec.ts';
 import { configSecret, configSourceDigest } from '../config/config-secret.ts';
+import type { ApiEndpointSpec } from '../service/api.ts';
 import { keystoneAdminPasswordRef, keystoneApiUrl, keystoneUid, type KeystoneSpec } from '../service/identity.ts';
 import { withKeystoneClient } from '../service/keystone-client-script.ts';
 import { kollaVenvBinary } from '../service/service-container.ts';
@@ -24,11 +25,16 @@ interface Account {
   readonly user: string;
   readonly project: string;
   readonly roles: readonly string[];
+  /** The endpoints in `clouds.yaml`. Defaults to `internal`, which also applies while Keystone is not exposed. */
+  readonly interface?: 'internal' | 'public';
   /** If set, the client gets an application credential that allows only these requests, and no password. */
   readonly accessRules?: readonly { readonly service: string; readonly method: string; readonly path: string }[];
 }
 
-export type KeystoneResource = StoredResource<KeystoneSpec & TlsSpec & PodScheduling, { dataID?: string }>;
+export type KeystoneResource = StoredResource<
+  KeystoneSpec & TlsSpec & ApiEndpointSpec & PodScheduling,
+  { dataID?: string }
+>;
 
 interface AccountsOptions<Spec> {
   /** The prefix of the name suffixes `-password`, `-config` and `-account`. `<id>-password` is the rotation target. */
@@ -98,19 +104,8 @@ export function defineAccounts<Spec>({ id, accounts, identity, inputs, files }: 
     },
     container: (scope) => {
       const { keystone, image } = identity(scope)!;
-      const admin = keystoneAdminPasswordRef(keystone.metadata.name, keystone.spec ?? {});
-      return {
-        image,
-        user: keystoneUid,
-        servers: listServers(keystone),
-        command: [kollaVenvBinary('python3'), '-c', script],
-        env: { ACCOUNTS: JSON.stringify(accounts), ...(keystone.spec?.tls && { REQUESTS_CA_BUNDLE: caPath }) },
-        mounts: [
-          mount(scope),
-          { path: '/etc/catalog/admin-password', secret: admin.secret, file: admin.key },
-          { path: '/tmp', empty: true },
-        ],
-      };
+      const container = adminContainer(keystone, image, script, config.name(scope));
+      return { ...container, env: { ...container.env, ACCOUNTS: JSON.stringify(accounts) } };
     },
   });
   // Keystone is not Ready while the admin password or its own URL is changing.
@@ -127,33 +122,69 @@ export function defineAccounts<Spec>({ id, accounts, identity, inputs, files }: 
   };
 }
 
-/** Returns `clouds.yaml`, in the JSON syntax, and `ca.crt` if the APIs use TLS. */
-function renderClientFiles(
+/**
+ * Returns a container that runs a Python program with the admin password, and with Keystone's URL in `AUTH_URL`.
+ *
+ * @param secret The Secret to mount at `cloudsDirectory`. It must have the result of `renderCAFile`.
+ */
+export function adminContainer(
+  keystone: KeystoneResource,
+  image: string,
+  program: string,
+  secret: string,
+): Omit<ContainerOptions, 'name'> {
+  const admin = keystoneAdminPasswordRef(keystone.metadata.name, keystone.spec ?? {});
+  return {
+    image,
+    user: keystoneUid,
+    servers: listServers(keystone),
+    command: [kollaVenvBinary('python3'), '-u', '-Wignore', '-c', program],
+    env: { AUTH_URL: authUrlOf(keystone), HOME: '/tmp', ...(keystone.spec?.tls && { REQUESTS_CA_BUNDLE: caPath }) },
+    mounts: [
+      { path: cloudsDirectory, secret },
+      { path: '/etc/catalog/admin-password', secret: admin.secret, file: admin.key },
+      { path: '/tmp', empty: true },
+    ],
+  };
+}
+
+/** Returns `ca.crt` if the internal endpoints use TLS. */
+export function renderCAFile({ kind, metadata, spec }: KeystoneResource): FileTemplates {
+  const source = { secret: managedResourceName(metadata, 'config'), owner: `${kind}/${metadata.name}` };
+  return spec?.tls ? { 'ca.crt': [{ ...source, key: caFileName('apis'), encoding: 'pem' }] } : {};
+}
+
+/**
+ * Returns `clouds.yaml`, in the JSON syntax, and the CA file that it refers to.
+ *
+ * @param secret The Secret that has the password of each account under the name of its entry.
+ */
+export function renderClientFiles(
   keystone: KeystoneResource,
   accounts: Readonly<Record<string, Account>>,
   secret: string,
 ): FileTemplates {
-  const { region, tls } = keystone.spec ?? {};
-  const entries = Object.entries(accounts).flatMap(([cloud, { user, project, accessRules }], index): SecretTemplate => {
+  const { region, tls, publicEndpoint } = keystone.spec ?? {};
+  const isPublic = (account: Account): boolean => account.interface === 'public' && publicEndpoint !== undefined;
+  const entries = Object.entries(accounts).flatMap(([cloud, account], index): SecretTemplate => {
+    const { user, project, accessRules } = account;
     const auth = accessRules
       ? { application_credential_name: credentialName, application_credential_secret: '' }
       : { project_name: project, project_domain_id: 'default', password: '' };
+    const url = isPublic(account) ? `${publicEndpoint}/v3` : authUrlOf(keystone);
     const entry = JSON.stringify({
       auth_type: accessRules ? 'v3applicationcredential' : 'v3password',
       region_name: region,
-      interface: 'internal',
-      cacert: tls && caPath,
-      auth: { auth_url: authUrlOf(keystone), username: user, user_domain_id: 'default', ...auth },
+      ...(isPublic(account) ? { interface: 'public' } : { interface: 'internal', cacert: tls && caPath }),
+      auth: { auth_url: url, username: user, user_domain_id: 'default', ...auth },
     });
     // The secret is the last value of the entry.
     const end = '"}}';
     const start = `${index === 0 ? '' : ','}${JSON.stringify(cloud)}:${entry.slice(0, -end.length)}`;
     return [start, { secret, key: cloud, encoding: 'json' }, end];
   });
-  const { kind, metadata } = keystone;
-  const source = { secret: managedResourceName(metadata, 'config'), owner: `${kind}/${metadata.name}` };
   return {
     'clouds.yaml': ['{"clouds":{', ...entries, '}}'],
-    ...(tls && { 'ca.crt': [{ ...source, key: caFileName('apis'), encoding: 'pem' }] }),
+    ...(Object.values(accounts).every(isPublic) ? {} : renderCAFile(keystone)),
   };
 }

@@ -6,6 +6,8 @@ import { managedResourceName, type RenderContext } from '../../engine/render-con
 
 /** The name suffix of the monitor's Deployment, and the `component` label of its Pod. */
 export const monitorId = 'monitor';
+/** The name of the monitor's project, and of its member. */
+export const monitorAccountName = 'openstack-monitor';
 
 /**
  * The name suffix of the result ConfigMap, and of the ServiceAccount, Role and RoleBinding that may write it.

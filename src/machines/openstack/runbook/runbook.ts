@@ -6,6 +6,7 @@ import {
   type Runbook,
 } from '../../engine/status/runbook-entry.ts';
 import { backupRunbook } from '../backup/runbook.ts';
+import { inventoryRunbook } from '../inventory/runbook.ts';
 import { databaseRunbook } from './database-runbook.ts';
 import { identityRunbook } from './identity-runbook.ts';
 import { monitorRunbook } from './monitor-runbook.ts';
@@ -20,6 +21,7 @@ export const runbook: Runbook = {
   ...databaseRunbook,
   ...identityRunbook,
   ...monitorRunbook,
+  ...inventoryRunbook,
   NodePodStuckTerminating: {
     requiresUserAction: true,
     description:

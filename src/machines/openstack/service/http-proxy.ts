@@ -1,5 +1,6 @@
 /** Passes `spec.httpProxy` to the containers of a service. */
 
+import type { KubeObject } from '../../../kube/object.ts';
 import { type FileTemplates, type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
 import { managedResourceName, type PodDefaults, type RenderContext } from '../../engine/render-context.ts';
 import { secretDigest } from '../../resources/data/secret.ts';
@@ -50,4 +51,12 @@ export function withHttpProxy(scope: Scope, env?: PodDefaults['env'], secretId =
     // No program reads this variable. It restarts the Pods when the credentials change.
     PROXY_CREDENTIALS_DIGEST: scope.digest(digests.join()),
   };
+}
+
+/** Returns the variables with which the Job of another resource uses the proxy of `service`, if it has one. */
+export function sharedProxyEnv(service: KubeObject | undefined): PodDefaults['env'] {
+  const proxy = httpProxyOf(service);
+  if (service === undefined || proxy === undefined) return undefined;
+  const url = { secret: managedResourceName(service.metadata, id), key: 'url' };
+  return httpProxyEnv(proxy, proxy.secretName === undefined ? proxy.url : url);
 }

@@ -6,7 +6,7 @@ import type { RenderContext } from '../../engine/render-context.ts';
 import { serverSideAppliedResource } from '../applied-resource.ts';
 import { nonBlockingResource } from '../optional-resource.ts';
 import { ownPodsSelector } from './network-policy.ts';
-import { httpProxyEgressRule, httpProxyOf } from './http-proxy.ts';
+import { httpProxyEgressRule, httpProxyOf, type HttpProxy } from './http-proxy.ts';
 import { isSemanticallyEqual } from '../../../kube/difference.ts';
 
 /** The ranges of RFC 6890 in which clusters place their nodes, Pods, Services and metadata servers. */
@@ -37,6 +37,8 @@ interface EgressOptions<Spec> {
   /** The components whose Pods the policy does not select. */
   readonly exemptComponents?: readonly string[];
   readonly stores?: StoreAccess<Spec> | undefined;
+  /** Returns the proxy that the Pods use. Defaults to `spec.httpProxy`. */
+  readonly proxy?: (scope: RenderContext<Spec>) => HttpProxy | undefined;
 }
 
 /**
@@ -50,7 +52,7 @@ export function egressNetworkPolicy<Spec>(options: EgressOptions<Spec> = {}): Ma
     id: 'egress',
     type: Builtin.NetworkPolicy,
     desired: (scope, self) => {
-      const proxy = httpProxyOf(scope.cr);
+      const proxy = options.proxy?.(scope) ?? httpProxyOf(scope.cr);
       const brokerPorts = brokerSecrets(scope).flatMap(
         (name) =>
           scope.lookup.get(Builtin.Secret, { namespace: scope.namespace, name })?.transportPorts ??

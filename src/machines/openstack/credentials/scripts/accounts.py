@@ -9,7 +9,7 @@ import time
 from keystone_client import Keystone, create_session, read_file
 
 clouds = json.loads(read_file("/etc/openstack/clouds.yaml"))["clouds"]
-url = next(iter(clouds.values()))["auth"]["auth_url"]
+url = os.environ["AUTH_URL"]
 admin = Keystone(url, read_file("/etc/catalog/admin-password"))
 
 for cloud, account in json.loads(os.environ["ACCOUNTS"]).items():

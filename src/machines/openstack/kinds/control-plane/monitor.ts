@@ -15,6 +15,7 @@ import { readinessPath } from '../../database/database-readiness.ts';
 import { findPausingRestore } from '../../database/restore-state.ts';
 import { buildMonitorProgram } from '../../monitor/program.ts';
 import {
+  monitorAccountName as accountName,
   monitorFailureSeconds,
   monitorId,
   monitorResultId,
@@ -42,8 +43,6 @@ import { sectionOf, type ControlPlaneSpec } from './spec.ts';
 type Spec = ControlPlaneSpec;
 type Scope = RenderContext<Spec>;
 
-/** The name of the monitor's project, and of its member. */
-const accountName = 'openstack-monitor';
 const metricsPort = 9180;
 
 export const isMonitorEnabled = (spec: Pick<Spec, 'monitor'>): boolean => spec.monitor?.enabled !== false;

@@ -1,0 +1,234 @@
+/** The OpenStackInventory kind, which declares the OpenStack objects that an administrator provides (ADR 27). */
+
+import { Builtin } from '../../../kube/object.ts';
+import { asset } from '../../engine/asset.ts';
+import { waitingFor, withHold } from '../../engine/holds.ts';
+import { defineKind, type Dependency } from '../../engine/kind.ts';
+import { unneeded, type ManagedResource, type SecretGenerators } from '../../engine/managed-resource.ts';
+import type { RenderContext } from '../../engine/render-context.ts';
+import { generatedSecret, passwordGenerator, secretDigest } from '../../resources/data/secret.ts';
+import { resourcePerName } from '../../resources/for-each.ts';
+import { jobResource } from '../../resources/jobs/job.ts';
+import { egressNetworkPolicy } from '../../resources/network/egress-policy.ts';
+import { httpProxyOf } from '../../resources/network/http-proxy.ts';
+import { optionalResource } from '../../resources/optional-resource.ts';
+import { findUnsettled } from '../../resources/unsettled.ts';
+import { configSecret } from '../config/config-secret.ts';
+import { renderCAFile, renderClientFiles } from '../credentials/accounts.ts';
+import { openStackOperator } from '../operator.ts';
+import { observeSkippedCleanup } from '../service/cleanup.ts';
+import { sharedProxyEnv } from '../service/http-proxy.ts';
+import { checkKeystoneExists } from '../service/identity.ts';
+import { getKeystone, inventoryContainer, inventoryJob } from './jobs.ts';
+import {
+  accountUser,
+  buildIdentityRequest,
+  buildImagesRequest,
+  buildResourcesRequest,
+  listQuotas,
+  listRefusedAssignments,
+} from './requests.ts';
+import { inventoryRules, inventorySpec, type InventorySpec as Spec } from './spec.ts';
+
+type Scope = RenderContext<Spec>;
+
+const identityScript = asset(import.meta.url, 'scripts/apply_identity.py');
+const resourcesScript = asset(import.meta.url, 'scripts/apply_resources.py');
+const imagesScript = asset(import.meta.url, 'scripts/apply_images.py');
+
+const hasResources = (spec: Spec): boolean =>
+  [spec.flavors, spec.networks, spec.aggregates, listQuotas(spec)].some(({ length }) => length > 0);
+const hasImages = ({ images }: Spec): boolean => images.length > 0;
+
+const component = (kind: string, isUsed: (spec: Spec) => boolean = () => true): Dependency<Spec> => ({
+  kind,
+  ref: (spec) => (isUsed(spec) ? `${spec.controlPlaneRef}-${kind.toLowerCase()}` : undefined),
+});
+
+const passwordGenerators = ({ accounts }: Spec): SecretGenerators =>
+  Object.fromEntries(accounts.map(({ name }) => [name, passwordGenerator(32)]));
+
+const passwords: ManagedResource<Spec> = generatedSecret<Spec>({
+  id: 'passwords',
+  keys: passwordGenerators,
+  retain: false,
+  rotate: { target: 'passwords' },
+  // The password of a removed account is dropped, so that it does not become valid again with a new account.
+  renewal: (scope) => {
+    const desired = passwordGenerators(scope.cr.spec);
+    const ref = { namespace: scope.namespace, name: passwords.name(scope) };
+    const existing = Object.keys(scope.lookup.get(Builtin.Secret, ref)?.digests ?? {});
+    const changes = [
+      ...Object.entries(desired).filter(([key]) => !existing.includes(key)),
+      ...existing.filter((key) => !Object.hasOwn(desired, key)).map((key) => [key, { generate: 'none' }] as const),
+    ];
+    const reason = 'updating the passwords for the current list of accounts';
+    return changes.length === 0 ? {} : { reason, keys: Object.fromEntries(changes) };
+  },
+});
+
+const accountSecrets = resourcePerName<Spec>({
+  id: 'account',
+  names: ({ accounts }) => accounts.map(({ name }) => name),
+  resourceFor: (id, name) =>
+    configSecret<Spec>({
+      id,
+      blocker: checkKeystoneExists,
+      files: (scope) => {
+        const [keystone, account] = [getKeystone(scope), scope.cr.spec.accounts.find((each) => each.name === name)];
+        if (keystone === undefined || account === undefined) return {};
+        const entry = { ...account, user: accountUser(scope, name) };
+        const files = renderClientFiles(keystone, { [name]: entry }, passwords.name(scope));
+        // K-ORC and Cluster API read the CA from the key `cacert`.
+        return { ...files, ...(files['ca.crt'] && { cacert: files['ca.crt'] }) };
+      },
+    }),
+});
+
+const config = configSecret<Spec>({
+  id: 'config',
+  blocker: checkKeystoneExists,
+  files: (scope) => {
+    const keystone = getKeystone(scope);
+    return {
+      ...(keystone && renderCAFile(keystone)),
+      'identity.json': [JSON.stringify(buildIdentityRequest(scope))],
+      'resources.json': [JSON.stringify(buildResourcesRequest(scope))],
+      'images.json': [JSON.stringify(buildImagesRequest(scope))],
+      'revoke.json': [JSON.stringify({ projects: [], accounts: [], assignments: [] })],
+    };
+  },
+});
+
+const identityJob = inventoryJob({
+  id: 'identity',
+  request: buildIdentityRequest,
+  dependencies: ['identity'],
+  inputs: (scope) => {
+    const secret = passwords.name(scope);
+    const digests = scope.cr.spec.accounts.map(({ name: key }) => secretDigest(scope, { secret, key }));
+    return { 'account-password': scope.digest(digests.join()) };
+  },
+  container: (scope) => {
+    const container = inventoryContainer(scope, 'identity', identityScript);
+    return { ...container, mounts: [...container.mounts, { path: '/etc/passwords', secret: passwords.name(scope) }] };
+  },
+});
+
+/** Reports the refused roles once the Job has applied all other entries. */
+function withRefusedRoles(job: ManagedResource<Spec>): ManagedResource<Spec> {
+  const observe = (scope: Scope) => {
+    const [observation, refused] = [job.observe(scope), listRefusedAssignments(scope)];
+    if (refused.length === 0 || !(observation.completed || observation.nonBlocking)) return observation;
+    const entries = new Set(refused.map(({ entry, role }) => `spec.${entry}: the role '${role}' is not allowed`));
+    return {
+      ...observation,
+      health: 'failed',
+      completed: true,
+      nonBlocking: false,
+      stalled: true,
+      reason: 'RoleNotAllowed',
+      message: `${[...entries].slice(0, 4).join('; ')}. Remove the role, or ask the administrator of the operator to add it to the Helm value clouds.allowedRoles (--allowed-roles)`,
+      involvedObject: { kind: scope.kind, name: scope.name },
+    } as const;
+  };
+  return { ...job, observe };
+}
+
+const resourcesJob = inventoryJob({
+  id: 'resources',
+  request: buildResourcesRequest,
+  dependencies: ['identity', 'compute', 'network', 'volume'],
+  // The quotas need the projects.
+  follows: identityJob,
+  container: (scope) => inventoryContainer(scope, 'resources', resourcesScript),
+});
+
+/** Downloads use the proxy of Glance. With its own field, a spec could open the egress policy for any address. */
+const getGlance = (scope: Scope) => (scope.hasDependency('image') ? scope.dependency('image').object : undefined);
+
+const egress = egressNetworkPolicy<Spec>({ proxy: (scope) => httpProxyOf(getGlance(scope)) });
+const holdUntilRestricted = waitingFor<Spec>(({ scope }) => findUnsettled(scope, [egress]) && 'its egress policy');
+
+const imagesJob = inventoryJob({
+  id: 'images',
+  request: buildImagesRequest,
+  dependencies: ['identity', 'image'],
+  container: (scope) => {
+    const container = inventoryContainer(scope, 'images', imagesScript);
+    return { ...container, env: { ...container.env, ...sharedProxyEnv(getGlance(scope)) } };
+  },
+});
+
+const onlyIf = (isNeeded: (spec: Spec) => boolean, job: ManagedResource<Spec>) =>
+  optionalResource(job, ({ cr }) =>
+    isNeeded(cr.spec) ? undefined : { ...unneeded, message: 'The spec has no entries for this Job' },
+  );
+
+const revokeJob = jobResource<Spec>({
+  id: 'revoke',
+  inputs: ({ cr }) => ({ uid: cr.metadata.uid ?? '' }),
+  container: (scope) => inventoryContainer(scope, 'revoke', identityScript),
+});
+
+export const openStackInventory = defineKind(
+  {
+    operator: openStackOperator,
+    kind: 'OpenStackInventory',
+    plural: 'openstackinventories',
+    shortNames: ['osinventory'],
+    description:
+      'OpenStackInventory declares the flavors, images, provider networks, host aggregates, projects and client accounts of a cloud.',
+    spec: inventorySpec,
+    rules: inventoryRules,
+    minimalSpec: { controlPlaneRef: 'cloud' },
+  },
+  {
+    version: 1,
+    dependencies: {
+      // This reference stops the deletion of the control plane before it has removed any service.
+      controlPlane: { kind: 'OpenStackControlPlane', ref: ({ controlPlaneRef }) => controlPlaneRef },
+      identity: component('Keystone'),
+      image: component('Glance', hasImages),
+      compute: component('Nova', hasResources),
+      network: component('Neutron', hasResources),
+      volume: component('Cinder', (spec) => listQuotas(spec).some(({ service }) => service === 'block_storage')),
+    },
+    steps: {
+      SecretsReady: {
+        description: 'The egress policy, the passwords of the accounts and the configuration of the Jobs exist.',
+        completeWhen: 'Secrets exist',
+        resources: [egress, passwords, config],
+      },
+      IdentityApplied: {
+        description: 'The projects, accounts and role assignments match the spec, and each account has its Secret.',
+        completeWhen: 'identity Job succeeded',
+        resources: [accountSecrets, withRefusedRoles(identityJob)],
+      },
+      ResourcesApplied: {
+        description: 'The flavors, networks, host aggregates and quotas match the spec.',
+        completeWhen: 'resources Job succeeded',
+        order: { after: 'SecretsReady' },
+        resources: [onlyIf(hasResources, resourcesJob)],
+      },
+      ImagesApplied: {
+        description: 'The images are active and have the declared checksums.',
+        completeWhen: 'images Job succeeded',
+        order: { after: 'SecretsReady' },
+        resources: [onlyIf(hasImages, withHold(imagesJob, holdUntilRestricted))],
+      },
+    },
+    cleanUp: [
+      {
+        ...revokeJob,
+        undoes: identityJob.id,
+        observe: (scope) =>
+          observeSkippedCleanup(scope, {
+            dependency: 'identity',
+            setupJobId: identityJob.id,
+            messagePrefix: 'The operator did not revoke the accounts and role assignments',
+          }) ?? revokeJob.observe(scope),
+      },
+    ],
+  },
+);

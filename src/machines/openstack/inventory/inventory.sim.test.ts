@@ -1,0 +1,218 @@
+import { expect, it } from 'vitest';
+import { backupSpec, startCloud } from '../../../../test/support/backup-cloud.ts';
+import { conditionOf, createReadyCluster, isReady, namespace } from '../../../../test/support/test-cluster.ts';
+import { Builtin } from '../../../kube/object.ts';
+import { Annotation, defaultOperatorConfig } from '../operator.ts';
+
+const kind = 'OpenStackInventory';
+const [minute, hour] = [60_000, 3_600_000];
+const account = { name: 'ci', project: 'team' };
+const spec = {
+  controlPlaneRef: 'c',
+  flavors: [{ name: 'small', vcpus: 1, memorySize: '2Gi' }],
+  images: [
+    { name: 'linux', sourceURL: 'https://example.org/a', checksum: `sha256:${'0'.repeat(64)}`, diskFormat: 'raw' },
+  ],
+  projects: [{ name: 'team' }],
+  accounts: [account],
+};
+
+/** Starts a cloud with a Ready inventory. Both are named `c`. */
+async function startInventory(cloudSpec?: object) {
+  const cloud = await startCloud(cloudSpec);
+  const runs: string[] = [];
+  const reasons = new Set<string | undefined>();
+  cloud.world.api.store.subscribe(Builtin.Job, ({ type, object: { metadata } }) => {
+    if (type === 'ADDED' && metadata.ownerReferences?.[0]?.kind === kind) runs.push(metadata.name);
+  });
+  const inventory = () => cloud.cr(kind, 'c');
+  const settle = () =>
+    cloud.until(
+      () => isReady(inventory()) && inventory()?.status?.observedGeneration === inventory()?.metadata.generation,
+    );
+  await cloud.apply(kind, 'c', spec);
+  await settle();
+  cloud.world.api.store.subscribe(
+    cloud.typeOf(kind),
+    ({ object }) => void reasons.add(conditionOf(object, 'Ready')?.reason),
+  );
+  return {
+    ...cloud,
+    inventory,
+    settle,
+    /** The reasons that the Ready condition has had since the set was cleared. */
+    reasons,
+    /** Returns the Jobs that were created since the last call. */
+    takeRuns: () => runs.splice(0).toSorted(),
+    edit: (fields: object) => cloud.patch(kind, 'c', { spec: fields }),
+    annotate: (key: string, value: string) => cloud.patch(kind, 'c', { metadata: { annotations: { [key]: value } } }),
+    read: (secret: string, key: string) => atob(cloud.get(Builtin.Secret, secret)?.data?.[key] ?? ''),
+  };
+}
+
+const allJobs = ['c-identity', 'c-images', 'c-resources'];
+
+it('runs each Job once per interval, and stays Ready meanwhile', async () => {
+  const { clock, takeRuns, reasons, restartOperator } = await startInventory();
+  await restartOperator(() => clock.advance(minute));
+  await clock.advance(50 * minute);
+  expect(takeRuns()).toEqual(allJobs);
+  await clock.advance(hour);
+  expect(takeRuns()).toEqual(allJobs);
+  expect([...reasons]).toEqual(['Ready']);
+});
+
+it('reruns only the Job whose entries have changed', async () => {
+  const { edit, settle, takeRuns } = await startInventory();
+  takeRuns();
+  await edit({ flavors: [{ ...spec.flavors[0], name: 'other' }] });
+  await settle();
+  expect(takeRuns()).toEqual(['c-resources']);
+});
+
+it.each([
+  [65, 'EntryRejected', 1],
+  [75, 'EntryFailed', 6],
+])('keeps naming an entry that failed with the code %i, and applies the others', async (exitCode, reason, attempts) => {
+  const cloud = await startInventory();
+  const message = 'spec.images[linux]: no luck';
+  const repair = cloud.override('images', { exitCode, terminationMessage: message });
+  await cloud.annotate(Annotation.repair, '1');
+  await cloud.until(() => conditionOf(cloud.inventory(), 'Ready')?.reason === reason);
+  await cloud.clock.advance(5000);
+  cloud.reasons.clear();
+  await cloud.edit({ accounts: [] });
+  await cloud.clock.advance(10 * minute);
+  expect(conditionOf(cloud.inventory(), 'ImagesApplied')).toMatchObject({ status: 'False', reason, message });
+  expect([...cloud.reasons]).toEqual([reason]);
+  expect(cloud.read('c-config', 'identity.json')).toContain('"accounts":[]');
+  expect(conditionOf(cloud.inventory(), 'IdentityApplied')?.status).toBe('True');
+  expect(cloud.takeRuns().filter((name) => name === 'c-images')).toHaveLength(1 + attempts);
+  expect(isReady(cloud.controlPlane())).toBe(true);
+
+  repair();
+  await cloud.annotate(Annotation.retry, '1');
+  await cloud.clock.advance(minute);
+  expect(isReady(cloud.inventory())).toBe(true);
+});
+
+it('reports an entry that fails in a repetition, and recovers in the next one', async () => {
+  const { override, clock, inventory } = await startInventory();
+  const repair = override('resources', { exitCode: 65, terminationMessage: 'spec.flavors[small]: changed' });
+  await clock.advance(hour + 5 * minute);
+  expect(conditionOf(inventory(), 'Stalled')).toMatchObject({ status: 'True', reason: 'EntryRejected' });
+  repair();
+  await clock.advance(hour);
+  expect(isReady(inventory())).toBe(true);
+});
+
+it('revokes an account while a download is running and Nova is down', async () => {
+  const cloud = await startInventory();
+  cloud.override('images', { hang: true });
+  await cloud.patch('Nova', 'c-nova', { metadata: { annotations: { [Annotation.paused]: 'true' } } });
+  await cloud.admin.delete(Builtin.Deployment, { namespace, name: 'c-nova-api' });
+  await cloud.annotate(Annotation.repair, '1');
+  await cloud.clock.advance(minute);
+  cloud.takeRuns();
+  await cloud.edit({ accounts: [] });
+  await cloud.clock.advance(minute);
+  expect(cloud.takeRuns()).toEqual(['c-identity']);
+  expect(conditionOf(cloud.inventory(), 'ResourcesApplied')?.reason).toBe('DependencyNotReady');
+  expect(cloud.get(Builtin.Secret, 'c-account-ci')).toBeUndefined();
+});
+
+it('changes the password of an account only for a rotation, or if the account was removed', async () => {
+  const { edit, annotate, settle, read, takeRuns, clock } = await startInventory();
+  const password = (name = 'ci') => JSON.parse(read(`c-account-${name}`, 'clouds.yaml')).clouds[name].auth.password;
+  const first = password();
+  expect(first).toBe(read('c-passwords', 'ci'));
+  expect(read('c-account-ci', 'ca.crt')).toContain('BEGIN CERTIFICATE');
+  await edit({ accounts: [account, { ...account, name: 'constructor' }] });
+  await settle();
+  expect([password(), password('constructor')]).toEqual([first, expect.not.stringContaining(first)]);
+
+  takeRuns();
+  await annotate(Annotation.rotate, 'passwords=1');
+  await clock.advance(minute);
+  expect(takeRuns()).toEqual(['c-identity']);
+  const second = password();
+  for (const accounts of [[], [account]]) {
+    await edit({ accounts });
+    await settle();
+  }
+  expect(new Set([first, second, password()]).size).toBe(3);
+});
+
+it.each([
+  [[], ['member'], 'RoleNotAllowed'],
+  [['admin'], ['admin', 'member'], 'RoleNotAllowed'],
+  [['admin', 'Service'], ['Service', 'admin', 'member'], 'Ready'],
+])('with the allowed roles %j, gives the Job only %j', async (allowedRoles, expected, reason) => {
+  const cloud = await createReadyCluster([
+    ['OpenStackControlPlane', 'c', { ovnNetwork: {}, nova: { virtType: 'fake' } }],
+  ]);
+  const operator = await cloud.start({ settings: { ...defaultOperatorConfig, allowedRoles } });
+  const projects = [{ name: 'team', roleAssignments: [{ group: 'staff', role: 'Service' }] }];
+  await cloud.apply(kind, 'c', { ...spec, projects, accounts: [{ ...account, roles: ['admin', 'member'] }] });
+  await cloud.clock.advance(minute);
+  operator.kill();
+  cloud.world.stop();
+  const { assignments } = JSON.parse(atob(cloud.get(Builtin.Secret, 'c-config')?.data?.['identity.json'] ?? ''));
+  expect(assignments.map(({ role }: { role: string }) => role)).toEqual(expected);
+  expect(conditionOf(cloud.cr(kind, 'c'), 'Ready')?.reason).toBe(reason);
+  expect(conditionOf(cloud.cr(kind, 'c'), 'ImagesApplied')?.status).toBe('True');
+});
+
+it('neither overwrites nor mounts the Secrets of others', async () => {
+  const { admin, apply, edit, clock, cr, inventory, read, job, takeRuns } = await startInventory();
+  const data = { ci: btoa('chosen') };
+  for (const name of ['c-account-other', 'b-passwords'])
+    await admin.create(Builtin.Secret, { apiVersion: 'v1', kind: 'Secret', metadata: { namespace, name }, data });
+  const keystoneConfig = read('c-keystone-config', 'keystone.conf');
+  takeRuns();
+  await edit({ accounts: [{ ...account, name: 'other' }] });
+  for (const name of ['b', 'c-keystone']) await apply(kind, name, spec);
+  await clock.advance(5 * minute);
+  for (const each of [inventory(), cr(kind, 'b'), cr(kind, 'c-keystone')])
+    expect(conditionOf(each, 'Ready')?.reason).toBe('NameConflict');
+  expect([read('c-account-other', 'ci'), read('b-passwords', 'ci')]).toEqual(['chosen', 'chosen']);
+  expect(read('c-keystone-config', 'keystone.conf')).toBe(keystoneConfig);
+  expect([job('b-identity'), takeRuns()]).toEqual([undefined, ['c-identity']]);
+});
+
+it('downloads through the proxy of the control plane, which the egress policy allows', async () => {
+  const url = 'http://10.1.2.3:3128';
+  const { job, get } = await startInventory({ httpProxy: { url } });
+  expect(job('c-images')?.spec?.template.spec?.containers[0]?.env).toContainEqual({ name: 'https_proxy', value: url });
+  expect(JSON.stringify(get(Builtin.NetworkPolicy, 'c-egress')?.spec?.egress)).toContain('10.1.2.3/32');
+});
+
+it('runs all Jobs again after a restore in place', async () => {
+  const { apply, until, cr, restore, takeRuns, clock, inventory } = await startInventory();
+  await clock.advance(minute);
+  await apply('OpenStackBackup', 'b', backupSpec);
+  await until(() => isReady(cr('OpenStackBackup', 'b')));
+  takeRuns();
+  await restore('r', { backupRef: 'b' });
+  await until(() => isReady(cr('OpenStackRestore', 'r')));
+  await clock.advance(2 * minute);
+  expect(takeRuns()).toEqual(allJobs);
+  expect(isReady(inventory())).toBe(true);
+});
+
+it.each([
+  ['Retain', []],
+  ['Delete', ['c-revoke']],
+])('with the policy %s, is deleted before its control plane loses a service', async (deletionPolicy, jobs) => {
+  const { admin, typeOf, edit, clock, controlPlane, cr, until, takeRuns, get } = await startInventory();
+  await edit({ deletionPolicy });
+  takeRuns();
+  await admin.delete(typeOf('OpenStackControlPlane'), { namespace, name: 'c' });
+  await clock.advance(minute);
+  expect(controlPlane()?.status?.cause).toMatchObject({ kind, reason: 'StillReferenced' });
+  expect(isReady(cr('Nova', 'c-nova'))).toBe(true);
+  await admin.delete(typeOf(kind), { namespace, name: 'c' });
+  await until(() => controlPlane() === undefined);
+  expect(takeRuns()).toEqual(jobs);
+  await until(() => ['c-account-ci', 'c-passwords'].every((name) => get(Builtin.Secret, name) === undefined));
+});

@@ -1,0 +1,170 @@
+/** The Jobs that apply an inventory. Each repeats at `spec.interval`, and reports the entries that have failed. */
+
+import * as z from 'zod';
+import { durationToSeconds } from '../../../kube/time.ts';
+import { asset, withPythonModules } from '../../engine/asset.ts';
+import { defineEntry, withEntries } from '../../engine/checkpoint-entry.ts';
+import { serializeJobInputs, type JobInputs } from '../../engine/checkpoint.ts';
+import { unkeyedHash } from '../../engine/digest.ts';
+import { withHold, withoutAction } from '../../engine/holds.ts';
+import type { HoldReport, ManagedResource, Observation } from '../../engine/managed-resource.ts';
+import { cachedPerContext, managedResourceName, type RenderContext } from '../../engine/render-context.ts';
+import { findUnreadyDependency } from '../../engine/status/dependencies.ts';
+import { readStatusCheckpoint } from '../../engine/status/stored-status.ts';
+import { jobResource } from '../../resources/jobs/job.ts';
+import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
+import { listComponentPods } from '../../resources/pods/pods.ts';
+import { adminContainer, cloudsDirectory, type KeystoneResource } from '../credentials/accounts.ts';
+import { dependencyImage } from '../pods/images.ts';
+import { getRepairInput } from '../service/catalog.ts';
+import { rejectionExitCode } from '../service/check-job.ts';
+import { withKeystoneClient } from '../service/keystone-client-script.ts';
+import type { InventorySpec } from './spec.ts';
+
+type Scope = RenderContext<InventorySpec>;
+
+const entriesModule = asset(import.meta.url, 'scripts/entries.py');
+
+/** Maps the exit codes of `entries.py` to condition reasons. */
+const reasons: Readonly<Record<number, string>> = { [rejectionExitCode]: 'EntryRejected', 75: 'EntryFailed' };
+
+export function getKeystone(scope: Scope): KeystoneResource | undefined {
+  return scope.dependency('identity').object as KeystoneResource | undefined;
+}
+
+/** Returns the container that runs `script` with the request `<id>.json` of the `-config` Secret. */
+export function inventoryContainer(scope: Scope, id: string, script: string): Omit<ContainerOptions, 'name'> {
+  const keystone = getKeystone(scope)!;
+  const { nodeSelector, tolerations, region = '' } = keystone.spec ?? {};
+  const program = withKeystoneClient(withPythonModules({ entries: entriesModule }, script));
+  const image = dependencyImage(scope, 'identity', 'keystone');
+  const container = adminContainer(keystone, image, program, managedResourceName(scope, 'config'));
+  return {
+    ...container,
+    // The entries are in a file, because the kubelet would expand `$(NAME)` in a variable.
+    env: { ...container.env, INVENTORY: scope.name, REGION: region, REQUEST: `${cloudsDirectory}/${id}.json` },
+    scheduling: { nodeSelector, tolerations },
+  };
+}
+
+interface InventoryJobOptions {
+  readonly id: string;
+  readonly request: (scope: Scope) => object;
+  /** Returns additional inputs. The Job runs again when they change. */
+  readonly inputs?: (scope: Scope) => JobInputs;
+  readonly container: (scope: Scope) => Omit<ContainerOptions, 'name'>;
+  /** The names of the dependencies that must be Ready before a run starts. */
+  readonly dependencies: readonly string[];
+  /** A Job that must have finished before a run starts, with any result. */
+  readonly follows?: ManagedResource<InventorySpec>;
+}
+
+const runSchema = z.object({
+  /** The time at which the last repetition became due. It is an input of the Job. */
+  repetition: z.number(),
+  /** The result of the last run with the current inputs. Times are in milliseconds since the epoch. */
+  result: z
+    .object({
+      inputs: z.string(),
+      repetition: z.number(),
+      time: z.number(),
+      problem: z.object({ reason: z.string(), message: z.string() }).optional(),
+    })
+    .optional(),
+});
+type Run = z.output<typeof runSchema>;
+type Problem = NonNullable<Run['result']>['problem'];
+
+/**
+ * Declares a Job that runs when its request changes, after a restore, and at each interval. During a repetition or a
+ * retry, the resource keeps the previous result.
+ */
+export function inventoryJob(options: InventoryJobOptions): ManagedResource<InventorySpec> {
+  const { id, request, container } = options;
+  const entry = defineEntry(`${id}-run`, 'resource', runSchema);
+  const readRun = (scope: Scope): Run => entry.read(scope.checkpoint) ?? { repetition: 0 };
+  const getInputs = cachedPerContext((scope: Scope): JobInputs | undefined => {
+    const keystone = getKeystone(scope);
+    if (keystone?.status?.dataID === undefined) return undefined;
+    return {
+      entries: scope.digest(JSON.stringify(request(scope))),
+      // A restore in place keeps the data ID.
+      data: `${keystone.status.dataID} ${readStatusCheckpoint(keystone)?.handledRequests['acceptedData'] ?? ''}`,
+      ...getRepairInput(scope),
+      ...options.inputs?.(scope),
+    };
+  });
+  const job = withHold(
+    jobResource<InventorySpec>({
+      id,
+      container,
+      inputs: (scope) => {
+        const inputs = getInputs(scope);
+        if (inputs !== undefined) return { ...inputs, repetition: String(readRun(scope).repetition) };
+        const { kind, name } = scope.dependency('identity');
+        const message = `Waiting for ${kind}/${name} to create its database`;
+        return { blocked: { reason: 'DependencyNotReady', message, involvedObject: { kind, name } } };
+      },
+    }),
+    ({ scope, action }) => (action.verb === 'create' ? findWait(scope, options) : undefined),
+  );
+  const observe = cachedPerContext((scope: Scope): Observation => {
+    const [observation, inputs] = [job.observe(scope), getInputs(scope)];
+    if (inputs === undefined) return observation;
+    const run = updateRun(scope, readRun(scope), unkeyedHash(serializeJobInputs(inputs)), observation, id);
+    const reported = reportResult(scope, observation, run.result);
+    if (run.result?.repetition !== run.repetition) return withEntries(reported, entry.write(run));
+    const dueAt = run.result.time + durationToSeconds(scope.cr.spec.interval) * 1000;
+    const repetition = scope.now < dueAt ? run.repetition : scope.now;
+    const requeueAt = Math.min(Math.max(dueAt, scope.now), reported.requeueAt ?? Infinity);
+    return withEntries({ ...reported, requeueAt }, entry.write({ ...run, repetition }));
+  });
+  return { ...job, observe };
+}
+
+function findWait(scope: Scope, { dependencies, follows }: InventoryJobOptions): HoldReport | undefined {
+  const dependency = findUnreadyDependency(undefined, scope, dependencies);
+  if (dependency?.involvedObject !== undefined) {
+    const { reason, message, involvedObject, isPlanned } = dependency;
+    return { health: 'blocked', reason, message, involvedObject, isFault: isPlanned !== true };
+  }
+  const earlier = follows?.observe(scope);
+  if (earlier === undefined || earlier.completed || earlier.health === 'failed') return undefined;
+  return { health: 'absent', reason: 'Waiting', message: `Waiting for Job/${follows?.name(scope)} to finish` };
+}
+
+/** Records the result of a finished Job. Drops the previous result if the inputs have changed, or the Job has crashed. */
+function updateRun(scope: Scope, run: Run, inputs: string, { completed, health }: Observation, id: string): Run {
+  const { repetition } = run;
+  const previous = run.result?.inputs === inputs ? run.result : undefined;
+  if (!completed && health !== 'failed') return { repetition, result: previous };
+  const problem = completed ? undefined : readProblem(scope, id);
+  if (!completed && problem === undefined) return { repetition };
+  const time = previous?.repetition === repetition ? previous.time : scope.now;
+  return { repetition, result: { inputs, repetition, time, problem } };
+}
+
+function readProblem(scope: Scope, id: string): Problem {
+  const { exitCode = 0, message = '' } =
+    listComponentPods(scope, id)
+      .flatMap(({ status }) => status?.containerStatuses ?? [])
+      .find(({ name }) => name === id)?.state?.terminated ?? {};
+  const reason = reasons[exitCode];
+  // The operator hides the message of a Pod that started before a Secret changed (ADR 5). A retry then replaces it.
+  return reason !== undefined && message.includes('spec.') ? { reason, message: message.trim() } : undefined;
+}
+
+function reportResult(scope: Scope, observation: Observation, result: Run['result']): Observation {
+  if (result === undefined || observation.completed) return observation;
+  const { problem } = result;
+  if (problem === undefined) {
+    const isRoutine = observation.warning !== true && observation.stalled !== true;
+    return isRoutine ? { ...observation, nonBlocking: true } : observation;
+  }
+  const failed: Observation = { ...observation, ...problem, health: 'failed' };
+  if (problem.reason === 'EntryFailed') return failed;
+  // An early retry would fail in the same way, and could download a large file again.
+  const isRetryHeld = observation.health === 'failed' && scope.pendingRequest('retry') === undefined;
+  const { requeueAt: _, ...withoutRetry } = withoutAction(failed);
+  return { ...(isRetryHeld ? withoutRetry : failed), stalled: true };
+}
