@@ -8,6 +8,7 @@ import {
   objectNameField,
   patternStringField,
   quantitySchema,
+  withQuantityText,
 } from '../../resources/field-validation.ts';
 import { scratchSizeField } from '../../resources/pods/scratch-volumes.ts';
 import { deletionPolicyField } from '../config/spec-fields.ts';
@@ -47,12 +48,17 @@ const adoptField = z
 const propertiesField = z.record(z.string().max(255), z.string().max(255)).meta({ maxProperties: 32 }).default({});
 const keptProperties = 'The operator keeps the properties that are not listed.';
 
-const memorySizeField = quantitySchema(
-  "s.matches('^[1-9][0-9]{0,5}[MG]i$|^[1-9][0-9]{0,2}Ti$')",
+function wholeSizeField(pattern: string, message: string) {
+  const rule = withQuantityText('self', 's', `s.matches('${pattern}')`);
+  return quantitySchema(message).meta(celValidations({ rule, message }));
+}
+
+const memorySizeField = wholeSizeField(
+  '^[1-9][0-9]{0,5}[MG]i$|^[1-9][0-9]{0,2}Ti$',
   'the size must be a whole number with the unit Mi, Gi or Ti, such as 2Gi',
 );
-const diskSizeField = quantitySchema(
-  "s.matches('^[1-9][0-9]{0,5}[GT]i$')",
+const diskSizeField = wholeSizeField(
+  '^[1-9][0-9]{0,5}[GT]i$',
   'the size must be a whole number with the unit Gi or Ti, such as 20Gi',
 );
 
@@ -150,7 +156,7 @@ const aggregate = z.strictObject({
     'the name must not start with node-groups-, because the node groups of the control plane use such aggregates',
   ).describe('Name of the host aggregate.'),
   hosts: z
-    .array(objectNameField('a compute host', 253))
+    .array(objectNameField('a compute host'))
     .max(256)
     .optional()
     .describe('Names of the compute hosts. The operator removes all other hosts. If omitted, it changes no host.'),
