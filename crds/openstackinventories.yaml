@@ -103,19 +103,19 @@ spec:
                         maximum: 4096
                         description: Number of virtual CPUs. Nova cannot change it.
                       memorySize:
+                        type: string
+                        maxLength: 32
                         x-kubernetes-validations:
-                          - rule: "[self].all(v, [string(v)].all(s, s.matches('^[1-9][0-9]{0,5}[MG]i$|^[1-9][0-9]{0,2}Ti$')))"
+                          - rule: isQuantity(self) && self.matches('^[1-9][0-9]{0,5}[MG]i$|^[1-9][0-9]{0,2}Ti$')
                             message: the size must be a whole number with the unit Mi, Gi or Ti, such as 2Gi
                         description: Memory of an instance, such as 2Gi. Nova cannot change it.
-                        maxLength: 32
-                        x-kubernetes-int-or-string: true
                       diskSize:
                         description: Size of the root disk, such as 20Gi. Nova cannot change it. If omitted, instances must boot from a volume.
-                        x-kubernetes-validations:
-                          - rule: "[self].all(v, [string(v)].all(s, s.matches('^[1-9][0-9]{0,5}[GT]i$')))"
-                            message: the size must be a whole number with the unit Gi or Ti, such as 20Gi
+                        type: string
                         maxLength: 32
-                        x-kubernetes-int-or-string: true
+                        x-kubernetes-validations:
+                          - rule: isQuantity(self) && self.matches('^[1-9][0-9]{0,5}[GT]i$')
+                            message: the size must be a whole number with the unit Gi or Ti, such as 20Gi
                       properties:
                         default: {}
                         description: Extra specs, such as hw:cpu_policy. The operator keeps the properties that are not listed.
@@ -408,11 +408,11 @@ spec:
                             maximum: 1000000
                           memorySize:
                             description: Total memory of all instances, such as 64Gi.
-                            x-kubernetes-validations:
-                              - rule: "[self].all(v, [string(v)].all(s, s.matches('^[1-9][0-9]{0,5}[MG]i$|^[1-9][0-9]{0,2}Ti$')))"
-                                message: the size must be a whole number with the unit Mi, Gi or Ti, such as 2Gi
+                            type: string
                             maxLength: 32
-                            x-kubernetes-int-or-string: true
+                            x-kubernetes-validations:
+                              - rule: isQuantity(self) && self.matches('^[1-9][0-9]{0,5}[MG]i$|^[1-9][0-9]{0,2}Ti$')
+                                message: the size must be a whole number with the unit Mi, Gi or Ti, such as 2Gi
                           networks:
                             description: Maximum number of networks.
                             type: integer
@@ -460,11 +460,11 @@ spec:
                             maximum: 1000000
                           volumeSize:
                             description: Total size of all volumes and snapshots, such as 1Ti.
-                            x-kubernetes-validations:
-                              - rule: "[self].all(v, [string(v)].all(s, s.matches('^[1-9][0-9]{0,5}[GT]i$')))"
-                                message: the size must be a whole number with the unit Gi or Ti, such as 20Gi
+                            type: string
                             maxLength: 32
-                            x-kubernetes-int-or-string: true
+                            x-kubernetes-validations:
+                              - rule: isQuantity(self) && self.matches('^[1-9][0-9]{0,5}[GT]i$')
+                                message: the size must be a whole number with the unit Gi or Ti, such as 20Gi
                       roleAssignments:
                         default: []
                         description: Roles of users and groups in the project. Removing an entry revokes the role.

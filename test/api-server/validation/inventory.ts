@@ -5,7 +5,6 @@ import {
   enumFieldCases,
   integerFieldCases,
   invalidValueCase,
-  quantityFieldCases,
   unknownFieldCase,
   type FieldValidationCases,
   type InvalidSpecCase,
@@ -26,8 +25,12 @@ type Cases = readonly InvalidSpecCase[];
 const names = (path: string): Cases => strings(path, 64, ['', 'a b', 'admin ', 'a&domain_id=b', 'ädmin']);
 const reserved = (...values: string[]): Cases =>
   values.map((name) => invalidValueCase('name', name, celRuleMatching('(?i)')));
-const sizes = (path: string, ...invalid: string[]): Cases =>
-  quantityFieldCases(path, [2048, '2G', '1.5Gi', '0Gi', ...invalid], { valid: [] }).invalid;
+const sizes = (path: string, ...invalid: string[]): Cases => [
+  ...textCases(path, 32),
+  ...['2048', '2G', '1.5Gi', '0Gi', ...invalid].map((size) =>
+    invalidValueCase(path, size, celRuleMatching('isQuantity(')),
+  ),
+];
 const at = (path: string) => (path.endsWith('[0]') ? itemOf(path.slice(0, -3)) : path);
 const addresses = (path: string): Cases => [
   ...textCases(path, 45),

@@ -7,8 +7,6 @@ import {
   durationField,
   objectNameField,
   patternStringField,
-  quantitySchema,
-  withQuantityText,
 } from '../../resources/field-validation.ts';
 import { scratchSizeField } from '../../resources/pods/scratch-volumes.ts';
 import { deletionPolicyField } from '../config/spec-fields.ts';
@@ -48,9 +46,14 @@ const adoptField = z
 const propertiesField = z.record(z.string().max(255), z.string().max(255)).meta({ maxProperties: 32 }).default({});
 const keptProperties = 'The operator keeps the properties that are not listed.';
 
+/** Not an int-or-string, because Kubernetes before 1.34 rejects the estimated cost of its rule in a long list. */
 function wholeSizeField(pattern: string, message: string) {
-  const rule = withQuantityText('self', 's', `s.matches('${pattern}')`);
-  return quantitySchema(message).meta(celValidations({ rule, message }));
+  const rule = `isQuantity(self) && self.matches('${pattern}')`;
+  return z
+    .string()
+    .max(32)
+    .refine((size) => new RegExp(pattern).test(size), message)
+    .meta(celValidations({ rule, message }));
 }
 
 const memorySizeField = wholeSizeField(
