@@ -286,7 +286,9 @@ function assessWorkloadHealth<Spec, T extends Workload>(
   const allPods = listWorkloadPods(scope, options.id);
   const rollout = getRolloutStatus(live, allPods, scope);
   const pods = rollout.pods ?? allPods;
-  const wasReady = completedImage === image && hasDesiredImage && !rollout.rolling;
+  // A Pod that recovers from a crash during a rollout must not end the outage before it has stayed ready.
+  const isRecovering = live.kind === 'Deployment' && findPodFailure(pods) === undefined;
+  const wasReady = completedImage === image && hasDesiredImage && (!rollout.rolling || isRecovering);
   const completion = hasDesiredImage && recordCompletion(scope, options, live, rollout);
   const recentCrash = wasReady ? findRecentlyCrashedPod(scope, pods) : undefined;
   if (recentCrash !== undefined) {
