@@ -286,9 +286,7 @@ function assessWorkloadHealth<Spec, T extends Workload>(
   const allPods = listWorkloadPods(scope, options.id);
   const rollout = getRolloutStatus(live, allPods, scope);
   const pods = rollout.pods ?? allPods;
-  // A Pod that recovers from a crash during a rollout must not end the outage before it has stayed ready.
-  const isRecovering = live.kind === 'Deployment' && findPodFailure(pods) === undefined;
-  const wasReady = completedImage === image && hasDesiredImage && (!rollout.rolling || isRecovering);
+  const wasReady = completedImage === image && hasDesiredImage && reportsRecentCrash(live, rollout, pods);
   const completion = hasDesiredImage && recordCompletion(scope, options, live, rollout);
   const recentCrash = wasReady ? findRecentlyCrashedPod(scope, pods) : undefined;
   if (recentCrash !== undefined) {
@@ -332,6 +330,11 @@ function assessWorkloadHealth<Spec, T extends Workload>(
       : { isFault: true, ...(isLost && { podsLost: true }) }),
     ...completion,
   };
+}
+
+/** A Pod that recovers from a crash during a rollout must not end the outage before it has stayed ready. */
+function reportsRecentCrash(live: Workload, { rolling }: RolloutStatus, pods: readonly CachedPod[]): boolean {
+  return !rolling || (live.kind === 'Deployment' && findPodFailure(pods) === undefined);
 }
 
 /** Returns the fields that mark a rollout as completed, or undefined if it is unfinished. */
