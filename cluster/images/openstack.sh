@@ -28,7 +28,7 @@ install --requirement /tmp/requirements.txt uwsgi==2.0.31
 "$venv/bin/uwsgi" --help | grep -q https-socket || { /tmp/uv cache clean --quiet uwsgi; install --reinstall uwsgi==2.0.31; }
 "$venv/bin/uwsgi" --help | grep -q https-socket
 # Copy each package's default configuration to /etc, as Kolla does.
-for name in barbican cinder designate glance heat keystone neutron nova octavia placement; do
+for name in barbican cinder designate glance heat keystone manila neutron nova octavia placement; do
   mkdir -p "/etc/$name"
   [ ! -d "$venv/etc/$name" ] || cp -r "$venv/etc/$name/." "/etc/$name/"
   [ ! -f "/etc/$name/rootwrap.conf" ] || sed -i 's|^exec_dirs.*|exec_dirs=/var/lib/kolla/venv/bin,/sbin,/usr/sbin,/bin,/usr/bin,/usr/local/bin,/usr/local/sbin|' "/etc/$name/rootwrap.conf"
@@ -36,4 +36,4 @@ for name in barbican cinder designate glance heat keystone neutron nova octavia 
 done
 S
 unmount_overlay
-tar -C "$work/layer" --sort=name -cf "$out" var/lib/kolla/venv etc/barbican etc/cinder etc/designate etc/glance etc/heat etc/keystone etc/neutron etc/nova etc/octavia etc/placement
+tar -C "$work/layer" --sort=name -cf "$out" var/lib/kolla/venv etc/barbican etc/cinder etc/designate etc/glance etc/heat etc/keystone etc/manila etc/neutron etc/nova etc/octavia etc/placement
