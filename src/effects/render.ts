@@ -1,6 +1,6 @@
 import { ApiError, isApiError, TerminalError } from '../kube/errors.ts';
-import { Builtin, type KubeObject, type Secret } from '../kube/object.ts';
-import type { FileTemplates, SecretValueDigests } from '../machines/engine/managed-resource.ts';
+import { Builtin, getBase64Data, type KubeObject, type Secret } from '../kube/object.ts';
+import type { ExternalRef, FileTemplates, SecretValueDigests } from '../machines/engine/managed-resource.ts';
 import { namespacedDigest } from '../machines/engine/digest.ts';
 import { renderTemplate, listSecretRefs, type SecretValueRef } from '../machines/engine/secret-template.ts';
 import type { EffectContext } from './context.ts';
@@ -13,10 +13,11 @@ import { secretContentDigest } from '../machines/engine/render-context.ts';
  * @throws TerminalError if a Secret or key is missing, or a value is not UTF-8.
  */
 export async function renderObjectFiles(
-  action: { object: KubeObject; files?: FileTemplates; secretDigests?: SecretValueDigests },
+  action: { object: KubeObject; files?: FileTemplates; secretDigests?: SecretValueDigests; dataSource?: ExternalRef },
   ctx: EffectContext,
 ): Promise<KubeObject> {
-  const { object, files, secretDigests = {} } = action;
+  const { object, files, secretDigests = {}, dataSource } = action;
+  if (dataSource !== undefined) return { ...object, data: await readSourceData(dataSource, ctx) };
   if (files === undefined) return object;
   const refs = Object.values(files).flatMap(listSecretRefs);
   const { namespace = '' } = object.metadata;
@@ -39,6 +40,19 @@ export async function renderObjectFiles(
     [ctx.operator.annotations.content]: secretContentDigest({ digest }, { digests }),
   };
   return { ...object, metadata: { ...object.metadata, annotations }, data };
+}
+
+/** @throws ApiError `Conflict` if the source was deleted after the action was planned. */
+async function readSourceData({ type, ref }: ExternalRef, { client, signal, updateCache }: EffectContext) {
+  try {
+    const source = await client.get(type, ref, { signal });
+    // The copy would otherwise look edited until the watch delivers a newer source.
+    updateCache(type, source);
+    return getBase64Data(source);
+  } catch (error) {
+    if (!isApiError(error, 'NotFound')) throw error;
+    throw new ApiError('Conflict', `${type.kind}/${ref.name} was deleted during reconciliation`, { cause: error });
+  }
 }
 
 async function readSecretValues(

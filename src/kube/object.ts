@@ -272,3 +272,11 @@ export const Certificate: ResourceType<Certificate> = {
 export function omitUndefined<T extends object>(object: T): { [K in keyof T]?: Exclude<T[K], undefined> } {
   return Object.fromEntries(Object.entries(object).filter(([, value]) => value !== undefined)) as never;
 }
+
+/** Returns the entries of a Secret or a ConfigMap in the form of a Secret's `data`, sorted by key. */
+export function getBase64Data(object: KubeObject): Record<string, string> {
+  const { data: texts = {}, binaryData = ofType(Builtin.Secret, object)?.data } =
+    ofType(Builtin.ConfigMap, object) ?? {};
+  const encoded = Object.entries(texts).map(([key, text]) => [key, Buffer.from(text).toString('base64')] as const);
+  return Object.fromEntries([...encoded, ...Object.entries(binaryData ?? {})].toSorted(([a], [b]) => (a < b ? -1 : 1)));
+}

@@ -326,6 +326,7 @@ type ApiOperation =
       readonly object: KubeObject;
       readonly files?: FileTemplates;
       readonly secretDigests?: SecretValueDigests;
+      readonly dataSource?: ExternalRef;
       /** True if the object existed in its desired state and another client deleted it. */
       readonly isRecreation?: boolean;
     }
@@ -339,6 +340,7 @@ type ApiOperation =
       readonly resourceVersion?: string | undefined;
       readonly files?: FileTemplates;
       readonly secretDigests?: SecretValueDigests;
+      readonly dataSource?: ExternalRef;
       readonly cause?: UpdateCause;
       /** The paths of the fields that another client changed. */
       readonly fields?: readonly string[];

@@ -320,6 +320,17 @@ function clearEntriesOfPreviousOwner({ checkpoint, cr }: RenderContext<unknown>)
   return (checkpoint.owner ?? uid) === uid ? undefined : { entries: clearResourceEntries(checkpoint) };
 }
 
+/** The instances of a check are those of the newest spec, also while the accepted revision is observed. */
+function listInstances(
+  scope: RenderContext<unknown>,
+  declared: ManagedResource<unknown>,
+  newestChecks: RenderInputs['newestChecks'],
+): readonly ManagedResource<unknown>[] {
+  return declared.checksSpec && declared.instances && newestChecks
+    ? newestChecks.flatMap(({ declarationId, managed }) => (declarationId === declared.id ? managed : []))
+    : expandInstances([declared], scope);
+}
+
 /** Observes the resources of each step in order, and aggregates them into the status of that step. */
 function observeSteps(
   kind: KindDefinition,
@@ -341,7 +352,7 @@ function observeSteps(
       (step.order === 'sticky' && hasIncompleteStep && step.startsEarly?.(scope) !== true);
     const lock = hasIncompleteStep ? undefined : step.lock;
     const stepResources = selectStepResources(kind, scope, name, !hasIncompleteStep).flatMap((declared) =>
-      expandInstances([declared], scope).map((managed) => {
+      listInstances(scope, declared, newestChecks).map((managed) => {
         const check = newestChecks?.find((each) => each.managed === managed);
         if (check !== undefined) return { ...check, observation: { ...check.observation, nonBlocking: true } };
         const target = { scope, declarationId: declared.id, managed };

@@ -11,6 +11,9 @@ export interface FileSource {
   readonly configMapName?: string | undefined;
 }
 
+/** The component of a Secret that holds the copy of a `FileSource`. */
+export const fileCopyComponent = 'override-files';
+
 /** The settings that a user applies to some Pods of a custom resource (ADR 8). */
 export interface PodOverride {
   /** `COMPONENT` or `COMPONENT/CONTAINER`, where a component is the ID of a workload or Job. Defaults to all Pods. */
@@ -27,6 +30,8 @@ export interface PodOverride {
 /** The overrides of one custom resource. */
 export interface PodOverrides {
   readonly entries: readonly PodOverride[];
+  /** The name of the custom resource that keeps the copies of the files. */
+  readonly owner: string;
   /** The IDs of the kind's workloads and Jobs. They tell the ID of an instance from that of another declaration. */
   readonly componentIds: readonly string[];
 }

@@ -63,6 +63,17 @@ export function findRevision(operator: OperatorDefinition, cr: StoredResource): 
   return cr.status?.machine === undefined ? parseRevisionCopy(operator, cr) : getStoredRevision(cr);
 }
 
+/** Returns true if the spec that is being observed is the one in the revision. */
+export function isAcceptedSpec({
+  operator,
+  cr,
+}: {
+  operator: OperatorDefinition;
+  cr: CustomResource<unknown>;
+}): boolean {
+  return findRevision(operator, cr)?.spec === serializeSpec(cr.spec);
+}
+
 /** Returns true if an earlier reconcile has found that the current spec cannot be accepted yet. */
 export function wasSpecHeld(operator: OperatorDefinition, cr: StoredResource): boolean {
   const { generation } = cr.metadata;

@@ -5,6 +5,7 @@ import type {
   ManagedResource,
   ManagedResourceVerb,
   Action,
+  ExternalRef,
   FileTemplates,
   Observation,
   SecretValueDigests,
@@ -42,6 +43,8 @@ export interface DesiredObject {
   readonly object: KubeObject;
   readonly files?: FileTemplates;
   readonly secretDigests?: SecretValueDigests;
+  /** For a Secret without `files`: the Secret or ConfigMap whose keys and bytes it gets when it is written. */
+  readonly dataSource?: ExternalRef;
   /**
    * The digest of `files`, including the Secret values that they reference. `object` omits this content, so only the
    * digest reveals a change.
@@ -149,7 +152,10 @@ function observeAppliedResource<Spec, T extends KubeObject>(
   if ('blocked' in desired) return { ...desired.blocked, health: 'blocked', completed: false };
   const { object } = desired;
   const objectToApply = withExtraMetadata(object, desired);
-  const files = desired.files === undefined ? {} : { files: desired.files, secretDigests: desired.secretDigests ?? {} };
+  const files = {
+    ...(desired.files && { files: desired.files, secretDigests: desired.secretDigests ?? {} }),
+    ...(desired.dataSource && { dataSource: desired.dataSource }),
+  };
   if (live === undefined) {
     return {
       health: 'absent',
@@ -189,7 +195,7 @@ function observeOwnedObject<Spec, T extends KubeObject>(
   options: AppliedResourceOptions<Spec, T>,
   live: Cached<T>,
   desired: DesiredObject,
-  payload: Pick<Extract<Action, { verb: 'apply' }>, 'object' | 'files' | 'secretDigests'>,
+  payload: Pick<Extract<Action, { verb: 'apply' }>, 'object' | 'files' | 'secretDigests' | 'dataSource'>,
   { addedFields, fieldDifference }: Comparison,
 ): Observation {
   const { object } = desired;

@@ -1,8 +1,8 @@
 import { findForeignFields, type ForeignFields, type FieldPolicy } from '../../kube/foreign-fields.ts';
-import { refOf, type KubeObject, type ResourceType } from '../../kube/object.ts';
+import { Builtin, refOf, type KubeObject, type ResourceType } from '../../kube/object.ts';
 import { KubernetesLabel } from '../engine/annotations.ts';
 import type { Action, Observation } from '../engine/managed-resource.ts';
-import type { RenderContext } from '../engine/render-context.ts';
+import type { CachedSecret, RenderContext } from '../engine/render-context.ts';
 import { driftRepairBackoff } from './drift-backoff.ts';
 import { specFieldPoliciesByKind } from './field-policy.ts';
 
@@ -147,4 +147,15 @@ function withAnnotations(
   const { metadata, ...rest } = action.patch as { metadata?: { annotations?: object } };
   const annotations = { ...metadata?.annotations, ...extraAnnotations };
   return { ...action, patch: { ...rest, metadata: { ...metadata, uid: live.metadata.uid, annotations } } };
+}
+
+/** Plans the removal of the keys that another client added to a Secret. `expected` has the keys that belong there. */
+export function removeExtraKeys(scope: RenderContext<unknown>, live: CachedSecret, expected: object) {
+  const keys = Object.keys(live.digests).filter((key) => !Object.hasOwn(expected, key));
+  if (keys.length === 0) return {};
+  return removeForeignFields(scope, Builtin.Secret, live, {
+    descriptions: keys.map((key) => `the key '${key}' was added`),
+    fields: keys.map((key) => `data.${key}`),
+    patch: { data: Object.fromEntries(keys.map((key) => [key, null])) },
+  });
 }

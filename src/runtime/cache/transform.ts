@@ -1,6 +1,7 @@
 import type { V1ContainerStatus, V1Container } from '@kubernetes/client-node';
 import {
   Builtin,
+  getBase64Data,
   qualifiedResourceName,
   type KubeObject,
   type ResourceType,
@@ -13,6 +14,7 @@ import {
 import { Label } from '../../machines/engine/annotations.ts';
 import { namespacedDigest, type KeyedDigestFn } from '../../machines/engine/digest.ts';
 import { getControllerRef } from '../../machines/engine/ownership.ts';
+import { fileCopyComponent } from '../../machines/engine/pod-override.ts';
 import { ownershipSignature } from '../../machines/engine/signature.ts';
 import {
   userSecretKeys,
@@ -71,11 +73,21 @@ function trimNode(operator: OperatorDefinition, node: KubeObject): KubeObject {
   return 'unreadBytes' in cached ? { ...cached, metadata: trimmed.metadata } : cached;
 }
 
-/** An oversized ConfigMap keeps a digest of its content, so that the Pods that mount it restart when it changes. */
+/** A ConfigMap has digests as a Secret does, so that it can be compared with its copy whatever its size. */
 function trimConfigMap(operator: OperatorDefinition, configMap: KubeObject, digest: KeyedDigestFn): KubeObject {
   const cached = limitObjectSize(trimMetadata(operator, configMap));
-  if (!('unreadBytes' in cached)) return cached;
-  return { ...cached, digests: { content: digest(JSON.stringify([configMap['data'], configMap['binaryData']])) } };
+  return { ...cached, digests: digestValues(configMap, getBase64Data(configMap), digest) };
+}
+
+function digestValues(
+  { metadata }: KubeObject,
+  data: Readonly<Record<string, string>>,
+  digest: KeyedDigestFn,
+): CachedSecret['digests'] {
+  const digestOf = namespacedDigest(digest, metadata.namespace ?? '');
+  return Object.fromEntries(
+    selectSecretKeys(Object.keys(data)).flatMap((key) => (data[key] === undefined ? [] : [[key, digestOf(data[key])]])),
+  );
 }
 
 function trimJob(operator: OperatorDefinition, job: KubeObject): KubeObject {
@@ -232,7 +244,6 @@ function trimSecret(
 ): CachedSecret {
   const data = secret.data ?? {};
   const keys = selectSecretKeys(Object.keys(data));
-  const digestOf = namespacedDigest(digest, secret.metadata.namespace ?? '');
   const isManaged = secret.metadata.labels?.[Label.managedBy] === operator.name;
   const { apiVersion, kind, metadata, type, immutable } = trimMetadata(operator, secret);
   const externalWriteTime = isManaged ? lastExternalDataWriteTime(operator, secret) : undefined;
@@ -246,9 +257,7 @@ function trimSecret(
     metadata,
     ...(typeof type === 'string' ? { type: truncateName(type) } : {}),
     ...(immutable === true ? { immutable } : {}),
-    digests: Object.fromEntries(
-      keys.flatMap((key) => (data[key] === undefined ? [] : [[key, digestOf(data[key])] as const])),
-    ),
+    digests: digestValues(secret, data, digest),
     ...(invalidKeys.length === 0 ? {} : { invalidKeys }),
     ...parseTransportPorts(data['transport_url']),
     ...omitUndefined(
@@ -290,7 +299,10 @@ function parseManagedCertificates(
   keys: readonly string[],
   { labels }: KubeObject['metadata'],
 ): CachedCertificates {
-  const declared = operator.certificateSecrets?.get(labels?.[Label.component] ?? '');
+  const component = labels?.[Label.component] ?? '';
+  // The operator neither renews the certificates in a user's files nor waits for their replacement.
+  if (component === fileCopyComponent) return {};
+  const declared = operator.certificateSecrets?.get(component);
   return {
     certificates: declared && parseTlsSecretData(data, declared.maxBytes),
     certificateIDs: declared?.needsNoRestart === true ? undefined : certificateIDsByKey(data, keys),

@@ -1,5 +1,4 @@
 import type { StepStatus } from '../machine/machine-input.ts';
-import type { PodOverride } from '../pod-override.ts';
 import { isOperatingState, provisioningState } from '../machine/state-value.ts';
 import type { RenderContext, ResolvedDependency } from '../render-context.ts';
 import type { StoredResource } from './stored-status.ts';
@@ -96,18 +95,8 @@ function describeProblem(runbook: Runbook, { state, cause }: DependencyStatus, m
 /** A held change leaves a dependency as it was, so it must not block the repairs of the resources that use it. */
 export function isServingWithHeldChange(dependency: ResolvedDependency): boolean {
   const { cause, machine } = dependency.object?.status ?? {};
-  const isHeld = machine?.revision?.isOutdated
-    ? machine.revision.isReady === true
-    : cause?.reason === 'ChangeHeld' || isMissingOverrideInput(dependency.object);
+  const isHeld = machine?.revision?.isOutdated ? machine.revision.isReady === true : cause?.reason === 'ChangeHeld';
   return isHeld && dependencyUnavailable(dependency) === undefined;
-}
-
-/** Like a held change, a revoked variable or a deleted source of files leaves the workloads as they are. */
-function isMissingOverrideInput(resource: StoredResource<{ overrides?: readonly PodOverride[] }> | undefined): boolean {
-  const { reason, name } = resource?.status?.cause ?? {};
-  const { overrides = [] } = resource?.spec ?? {};
-  const isMounted = overrides.some(({ files = [] }) => files.some(({ secretName }) => secretName === name));
-  return reason === 'EnvNotAllowed' || reason === 'ConfigMapNotFound' || (reason === 'SecretNotFound' && isMounted);
 }
 
 /**

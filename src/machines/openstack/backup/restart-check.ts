@@ -11,7 +11,7 @@ import type { StoredResource } from '../../engine/status/stored-status.ts';
 import { truncateMessage } from '../../engine/status/truncate.ts';
 import { Annotation } from '../../openstack/operator.ts';
 import type { BlockedResult } from '../../resources/jobs/job.ts';
-import { findInputProblem, listFileSources, locateFileSource } from '../../resources/pods/overrides.ts';
+import { findEnvProblem, listMountedFileCopies } from '../../resources/pods/overrides.ts';
 import { allNodes, findWorkingPod, isCheckSkipped, requestDryRun } from '../../resources/workloads/change-checks.ts';
 import { listCloudOverrides } from '../config/cloud-overrides.ts';
 import { describeObject, getControlPlane, listPodsOf, listServices, waitFor, type DataKinds } from './cloud.ts';
@@ -51,15 +51,28 @@ function checkHolds(scope: Scope, kinds: DataKinds): BlockedResult | undefined {
   return held && reportUnsafe(scope, held, `End its hold first: ${held.status?.waitingFor}`);
 }
 
-function checkOverrideInputs(scope: Scope): BlockedResult | undefined {
-  const [controlPlane, problem] = [getControlPlane(scope), findInputProblem(scope, listCloudOverrides(scope))];
-  if (controlPlane === undefined || problem === undefined) return undefined;
-  return (problem.stalled === true ? reportUnsafe : waitFor)(scope, controlPlane, problem.message);
+function listFileCopies(scope: Scope, kinds: DataKinds) {
+  return listDryRuns(scope, kinds).flatMap(({ service, template }) =>
+    listMountedFileCopies(template.spec).map((name) => ({
+      service,
+      watch: { type: Builtin.Secret, ref: { namespace: scope.namespace, name } },
+    })),
+  );
+}
+
+function checkOverrideInputs(scope: Scope, kinds: DataKinds): BlockedResult | undefined {
+  const [controlPlane, problem] = [getControlPlane(scope), findEnvProblem(scope, listCloudOverrides(scope))];
+  if (controlPlane && problem) return reportUnsafe(scope, controlPlane, problem.message);
+  const missing = listFileCopies(scope, kinds).find(({ watch }) => !scope.lookup.get(watch.type, watch.ref));
+  if (missing === undefined) return undefined;
+  const { service, watch } = missing;
+  const report = scope.lookup.isExistenceUnknown(watch.type, watch.ref) ? waitFor : reportUnsafe;
+  return report(scope, service, `Secret/${watch.ref.name} is missing. Create the sources in spec.overrides`);
 }
 
 /** Returns why a service that has stopped could not start again, or a wait for that result. */
 export function checkServicesCanRestart(scope: Scope, kinds: DataKinds): BlockedResult | undefined {
-  const blocked = checkHolds(scope, kinds) ?? checkOverrideInputs(scope);
+  const blocked = checkHolds(scope, kinds) ?? checkOverrideInputs(scope, kinds);
   if (blocked !== undefined) return blocked;
 
   const nodes = scope.lookup.query(allNodes)?.flatMap((node) => ofType(Builtin.Node, node) ?? []) ?? [];
@@ -87,10 +100,7 @@ export function checkServicesCanRestart(scope: Scope, kinds: DataKinds): Blocked
 export function withRestartCheck(task: ManagedResource<RestoreSpec>, kinds: DataKinds): ManagedResource<RestoreSpec> {
   return {
     ...task,
-    watches: (scope) => [
-      allNodes,
-      ...listFileSources(listCloudOverrides(scope)).map((each) => locateFileSource(scope, each)),
-    ],
+    watches: (scope) => [allNodes, ...listFileCopies(scope, kinds).map(({ watch }) => watch)],
     observe: (scope) => {
       const pendingDiagnosis = listDryRuns(scope, kinds).map((each) => each.pendingDiagnosis);
       const observation = { ...task.observe(scope), pendingDiagnosis };

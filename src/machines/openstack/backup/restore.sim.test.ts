@@ -329,9 +329,9 @@ it('a restore stops no service while a held one has no revision with which it co
   await until(() => job('r-import') !== undefined);
 });
 
-it('a restore stops no service while a file of its overrides is missing', async () => {
+it('a restore stops no service while a source of files and its copy are missing', async () => {
   const cloud = await startCloud();
-  const { admin, clock, controlPlane, cr, job, patch, until } = cloud;
+  const { admin, clock, controlPlane, cr, job, patch, until, world } = cloud;
   const metadata = { namespace, name: 'extra' };
   const createFile = () =>
     admin.apply<KubeObject>(Builtin.ConfigMap, { apiVersion: 'v1', kind: 'ConfigMap', metadata, data: { file: 'a' } });
@@ -340,6 +340,9 @@ it('a restore stops no service while a file of its overrides is missing', async 
   await patch('OpenStackControlPlane', 'c', { spec: { overrides } });
   await clock.advance(10 * minute);
   await admin.delete(Builtin.ConfigMap, metadata);
+  for (const secret of world.api.store.list(Builtin.Secret, namespace))
+    if (secret.metadata.name.startsWith('c-keystone-override-files'))
+      await admin.delete(Builtin.Secret, secret.metadata);
   cloud.override('check', checkOutput());
   await cloud.restore('r', { backupCurrentState: false });
   await clock.advance(5 * minute);
@@ -347,6 +350,20 @@ it('a restore stops no service while a file of its overrides is missing', async 
   expect(conditionOf(cr(kind, 'r'), 'Stalled')).toMatchObject({ status: 'True', reason: 'RestoreUnsafe' });
   await createFile();
   await until(() => job('r-import') !== undefined);
+});
+
+it('a backup and a restore complete after the source of their files is deleted', async () => {
+  const cloud = await startCloud();
+  const { admin, clock, cr, patch, until } = cloud;
+  const metadata = { namespace, name: 'extra' };
+  await admin.apply<KubeObject>(Builtin.ConfigMap, { apiVersion: 'v1', kind: 'ConfigMap', metadata, data: { a: 'b' } });
+  const overrides = [{ targets: ['keystone', 'backup'], files: [{ configMapName: 'extra' }] }];
+  await patch('OpenStackControlPlane', 'c', { spec: { overrides } });
+  await clock.advance(10 * minute);
+  await admin.delete(Builtin.ConfigMap, metadata);
+  cloud.override('check', checkOutput());
+  await cloud.restore('r', {});
+  await until(() => isReady(cr(kind, 'r')));
 });
 
 it('a restore does not release a held image or a rejected edit', async () => {

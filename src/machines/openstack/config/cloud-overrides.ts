@@ -53,6 +53,8 @@ export function listCloudOverrides(scope: ScopeInCloud): readonly PodOverride[] 
 export function inheritOverrides(section: (typeof jobSections)[number]) {
   return (scope: ScopeInCloud): PodDefaults => {
     const entries = selectAuxiliaryOverrides(listCloudOverrides(scope), section);
-    return entries.length === 0 ? {} : { overrides: { entries, componentIds: [] } };
+    return entries.length === 0
+      ? {}
+      : { overrides: { entries, componentIds: [], owner: scope.cr.spec.controlPlaneRef } };
   };
 }

@@ -17,7 +17,7 @@ import {
   isLastApplied,
   type DesiredResultBlocker,
 } from '../../resources/applied-resource.ts';
-import { removeForeignFields } from '../../resources/drift.ts';
+import { removeExtraKeys } from '../../resources/drift.ts';
 import { listSecretMounts } from '../../resources/pods/pod-spec.ts';
 import { catalogCacheKey } from '../tls/api-tls.ts';
 import { caFileName, trustedCAFiles, isCAFileName } from '../tls/server-tls.ts';
@@ -71,21 +71,13 @@ export function configSecret<Spec>(options: {
     assessHealth: (scope, live, { object, files = {} }) => {
       const name = live.metadata.name;
       const recordedDigest = live.metadata.annotations?.[Annotation.content];
-      const [expectedEntries, extraEntries] = [true, false].map((isExpected) =>
-        Object.entries(live.digests).filter(([key]) => key in files === isExpected),
-      ) as [[string, string][], [string, string][]];
+      const expectedEntries = Object.entries(live.digests).filter(([key]) => key in files);
       const liveDigest = secretContentDigest(scope, { digests: Object.fromEntries(expectedEntries) });
       const message = `Secret/${name} contains the configuration files`;
       const drift = isSameInputValue(recordedDigest, liveDigest)
         ? {}
         : { hiddenDrift: `the configuration files in Secret/${name} were edited outside the operator` };
-      const additions = {
-        descriptions: extraEntries.map(([key]) => `the key '${key}' was added`),
-        fields: extraEntries.map(([key]) => `data.${key}`),
-        patch: { data: Object.fromEntries(extraEntries.map(([key]) => [key, null])) },
-      };
-      const needsNoRepair = extraEntries.length === 0 || !isLastApplied(scope.operator, live, { object });
-      const repair = needsNoRepair ? {} : removeForeignFields(scope, Builtin.Secret, live, additions);
+      const repair = isLastApplied(scope.operator, live, { object }) && removeExtraKeys(scope, live, files);
       return { health: 'ready', completed: true, reason: 'Rendered', message, ...drift, ...repair };
     },
   });

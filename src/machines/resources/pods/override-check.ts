@@ -14,8 +14,9 @@ import {
 import { unneeded, type ManagedResource } from '../../engine/managed-resource.ts';
 import type { PodOverride } from '../../engine/pod-override.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
-import { createRevision, findRevision } from '../../engine/revision.ts';
-import { findDeclarationId, findInputProblem, listFileSources, locateFileSource } from './overrides.ts';
+import { isAcceptedSpec } from '../../engine/revision.ts';
+import { fileCopies } from './override-files.ts';
+import { findDeclarationId, findEnvProblem } from './overrides.ts';
 
 export const overridesConditionType = 'OverridesMatched';
 
@@ -113,21 +114,19 @@ export function defineKindWithOverrides<
 ): TypedKind<z.input<S>, z.output<Status>> {
   const components = listPodComponents(plan);
   const componentIds = components.map(({ id }) => id);
-  const check = overrideCheck(source, components);
+  const checks = [overrideCheck(source, components), fileCopies(source.all)];
   const steps = Object.entries(plan.steps).map(
-    ([name, step], index) => [name, index === 0 ? { ...step, resources: [check, ...step.resources] } : step] as const,
+    ([name, step], index) =>
+      [name, index === 0 ? { ...step, resources: [...checks, ...step.resources] } : step] as const,
   );
   return defineKind<S, DependencyName, Status>(declaration, {
     ...plan,
     steps: Object.fromEntries(steps),
     podDefaults: (scope) => {
       const entries = source.own(scope.cr.spec);
-      return { ...plan.podDefaults?.(scope), ...(entries.length > 0 && { overrides: { entries, componentIds } }) };
+      const overrides = { entries, componentIds, owner: scope.name };
+      return { ...plan.podDefaults?.(scope), ...(entries.length > 0 && { overrides }) };
     },
-    readsSecrets: (name, spec) => [
-      ...(plan.readsSecrets?.(name, spec) ?? []),
-      ...listFileSources(source.own(spec)).flatMap(({ secretName }) => secretName ?? []),
-    ],
     conditions: (scope) => {
       const conditions = plan.conditions?.(scope) ?? [];
       return conditions.some(({ type }) => type === overridesConditionType)
@@ -138,8 +137,6 @@ export function defineKindWithOverrides<
 }
 
 function overrideCheck<Spec>(source: OverrideSource<Spec>, components: readonly Component[]): ManagedResource<Spec> {
-  const watches = (scope: RenderContext<Spec>) =>
-    listFileSources(source.all(scope.cr.spec)).map((each) => locateFileSource(scope, each));
   return {
     id: 'overrides',
     type: Builtin.Secret,
@@ -147,21 +144,18 @@ function overrideCheck<Spec>(source: OverrideSource<Spec>, components: readonly 
     retain: true,
     checksSpec: true,
     name: () => '',
-    // While an edit is held, this watches the files of the accepted revision, and the observation those of the edit.
-    watches,
     observe: (scope) => {
       const involvedObject = { kind: scope.kind, name: scope.name };
       const target = source.findInvalidTarget(scope.cr.spec, components);
       const problem =
         target === undefined
-          ? findInputProblem(scope, source.all(scope.cr.spec))
+          ? findEnvProblem(scope, source.all(scope.cr.spec))
           : { reason: 'OverrideInvalid', message: `spec.overrides: the target ${target}`, stalled: true };
-      const common = { involvedObject, watches: watches(scope) };
       if (problem === undefined)
-        return { ...common, health: 'ready', completed: true, ...unneeded, message: 'spec.overrides is valid' };
-      // A fault that arises in the accepted spec, such as a deleted Secret, must not stop the repair of other objects.
-      const isTolerated = findRevision(scope.operator, scope.cr)?.spec === createRevision(scope.digest, scope.cr).spec;
-      return { ...common, health: 'blocked', completed: isTolerated, isTolerated, ...problem };
+        return { involvedObject, health: 'ready', completed: true, ...unneeded, message: 'spec.overrides is valid' };
+      // A fault that arises in the accepted spec, such as a revoked variable, must not stop the repair of other objects.
+      const isTolerated = isAcceptedSpec(scope);
+      return { involvedObject, health: 'blocked', completed: isTolerated, isTolerated, ...problem };
     },
   };
 }

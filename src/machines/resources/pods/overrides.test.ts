@@ -20,7 +20,7 @@ const pod: V1PodSpec = {
   ],
 };
 const apply = (id: string, ...entries: PodOverride[]) =>
-  applyOverrides(pod, matchOverrides({ entries, componentIds }, id));
+  applyOverrides(pod, matchOverrides({ entries, componentIds, owner: 'cr' }, id));
 
 it.each([
   ['agent', 'agent'],
@@ -56,10 +56,12 @@ it('mounts a source once, and only in the containers that its targets name', () 
     { targets: ['agent/main'], files: [secret, configMap] },
     { targets: ['agent/absent'], files: [{ secretName: 'unused' }] },
   );
+  const copy = { secretName: expect.stringMatching(/^cr-override-files-/), defaultMode: 0o444 };
   expect(volumes).toEqual([
-    { name: 'override-0', configMap: { name: 'a.b' } },
-    { name: 'override-1', secret: { secretName: 'a.b', defaultMode: 0o444 } },
+    { name: 'override-0', secret: copy },
+    { name: 'override-1', secret: copy },
   ]);
+  expect(new Set(volumes?.map(({ secret }) => secret?.secretName)).size).toBe(2);
   const shared = { name: 'override-0', mountPath: '/etc/overrides/configmaps/a.b', readOnly: true };
   expect([initContainers?.[0]?.volumeMounts, containers[0]?.volumeMounts]).toEqual([
     [shared],

@@ -1,10 +1,17 @@
 /** Applies the overrides of a custom resource to its Pods. `override-check.ts` reports those that cannot apply. */
 
 import type { V1Container, V1PodAffinityTerm, V1PodAntiAffinity, V1PodSpec, V1Volume } from '@kubernetes/client-node';
-import { Builtin, omitUndefined, type KubeObject } from '../../../kube/object.ts';
+import { Builtin, omitUndefined, type Wire } from '../../../kube/object.ts';
+import { unkeyedHash } from '../../engine/digest.ts';
 import type { Observation } from '../../engine/managed-resource.ts';
-import type { FileSource, PodOverride, PodOverrides, Resources } from '../../engine/pod-override.ts';
-import type { RenderContext } from '../../engine/render-context.ts';
+import {
+  fileCopyComponent,
+  type FileSource,
+  type PodOverride,
+  type PodOverrides,
+  type Resources,
+} from '../../engine/pod-override.ts';
+import { managedResourceName, secretContentDigest, type RenderContext } from '../../engine/render-context.ts';
 import { stringifyQuantities, toPodTolerations } from './pod-spec.ts';
 
 type Scope = RenderContext<unknown>;
@@ -13,7 +20,7 @@ type Scope = RenderContext<unknown>;
 export const overrideFilesDirectory = '/etc/overrides';
 
 /** The settings of an override for one Pod. With `container`, they apply only to the container of that name. */
-export interface MatchedOverride extends Omit<PodOverride, 'targets'> {
+export interface MatchedOverride extends Omit<PodOverride, 'targets'>, Pick<PodOverrides, 'owner'> {
   readonly container?: string | undefined;
   /** False if the override applies to all Pods of the custom resource. */
   readonly isNamed: boolean;
@@ -27,16 +34,16 @@ export function findDeclarationId(id: string, componentIds: readonly string[]): 
 }
 
 /** Returns the overrides for the resource `id`. A more specific target comes later, and so takes precedence. */
-export function matchOverrides({ entries, componentIds }: PodOverrides, id: string): MatchedOverride[] {
+export function matchOverrides({ entries, componentIds, owner }: PodOverrides, id: string): MatchedOverride[] {
   const names = [findDeclarationId(id, componentIds), id];
   const ranked = entries.flatMap(({ targets, ...settings }): [number, MatchedOverride][] =>
     targets === undefined
-      ? [[-1, { ...settings, isNamed: false }]]
+      ? [[-1, { ...settings, owner, isNamed: false }]]
       : targets.flatMap((target) => {
           const [component, container] = target.split('/');
           const rank = names.indexOf(component);
           const offset = container === undefined ? 0 : names.length;
-          return rank < 0 ? [] : [[rank + offset, { ...settings, container, isNamed: true }]];
+          return rank < 0 ? [] : [[rank + offset, { ...settings, owner, container, isNamed: true }]];
         }),
   );
   return ranked.toSorted(([a], [b]) => a - b).map(([, override]) => override);
@@ -49,11 +56,14 @@ export function matchOverrides({ entries, componentIds }: PodOverrides, id: stri
 export function listOverrides(scope: Scope, id: string, isNodeBound = false): MatchedOverride[] {
   const { overrides } = scope.podDefaults();
   return (overrides === undefined ? [] : matchOverrides(overrides, id)).map((override) => {
-    const { container, isNamed, resources, priorityClassName, files } = override;
+    const { owner, container, isNamed, resources, priorityClassName } = override;
+    // A foreground deletion removes the copies, and a cleanup Job must still start.
+    const isDeleting = scope.cr.metadata.deletionTimestamp !== undefined && owner === scope.name;
+    const files = override.files?.filter((source) => !isDeleting || getFileCopy(scope, owner, source));
     const allowed = Object.entries(override.env ?? {}).filter(([name]) => scope.settings.allowedEnv.includes(name));
     const env = Object.fromEntries(allowed);
-    if (!isNodeBound) return { ...override, env };
-    return { container, isNamed, env, files, ...(isNamed && { resources, priorityClassName }) };
+    if (!isNodeBound) return { ...override, env, files };
+    return { owner, container, isNamed, env, files, ...(isNamed && { resources, priorityClassName }) };
   });
 }
 
@@ -103,74 +113,60 @@ function mountPathOf({ secretName, configMapName }: FileSource): string {
   return `${overrideFilesDirectory}/${secretName === undefined ? `configmaps/${configMapName}` : `secrets/${secretName}`}`;
 }
 
-/** Returns the type and the name of a source, in the form of a watch. */
-export function locateFileSource({ namespace }: Scope, { secretName, configMapName = '' }: FileSource) {
-  const type = secretName === undefined ? Builtin.ConfigMap : Builtin.Secret;
-  return { type, ref: { namespace, name: secretName ?? configMapName } };
-}
+/** Returns the suffix of the Secret with the copy of a source. The name of a source can have the maximum length. */
+export const fileCopySuffix = (source: FileSource): string =>
+  `${fileCopyComponent}-${unkeyedHash(mountPathOf(source))}`;
 
-/** The fields that hold the content of a cached Secret or ConfigMap, or its digest. */
-const contentFields = ['digests', 'data', 'binaryData'];
+const fileCopyName = (owner: string, source: FileSource): string =>
+  managedResourceName({ name: owner }, fileCopySuffix(source));
+
+/** Returns the copy of a source that the custom resource with the name `owner` keeps. */
+export function getFileCopy({ lookup, namespace }: Scope, owner: string, source: FileSource) {
+  return lookup.get(Builtin.Secret, { namespace, name: fileCopyName(owner, source) });
+}
 
 /** Returns text that changes with the content of the files, or undefined if the overrides mount none. */
 export function describeFiles(scope: Scope, overrides: readonly MatchedOverride[]): string | undefined {
-  const contents = listFileSources(overrides).map((source) => {
-    const { type, ref } = locateFileSource(scope, source);
-    const live = scope.lookup.get<KubeObject>(type, ref);
-    return contentFields.map((field) => Object.entries(live?.[field] ?? {}).toSorted(([a], [b]) => (a < b ? -1 : 1)));
-  });
-  return contents.length === 0 ? undefined : JSON.stringify(contents);
+  const contents = listFileSources(overrides).map((source) =>
+    secretContentDigest(scope, getFileCopy(scope, scope.name, source) ?? { digests: {} }),
+  );
+  return contents.length === 0 ? undefined : contents.join();
 }
 
 /** Why an override cannot be applied. */
 export type OverrideProblem = Pick<Observation, 'reason' | 'message' | 'involvedObject' | 'stalled'>;
 
-/** Returns the first variable that is not allowed, or else the first source that is missing. */
-export function findInputProblem(
-  scope: Scope,
-  overrides: readonly Pick<PodOverride, 'env' | 'files'>[],
-): OverrideProblem | undefined {
+/** Reports the first variable that the operator's settings do not allow. */
+export function findEnvProblem(scope: Scope, overrides: readonly PodOverride[]): OverrideProblem | undefined {
   const names = overrides.flatMap(({ env = {} }) => Object.keys(env));
   const refused = names.find((name) => !scope.settings.allowedEnv.includes(name));
-  if (refused !== undefined) {
-    const message = `spec.overrides sets the variable ${refused}, which the operator does not allow. Remove it, or ask the administrator of the operator to add it to the flag --allowed-env`;
-    return { reason: 'EnvNotAllowed', message, involvedObject: { kind: scope.kind, name: scope.name }, stalled: true };
-  }
-  const missing = listFileSources(overrides)
-    .map((source) => locateFileSource(scope, source))
-    .find(({ type, ref }) => scope.lookup.get<KubeObject>(type, ref) === undefined);
-  if (missing === undefined) return undefined;
-  const involvedObject = { kind: missing.type.kind, name: missing.ref.name };
-  const subject = `${involvedObject.kind}/${involvedObject.name} (spec.overrides)`;
-  if (scope.lookup.isExistenceUnknown(missing.type, missing.ref)) {
-    const message = `${subject} has not been read yet. If this persists, check the operator's log`;
-    return { reason: 'Waiting', message, involvedObject };
-  }
-  const reason = missing.type === Builtin.Secret ? 'SecretNotFound' : 'ConfigMapNotFound';
-  return {
-    reason,
-    message: `${subject} does not exist. Create it, or remove it from files`,
-    involvedObject,
-    stalled: true,
-  };
+  if (refused === undefined) return undefined;
+  const message = `spec.overrides sets the variable ${refused}, which the operator does not allow. Remove it, or ask the administrator of the operator to add it to the flag --allowed-env`;
+  return { reason: 'EnvNotAllowed', message, involvedObject: { kind: scope.kind, name: scope.name }, stalled: true };
 }
 
 /** Returns why the Pods of the workload `id` cannot get their overrides. The workload must then stay as it is. */
 export function findPodOverrideProblem(scope: Scope, id: string): OverrideProblem | undefined {
   const { overrides } = scope.podDefaults();
-  return overrides && findInputProblem(scope, matchOverrides(overrides, id));
+  const matched = overrides === undefined ? [] : matchOverrides(overrides, id);
+  const missing = listFileSources(matched).find((source) => getFileCopy(scope, scope.name, source) === undefined);
+  if (missing === undefined) return findEnvProblem(scope, matched);
+  const name = fileCopyName(scope.name, missing);
+  const message = `Secret/${name}, with the files for ${mountPathOf(missing)}, does not exist yet`;
+  return { reason: 'Waiting', message, involvedObject: { kind: 'Secret', name } };
 }
 
 /** Returns the Pod with the overrides. Tolerations, variables and files are added. The other settings are replaced. */
 export function applyOverrides(pod: V1PodSpec, overrides: readonly MatchedOverride[]): V1PodSpec {
-  if (overrides.length === 0) return pod;
+  const owner = overrides[0]?.owner;
+  if (owner === undefined) return pod;
   const names = [...pod.containers, ...(pod.initContainers ?? [])].map(({ name }) => name);
   const sources = listFileSources(names.flatMap((name) => selectFor(overrides, name)));
   // Without an fsGroup, only root could read a file that is not readable for all.
   const defaultMode = pod.securityContext?.fsGroup === undefined ? 0o444 : 0o440;
-  const volumes = sources.map(({ secretName, configMapName = '' }, index): V1Volume => ({
+  const volumes = sources.map((source, index): V1Volume => ({
     name: volumeName(index),
-    ...(secretName === undefined ? { configMap: { name: configMapName } } : { secret: { secretName, defaultMode } }),
+    secret: { secretName: fileCopyName(owner, source), defaultMode },
   }));
   const apply = (container: V1Container) => applyToContainer(container, selectFor(overrides, container.name), sources);
   return {
@@ -181,7 +177,15 @@ export function applyOverrides(pod: V1PodSpec, overrides: readonly MatchedOverri
   };
 }
 
-const volumeName = (index: number): string => `override-${index}`;
+const volumePrefix = 'override-';
+const volumeName = (index: number): string => `${volumePrefix}${index}`;
+
+/** Returns the names of the Secrets that overrides have added to a Pod. */
+export function listMountedFileCopies(pod: Wire<V1PodSpec> | undefined): string[] {
+  return (pod?.volumes ?? []).flatMap(
+    ({ name, secret }) => (name.startsWith(volumePrefix) && secret?.secretName) || [],
+  );
+}
 
 function applyScheduling(pod: V1PodSpec, override: MatchedOverride): V1PodSpec {
   const { nodeSelector, tolerations, priorityClassName, topologyKey } = override;

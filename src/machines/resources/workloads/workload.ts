@@ -1,4 +1,5 @@
 import type { V1PodSpec } from '@kubernetes/client-node';
+import { isAcceptedSpec } from '../../engine/revision.ts';
 import { isSameImage } from '../../../kube/difference.ts';
 import {
   Builtin,
@@ -135,7 +136,8 @@ export function workloadResource<Spec, T extends Workload>(
     ...(options.suffix === undefined ? {} : { suffix: options.suffix }),
     type,
     desired: (scope, self) => {
-      const unknown = findPodOverrideProblem(scope, options.id);
+      const problem = findPodOverrideProblem(scope, options.id);
+      const unknown = problem && { ...problem, isTolerated: isAcceptedSpec(scope) };
       return (
         options.blockedBy?.(scope) ??
         (unknown && { unknown }) ?? {

@@ -150,7 +150,9 @@ function checkClusterScheduling(scope: Scope, order: HaRolloutOrder) {
       };
       const misfit = Object.entries({ server: replicas, 'nb-db': northboundDBReplicas, 'sb-db': southboundDBReplicas })
         .filter(([, count]) => count > 0)
-        .map(([id, count]) => misfitOf(applyOverrides(pod, matchOverrides({ entries, componentIds: [] }, id)), count))
+        .map(([id, count]) =>
+          misfitOf(applyOverrides(pod, matchOverrides({ entries, componentIds: [], owner: '' }, id)), count),
+        )
         .find((each) => each !== undefined);
       if (misfit) return { field: 'availability', message: `${misfit.message}, so ${kind} could not run as a cluster` };
     }

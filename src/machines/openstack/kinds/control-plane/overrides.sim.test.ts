@@ -15,11 +15,12 @@ import {
 import { Builtin, type KubeObject } from '../../../../kube/object.ts';
 import { readClusterCopy } from '../../../../plan/cluster-copy.ts';
 import { createPlan } from '../../../../plan/plan.ts';
-import { recordAt } from '../../../../sandbox/json.ts';
+import { isJsonEqual, recordAt } from '../../../../sandbox/json.ts';
 import { Label } from '../../../engine/annotations.ts';
+import { fileCopyComponent } from '../../../engine/pod-override.ts';
 import { kinds, openStackControlPlane } from '../../../index.ts';
 import { listPodComponents } from '../../../resources/pods/override-check.ts';
-import { overrideFilesDirectory } from '../../../resources/pods/overrides.ts';
+import { listMountedFileCopies, overrideFilesDirectory } from '../../../resources/pods/overrides.ts';
 import { defaultOperatorConfig } from '../../operator.ts';
 import { isOpenStackService } from '../../service/service-descriptor.ts';
 import { listComponentSections } from './components.ts';
@@ -28,6 +29,7 @@ const settings = { ...defaultOperatorConfig, allowedEnv: ['TZ'] };
 const controlPlane = 'OpenStackControlPlane';
 const podOf = (workload: KubeObject | undefined) =>
   recordAt(workload, 'spec', 'template', 'spec') as unknown as V1PodSpec;
+const isApiPod = ({ metadata }: KubeObject) => metadata.name.startsWith('keystone-api-');
 const containersOf = ({ containers, initContainers = [] }: V1PodSpec) => [...containers, ...initContainers];
 
 /** Starts an operator, and returns helpers for the custom resource `kind`/`name`. */
@@ -63,6 +65,11 @@ async function run(cluster: TestCluster, kind: string, name: string, allowPrivil
         metadata: { namespace, name: 'extra' },
         data: { file: type === 'Secret' ? btoa(text) : text },
       }),
+    /** Returns the files of the first override volume of a Deployment, in base64. */
+    readFiles: (deployment: string) => {
+      const [copy = ''] = listMountedFileCopies(cluster.get(Builtin.Deployment, deployment)?.spec?.template.spec);
+      return { copy, data: cluster.get(Builtin.Secret, copy)?.data };
+    },
     listPods: () => world.api.store.list(Builtin.Pod, namespace).map(({ metadata }) => metadata.uid),
   };
 }
@@ -209,7 +216,7 @@ describe.each([
   ['ConfigMap', { configMapName: 'extra' }, ''],
   ['ConfigMap', { configMapName: 'extra' }, 'a'.repeat(100_000)],
 ] as const)('the file of a %s (%#)', (type, source, padding) => {
-  it('restarts its Pods when it changes, and not when it is deleted', async () => {
+  it('restarts its Pods when it changes, and outlasts its source', async () => {
     const cloud = await startKeystone();
     const generation = () => cloud.get(Builtin.Deployment, 'keystone-api')?.metadata.generation ?? 0;
     const listJobs = () => cloud.world.api.store.list(Builtin.Job, namespace).map(({ metadata }) => metadata.uid);
@@ -224,18 +231,43 @@ describe.each([
 
     await cloud.admin.delete(Builtin[type], { namespace, name: 'extra' });
     await cloud.waitFor(() => cloud.condition('Ready')?.reason === `${type}NotFound`);
+    const { copy, data } = cloud.readFiles('keystone-api');
+    expect(data).toEqual({ file: btoa(`${padding}second`) });
+    const lost = cloud.world.api.store.list(Builtin.Pod, namespace).find(isApiPod)!;
+    await cloud.admin.delete(Builtin.Pod, lost.metadata);
+    await cloud.waitFor(() =>
+      cloud.world.api.store
+        .list(Builtin.Pod, namespace)
+        .some((pod) => isApiPod(pod) && pod.metadata.uid !== lost.metadata.uid && recordAt(pod, 'status')['phase'] === 'Running'),
+    );
     await cloud.setFile(type, `${padding}second`);
     await waitForRollout(2);
     await cloud.override(null);
+    await cloud.waitFor(() => cloud.get(Builtin.Secret, copy) === undefined);
     expect([generation(), listJobs()]).toEqual([start + 3, jobs]);
     expect(JSON.stringify(podOf(cloud.get(Builtin.Deployment, 'keystone-api')))).not.toContain('override-');
   });
 });
 
-it('repairs the objects that do not mount a deleted Secret, and holds an edit', async () => {
+it('copies binary files, follows removed keys, and reverts edits of the copy', async () => {
+  const cloud = await startKeystone();
+  const ref = { namespace, name: 'extra' };
+  await cloud.setFile('ConfigMap', 'ü');
+  await cloud.admin.mergePatch(Builtin.ConfigMap, ref, { binaryData: { keytab: '/wAB' } });
+  await cloud.override([{ files: [{ configMapName: 'extra' }] }]);
+  const { copy, data } = cloud.readFiles('keystone-api');
+  expect(data).toEqual({ file: 'w7w=', keytab: '/wAB' });
+  const hasOnlyKeytab = () => isJsonEqual(cloud.readFiles('keystone-api').data, { keytab: '/wAB' });
+  await cloud.admin.mergePatch(Builtin.ConfigMap, ref, { data: null });
+  await cloud.waitFor(hasOnlyKeytab);
+  await cloud.admin.mergePatch(Builtin.Secret, { namespace, name: copy }, { data: { keytab: 'YQ==', added: 'YQ==' } });
+  await cloud.waitFor(() => hasOnlyKeytab() && isReady(cloud.cr('Keystone', 'keystone')));
+});
+
+it('repairs a workload and applies an edit after its Secret is deleted', async () => {
   const cloud = await startKeystone();
   await cloud.setFile('Secret', 'a');
-  const entry = { targets: ['db-sync'], files: [{ secretName: 'extra' }] };
+  const entry = { files: [{ secretName: 'extra' }] };
   await cloud.override([entry]);
   await cloud.admin.delete(Builtin.Secret, { namespace, name: 'extra' });
   await cloud.waitFor(() => cloud.condition('Ready')?.reason === 'SecretNotFound');
@@ -246,24 +278,39 @@ it('repairs the objects that do not mount a deleted Secret, and holds an edit', 
     () => cloud.get(Builtin.Deployment, name)?.status?.readyReplicas === 1 && !!cloud.get(Builtin.Service, name),
   );
   await cloud.override([entry, { env: { TZ: 'UTC' } }], 'SecretNotFound');
-  await cloud.clock.advance(60_000);
-  expect(JSON.stringify(cloud.get(Builtin.Deployment, name))).not.toContain('UTC');
+  await cloud.waitFor(() => JSON.stringify(cloud.get(Builtin.Deployment, name)).includes('UTC'));
+});
+
+it('runs the cleanup Jobs of a foreground deletion without the files', async () => {
+  const cloud = await run(await createReadyCluster(keystoneStack), 'Placement', 'placement');
+  await cloud.setFile('Secret', 'a');
+  await cloud.apply('Placement', 'placement', { deletionPolicy: 'Delete' });
+  await cloud.override([{ files: [{ secretName: 'extra' }] }]);
+  await cloud.admin.delete(cloud.typeOf('Placement'), { namespace, name: 'placement' }, { propagationPolicy: 'Foreground' });
+  await cloud.waitFor(() => cloud.cr('Placement', 'placement') === undefined);
 });
 
 it.each([
-  ['Secret', { secretName: 'extra' }],
-  ['ConfigMap', { configMapName: 'extra' }],
-] as const)('repairs the services while a %s that their database mounts is missing', async (type, source) => {
-  const cloud = await startCloud();
-  await cloud.setFile(type, 'a');
-  await cloud.override([{ targets: ['mariadb/server', 'nova/api'], files: [source] }]);
-  await cloud.admin.delete(Builtin[type], { namespace, name: 'extra' });
-  await cloud.waitFor(() => !isReady(cloud.cr('MariaDB', 'cloud-mariadb')));
-  const names = ['cloud-keystone-api', 'cloud-nova-conductor'];
-  for (const name of names) await cloud.admin.delete(Builtin.Deployment, { namespace, name });
-  await cloud.waitFor(() => names.every((name) => cloud.get(Builtin.Deployment, name)?.status?.readyReplicas === 1));
-  expect(cloud.condition('Ready')?.status).toBe('False');
-});
+  ['Secret', 'remains', { secretName: 'extra' }],
+  ['ConfigMap', 'is lost', { configMapName: 'extra' }],
+] as const)(
+  'repairs the services while a %s of their database is missing, and its copy %s',
+  async (type, copy, source) => {
+    const cloud = await startCloud();
+    await cloud.setFile(type, 'a');
+    await cloud.override([{ targets: ['mariadb/server', 'nova/api'], files: [source] }]);
+    await cloud.admin.delete(Builtin[type], { namespace, name: 'extra' });
+    const copies = cloud.world.api.store
+      .list(Builtin.Secret, namespace)
+      .filter(({ metadata }) => copy === 'is lost' && metadata.labels?.[Label.component] === fileCopyComponent);
+    for (const { metadata } of copies) await cloud.admin.delete(Builtin.Secret, metadata);
+    await cloud.waitFor(() => !isReady(cloud.cr('MariaDB', 'cloud-mariadb')));
+    const names = ['cloud-keystone-api', 'cloud-nova-conductor'];
+    for (const name of names) await cloud.admin.delete(Builtin.Deployment, { namespace, name });
+    await cloud.waitFor(() => names.every((name) => cloud.get(Builtin.Deployment, name)?.status?.readyReplicas === 1));
+    expect(cloud.condition('Ready')?.status).toBe('False');
+  },
+);
 
 it('rolls out a changed file of the accepted spec while an edit is held', async () => {
   const cloud = await startKeystone();
@@ -274,9 +321,7 @@ it('rolls out a changed file of the accepted spec while an edit is held', async 
   const before = generation();
   await cloud.setFile('ConfigMap', 'second');
   await cloud.waitFor(() => generation() !== before);
-  expect(podOf(cloud.get(Builtin.Deployment, 'keystone-api')).volumes).toContainEqual(
-    expect.objectContaining({ configMap: expect.objectContaining({ name: 'extra' }) }),
-  );
+  expect(cloud.readFiles('keystone-api').data).toEqual({ file: btoa('second') });
 });
 
 it('holds an override that no node can satisfy', async () => {
@@ -301,6 +346,19 @@ it('plans the restart for a changed file, and no restart without a change', asyn
   };
   expect((await plan('first')).workloads).toEqual([]);
   expect(JSON.stringify((await plan('second')).workloads)).toContain('keystone-api');
+});
+
+it('shows no content of a Secret in a plan', async () => {
+  const cloud = await startKeystone();
+  const object = await cloud.setFile('Secret', 'first line\nold-secret-line\n');
+  await cloud.override([{ targets: ['api'], files: [{ secretName: 'extra' }] }]);
+  const options = { namespace, operatorNamespace: 'operator', settings, time: cloud.clock.now() };
+  const copy = await readClusterCopy(cloud.admin, kinds, options);
+  const file = btoa('first line\nnew-secret-line\n');
+  const patch = { ...object, metadata: { namespace, name: 'extra' }, data: { file } };
+  const plan = JSON.stringify(await createPlan(kinds, { copy, changes: [{ verb: 'patch', object: patch }] }));
+  expect(plan).toContain('keystone-api');
+  for (const text of ['secret-line', file]) expect(plan).not.toContain(text);
 });
 
 it('replaces a Job that cannot start when its override is corrected', async () => {
