@@ -4,6 +4,7 @@ description: An instance on its own network, which accepts SSH connections at a 
 
 parameters:
   public_key: { type: string }
+  client_cidr: { type: string, constraints: [{ custom_constraint: net_cidr }] } # The addresses that may connect.
   image: { type: string, default: cirros }
   flavor: { type: string, default: tiny }
   external_network: { type: string, default: public }
@@ -33,7 +34,7 @@ resources:
   security_group:
     type: OS::Neutron::SecurityGroup
     properties:
-      rules: [{ protocol: tcp, port_range_min: 22, port_range_max: 22 }]
+      rules: [{ protocol: tcp, port_range_min: 22, port_range_max: 22, remote_ip_prefix: { get_param: client_cidr } }]
   port:
     type: OS::Neutron::Port
     properties:
@@ -49,6 +50,10 @@ resources:
       key_name: { get_resource: key }
       networks: [{ port: { get_resource: port } }]
       user_data_format: RAW # Keeps the default user of the image.
+      user_data: |
+        #!/bin/sh
+        # CirrOS has published passwords. Disable all passwords.
+        sed -i 's/:[$][^:]*/:*/' /etc/shadow
   floating_ip:
     type: OS::Neutron::FloatingIP
     depends_on: router_interface

@@ -71,15 +71,20 @@ beforeEach(({ onTestFailed }) => onTestFailed(async () => console.log(await dump
 it('leads from labeled nodes to a command over SSH, with the documented output', { timeout: 3_600_000 }, async () => {
   const session = readDocumentedSession(tutorial);
   expect(session.length).toBeLessThanOrEqual(12);
-  let output = '';
+  let [output, address] = ['', ''];
   for (const { command, lines } of session) {
     if (command.includes(' verify ')) await connectExternalVlan();
-    output = await (command.startsWith('ssh ') ? logIn(command, output.trim()) : shell.run(command));
+    if (command.startsWith('ssh ')) address = output.trim();
+    output = await (command.startsWith('ssh ') ? logIn(command, address) : shell.run(command));
     console.log(output);
     if (command.includes(' create namespace ')) await allowImageMirror();
     expect.soft(output.split(/\r?\n/).map(generalize), command).toEqual(expect.arrayContaining(lines.map(generalize)));
   }
   expect(output).toMatch(/^first$/m);
+  // The test guest has no passwords, so give it one and run the template's user data again.
+  const script = "echo 'cirros:$1$salt$hash:1:0:::' >/etc/shadow; sh /tmp/user-data; cat /etc/shadow";
+  const login = `ssh -i demo.key -o StrictHostKeyChecking=no root@${address}`;
+  expect(await shell.run(`${login} <<'END'\n${script}\nEND`)).toContain('cirros:*:1:0:::');
   await shell.run('openstack --os-cloud demo stack delete --yes --wait first');
 });
 

@@ -26,8 +26,12 @@ QUIET_SECONDS = 120
 CONNECT_SECONDS = 80
 # CirrOS and cloud-init print these messages when they stop waiting for the metadata service.
 NO_METADATA = "failed to read iid from metadata|Used fallback datasource"
-# Prints the user that has received the key, and whether the router of the external network responds.
+# No server listens on the discard port, so its rejection shows that the guest has a network without exposing it.
+CLOSED_PORT = 9
+# Disables all passwords, because those of CirrOS are published. Then prints the user that has received the key, and
+# whether the router of the external network responds.
 USER_DATA = """#!/bin/sh
+[ ! -f /etc/shadow ] || sed -i 's/:[$][^:]*/:*/' /etc/shadow
 report() {{ echo "openstack-verify: $*" | tee /dev/console; }}
 file=$(grep -lsF '{key}' /home/*/.ssh/authorized_keys /root/.ssh/authorized_keys | head -n 1)
 file=${{file%/.ssh/*}}
@@ -106,6 +110,11 @@ class SshTest:
         path = f"/v2.0/{kind.replace('_', '-')}s"
         return self.context.member.call("network", "POST", path, json={kind: fields}).json()[kind]
 
+    def open_port(self, number: int) -> None:
+        for group in self.port["security_groups"]:
+            ports = {"protocol": "tcp", "port_range_min": number, "port_range_max": number}
+            self.create("security_group_rule", security_group_id=group, direction="ingress", **ports)
+
     def prepare(self) -> str:
         import paramiko
 
@@ -118,9 +127,7 @@ class SshTest:
         self.external = select_named(networks, self.options.get("network"), "external provider network", "--network")
 
         self.port = self.create("port", name=name, network_id=update_network(self.context)["id"])
-        for group in self.port["security_groups"]:
-            ports = {"protocol": "tcp", "port_range_min": 22, "port_range_max": 22}
-            self.create("security_group_rule", security_group_id=group, direction="ingress", **ports)
+        self.open_port(CLOSED_PORT)
         self.router = self.create("router", name=name, external_gateway_info={"network_id": self.external["id"]})
         interface = {"subnet_id": self.port["fixed_ips"][0]["subnet_id"]}
         member.call("network", "PUT", f"/v2.0/routers/{self.router['id']}/add_router_interface", json=interface)
@@ -249,7 +256,8 @@ class SshTest:
     def check_dhcp(self) -> str:
         address = self.port["fixed_ips"][0]["ip_address"]
         # An image that does not print its address can still prove that it has one.
-        if not self.watch_console(rf"(?<![\d.]){re.escape(address)}(?!\d)|openstack-verify: ") and not self.connects():
+        is_printed = self.watch_console(rf"(?<![\d.]){re.escape(address)}(?!\d)|openstack-verify: ")
+        if not is_printed and not self.connects(CLOSED_PORT):
             raise CheckError(f"The guest on {self.host} did not report its address {address}. {self.quote_console()}")
         return f"The guest has the address {address}"
 
@@ -261,12 +269,14 @@ class SshTest:
         if not match[1]:
             raise CheckError(f"The guest on {self.host} ran its user data, but installed the SSH key for no user")
         self.user = match[1]
+        # Only now has the guest disabled its passwords.
+        self.open_port(22)
         source = "a config drive, without the metadata service" if self.read_server()["config_drive"] else "Nova"
         return f"The guest received its SSH key and its user data from {source}"
 
-    def connects(self) -> bool:
+    def connects(self, port: int = 22) -> bool:
         try:
-            socket.create_connection((self.address, 22), timeout=3).close()
+            socket.create_connection((self.address, port), timeout=3).close()
         except ConnectionRefusedError:
             # The guest responds, but has not started its SSH server yet.
             pass
