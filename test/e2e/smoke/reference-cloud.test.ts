@@ -58,7 +58,7 @@ import {
   expectReadOnlyMetricsCredential,
   silentFaults,
 } from './monitor.ts';
-import { expectOverridesInContainers, withOverrides } from './overrides.ts';
+import { expectOverridesInContainers, expectSiteCAAndJsonLogs, withOverrides } from './overrides.ts';
 import { expectOnlyDeclaredConnections } from './port-scan.ts';
 import { expectRequestInLogs, expectShellCleanupAfter, expectSignedInUi, expectWorkingShell } from './tools.ts';
 import { createImage, createServer, createWorkload, readSecret } from './workloads.ts';
@@ -102,6 +102,8 @@ describe('A new reference cloud', () => {
   });
 
   it('gives containers the files, the variable and the limit of their overrides', expectOverridesInContainers);
+
+  it('trusts the CA of the site and logs JSON in each service', expectSiteCAAndJsonLogs);
 
   it('finds no earlier credential to revoke', async () => {
     const selector = 'app.kubernetes.io/component in (app-credential-grant, broker-user-grant, node-user-grant)';

@@ -1,10 +1,14 @@
 // @module-tag nightly
 // @module-tag data-safety
 import { describe, expect, it } from 'vitest';
+import { Builtin } from '../../../src/kube/object.ts';
+import { createTestCa } from '../../support/certificates.ts';
+import { namespace } from '../../support/test-cluster.ts';
 import { byTier } from '../../support/tier.ts';
 import type { LastingCondition } from './conditions.ts';
 import { badEdit, cloudWith, conditions, type Availability } from './scenarios/conditions.ts';
 import { replayUnattended } from './unattended.ts';
+import type { WorkflowRun } from './workflow-run.ts';
 import { testCeph } from '../../support/ceph.ts';
 
 const missingPassword = (section: string) =>
@@ -44,6 +48,30 @@ describe('a broken cloud keeps its certificates, its backups and its size for 40
   it.each(cases)('%s: %s', async (availability, name) => {
     const result = await replayUnattended(cloudWith(availability), allConditions[name]);
     expect(result).toEqual({ expired: [], hasBackups: true, ...losses[name], problems: [] });
+  });
+
+  it('with a lost control node, after the deletion of the files, the CAs and the options that it uses', async () => {
+    const lostNode = conditions['a lost control node'];
+    const metadata = { namespace, name: 'site' };
+    const stringData = { 'ca.crt': (await createTestCa()).certificate, api_key: 'secret' };
+    const create = ({ admin }: WorkflowRun) =>
+      admin.create(Builtin.Secret, { apiVersion: 'v1', kind: 'Secret', metadata, stringData });
+    const extraConfig = [{ file: 'keystone.conf', section: 'plugin', key: 'api_key', secretName: 'site' }];
+    const spec = { caBundleSecretName: 'site', keystone: { extraConfig }, overrides: [{ files: [{ secretName: 'site' }] }] };
+    const result = await replayUnattended(cloudWith('HA'), {
+      ...lostNode,
+      prepare: async (run) => {
+        await create(run);
+        await run.act(() => run.patch('OpenStackControlPlane', { spec }));
+        await run.finish();
+      },
+      start: async (run) => {
+        await run.admin.delete(Builtin.Secret, metadata);
+        const end = await lostNode.start(run);
+        return () => Promise.all([create(run), end(run)]);
+      },
+    });
+    expect(result).toEqual({ expired: [], hasBackups: true, problems: [] });
   });
 
   it('with all services and a missing Keystone password', async () => {
