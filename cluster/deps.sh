@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Usage: deps.sh [cluster|node|images|browser|python|config-escaping|release|ceph|radosgw|capture|dns|physical-network|ldap|identity|vm|go]...
+# Usage: deps.sh [cluster|node|images|browser|python|config-escaping|release|ceph|radosgw|buildah|capture|dns|physical-network|ldap|identity|vm|go]...
 # Installs the missing Debian packages for the given targets. Defaults to cluster.
 . "$(dirname "$0")/env.sh"
 
@@ -11,6 +11,7 @@ list_packages() {
     images) echo mmdebstrap debian-archive-keyring gcc libc6-dev python3 jq util-linux curl unzip zstd;;
     ceph) echo ceph-mon ceph-mgr ceph-osd ceph-common python3-rados python3-rbd qemu-utils qemu-block-extra jq;;
     radosgw) echo radosgw;;
+    buildah) echo buildah;;
     capture) echo tcpdump;;
     dns) echo bind9-dnsutils;;
     physical-network) echo ethtool iputils-ping openssh-client;;

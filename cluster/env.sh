@@ -26,6 +26,7 @@ node_state_paths=(/var/lib/nova /var/lib/libvirt /var/lib/openvswitch)
 containerd_run=/run/openstack-operator
 containerd_sock=$containerd_run/containerd.sock
 image_home=$oso_home/images
+test_images=${TEST_IMAGES:-kolla}                             # `dockerfiles` selects the images of images/dockerfiles.sh
 # Each Go tool pins its own version of the Kubernetes client, which takes minutes to compile with optimizations.
 unoptimized_client='k8s.io/...=-N -l -dwarf=false'
 # The Go compiler and the Kubernetes daemons spend much of their CPU time on garbage collection. Let them use more memory.

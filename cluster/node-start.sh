@@ -10,7 +10,8 @@ if [ "${1:-}" = --no-images ]; then with_images=false; shift; fi
 dir=$(cluster_dir "$node_cluster")
 "$here/deps.sh" node
 "$here/build.sh" cluster node
-if $with_images; then "$here/images/build.sh" "$@"; else "$here/images/build.sh" --pause; fi
+if $with_images && [ "$test_images" != dockerfiles ]; then "$here/images/build.sh" "$@"; else "$here/images/build.sh" --pause; fi
+if $with_images && [ "$test_images" = dockerfiles ]; then "$here/images/dockerfiles.sh"; fi
 if ! is_running "$dir/run/containerd.pid"; then "$here/node-stop.sh" --cleanup; fi
 "$here/start.sh" --name "$node_cluster" --for-node
 trap '[ $? = 0 ] || "$here/node-stop.sh" >&2' EXIT
