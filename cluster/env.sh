@@ -18,6 +18,18 @@ pod_cidr=${node_ip%.*}.0/24
 pods_cidr=10.88.0.0/16
 lan=osolan                                                    # bridge that connects the nodes (10.89.0.NUMBER)
 service_cidr=10.96.0.0/16
+service_ip=10.96.0.1                                          # the Service of the API server
+node_ipv4=$node_ip node_ipv6=fd00:88::1
+# IP_FAMILIES selects the families of the real node, with the primary one first. Lists are separated by commas.
+case ${IP_FAMILIES:=IPv4} in
+  IPv4) node_ips=$node_ip;;
+  IPv6) node_ips=$node_ipv6 pod_cidr=fd00:88::/64 service_cidr=fd00:96::/112;;
+  IPv6,IPv4) node_ips=$node_ipv6,$node_ip pod_cidr=fd00:88::/64,$pod_cidr service_cidr=fd00:96::/112,$service_cidr;;
+  IPv4,IPv6) node_ips=$node_ip,$node_ipv6 pod_cidr+=,fd00:88::/64 service_cidr+=,fd00:96::/112;;
+  *) echo "error: IP_FAMILIES must be IPv4, IPv6, IPv4,IPv6 or IPv6,IPv4" >&2; exit 1;;
+esac
+[ "$IP_FAMILIES" = IPv4 ] || pods_cidr=$pod_cidr
+[[ $IP_FAMILIES = IPv4* ]] || node_ip=$node_ipv6 service_ip=fd00:96::1
 node_home=$oso_home/node                                      # the node's containers, volumes and configuration
 node_daemons=$clusters/$node_cluster                          # PID files and logs of the node's daemons
 [ "$node_number" = 1 ] || { node_home+=-$node_number; node_daemons=$node_home/daemons; }

@@ -8,10 +8,16 @@ export KUBECONFIG=$cluster/kubeconfigs/admin.kubeconfig
 mkdir -p "$node_home"/{cni,kubelet,containerd,volumes,log} "$containerd_run"
 
 # --- Debian's containerd, with a dedicated socket, root directory and network ---
+ranges='' routes=''
+for cidr in ${pod_cidr//,/ }; do
+  if [[ $cidr = *:* ]]; then gateway=$node_ipv6 everything=::/0; else gateway=$node_ipv4 everything=0.0.0.0/0; fi
+  ranges+="${ranges:+, }[{\"subnet\": \"$cidr\", \"rangeStart\": \"${gateway}0\", \"gateway\": \"$gateway\"}]"
+  routes+="${routes:+, }{\"dst\": \"$everything\"}"
+done
 cat >"$node_home/cni/10-bridge.conflist" <<C
 {"cniVersion": "0.4.0", "name": "$bridge", "plugins": [
   {"type": "bridge", "bridge": "$bridge", "isGateway": true, "hairpinMode": true, "ipMasq": false,
-   "ipam": {"type": "host-local", "dataDir": "$node_home/ipam", "ranges": [[{"subnet": "$pod_cidr", "rangeStart": "${node_ip%.*}.10", "gateway": "$node_ip"}]], "routes": [{"dst": "0.0.0.0/0"}]}},
+   "ipam": {"type": "host-local", "dataDir": "$node_home/ipam", "ranges": [$ranges], "routes": [$routes]}},
   {"type": "portmap", "capabilities": {"portMappings": true}}]}
 C
 cat >"$node_home/containerd.toml" <<C
@@ -61,7 +67,7 @@ cat >"$node_home/Corefile" <<C
   bind $node_ip
   errors
   cache 5
-  kubernetes cluster.local in-addr.arpa {
+  kubernetes cluster.local in-addr.arpa ip6.arpa {
     kubeconfig $dns $node_cluster
     pods insecure
     ttl 5
@@ -71,7 +77,7 @@ C
 cat >"$node_home/kubelet.yaml" <<C
 apiVersion: kubelet.config.k8s.io/v1beta1
 kind: KubeletConfiguration
-address: $node_ip
+address: "$node_ip"
 port: 10250
 healthzBindAddress: 127.0.0.1
 authentication: {anonymous: {enabled: false}, webhook: {enabled: true}, x509: {clientCAFile: $cluster/pki/ca.crt}}
@@ -84,7 +90,7 @@ failCgroupV1: false
 failSwapOn: false
 enforceNodeAllocatable: [pods]
 containerRuntimeEndpoint: unix://$containerd_sock
-clusterDNS: [$node_ip]
+clusterDNS: ["$node_ip"]
 clusterDomain: cluster.local
 resolvConf: $node_home/resolv.conf
 podLogsDir: $node_home/log
@@ -97,7 +103,7 @@ serializeImagePulls: false
 nodeStatusUpdateFrequency: 5s
 C
 spawn coredns "$bin/coredns" -conf "$node_home/Corefile"
-spawn kubelet "$bin/kubelet" --config "$node_home/kubelet.yaml" --kubeconfig "$kubelet" --root-dir "$node_home/kubelet" --hostname-override "$node_name" --node-ip "$node_ip" --v=2
+spawn kubelet "$bin/kubelet" --config "$node_home/kubelet.yaml" --kubeconfig "$kubelet" --root-dir "$node_home/kubelet" --hostname-override "$node_name" --node-ip "$node_ips" --v=2
 spawn kube-proxy "$bin/kube-proxy" --kubeconfig "$proxy" --proxy-mode iptables --hostname-override "$node_name" --cluster-cidr "$pods_cidr" \
   --conntrack-max-per-core 0 --healthz-bind-address 127.0.0.1:10256 --metrics-bind-address 127.0.0.1:10249
 wait_for 60 "kubelet ready" kubelet curl -fs --max-time 2 http://127.0.0.1:10248/healthz

@@ -5,6 +5,7 @@
 # To disconnect node 2 from the network, run `ip link set osolan2 down`.
 . "$(dirname "$0")/env.sh"
 require_root
+[ "${1:-}" = --power-off ] || [ "$IP_FAMILIES" = IPv4 ] || die "additional nodes require IP_FAMILIES=IPv4"
 run_node() {   # runs inside the node's namespaces
   until ip link show eth0 >/dev/null 2>&1; do sleep 0.05; done
   ip addr add "10.89.0.$node_number/24" dev eth0; ip link set eth0 up

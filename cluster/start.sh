@@ -35,8 +35,13 @@ flock -u 9
 base=$(cat "$dir/ports")
 etcd_port=$((base + 1)) peer_port=$((base + 2)) server_port=$((base + 3)) manager_port=$((base + 4)) scheduler_port=$((base + 5)) kwok_port=$((base + 6))
 server=https://$address:$server_port
+[[ $address != *:* ]] || server=https://[$address]:$server_port
 
-! $for_node || add_bridge "$bridge" "$node_ip"
+! $for_node || add_bridge "$bridge" "$node_ipv4"
+if $for_node && [ "$IP_FAMILIES" != IPv4 ]; then
+  ip addr replace "$node_ipv6/64" dev "$bridge" nodad
+  ip route replace fd00:96::/112 dev "$bridge"   # Pods on the host network need a route to the Services
+fi
 
 etcd=http://127.0.0.1:$etcd_port
 spawn etcd "$bin/etcd" --name "$name" --data-dir "$dir/etcd" --log-level warn --unsafe-no-fsync \
@@ -59,7 +64,7 @@ if [ ! -f "$pki/ca.crt" ]; then
   mv "$pki/ca.new" "$pki/ca.crt"
 fi
 [ -f "$pki/sa.pub" ] || { generate_key "$pki/sa.key"; openssl pkey -in "$pki/sa.key" -pubout -out "$pki/sa.pub"; }
-ensure_serving_cert apiserver /CN=kube-apiserver "DNS:localhost,DNS:kubernetes,DNS:kubernetes.default,DNS:kubernetes.default.svc,DNS:kubernetes.default.svc.cluster.local,IP:127.0.0.1,IP:$node_ip,IP:${service_cidr%.*}.1"
+ensure_serving_cert apiserver /CN=kube-apiserver "DNS:localhost,DNS:kubernetes,DNS:kubernetes.default,DNS:kubernetes.default.svc,DNS:kubernetes.default.svc.cluster.local,IP:127.0.0.1,IP:$node_ip,IP:$service_ip"
 create_user() { "$here/user-kubeconfig.sh" --name "$name" --server "$server" "$@" >/dev/null; }
 create_user admin system:masters
 create_user system:kube-controller-manager
