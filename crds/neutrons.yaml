@@ -892,7 +892,7 @@ spec:
                       - name
                 tunnelMTU:
                   default: 1500
-                  description: MTU in bytes of the network that carries the tunnels between nodes. New tenant networks get an MTU that is 58 bytes smaller. Defaults to 1500.
+                  description: MTU in bytes of the network that carries the tunnels between nodes. New tenant networks get an MTU that is 58 bytes smaller, or 78 in an IPv6 cluster. Defaults to 1500.
                   type: integer
                   minimum: 1358
                   maximum: 9216

@@ -905,14 +905,14 @@ spec:
                       minItems: 1
                       maxItems: 7
                       type: array
-                      description: Addresses of the Ceph monitors, such as 10.0.0.1 or mon1.example.org:3300. For a port other than 3300 or 6789, specify an IP address with the protocol, such as v2:10.0.0.1:13300. The forms that Rook and `ceph mon dump` print are also accepted.
+                      description: Addresses of the Ceph monitors, such as 10.0.0.1, [fd00::1] or mon1.example.org:3300. For a port other than 3300 or 6789, specify an IP address with the protocol, such as v2:10.0.0.1:13300. The forms that Rook and `ceph mon dump` print are also accepted.
                       items:
                         type: string
                         maxLength: 253
-                        pattern: ^([-a-z0-9]+=)?(v[12]:[0-9.]+|[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?)(:[0-9]{1,5}(\/0)?)?$|^\[v2:[0-9.]+:[0-9]{1,5}(\/0)?(,v1:[0-9.]+:[0-9]{1,5}(\/0)?)?\]$
+                        pattern: ^([-a-z0-9]+=)?(v[12]:[0-9.]+|(v[12]:)?\[[0-9a-f:]+\]|[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?)(:[0-9]{1,5}(\/0)?)?$|^\[v2:([0-9.]+|\[[0-9a-f:]+\]):[0-9]{1,5}(\/0)?(,v1:([0-9.]+|\[[0-9a-f:]+\]):[0-9]{1,5}(\/0)?)?\]$
                         x-kubernetes-validations:
-                          - rule: self.matches(r'^([-a-z0-9]+=)?(v[12]:[0-9.]+|[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?)(:[0-9]{1,5}(\/0)?)?$|^\[v2:[0-9.]+:[0-9]{1,5}(\/0)?(,v1:[0-9.]+:[0-9]{1,5}(\/0)?)?\]$')
-                            message: "each entry must be one monitor: a hostname or an IPv4 address with an optional port, such as 10.0.0.1 or v2:10.0.0.1:3300"
+                          - rule: self.matches(r'^([-a-z0-9]+=)?(v[12]:[0-9.]+|(v[12]:)?\[[0-9a-f:]+\]|[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?)(:[0-9]{1,5}(\/0)?)?$|^\[v2:([0-9.]+|\[[0-9a-f:]+\]):[0-9]{1,5}(\/0)?(,v1:([0-9.]+|\[[0-9a-f:]+\]):[0-9]{1,5}(\/0)?)?\]$')
+                            message: "each entry must be one monitor: a hostname or an IP address with an optional port, such as 10.0.0.1, [fd00::1] or v2:10.0.0.1:3300"
                   required:
                     - fsid
                     - monitors

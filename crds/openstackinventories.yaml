@@ -276,6 +276,13 @@ spec:
                               default: true
                               description: Whether instances get their addresses through DHCP. Defaults to true.
                               type: boolean
+                            ipv6AddressMode:
+                              description: How instances get their IPv6 addresses. It must match the advertisements of the physical router, and requires dhcp. Neutron cannot change it.
+                              type: string
+                              enum:
+                                - slaac
+                                - dhcpv6-stateful
+                                - dhcpv6-stateless
                             allocationPools:
                               description: Addresses that Neutron assigns. A new subnet defaults to all addresses except the gateway.
                               maxItems: 8

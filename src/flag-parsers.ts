@@ -1,5 +1,5 @@
 /** The parsers of flags that every operator has. They throw `InvalidArgumentError`. */
-import { InvalidArgumentError } from 'commander';
+import { InvalidArgumentError, Option } from 'commander';
 
 /** Returns an argument parser that accepts integers of at least `minimum`. */
 export function integerParser(minimum: number): (text: string) => number {
@@ -22,3 +22,8 @@ export function parseImageList(text: string): string[] {
     `'${invalid}' must be an image or an image prefix that includes the registry, such as registry.example.com/team.`,
   );
 }
+
+export const ipFamilyOption = new Option(
+  '--ip-family <family>',
+  "Primary IP family of the cluster's Services. In a Pod, defaults to the family of the API server's Service. Otherwise, defaults to IPv4.",
+).choices(['IPv4', 'IPv6']);

@@ -1,7 +1,7 @@
 /** The operator's command line. The parser, `--help` and the reference page all use this definition. */
 import { Command, CommanderError, InvalidArgumentError, Option } from 'commander';
 import { supportedReleases, defaultRelease } from './machines/openstack/upgrade/releases.ts';
-import { integerParser, parseImageList } from './flag-parsers.ts';
+import { integerParser, ipFamilyOption, parseImageList } from './flag-parsers.ts';
 import { UsageError } from './usage-error.ts';
 import { version } from './version.ts';
 import type { OperatorConfig } from './machines/engine/operator-definition.ts';
@@ -15,6 +15,7 @@ export interface OperatorFlags {
   readonly operatorNamespace?: string;
   readonly workers: number;
   readonly leaderElect: boolean;
+  readonly ipFamily?: 'IPv4' | 'IPv6';
   readonly release?: string;
   readonly jobDeadline: number;
   readonly allowPrivileged?: boolean;
@@ -62,6 +63,7 @@ export const operatorFlagGroups: FlagGroups = {
     )
       .argParser(parseBoolean)
       .default(true),
+    ipFamilyOption,
   ],
   OpenStack: [
     new Option(
@@ -102,7 +104,10 @@ export const operatorFlagGroups: FlagGroups = {
     ),
   ],
   'Metrics, web UI and logs': [
-    new Option('--http-host <address>', 'Listen address for /healthz, /readyz and /metrics.').default('127.0.0.1'),
+    new Option(
+      '--http-host <address>',
+      'Listen address for /healthz, /readyz and /metrics. 0.0.0.0 includes IPv6.',
+    ).default('127.0.0.1'),
     new Option('--http-port <port>', 'Port for /healthz, /readyz and /metrics.')
       .argParser(integerParser(0))
       .default(8080),
@@ -160,6 +165,7 @@ export type OperatorConfigFlags = Pick<
   | 'allowPrivileged'
   | 'allowedRoles'
   | 'allowedEnv'
+  | 'ipFamily'
 >;
 
 export function operatorConfigFromFlags(flags: OperatorConfigFlags): OperatorConfig {
@@ -174,6 +180,7 @@ export function operatorConfigFromFlags(flags: OperatorConfigFlags): OperatorCon
     allowPrivileged,
     allowedRoles: flags.allowedRoles ?? [],
     allowedEnv: flags.allowedEnv ?? [],
+    ...(flags.ipFamily && { ipFamily: flags.ipFamily }),
   };
 }
 

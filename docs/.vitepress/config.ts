@@ -105,6 +105,7 @@ export default defineConfig({
           page('Use an external database', '/configure/external-database'),
           page('Use an external RabbitMQ', '/configure/external-rabbitmq'),
           page('Use an HTTP proxy', '/configure/http-proxy'),
+          page('Use IPv6', '/configure/ipv6'),
           page('Trust the CAs of your site', '/configure/ca-bundle'),
           page('Send notifications', '/configure/notifications'),
           page('Enable Cinder', '/configure/cinder'),

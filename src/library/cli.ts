@@ -16,7 +16,7 @@ import type { CliEnvironment } from '../cli/environment.ts';
 import { runInProcess } from '../cli/process.ts';
 import { runProgram, type GlobalFlags, type Program } from '../cli/program.ts';
 import { buildManifests } from '../codegen/manifests.ts';
-import { integerParser, parseImageList } from '../flag-parsers.ts';
+import { integerParser, ipFamilyOption, parseImageList } from '../flag-parsers.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
 import { getOperatorOf } from '../machines/engine/operator-definition.ts';
 import { createLogReader } from '../runtime/client/pod-log.ts';
@@ -60,6 +60,7 @@ export function createProgram(kinds: readonly KindDefinition[]): Program {
 
 interface RunFlags extends GlobalFlags {
   readonly imagePrefix: string;
+  readonly ipFamily?: 'IPv4' | 'IPv6';
   readonly allowedImages?: string[];
   readonly httpHost: string;
   readonly httpPort: number;
@@ -90,11 +91,12 @@ function addOperatorCommands(
     .description('Run the operator until SIGTERM. It manages all namespaces, unless you set --namespace.')
     .option('--image-prefix <prefix>', 'Registry and repository path of the default images', settings.imagePrefix)
     .option('--allowed-images <list>', 'Comma-separated images or image prefixes that may also run', parseImageList)
+    .addOption(ipFamilyOption)
     .option('--http-host <address>', 'Listen address for /healthz, /readyz and /metrics', '127.0.0.1')
     .addOption(port('--http-port <port>', 'Port for /healthz, /readyz and /metrics', 8080))
     .addOption(port('--web-port <port>', 'Loopback port of the web UI. 0 disables the web UI.', 8081))
     .action(async (_, command: Command) => {
-      const { imagePrefix, allowedImages = [], webPort, ...options } = command.optsWithGlobals<RunFlags>();
+      const { imagePrefix, allowedImages = [], ipFamily, webPort, ...options } = command.optsWithGlobals<RunFlags>();
       const planEntry = [process.argv[1] ?? '', planServerCommand];
       const webUi: WebUiOptions = {
         address: { host: '127.0.0.1', port: webPort },
@@ -106,7 +108,7 @@ function addOperatorCommands(
         await runOperator({
           ...options,
           kinds,
-          settings: { ...settings, ...overrides },
+          settings: { ...settings, ...overrides, ...(ipFamily && { ipFamily }) },
           ...(webPort > 0 && { webUi }),
         }),
       );

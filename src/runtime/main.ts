@@ -4,7 +4,7 @@ import type { Clock } from '../kube/clock.ts';
 import { Builtin } from '../kube/object.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
 import { HttpKubeClient } from './client/client.ts';
-import { loadKubeConfig } from './client/kubeconfig.ts';
+import { detectIPFamily, loadKubeConfig } from './client/kubeconfig.ts';
 import { withWriteFence } from './client/fence.ts';
 import { findUnavailableCrds, logUnavailableCrds } from './crd-check.ts';
 import { watchAndRestoreDigestKey } from './digest.ts';
@@ -92,6 +92,7 @@ async function runProcess(options: RunOperatorOptions): Promise<number> {
   const { clock } = options;
   const log = createLogger({ clock, level: options.logLevel, format: options.logFormat });
   const access = await loadKubeConfig({ clock, kubeconfig: options.kubeconfig, context: options.context });
+  const settings = { ipFamily: detectIPFamily(access), ...options.settings };
   const ownNamespace =
     options.ownNamespace ?? (process.env['KUBERNETES_SERVICE_HOST'] === undefined ? name : (access.namespace ?? name));
   const metrics = createMetrics({ operator: definition, clock });
@@ -113,7 +114,7 @@ async function runProcess(options: RunOperatorOptions): Promise<number> {
     namespace: ownNamespace,
     name,
     identity: options.identity,
-    annotations: leaderInfoAnnotation(definition, options),
+    annotations: leaderInfoAnnotation(definition, { ...options, settings }),
     onStartedLeading: () => {
       log.info({ identity: options.identity }, 'Acquired the leader lease');
       resolveLeadership();
@@ -134,7 +135,7 @@ async function runProcess(options: RunOperatorOptions): Promise<number> {
     clock,
     random: systemRandom,
     kinds: options.kinds,
-    settings: options.settings,
+    settings,
     identity: options.identity,
     ownNamespace,
     ...(options.namespace === undefined ? {} : { namespace: options.namespace }),

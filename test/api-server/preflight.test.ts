@@ -64,7 +64,6 @@ it('passes on an empty cluster, and sends no write other than a dry run', async 
     'Permissions',
     'Namespace',
     'Manifests',
-    'IP family',
     'StorageClass',
     'Capacity',
     'Pod Security',
@@ -122,13 +121,7 @@ it('needs a PersistentVolume of sufficient size if the class has no provisioner'
 });
 
 it('continues after the checks that the user may not run', async () => {
-  const problems = [
-    'failed Permissions',
-    'unknown Namespace',
-    'unknown IP family',
-    'unknown Capacity',
-    'unknown Pod Security',
-  ];
+  const problems = ['failed Permissions', 'unknown Namespace', 'unknown Capacity', 'unknown Pod Security'];
   await expectPreflight(
     `-f ${writeManifest('Memcached', {})}`,
     2,

@@ -41,7 +41,8 @@ async function start(server: string, reload: CertificateReload, pod = 'db-0') {
   });
   const faster = prelude.replace('sleep 20', 'sleep 0.1').replace('30 + 30', '2 + 2');
   const command = launchCommand('direct', ['sh', '-c', server], [], false, `hostname ${pod}\n${faster}`);
-  const variables = ['POD_IP=127.0.0.1', `TLS_LISTENERS=${env?.['TLS_LISTENERS'] as string}`];
+  // A server may listen on only the second address of a dual-stack Pod.
+  const variables = ['POD_IPS=127.0.0.2,127.0.0.1', `TLS_LISTENERS=${env?.['TLS_LISTENERS'] as string}`];
   // `timeout` is the init process.
   const container = startContainerProcess(['--uts', 'timeout', '600', 'env', ...variables, ...command]);
   await container.waitForLog('listening');

@@ -46,8 +46,8 @@ async function startProxy({ isTrusted = true } = {}) {
     text
       .replace(/"m-0\..*"/, `127.0.0.1:${databasePort}`)
       .replaceAll(/ +server m-[1-4] .*\n/g, '')
-      .replace(':3306', `127.0.0.1:${proxyPort}`)
-      .replace(':8404', `127.0.0.1:${healthPort}`)
+      .replace('0.0.0.0:3306', `127.0.0.1:${proxyPort}`)
+      .replace('0.0.0.0:8404', `127.0.0.1:${healthPort}`)
       .replaceAll('4569', String(agentPort))
       .replace('/etc/members.crt', join(cwd, 'ca.crt'));
   const fixture = { ...mariadbFixture('m', 'password'), spec: { galeraEnabled: true, replicas: 3 } };

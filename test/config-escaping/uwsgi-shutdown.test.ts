@@ -57,7 +57,7 @@ async function startApi(server: (typeof servers)[number], onLoad = '', ...extraA
   const spec = server.hasTls ? ({ tls: { mode: 'Required' } } as const) : {};
   const files = {
     ...uwsgiStartupFiles,
-    'uwsgi.ini': renderUwsgiConfig({ ...server, module: 'app:application', port: 5000 }, spec),
+    'uwsgi.ini': renderUwsgiConfig(createRenderContext(), { ...server, module: 'app:application', port: 5000 }, spec),
     'app.py': [`import atexit, signal, time\n${onLoad}`, echoApplication],
   };
   for (const [name, parts] of Object.entries(files))

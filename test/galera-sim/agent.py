@@ -162,6 +162,10 @@ def run_agent(world, pod):
         pod.server = world.cluster.start_server(pod, command)
         return pod.server
 
+    def getaddrinfo(host, *_, **__):
+        addresses = [pod.address] if host == pod.name else pod.resolve_members()
+        return [(0, 0, 0, "", (address, 0)) for address in addresses]
+
     def select(streams, _, __, timeout):
         readable = [each for each in streams if each.is_readable()]
         if not readable:
@@ -188,10 +192,10 @@ def run_agent(world, pod):
         "shutil": Namespace(rmtree=lambda path, **_: pod.volume.remove(path), copyfile=lambda _, target: target),
         "signal": Namespace(SIGTERM=15, signal=lambda _, handler: setattr(pod, "send_sigterm", handler)),
         "socket": Namespace(
+            AF_INET=2,
             SOCK_STREAM=1,
             gethostname=lambda: pod.name,
-            gethostbyname=lambda _: pod.address,
-            getaddrinfo=lambda *_, **__: [(0, 0, 0, "", (address, 0)) for address in pod.resolve_members()],
+            getaddrinfo=getaddrinfo,
         ),
         "ssl": Namespace(create_default_context=lambda **_: Namespace()),
         "subprocess": Namespace(PIPE=1, DEVNULL=2, run=run, Popen=popen),

@@ -261,7 +261,7 @@ export const operatorMutations: readonly Mutation[] = [
   {
     id: 'api-listens-on-loopback',
     description: 'uwsgi listens on the loopback address, which neither the Service nor a probe can reach.',
-    edits: [{ before: "'http-socket': `", code: '0.0.0.0', replacement: '127.0.0.1' }],
+    edits: [{ before: "'http-socket':", code: '$LISTEN($SCOPE, $$$PORT)', replacement: "'127.0.0.1:' + $$$PORT" }],
   },
   {
     id: 'nova-endpoint-without-version',

@@ -67,6 +67,9 @@ export async function renderControlPlane(
   settings = defaultOperatorConfig,
 ): Promise<RenderedSamples> {
   const cluster = await createTestCluster();
+  const labels = { 'pod-security.kubernetes.io/enforce': 'privileged' };
+  if (settings.allowPrivileged)
+    await cluster.admin.mergePatch(Builtin.Namespace, { name: namespace }, { metadata: { labels } });
   const operator = await cluster.start({ settings });
   await createCephKeySecrets(cluster.admin, namespace);
   const { kind, spec } = parse(await readFile('samples/controlplane-all-services.yaml', 'utf8')) as Sample;
@@ -80,7 +83,7 @@ export async function renderControlPlane(
 /** Returns the workloads and Secrets of a simulated cluster, and stops it. */
 export async function collectAndStop(cluster: TestCluster): Promise<RenderedSamples> {
   const workloads = await Promise.all(
-    [Builtin.Deployment, Builtin.StatefulSet, Builtin.Job].map(
+    [Builtin.Deployment, Builtin.StatefulSet, Builtin.DaemonSet, Builtin.Job].map(
       async (type) => (await cluster.admin.list<KubeObject>(type)).items,
     ),
   );

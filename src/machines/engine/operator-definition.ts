@@ -22,6 +22,8 @@ export interface OperatorConfig {
   readonly allowedRoles: readonly string[];
   /** The names of the environment variables that the overrides in a spec may set. */
   readonly allowedEnv: readonly string[];
+  /** The primary IP family of the cluster's Services. An operator in a Pod detects it. Otherwise, it defaults to IPv4. */
+  readonly ipFamily?: 'IPv4' | 'IPv6';
 }
 
 /** The input of `defineOperator`. */

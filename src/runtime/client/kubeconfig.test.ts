@@ -5,7 +5,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { mentions } from '../../../test/support/messages.ts';
 import { stubServiceAccount } from '../../../test/support/service-account.ts';
 import { VirtualClock } from '../../kube/virtual-clock.ts';
-import { loadKubeConfig } from './kubeconfig.ts';
+import { detectIPFamily, loadKubeConfig } from './kubeconfig.ts';
 
 let dir: string;
 const clock = new VirtualClock();
@@ -81,12 +81,13 @@ describe('loadKubeConfig', () => {
   });
 
   it.each([
-    { host: 'fd00::1', port: '6443', server: 'https://[fd00::1]:6443' },
-    { host: '10.0.0.1', port: '8080', server: 'https://10.0.0.1:8080' },
-  ])('uses the ServiceAccount of the Pod to connect to $server', async ({ host, port, server }) => {
+    { host: 'fd00::1', port: '6443', server: 'https://[fd00::1]:6443', family: 'IPv6' },
+    { host: '10.0.0.1', port: '8080', server: 'https://10.0.0.1:8080', family: 'IPv4' },
+  ])('uses the ServiceAccount of the Pod to connect to $server', async ({ host, port, server, family }) => {
     await stubServiceAccount(dir, host, port);
     const access = await loadKubeConfig({ clock, podRootDir: dir });
     expect(access).toMatchObject({ server, namespace: 'ns' });
+    expect(detectIPFamily(access)).toBe(family);
     expect(await access.credentials.get()).toEqual({
       headers: { Authorization: 'Bearer one' },
       tls: { ca: Buffer.from('CA') },

@@ -42,6 +42,14 @@ export interface KubeConnectionConfig {
   readonly credentials: KubeCredentials;
 }
 
+/**
+ * Returns the primary IP family of the cluster's Services. A Pod reaches the API server through a Service of that
+ * family, so no permission is needed. The server in a kubeconfig file can have any address, and gives IPv4.
+ */
+export function detectIPFamily({ server, context }: Pick<KubeConnectionConfig, 'server' | 'context'>): 'IPv4' | 'IPv6' {
+  return context === undefined && new URL(server).hostname.startsWith('[') ? 'IPv6' : 'IPv4';
+}
+
 /** Returns the `KubeConfig` that the library's `Log`, `Exec` and `PortForward` need. Use it for one request. */
 export function toLibraryConfig({ server, proxy, credentials }: KubeConnectionConfig): KubeConfig {
   const config = new KubeConfig();

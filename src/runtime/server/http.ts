@@ -153,7 +153,8 @@ function listen(server: Server, port: number, host: string): Promise<void> {
           : error.message;
       reject(new Error(`cannot listen on ${host}:${port} (${error.code}): ${advice}`, { cause: error }));
     });
-    server.listen(port, host, () => {
+    // As in Kubernetes components, a wildcard means all IP families. Without a host, Node.js uses those that exist.
+    server.listen(port, ['0.0.0.0', '::'].includes(host) ? undefined : host, () => {
       server.removeAllListeners('error');
       resolve();
     });

@@ -73,6 +73,7 @@ const subnets = entries(
     cidr: '203.0.113.0/24',
     gateway: '203.0.113.1',
     dhcp: false,
+    ipv6AddressMode: 'slaac',
     allocationPools: [pool],
     dnsServers: ['2001:db8::53'],
   },
@@ -83,6 +84,7 @@ const subnets = entries(
     invalidValueCase('cidr', '203.0.113.0', celRuleMatching('isCIDR(')),
     ...addresses('gateway'),
     notABoolean('dhcp'),
+    ...enumFieldCases('ipv6AddressMode', ['slaac', 'dhcpv6-stateful', 'dhcpv6-stateless']).invalid,
     ...objectListCases('allocationPools', 8, () => pool, [
       ...required('start', 'end'),
       ...addresses('start'),

@@ -35,7 +35,7 @@ const cephCases: FieldValidationCases = {
     ...stringFieldCases(
       itemOf('monitors'),
       253,
-      ['', 'a,b', 'a\nkeyring = /x', 'v2:mon-a:3300', '[::1]', 'a=192.0.2.1,b=192.0.2.2'],
+      ['', 'a,b', 'a\nkeyring = /x', 'v2:mon-a:3300', '::1', 'v2:::1', 'a=192.0.2.1,b=192.0.2.2'],
       {},
     ).invalid,
   ]),
@@ -186,7 +186,13 @@ export const controlPlaneCephCases: FieldValidationCases = {
   valid: [
     {
       description: 'all forms of monitor addresses',
-      spec: { cinder: {}, ceph: { ...testCeph, monitors: ['mon-a.example.org', 'mon-b:3300', 'v2:192.0.2.1:13300'] } },
+      spec: {
+        cinder: {},
+        ceph: {
+          ...testCeph,
+          monitors: ['mon-a.example.org', 'mon-b:3300', 'v2:192.0.2.1:13300', '[2001:db8::1]:3300'],
+        },
+      },
     },
     {
       description: 'monitor addresses as Rook and Ceph print them',

@@ -108,7 +108,8 @@ export async function findOperator(
     leader === undefined
       ? `The version of the operator is unknown, because Lease/${operator.name} in the namespace ${operatorNamespace} is unreadable or does not name it. The plan assumes version ${version}${override ? '' : ` with the default flags${operator.plugin === undefined ? '' : '. To set others, use --operator-flags'}`}.`
       : `The operator has version ${leader.version}, but this plugin simulates version ${version}. For an exact plan, use the plugin of version ${leader.version}.`;
-  const settings = override ?? { ...operator.settings, ...leader?.settings };
+  // An override has an IP family only if it sets the flag.
+  const settings = { ...operator.settings, ...leader?.settings, ...override };
   return { operatorNamespace, settings, warnings: leader?.version === version ? [] : [warning] };
 }
 

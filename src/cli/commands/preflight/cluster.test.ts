@@ -109,12 +109,6 @@ it.each([
   ).toBe(status);
 });
 
-it('fails in an IPv6 cluster', async () => {
-  expect(await runCheck('IP family', [], [build('Service', 'kubernetes', { spec: { ipFamilies: ['IPv6'] } })])).toBe(
-    'failed',
-  );
-});
-
 it.each([
   [0, 'passed'],
   [-1, 'failed'],

@@ -1,13 +1,6 @@
 import { ignoreApiError } from '../../../kube/errors.ts';
 import type { KubeClient } from '../../../kube/client.ts';
-import {
-  apiVersionOf,
-  BackendTLSPolicy,
-  Builtin,
-  Certificate,
-  HTTPRoute,
-  type KubeObject,
-} from '../../../kube/object.ts';
+import { apiVersionOf, BackendTLSPolicy, Certificate, HTTPRoute, type KubeObject } from '../../../kube/object.ts';
 import type { KindDefinition } from '../../../machines/engine/kind.ts';
 import type { CopyOptions } from '../../../plan/cluster-copy.ts';
 import { checkAdmission } from './admission.ts';
@@ -41,7 +34,6 @@ export function checkObjects(
   objects: readonly KubeObject[],
 ): Promise<CheckResult[]> {
   return runChecks({
-    'IP family': () => checkIPFamily(client),
     StorageClass: () => checkStorage(client, namespace, objects),
     Capacity: () => checkCapacity(client, objects),
     'Pod Security': () => checkAdmission(client, namespace, objects),
@@ -49,21 +41,6 @@ export function checkObjects(
     Gateway: () => checkGateways(client, namespace, objects),
     IngressClass: () => checkIngressClasses(client, objects),
   });
-}
-
-/** The Service of the API server always has the primary IP family of the cluster. */
-async function checkIPFamily(client: KubeClient): Promise<Finding[]> {
-  const service = await ignoreApiError(
-    client.get(Builtin.Service, { namespace: 'default', name: 'kubernetes' }),
-    'NotFound',
-  );
-  const family = service?.spec?.ipFamilies?.[0];
-  // The sandbox has no such Service.
-  if (family === undefined) return [];
-  const message = `The primary IP family of Services is ${family}.`;
-  return [
-    family === 'IPv4' ? passed(message) : failed(message, 'Use a cluster whose first Service CIDR is an IPv4 range.'),
-  ];
 }
 
 const optionalApis = [

@@ -36,7 +36,7 @@ export const preflightCommand: CommandDefinition<Flags> = {
   name: 'preflight',
   summary: 'Check whether the cluster can run a cloud',
   description:
-    'Check the Kubernetes version, your permissions, the namespace, the deletion protection, the IP family, StorageClasses, capacity, Pod Security, and the Gateway or IngressClass. The operator does not need to be installed. Without --nodes, the command changes nothing.\n\n' +
+    'Check the Kubernetes version, your permissions, the namespace, the deletion protection, StorageClasses, capacity, Pod Security, and the Gateway or IngressClass. The operator does not need to be installed. Without --nodes, the command changes nothing.\n\n' +
     'The exit code is 0 if the checks pass or only warn, 1 if a check could not run, 2 if a check fails, and 3 for an error.\n\n' +
     'Requires permission to read the checked objects, including all Nodes and Pods, and to create Pods in a dry run. With --nodes, it creates and deletes Pods. Unless the namespace has the Pod Security level privileged, it runs them in a temporary namespace with that level.',
   options: [

@@ -121,10 +121,10 @@ export const commonRunbook = (group: string): Runbook => ({
     commands: [describeObjectCommand, editSpecCommand],
     docsPage: 'configure/expose-apis.md',
   },
-  IPv6Unsupported: {
+  IPFamilyMismatch: {
     requiresUserAction: true,
     description:
-      'Kubernetes assigned IPv6 as the primary IP family of a Service, but the operator supports only IPv4. Use a Kubernetes cluster whose primary Service CIDR is an IPv4 range.',
+      'A Service uses IPv6, but the operator has not detected that, for example because it runs outside the cluster. Start the operator with `--ip-family=IPv6`.',
     commands: [describeObjectCommand, 'kubectl get servicecidrs'],
   },
 

@@ -10,6 +10,10 @@ it.each([
   ['v2:192.0.2.1:3300/0', 'v2:192.0.2.1:3300'],
   ['[v2:192.0.2.1:3300]', 'v2:192.0.2.1:3300'],
   ['[v2:192.0.2.1:3300/0,v1:192.0.2.1:6789/0]', 'v2:192.0.2.1:3300'],
+  ['[2001:db8::1]', '[2001:db8::1]'],
+  ['a=[2001:db8::1]:6789', '[2001:db8::1]:6789'],
+  ['[v2:[2001:db8::1]:3300]', 'v2:[2001:db8::1]:3300'],
+  ['[v2:[2001:db8::1]:3300/0,v1:[2001:db8::1]:6789/0]', 'v2:[2001:db8::1]:3300'],
 ])('accepts the monitor %s, and passes it to the clients as %s', (monitor, address) => {
   expect(listMonitorAddresses(cephClusterField.parse({ ...testCeph, monitors: [monitor] }))).toEqual([address]);
 });

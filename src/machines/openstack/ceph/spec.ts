@@ -14,24 +14,24 @@ export const cephClusterField = z
       .array(
         patternStringField(
           253,
-          /^([-a-z0-9]+=)?(v[12]:[0-9.]+|[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?)(:[0-9]{1,5}(\/0)?)?$|^\[v2:[0-9.]+:[0-9]{1,5}(\/0)?(,v1:[0-9.]+:[0-9]{1,5}(\/0)?)?\]$/,
-          'each entry must be one monitor: a hostname or an IPv4 address with an optional port, such as 10.0.0.1 or v2:10.0.0.1:3300',
+          /^([-a-z0-9]+=)?(v[12]:[0-9.]+|(v[12]:)?\[[0-9a-f:]+\]|[A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?)(:[0-9]{1,5}(\/0)?)?$|^\[v2:([0-9.]+|\[[0-9a-f:]+\]):[0-9]{1,5}(\/0)?(,v1:([0-9.]+|\[[0-9a-f:]+\]):[0-9]{1,5}(\/0)?)?\]$/,
+          'each entry must be one monitor: a hostname or an IP address with an optional port, such as 10.0.0.1, [fd00::1] or v2:10.0.0.1:3300',
         ),
       )
       .min(1)
       .max(7)
       .describe(
-        'Addresses of the Ceph monitors, such as 10.0.0.1 or mon1.example.org:3300. For a port other than 3300 or 6789, specify an IP address with the protocol, such as v2:10.0.0.1:13300. The forms that Rook and `ceph mon dump` print are also accepted.',
+        'Addresses of the Ceph monitors, such as 10.0.0.1, [fd00::1] or mon1.example.org:3300. For a port other than 3300 or 6789, specify an IP address with the protocol, such as v2:10.0.0.1:13300. The forms that Rook and `ceph mon dump` print are also accepted.',
       ),
   })
   .describe('Existing Ceph cluster that stores the RBD images. The operator does not deploy Ceph.');
 
 /**
  * Returns the monitors in the form `[PROTOCOL:]HOST[:PORT]`. This removes the name in Rook's `a=10.0.0.1:6789`, and
- * selects the first address in Ceph's `[v2:10.0.0.1:3300/0,v1:10.0.0.1:6789/0]`.
+ * selects the first address in Ceph's `[v2:10.0.0.1:3300/0,v1:10.0.0.1:6789/0]`. An IPv6 host keeps its brackets.
  */
 export function listMonitorAddresses(ceph: CephSpec['ceph']): string[] {
-  return ceph?.monitors.map((monitor) => monitor.replace(/^(.*=|\[)/, '').replace(/[/,\]].*/, '')) ?? [];
+  return ceph?.monitors.map((monitor) => monitor.replace(/^.*=|^\[(v2:.*)\]$/, '$1').replace(/[/,].*/, '')) ?? [];
 }
 
 /** The spec of a service that can use Ceph. */

@@ -119,7 +119,11 @@ export function buildResourcesRequest(scope: Scope) {
       subnets: subnets.map((subnet) => ({
         name: subnet.name,
         adopt,
-        fixed: { cidr: subnet.cidr, ip_version: subnet.cidr.includes(':') ? 6 : 4 },
+        fixed: {
+          cidr: subnet.cidr,
+          ip_version: subnet.cidr.includes(':') ? 6 : 4,
+          ipv6_address_mode: subnet.ipv6AddressMode,
+        },
         fields: {
           gateway_ip: subnet.gateway,
           enable_dhcp: subnet.dhcp,

@@ -114,6 +114,12 @@ const subnet = z.strictObject({
     .describe('Address range, such as 203.0.113.0/24. Neutron cannot change it.'),
   gateway: addressField.optional().describe('Address of the router. A new subnet defaults to its first address.'),
   dhcp: z.boolean().default(true).describe('Whether instances get their addresses through DHCP. Defaults to true.'),
+  ipv6AddressMode: z
+    .enum(['slaac', 'dhcpv6-stateful', 'dhcpv6-stateless'])
+    .optional()
+    .describe(
+      'How instances get their IPv6 addresses. It must match the advertisements of the physical router, and requires dhcp. Neutron cannot change it.',
+    ),
   allocationPools: z
     .array(
       z.strictObject({

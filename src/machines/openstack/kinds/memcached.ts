@@ -31,6 +31,7 @@ import { certificateWithDedicatedCA } from '../tls/internal-certificate.ts';
 import { optionalResource, optionalWorkload } from '../../resources/optional-resource.ts';
 import { type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
 import { defineKindWithOverrides } from '../../resources/pods/override-check.ts';
+import { usesIPv6, wildcardAddress } from '../../resources/network/ip-family.ts';
 
 const startScript = asset(import.meta.url, 'scripts/start_memcached.sh');
 
@@ -194,8 +195,10 @@ function serverContainer(scope: Scope, server: keyof typeof cacheServers): Conta
   const path = '/etc/memcached';
   // Mode 2 rejects a client that has no certificate from the CA.
   const options = `ssl_chain_cert=${path}/tls.crt,ssl_key=${path}/tls.key,ssl_ca_cert=${path}/ca.crt,ssl_verify_mode=2`;
+  // Without an address, Memcached listens on both IP families. With `::`, it would reject IPv4.
+  const listenOption = usesIPv6(scope) ? [] : ['-l', wildcardAddress(scope)];
   // With `-v`, Memcached would log each probe as a failed handshake.
-  const command = ['memcached', '-l', '0.0.0.0', '-p', String(port), '-c', '5000', '-U', '0'];
+  const command = ['memcached', ...listenOption, '-p', String(port), '-c', '5000', '-U', '0'];
   return withCertificateReload({
     name: server === 'services' ? 'memcached' : `memcached-${server}`,
     image: imageFor(scope, 'memcached'),

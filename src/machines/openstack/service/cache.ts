@@ -9,6 +9,7 @@ import { getCachedSecret } from '../tls/candidate-certificate.ts';
 import { CertificateSecretID } from '../tls/certificate-secrets.ts';
 import { patchScript, siteModule } from '../patches/load.ts';
 import { specFields } from './availability.ts';
+import { usesIPv6 } from '../../resources/network/ip-family.ts';
 
 type Scope = RenderContext<unknown>;
 
@@ -59,7 +60,7 @@ function memcachedReplicas(scope: Scope): number {
 }
 
 /**
- * Returns `host:port` of the Memcached servers that the service may use. All clients get the same order, because it
+ * Returns the addresses of the Memcached servers that the service may use. All clients get the same order, because it
  * determines which server stores a key.
  */
 export function memcachedAddresses(scope: Scope): [string, ...string[]] {
@@ -68,7 +69,9 @@ export function memcachedAddresses(scope: Scope): [string, ...string[]] {
   const leaf = getCachedSecret(scope, certificateRef(scope, 'tls.crt').secret)?.certificates?.chain[0];
   const certified = others.filter((host) => leaf?.dnsNames.includes(host) !== false);
   const { port } = serverFor(scope);
-  return [`${first}:${port}`, ...certified.map((host) => `${host}:${port}`)];
+  // Without this prefix, python-memcached resolves only IPv4 addresses, and treats the failure as a cache miss.
+  const toAddress = (host = '') => (usesIPv6(scope) ? `inet6:[${host}]:${port}` : `${host}:${port}`);
+  return [toAddress(first), ...certified.map((host) => toAddress(host))];
 }
 
 /** Returns the client certificate and the Python module that presents it, as files for the `-config` Secret. */

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { ShellScriptRunner } from '../../../../test/support/shell.ts';
 import { httpProbes } from '../../resources/pods/pod-spec.ts';
 import { tcpConnectedProbes } from './service-container.ts';
+import { createRenderContext } from '../../../../test/support/render-context.ts';
 import { renderUwsgiConfig } from './uwsgi.ts';
 import { renderTemplate } from '../../../../test/support/secret-template.ts';
 
@@ -41,7 +42,10 @@ describe('container probes', () => {
 
 describe('uwsgi', () => {
   it('waits 15 s for the request body of a slow client, also without TLS', () => {
-    const text = renderTemplate(renderUwsgiConfig({ module: 'a.wsgi:application', port: 1 }), () => '');
+    const text = renderTemplate(
+      renderUwsgiConfig(createRenderContext(), { module: 'a.wsgi:application', port: 1 }),
+      () => '',
+    );
     expect(text).toMatch(/^socket-timeout = 15$/m);
   });
 });

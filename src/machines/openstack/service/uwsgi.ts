@@ -19,6 +19,7 @@ import { kollaVenvBinary, relaxedGcScript } from './service-container.ts';
 import { iniTemplate, type IniSections } from '../config/secret-encodings.ts';
 import { patchScript, serverPatches } from '../patches/load.ts';
 import { withEffectiveResources, type ContainerRef } from '../../resources/pods/overrides.ts';
+import { listenAddress, type IPFamilyScope } from '../../resources/network/ip-family.ts';
 
 const startupModule = 'startup.py';
 const shutdownScript = asset(import.meta.url, 'scripts/uwsgi_shutdown.py');
@@ -55,7 +56,7 @@ export function uwsgiConfigFiles<Spec>(
   name = 'uwsgi.ini',
 ): FileTemplates {
   return {
-    [name]: renderUwsgiConfig(server, scope.cr.spec as TlsSpec),
+    [name]: renderUwsgiConfig(scope, server, scope.cr.spec as TlsSpec),
     ...uwsgiStartupFiles,
     ...databaseReadinessFiles(scope, server),
   };
@@ -168,11 +169,11 @@ function threadOptions(server: Pick<UwsgiServerOptions, 'handlesLargeTransfers' 
  * worker could delay the handshake beyond a gateway's ten-second limit. A server for large transfers has spare threads,
  * so its workers terminate TLS themselves.
  */
-function tlsListenerOptions({
-  port,
-  handlesLargeTransfers: isForTransfers,
-}: Pick<UwsgiServerOptions, 'port' | 'handlesLargeTransfers'>): IniSections[string] {
-  const listener = `0.0.0.0:${tlsPort(port)},${apiCertificateDirectory}/tls.crt,${apiCertificateDirectory}/tls.key`;
+function tlsListenerOptions(
+  scope: IPFamilyScope,
+  { port, handlesLargeTransfers: isForTransfers }: Pick<UwsgiServerOptions, 'port' | 'handlesLargeTransfers'>,
+): IniSections[string] {
+  const listener = `${listenAddress(scope, tlsPort(port))},${apiCertificateDirectory}/tls.crt,${apiCertificateDirectory}/tls.key`;
   if (isForTransfers === true) return { 'https-socket': listener };
   const socket = '/tmp/uwsgi.sock';
   return {
@@ -186,13 +187,14 @@ function tlsListenerOptions({
 
 /** Returns the `uwsgi.ini` for one WSGI module. */
 export function renderUwsgiConfig(
+  scope: IPFamilyScope,
   options: Omit<UwsgiServerOptions, keyof ReadinessOptions>,
   tlsSpec: TlsSpec = {},
 ): SecretTemplate {
   return iniTemplate({
     uwsgi: {
-      ...(isPlainHttpServed(tlsSpec) ? { 'http-socket': `0.0.0.0:${options.port}` } : {}),
-      ...(tlsSpec.tls === undefined ? {} : tlsListenerOptions(options)),
+      ...(isPlainHttpServed(tlsSpec) ? { 'http-socket': listenAddress(scope, options.port) } : {}),
+      ...(tlsSpec.tls === undefined ? {} : tlsListenerOptions(scope, options)),
       module: options.module,
       virtualenv: '/var/lib/kolla/venv',
       master: true,

@@ -35,7 +35,7 @@ export function withCertificateReload(options: ContainerOptions & CertificateRel
       ...container.env,
       ...reloadsCertificatesEnv,
       TLS_LISTENERS: listeners.join(' '),
-      POD_IP: { fieldPath: 'status.podIP' },
+      POD_IPS: { fieldPath: 'status.podIPs' },
     },
     prelude: `${watchScript}watch_certificates python3 -ISc ${args}\n`,
   };

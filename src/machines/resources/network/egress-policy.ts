@@ -8,6 +8,7 @@ import { nonBlockingResource } from '../optional-resource.ts';
 import { ownPodsSelector } from './network-policy.ts';
 import { httpProxyEgressRule, httpProxyOf, type HttpProxy } from './http-proxy.ts';
 import { isSemanticallyEqual } from '../../../kube/difference.ts';
+import { usesIPv6 } from './ip-family.ts';
 
 /** The ranges of RFC 6890 in which clusters place their nodes, Pods, Services and metadata servers. */
 const internalRanges = [
@@ -19,6 +20,9 @@ const internalRanges = [
   '198.18.0.0/15',
   '240.0.0.0/4',
 ];
+
+/** The global unicast range of RFC 4291. It excludes unique local, link-local and translated IPv4 addresses. */
+const publicIPv6Range = '2000::/3';
 
 const tcp = (port: number) => ({ protocol: 'TCP', port });
 /** OpenShift's DNS Pods listen on port 5353. */
@@ -43,7 +47,7 @@ interface EgressOptions<Spec> {
 
 /**
  * Declares the NetworkPolicy `-egress` of a service that fetches user-supplied URLs. Its Pods can reach only
- * DNS, the operator's Pods in the namespace, `spec.httpProxy`, and web servers with a public IPv4 address.
+ * DNS, the operator's Pods in the namespace, `spec.httpProxy`, and web servers with a public address.
  */
 export function egressNetworkPolicy<Spec>(options: EgressOptions<Spec> = {}): ManagedResource<Spec> {
   const { brokerSecrets = () => [], exemptComponents: values, stores } = options;
@@ -60,12 +64,16 @@ export function egressNetworkPolicy<Spec>(options: EgressOptions<Spec> = {}): Ma
           listOpenPorts(scope, self.name(scope)),
       );
       const openPorts = new Set([...dnsPorts, ...(scope.podDefaults().externalPorts ?? []), ...brokerPorts]);
+      const publicPeers = [
+        { ipBlock: { cidr: '0.0.0.0/0', except: internalRanges } },
+        ...(usesIPv6(scope) ? [{ ipBlock: { cidr: publicIPv6Range } }] : []),
+      ];
       const rules = [
         { to: [{ podSelector: { matchLabels: { [Label.managedBy]: scope.operator.name } } }] },
         // A DNS cache can run on the node, so the address is not restricted.
         { ports: dnsPorts.map((port) => ({ protocol: 'UDP', port })) },
         { ports: [...openPorts].toSorted((a, b) => a - b).map(tcp) },
-        { to: [{ ipBlock: { cidr: '0.0.0.0/0', except: internalRanges } }], ports: [80, 443].map(tcp) },
+        { to: publicPeers, ports: [80, 443].map(tcp) },
         ...(proxy ? [httpProxyEgressRule(proxy)] : []),
         ...(stores?.rules(scope.cr.spec) ?? []),
       ];

@@ -3,6 +3,7 @@ import type { ManagedResource } from '../../engine/managed-resource.ts';
 import { buildManagedObject, selectorLabels } from '../../engine/ownership.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { serverSideAppliedResource } from '../applied-resource.ts';
+import { urlHost, usesIPv6 } from './ip-family.ts';
 
 interface ServiceMetadataSpec {
   readonly serviceLabels?: Readonly<Record<string, string>>;
@@ -33,6 +34,8 @@ export function serviceResource<Spec>(options: {
   /** Set this for the type LoadBalancer. `field` is the path of the settings, for the status message. */
   readonly loadBalancer?: { readonly field: string; readonly settings: (spec: Spec) => LoadBalancerSettings };
   readonly headless?: boolean;
+  /** Set this if a cluster whose primary family is IPv6 should also publish the IPv4 addresses that the Pods have. */
+  readonly includesIPv4?: true;
   /** Selects only the StatefulSet Pod with this ordinal, which gives that Pod a stable address. */
   readonly podIndex?: string;
   /** Set this to also route traffic to Pods that are not ready. */
@@ -62,6 +65,7 @@ export function serviceResource<Spec>(options: {
         spec: {
           ...loadBalancerFields(scope.cr.spec),
           ...(options.headless === true ? { clusterIP: 'None' } : {}),
+          ...(options.includesIPv4 && usesIPv6(scope) && { ipFamilyPolicy: 'PreferDualStack' }),
           ...((options.headless === true && options.publishesOnlyReady?.(scope) !== true) ||
           options.publishNotReadyAddresses === true
             ? { publishNotReadyAddresses: true }
@@ -87,7 +91,7 @@ export function serviceResource<Spec>(options: {
     }),
     // Kubernetes and the load balancer controller fill in further fields, such as the node ports.
     ...(options.loadBalancer && { withDefaults: (_: unknown, live: unknown) => live }),
-    assessHealth: (_, live) => {
+    assessHealth: (scope, live) => {
       const {
         metadata: { name },
         spec,
@@ -97,12 +101,11 @@ export function serviceResource<Spec>(options: {
         // The workloads do not need the address, so later steps continue.
         return { health: 'progressing', completed: true, reason: 'AddressPending', message };
       }
-      // Report a Service whose primary IP family is IPv6 as a problem. Without this check, the only symptom would be
-      // probes that fail with "connection refused".
-      if (spec?.ipFamilies?.[0] !== 'IPv6')
+      // An operator outside the cluster cannot detect the family. The only other symptom would be failing probes.
+      if (spec?.ipFamilies?.[0] !== 'IPv6' || usesIPv6(scope))
         return { health: 'ready', completed: true, reason: 'Exists', message: `Service/${name} exists` };
-      const message = `Service/${name} uses IPv6 as its primary IP family, but the operator supports only IPv4. Use a cluster whose primary Service IP family is IPv4`;
-      return { health: 'failed', completed: false, stalled: true, reason: 'IPv6Unsupported', message };
+      const message = `Service/${name} uses IPv6, but the operator configures the servers for IPv4. Start the operator with --ip-family=IPv6`;
+      return { health: 'failed', completed: false, stalled: true, reason: 'IPFamilyMismatch', message };
     },
   });
 }
@@ -111,5 +114,5 @@ export function serviceResource<Spec>(options: {
 export function getLoadBalancerAddress(live: KubeObject): string | undefined {
   const { loadBalancer } = (ofType(Builtin.Service, live) ?? ofType(Builtin.Ingress, live))?.status ?? {};
   const [{ ip, hostname } = {}] = loadBalancer?.ingress ?? [];
-  return hostname ?? (ip?.includes(':') === true ? `[${ip}]` : ip);
+  return hostname ?? (ip && urlHost(ip));
 }

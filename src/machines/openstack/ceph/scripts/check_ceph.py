@@ -32,7 +32,8 @@ image_name = f"openstack-operator-check-{socket.gethostname()}"
 def resolve_monitors() -> None:
     """Ceph clients fail if any one name does not resolve, even if other monitors are reachable."""
     for index, monitor in enumerate(settings["monitors"]):
-        host = monitor.removeprefix("v1:").removeprefix("v2:").partition(":")[0]
+        address = monitor.removeprefix("v1:").removeprefix("v2:")
+        host = address[1:].partition("]")[0] if address.startswith("[") else address.partition(":")[0]
         try:
             socket.getaddrinfo(host, None)
         except (OSError, UnicodeError) as error:

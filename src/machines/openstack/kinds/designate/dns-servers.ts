@@ -19,6 +19,7 @@ import {
   type AdditionalContainer,
 } from '../../../resources/pods/pod-spec.ts';
 import type { DesignateSpec } from './spec.ts';
+import { usesIPv6 } from '../../../resources/network/ip-family.ts';
 
 type Scope = RenderContext<DesignateSpec>;
 
@@ -42,14 +43,14 @@ export const dnsKeySecret = generatedSecret<DesignateSpec>({
   rotate: { target: keyId, restarts: 'self' },
 });
 
-const bindOptions = `
+const bindOptions = (scope: Scope) => `
 controls { };
 options {
   directory "${bindDirectory}";
   pid-file none;
   session-keyfile none;
   listen-on port ${dnsPort} { any; };
-  listen-on-v6 { none; };
+  listen-on-v6 ${usesIPv6(scope) ? `port ${dnsPort} { any; }` : '{ none; }'};
   version none;
   hostname none;
   recursion no;
@@ -86,7 +87,10 @@ zone "${catalogZone}" {
 /** Returns the configuration of BIND and the key of the relay, as files for the `-config` Secret. */
 export function dnsServerFiles(scope: Scope): FileTemplates {
   const key = { secret: managedResourceName(scope, keyId), key: 'key', encoding: 'json' } as const;
-  return { [keyId]: [key], 'named.conf': ['key relay { algorithm hmac-sha256; secret "', key, '"; };', bindOptions] };
+  return {
+    [keyId]: [key],
+    'named.conf': ['key relay { algorithm hmac-sha256; secret "', key, '"; };', bindOptions(scope)],
+  };
 }
 
 /** Returns Designate's default pool, in the format of `pools.yaml`. */
@@ -183,5 +187,5 @@ export function findDnsAddress(scope: Scope): string | undefined {
   const isExternal = scope.cr.spec.loadBalancer !== undefined;
   const name = (isExternal ? externalService : internalService).name(scope);
   const live = scope.lookup.get(Builtin.Service, { namespace: scope.namespace, name });
-  return live && (isExternal ? getLoadBalancerAddress(live) : live.spec?.clusterIP);
+  return live && (isExternal ? getLoadBalancerAddress(live)?.replaceAll(/[[\]]/g, '') : live.spec?.clusterIP);
 }

@@ -6,6 +6,7 @@ import { patchScript } from '../../patches/load.ts';
 import { ownServiceUrl } from '../../service/api.ts';
 import type { ContainerOptions } from '../../../resources/pods/pod-spec.ts';
 import { usesFileStore, type GlanceSpec } from './spec.ts';
+import { usesIPv6 } from '../../../resources/network/ip-family.ts';
 
 /** Returns the value of `enabled_import_methods`. */
 export function importMethods(spec: GlanceSpec): string {
@@ -50,7 +51,7 @@ export function importEnv(scope: RenderContext<GlanceSpec>, port: number): Conta
   const service = new URL(ownServiceUrl(scope, 'api', port));
   return {
     POD_IP: { fieldPath: 'status.podIP' },
-    OS_DEFAULT__WORKER_SELF_REFERENCE_URL: `${service.protocol}//$(POD_IP):${service.port}`,
+    OS_DEFAULT__WORKER_SELF_REFERENCE_URL: `${service.protocol}//${usesIPv6(scope) ? '[$(POD_IP)]' : '$(POD_IP)'}:${service.port}`,
     GLANCE_SERVICE_HOSTNAME: service.hostname,
   };
 }

@@ -71,7 +71,7 @@ function configFiles(scope: Scope): FileTemplates {
   // image to Glance after it has responded to the browser.
   const server = { module: `${wsgiModule}:application`, port, handlesLargeTransfers: true };
   return {
-    'uwsgi.ini': renderUwsgiConfig(server, scope.cr.spec),
+    'uwsgi.ini': renderUwsgiConfig(scope, server, scope.cr.spec),
     ...uwsgiStartupFiles,
     '__init__.py': ['pass\n'],
     'local_settings.py': [localSettingsScript],

@@ -21,6 +21,7 @@ import { asset, shellCommand } from '../../../engine/asset.ts';
 import { clusterMemberMounts, type ServerContainer } from '../../clustering/clusterable-server.ts';
 import type { IniSections } from '../../config/secret-encodings.ts';
 import { Annotation } from '../../operator.ts';
+import { listenAddress, usesIPv6 } from '../../../resources/network/ip-family.ts';
 
 const agentScript = asset(import.meta.url, 'scripts/galera_agent.py');
 const startMemberScript = asset(import.meta.url, 'scripts/start_galera.sh');
@@ -167,12 +168,17 @@ export function selectMariadbServiceTarget(scope: GaleraScope): string {
 }
 
 /** Returns the `my.cnf` options that a Galera member needs in addition to those of a standalone server. */
-export function galeraConfigSections(providerTuning: Readonly<Record<string, string | number>>): IniSections {
+export function galeraConfigSections(
+  scope: GaleraScope,
+  providerTuning: Readonly<Record<string, string | number>>,
+): IniSections {
   const provider = {
     'socket.ssl_cert': `${certificateDirectory}/tls.crt`,
     'socket.ssl_key': `${certificateDirectory}/tls.key`,
     'socket.ssl_ca': `${certificateDirectory}/ca.crt`,
     ...providerTuning,
+    // Galera listens on IPv4 by default, even if the member has an IPv6 address.
+    ...(usesIPv6(scope) && { 'gmcast.listen_addr': `tcp://${listenAddress(scope, 4567)}` }),
     // Disable Galera's automatic recovery of the last saved cluster membership. Instead, the agents in the Pods choose
     // the bootstrap member by comparing data positions.
     'pc.recovery': 'false',
@@ -223,7 +229,7 @@ export function galeraMemberContainer(standalone: ServerContainer, scope: Galera
   return {
     ...standalone,
     command: ['bash', '/etc/mariadb/start_galera.sh'],
-    env: { MEMBERS: managedResourceName(scope, 'members') },
+    env: { MEMBERS: managedResourceName(scope, 'members'), ...(usesIPv6(scope) && { IP_FAMILY: 'IPv6' }) },
     ports: { mysql: 3306, galera: 4567, state: agentPort },
     tlsListeners: [
       ...standalone.tlsListeners,
@@ -294,12 +300,12 @@ resolvers cluster
 frontend health
     mode http
     timeout client 5s
-    bind :8404
+    bind ${listenAddress(scope, 8404)}
     http-request return status 503 if { path /ready } { nbsrv(mariadb) eq 0 }
     http-request return status 200
 listen mariadb
     mode tcp
-    bind :3306
+    bind ${listenAddress(scope, 3306)}
     tcp-request inspect-delay 3s
     tcp-request content accept if { nbsrv(mariadb) gt 0 } || WAIT_END
     option clitcpka
@@ -308,7 +314,7 @@ listen mariadb
     option httpchk GET /writer
     http-check send-state
     http-check expect status 200
-    default-server resolvers cluster resolve-prefer ipv4 init-addr none check port ${agentPort} check-ssl verify required ca-file /etc/members.crt inter 1s fastinter 50ms fall 6 rise 1 on-marked-down shutdown-sessions
+    default-server resolvers cluster resolve-prefer ${usesIPv6(scope) ? 'ipv6' : 'ipv4'} init-addr none check port ${agentPort} check-ssl verify required ca-file /etc/members.crt inter 1s fastinter 50ms fall 6 rise 1 on-marked-down shutdown-sessions
 ${servers.join('\n')}
 `,
     ],

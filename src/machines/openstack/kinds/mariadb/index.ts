@@ -57,6 +57,7 @@ import {
 } from './external.ts';
 import { defineKindWithOverrides } from '../../../resources/pods/override-check.ts';
 import { withEffectiveResources } from '../../../resources/pods/overrides.ts';
+import { usesIPv6, wildcardAddress } from '../../../resources/network/ip-family.ts';
 
 const checkVersionScript = asset(import.meta.url, 'scripts/check_version.sh');
 const startScript = asset(import.meta.url, 'scripts/start.sh');
@@ -277,7 +278,7 @@ function serverContainer(scope: RenderContext<Spec>): ServerContainer {
 function renderConfigFiles(scope: RenderContext<Spec>): FileTemplates {
   if (scope.cr.spec.external !== undefined) return externalServerFiles(scope.cr.spec.external);
   const tuning = mariadbTuning(withEffectiveResources(scope, { component: 'server', container: 'mariadb' }));
-  const galera = isGaleraEnabled(scope.cr.spec) ? galeraConfigSections(tuning.provider) : undefined;
+  const galera = isGaleraEnabled(scope.cr.spec) ? galeraConfigSections(scope, tuning.provider) : undefined;
   return {
     'my.cnf': iniTemplate({
       ...galera,
@@ -286,7 +287,7 @@ function renderConfigFiles(scope: RenderContext<Spec>): FileTemplates {
         tmpdir: '/tmp',
         socket: '/run/mysqld/mysqld.sock',
         'pid-file': '/run/mysqld/mysqld.pid',
-        'bind-address': '0.0.0.0',
+        'bind-address': usesIPv6(scope) ? '*' : wildcardAddress(scope),
         port: 3306,
         'skip-name-resolve': 'ON',
         ...tuning.server,

@@ -39,6 +39,7 @@ import type { IniSections } from '../../config/secret-encodings.ts';
 import { nodesStatusField } from '../../nodes/nodes-status-field.ts';
 import { patchScript } from '../../patches/load.ts';
 import { withEffectiveResources } from '../../../resources/pods/overrides.ts';
+import { usesIPv6 } from '../../../resources/network/ip-family.ts';
 
 const loadPolicyScript = asset(import.meta.url, 'scripts/load_policy.py');
 const fillGeneveTable = databaseScriptCommand(asset(import.meta.url, 'scripts/fill_geneve_table.py'));
@@ -289,6 +290,8 @@ function ml2Sections(scope: RenderContext<Spec>): IniSections {
       tenant_network_types: tunnelType,
       mechanism_drivers: 'ovn',
       ...ml2Options(scope.cr.spec),
+      // Tunnels use the addresses of the nodes by default, and an IPv6 header is 20 bytes longer.
+      ...(usesIPv6(scope) && { overlay_ip_version: 6 }),
     },
     ...providerNetworkSections(scope.cr.spec),
     // Raise `max_header_size`, because OVN's Geneve header is larger than Neutron's default.

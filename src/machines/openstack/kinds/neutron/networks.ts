@@ -49,7 +49,7 @@ export const networkFields = {
   tunnelMTU: mtuField(1358)
     .default(ethernetMtu)
     .describe(
-      'MTU in bytes of the network that carries the tunnels between nodes. New tenant networks get an MTU that is 58 bytes smaller. Defaults to 1500.',
+      'MTU in bytes of the network that carries the tunnels between nodes. New tenant networks get an MTU that is 58 bytes smaller, or 78 in an IPv6 cluster. Defaults to 1500.',
     ),
   dnsServers: z
     .array(

@@ -159,7 +159,7 @@ export function renderNovaConfigFiles<Spec extends NovaConfigSpec>(scope: Render
       // Periodic discovery is disabled, because the `-discover-hosts` Job maps new compute hosts.
       scheduler: { workers: 1, discover_hosts_in_cells_interval: -1 },
       conductor: { workers: 1 },
-      vnc: proxyVncConfigSection(scope.cr.spec),
+      vnc: proxyVncConfigSection(scope),
       ...sharedSections,
     }),
     // Fake compute hosts mount these files from this Secret.

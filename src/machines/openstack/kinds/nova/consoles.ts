@@ -15,6 +15,7 @@ import { apiCertificateSecretName } from '../../tls/served-certificate.ts';
 import type { IniSections } from '../../config/secret-encodings.ts';
 import { CertificateSecretID } from '../../tls/certificate-secrets.ts';
 import { patchScript, serverPatches } from '../../patches/load.ts';
+import { wildcardAddress } from '../../../resources/network/ip-family.ts';
 
 /**
  * VNC consoles for instances. QEMU listens on the host network, where NetworkPolicies do not apply, so it accepts only
@@ -111,9 +112,9 @@ export function consoleProxyContainer(
 }
 
 /** Returns the `[vnc]` configuration section for the noVNC proxy. */
-export function proxyVncConfigSection(spec: VncConsoleSpec): IniSections[string] {
-  const listenOptions = { novncproxy_host: '0.0.0.0', novncproxy_port: noVncProxyPort };
-  if (!hasVncConsoles(spec)) return listenOptions;
+export function proxyVncConfigSection(scope: RenderContext<VncConsoleSpec>): IniSections[string] {
+  const listenOptions = { novncproxy_host: wildcardAddress(scope), novncproxy_port: noVncProxyPort };
+  if (!hasVncConsoles(scope.cr.spec)) return listenOptions;
   return {
     ...listenOptions,
     auth_schemes: 'vencrypt',

@@ -44,6 +44,7 @@ import { addImageCheck } from '../../../resources/workloads/image-check.ts';
 import { openStackOperator } from '../../operator.ts';
 import { nodesStatusField } from '../../nodes/nodes-status-field.ts';
 import { defineKindWithOverrides } from '../../../resources/pods/override-check.ts';
+import { urlHost, wildcardAddress } from '../../../resources/network/ip-family.ts';
 
 const startStandaloneScript = asset(import.meta.url, 'scripts/start_standalone_db.sh');
 const northdReadinessScript = asset(import.meta.url, 'scripts/northd_readiness_probe.sh');
@@ -317,7 +318,15 @@ function databaseResources(database: OvnDatabaseServer, statefulSet: QuorumClust
     asMember: (standalone, scope) => raftMemberContainer(standalone, scope, id),
   });
   return [
-    serviceResource<Spec>({ id: `${id}-service`, suffix: id, workloadId: id, ports: { ovsdb: port }, headless: true }),
+    // A Raft member listens on the address that its name has in /etc/hosts, and prefers IPv4. Its peers need that address.
+    serviceResource<Spec>({
+      id: `${id}-service`,
+      suffix: id,
+      workloadId: id,
+      ports: { ovsdb: port },
+      headless: true,
+      includesIPv4: true,
+    }),
     memberServices(database),
     workload,
     singleOrClusteredResource(
@@ -349,6 +358,7 @@ function databaseContainer(scope: RenderContext<Spec>, database: OvnDatabaseServ
       DB_FILE_PREFIX: filePrefix,
       DB_SCHEMA: schema,
       DB_PORT: `${port}`,
+      DB_LISTEN_HOST: urlHost(wildcardAddress(scope)),
       ...(database === southboundDb && { CHASSIS_CA_FILE: chassisCA.path }),
       PROBE_INTERVAL_MS: inactivityProbeMs(scope.cr.spec),
     },
@@ -404,7 +414,7 @@ function databaseAddresses(scope: RenderContext<Spec>, { id, port, replicas }: O
     const isOwnedService = live?.metadata.ownerReferences?.some(({ uid }) => uid === scope.cr.metadata.uid);
     const ip = live?.spec?.clusterIP;
     if (isOwnedService !== true || ip === undefined || ip === '') return undefined;
-    return `ssl:${ip.includes(':') ? `[${ip}]` : ip}:${port}`;
+    return `ssl:${urlHost(ip)}:${port}`;
   });
   return addresses.includes(undefined) ? undefined : addresses.join(',');
 }

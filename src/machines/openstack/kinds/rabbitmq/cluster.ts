@@ -9,6 +9,7 @@ import { clusterCertificate } from '../../tls/transport-certificate.ts';
 import { asset } from '../../../engine/asset.ts';
 import { clusterMemberMounts, type ServerContainer } from '../../clustering/clusterable-server.ts';
 import { waitForServersScript } from '../../../resources/pods/launch.ts';
+import { usesIPv6 } from '../../../resources/network/ip-family.ts';
 
 const startMemberScript = asset(import.meta.url, 'scripts/start_member.sh');
 
@@ -74,13 +75,22 @@ export const rabbitmqMemberResources: readonly ManagedResource<RabbitmqClusterSp
   }),
 ];
 
+/** Returns the Erlang arguments of the server and the CLI. Both must use the same distribution protocol. */
+export function erlangEnv(distributionArgs?: string, serverArgs?: string): Record<string, string> {
+  // Disable busy-waiting in idle Erlang schedulers, which wastes CPU.
+  const args = ['+sbwt none +sbwtdcpu none +sbwtdio none', serverArgs, distributionArgs];
+  return {
+    RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS: args.filter(Boolean).join(' '),
+    ...(distributionArgs !== undefined && { RABBITMQ_CTL_ERL_ARGS: distributionArgs }),
+  };
+}
+
 /** Returns the container of a cluster member, which connects to the other members over TLS. */
 export function rabbitmqMemberContainer(
   standalone: ServerContainer,
   scope: RenderContext<RabbitmqClusterSpec>,
 ): ServerContainer {
-  const tlsArgs = '-proto_dist inet_tls -ssl_dist_optfile /etc/rabbitmq/distribution.config';
-  const { RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS: args } = standalone.env ?? {};
+  const tlsArgs = `-proto_dist ${usesIPv6(scope) ? 'inet6_tls' : 'inet_tls'} -ssl_dist_optfile /etc/rabbitmq/distribution.config`;
   return {
     ...standalone,
     command: ['bash', '/etc/rabbitmq/start_member.sh'],
@@ -92,8 +102,7 @@ export function rabbitmqMemberContainer(
     env: {
       ...standalone.env,
       // Detect an unreachable member after 15 seconds instead of the default 60.
-      RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS: `${String(args)} -kernel net_ticktime 15 ${tlsArgs}`,
-      RABBITMQ_CTL_ERL_ARGS: tlsArgs,
+      ...erlangEnv(tlsArgs, '-kernel net_ticktime 15'),
       RABBITMQ_CONFIG_FILE: '/tmp/rabbitmq.conf',
     },
   };

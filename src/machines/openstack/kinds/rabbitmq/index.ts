@@ -11,6 +11,7 @@ import {
   rabbitmqStatefulSetOptions,
   interNodeCertificate,
   rabbitmqClusterSecrets,
+  erlangEnv,
   isRabbitmqClustered,
 } from './cluster.ts';
 import { clusterMemberVolumes } from '../../../resources/clustering/replicated-volumes.ts';
@@ -46,6 +47,7 @@ import { openStackOperator } from '../../operator.ts';
 import { withAlarmCheck } from './alarm.ts';
 import { brokerNotificationsField, notificationSecrets, notificationsJob } from './notifications.ts';
 import { defineKindWithOverrides } from '../../../resources/pods/override-check.ts';
+import { usesIPv6 } from '../../../resources/network/ip-family.ts';
 
 const livenessProbeScript = asset(import.meta.url, 'scripts/liveness_probe.sh');
 const readinessProbeScript = asset(import.meta.url, 'scripts/readiness_probe.sh');
@@ -188,8 +190,7 @@ function brokerContainer(scope: RenderContext<Spec>): ServerContainer {
       HOME: '/var/lib/rabbitmq',
       RABBITMQ_LOGS: '-',
       RABBITMQ_ERLANG_COOKIE: { secret: rabbitmqCredentialsSecretName(scope.name), key: 'cookie' },
-      // Disable busy-waiting in idle Erlang schedulers, which wastes CPU.
-      RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS: '+sbwt none +sbwtdcpu none +sbwtdio none',
+      ...erlangEnv(usesIPv6(scope) ? '-proto_dist inet6_tcp' : undefined),
     },
     ports,
     // Erlang detects a changed certificate within two minutes.
@@ -247,6 +248,8 @@ function renderConfigFiles(scope: RenderContext<Spec>): FileTemplates {
         ...amqpTlsOptions,
         ...managementTlsOptions,
         'listeners.tcp = none',
+        // Only the AMQP listener uses both IP families by default.
+        ...(usesIPv6(scope) ? ['management.ssl.ip = ::', 'prometheus.tcp.ip = ::'] : []),
         '',
       ].join('\n'),
     ],

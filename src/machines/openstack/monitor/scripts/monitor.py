@@ -348,9 +348,9 @@ class Monitor:
         if "broker" not in self.settings:
             return None
         host, port = self.settings["broker"]["host"], self.settings["broker"]["port"]
-        for *_, (address, *_) in socket.getaddrinfo(host, port, socket.AF_INET, socket.SOCK_STREAM):
+        for *_, (address, *_) in socket.getaddrinfo(host, port, type=socket.SOCK_STREAM):
             with contextlib.suppress(OSError):
-                metrics = requests.get(f"http://{address}:{port}/metrics", timeout=5).text
+                metrics = requests.get(f"http://{to_url_host(str(address))}:{port}/metrics", timeout=5).text
                 if alarm := re.search(r"^rabbitmq_alarms_(\w+) 1$", metrics, re.MULTILINE):
                     return f"The RabbitMQ Pod at {address} blocks all publishers with the alarm {alarm[1]}"
         return None
@@ -490,6 +490,10 @@ def ascii_text(text: str) -> str:
     return re.sub(r"[^ -~]", "?", text)
 
 
+def to_url_host(host: str) -> str:
+    return f"[{host}]" if ":" in host else host
+
+
 def omit_none(fields: dict[str, Any]) -> dict[str, Any]:
     return {name: value for name, value in fields.items() if value is not None}
 
@@ -497,7 +501,7 @@ def omit_none(fields: dict[str, Any]) -> dict[str, Any]:
 def connect_to_config_map(name: str) -> Callable[[Optional[str]], dict[str, str]]:
     directory = Path("/var/run/secrets/kubernetes.io/serviceaccount")
     host, port = os.environ["KUBERNETES_SERVICE_HOST"], os.environ["KUBERNETES_SERVICE_PORT"]
-    origin = f"https://[{host}]:{port}" if ":" in host else f"https://{host}:{port}"
+    origin = f"https://{to_url_host(host)}:{port}"
     url = f"{origin}/api/v1/namespaces/{(directory / 'namespace').read_text()}/configmaps/{name}"
     # Python 3.13 rejects a CA without a key usage extension. Some clusters have such a CA, and kubectl accepts it.
     context = ssl.create_default_context(cafile=directory / "ca.crt")
@@ -540,8 +544,11 @@ def serve_metrics(monitor: Monitor, port: int) -> None:
         def log_message(self, *_: Any) -> None:
             pass
 
+    class Server(ThreadingHTTPServer):
+        address_family = socket.AF_INET6 if socket.has_dualstack_ipv6() else socket.AF_INET
+
     # A short poll interval would wake the process twice a second.
-    threading.Thread(target=ThreadingHTTPServer(("", port), Handler).serve_forever, args=(3600,), daemon=True).start()
+    threading.Thread(target=Server(("", port), Handler).serve_forever, args=(3600,), daemon=True).start()
 
 
 def main() -> None:

@@ -32,7 +32,8 @@ def list_descriptors() -> Iterator[tuple[int, int]]:
 
 def list_client_sockets() -> set[int]:
     """Returns the inodes of the established connections to the Pod's listening ports."""
-    rows = [line.split() for line in Path("/proc/net/tcp").read_text(encoding="ascii").splitlines()[1:]]
+    tables = filter(Path.exists, [Path("/proc/net/tcp"), Path("/proc/net/tcp6")])
+    rows = [line.split() for table in tables for line in table.read_text(encoding="ascii").splitlines()[1:]]
     # The columns 1, 3 and 9 are the local address, the state (0A is LISTEN, 01 is ESTABLISHED) and the inode.
     ports = {row[1][-4:] for row in rows if row[3] == "0A"}
     return {int(row[9]) for row in rows if row[3] == "01" and row[1][-4:] in ports}
@@ -49,7 +50,7 @@ def close_unused_connections(timeout: int) -> None:
             descriptors = dict(list_descriptors())
             used_sockets.difference_update(marked - descriptors.keys())
             for inode in unused & descriptors.keys():
-                with socket.fromfd(descriptors[inode], socket.AF_INET, socket.SOCK_STREAM) as connection:
+                with socket.fromfd(descriptors[inode], socket.AF_UNSPEC, socket.SOCK_STREAM) as connection:
                     # The descriptor may belong to a new connection by now.
                     if os.fstat(connection.fileno()).st_ino == inode and inode not in used_sockets:
                         connection.shutdown(socket.SHUT_RDWR)

@@ -24,6 +24,15 @@ def postpone(reason):
     sys.exit(os.EX_TEMPFAIL)
 
 
+def connect_to_pod(port):
+    """In a dual-stack Pod, the Raft port of OVN listens on only one of the addresses."""
+    *others, last = os.environ["POD_IPS"].split(",")
+    for address in others:
+        with contextlib.suppress(ConnectionRefusedError):
+            return socket.create_connection((address, port), TIMEOUT_SECONDS)
+    return socket.create_connection((last, port), TIMEOUT_SECONDS)
+
+
 class Listener:
     def __init__(self, text):
         self.protocol, self.port, directory = text.split(":")
@@ -41,7 +50,7 @@ class Listener:
     @contextlib.contextmanager
     def connect(self):
         try:
-            with socket.create_connection((os.environ["POD_IP"], int(self.port)), TIMEOUT_SECONDS) as connection:
+            with connect_to_pod(int(self.port)) as connection:
                 if self.protocol == "mysql":
                     connection.recv(4096)
                     connection.sendall(MYSQL_SSL_REQUEST)

@@ -39,7 +39,7 @@ def write_record(value: str) -> None:
 
 
 def check_servers(value: str) -> None:
-    for address in socket.gethostbyname_ex(servers)[2]:
+    for *_, (address, *_) in socket.getaddrinfo(servers, None, type=socket.SOCK_DGRAM):
         response = dns.query.udp(dns.message.make_query(ZONE, "TXT"), address, port=port, timeout=5)
         if value not in [record.to_text() for rrset in response.answer for record in rrset]:
             raise LookupError(f"{address} still serves old data. Check the producer, the workers and that server")

@@ -42,8 +42,9 @@ def send_to_all(zone: dns.name.Name, opcode: dns.opcode.Opcode) -> list[dns.mess
             print(f"No valid response from {address} for {zone}: {error}", flush=True)
             return None
 
+    addresses = [str(entry[4][0]) for entry in socket.getaddrinfo(servers, None, type=socket.SOCK_STREAM)]
     with ThreadPoolExecutor() as executor:
-        return [response for response in executor.map(send, socket.gethostbyname_ex(servers)[2]) if response]
+        return [response for response in executor.map(send, addresses) if response]
 
 
 def find_common_response(zone: dns.name.Name) -> Optional[dns.message.Message]:

@@ -9,6 +9,7 @@ MemberState as JSON. `GET /writer` responds with 200 on the writer and with 503 
 
 Inputs:
     MEMBERS                       Environment variable with the DNS name that resolves to all member Pods.
+    IP_FAMILY                     Environment variable that is IPv6 if that name has IPv6 addresses.
     /etc/mariadb-members/count    The configured number of members.
     /etc/mariadb-members/discard  The UUID of a cluster whose data may be overwritten. Usually empty.
 
@@ -40,6 +41,7 @@ CONFIG_DIR = "/etc/mariadb"
 DATA_DIR = "/var/lib/mysql/data"
 STATUS_FILE = "/run/mysqld/state"
 AGENT_PORT = 4569
+ADDRESS_FAMILY = socket.AF_INET6 if os.environ.get("IP_FAMILY") == "IPv6" else socket.AF_INET
 NIL_UUID = "00000000-0000-0000-0000-000000000000"
 
 # Status messages. test/e2e/ha/galera.test.ts looks them up by name.
@@ -137,6 +139,7 @@ class StateHandler(http.server.BaseHTTPRequestHandler):
 class StateServer(http.server.ThreadingHTTPServer):
     """Performs the TLS handshake in the connection's thread, so a stalled client does not block other clients."""
 
+    address_family = ADDRESS_FAMILY
     tls_directory = f"{CONFIG_DIR}-transport"
     tls: ssl.SSLContext
     certificate = ""
@@ -350,10 +353,14 @@ def install_database() -> None:
     os.rename(f"{DATA_DIR}.new", DATA_DIR)
 
 
+def to_host(address: str) -> str:
+    return f"[{address}]" if ":" in address else address
+
+
 def prepare_start(mode: str, position: Position) -> Iterator[str]:
     """Prepares the data directory for the mode 'bootstrap' or 'join', and yields the wsrep options of mariadbd."""
     yield f"--wsrep-node-name={own_name}"
-    yield f"--wsrep-node-address={own_address}"
+    yield f"--wsrep-node-address={to_host(own_address)}"
     if position.get("uuid", NIL_UUID) != NIL_UUID:
         yield f"--wsrep-start-position={position['uuid']}:{position['seqno']}"
     if mode == "bootstrap":
@@ -370,7 +377,7 @@ def prepare_start(mode: str, position: Position) -> Iterator[str]:
         return
     os.makedirs(DATA_DIR, exist_ok=True)
     synced = [peer for peer in peers.values() if peer["synced"]]
-    yield f"--wsrep-cluster-address=gcomm://{','.join(peer['address'] for peer in synced)}"
+    yield f"--wsrep-cluster-address=gcomm://{','.join(to_host(peer['address']) for peer in synced)}"
     # The trailing comma allows any other donor, so the writer is used only as a last resort.
     yield f"--wsrep-sst-donor={','.join(peer['name'] for peer in synced if not peer['writer'])},"
 
@@ -544,7 +551,7 @@ if __name__ == "__main__":
     # path when the Secret changes, and the member could no longer be a donor.
     defaults_option = "--defaults-file=" + shutil.copyfile(f"{CONFIG_DIR}/my.cnf", "/run/mysqld/my.cnf")
     mariadbd = ["mariadbd", defaults_option, f"--wsrep-provider={providers[0]}"]
-    own_address = socket.gethostbyname(own_name)
+    own_address = str(socket.getaddrinfo(own_name, None, ADDRESS_FAMILY)[0][4][0])
     # All members share one certificate, which does not contain their addresses.
     client_tls = ssl.create_default_context(cafile=f"{CONFIG_DIR}-transport/ca.crt")
     client_tls.check_hostname = False

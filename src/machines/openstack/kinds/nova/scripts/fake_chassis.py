@@ -49,7 +49,7 @@ def transact(*operations: Any) -> Any:
 
 
 def register() -> None:
-    encap = {"type": "geneve", "ip": socket.gethostbyname(name), "chassis_name": name}
+    encap = {"type": "geneve", "ip": socket.getaddrinfo(name, None)[0][4][0], "chassis_name": name}
     other_config = ["map", [["ovn-bridge-mappings", os.environ.get("BRIDGE_MAPPINGS", "")]]]
     chassis = {"name": name, "hostname": name, "encaps": ["named-uuid", "encap"], "other_config": other_config}
     transact(

@@ -6,7 +6,7 @@
 # converted to a cluster and keeps its data.
 #
 # Environment: DB_NAME (such as OVN_Northbound), DB_FILE_PREFIX (such as ovnnb), DB_SCHEMA (the path of the schema file),
-# DB_PORT, PROBE_INTERVAL_MS and ELECTION_TIMER_MS.
+# DB_PORT, DB_LISTEN_HOST, PROBE_INTERVAL_MS and ELECTION_TIMER_MS.
 # /etc/ovn-members/count contains the configured number of members and changes while the Pod runs.
 file=/var/lib/openvswitch/$DB_FILE_PREFIX.db run=/run/ovn/${DB_FILE_PREFIX}_db
 # Only the southbound database also trusts the CA of the node agents.
@@ -116,6 +116,6 @@ done
   rm -f "$file"; ctl exit
 ) &
 # The command line has no option for the inactivity probe of a listener.
-printf '{"databases": {"%s": {}}, "remotes": {"punix:%s": {}, "pssl:%s:0.0.0.0": {"inactivity-probe": %s}}}' \
-  "$file" "$run.sock" "$DB_PORT" "$PROBE_INTERVAL_MS" >/tmp/ovsdb-server.json
+printf '{"databases": {"%s": {}}, "remotes": {"punix:%s": {}, "pssl:%s:%s": {"inactivity-probe": %s}}}' \
+  "$file" "$run.sock" "$DB_PORT" "$DB_LISTEN_HOST" "$PROBE_INTERVAL_MS" >/tmp/ovsdb-server.json
 exec ovsdb-server -vconsole:info --pidfile="$run.pid" --unixctl="$run.ctl" --config-file=/tmp/ovsdb-server.json "${tls[@]}"
