@@ -45,6 +45,7 @@ export const parts = {
     ['ha/credentials'],
     ['ha/ovn-recovery'],
     ['smoke/galera'],
+    ['ip-families/dual-stack'],
   ],
   instances: [
     ['guest/network', 'guest/migration'],
@@ -53,6 +54,7 @@ export const parts = {
     ['day2/tls'],
     ['gateway/external-access'],
     ['guest/guest'],
+    ['ip-families/ipv6'],
     ['guest/tempest'],
     ['guest/tutorial'],
     ['services/services'],
