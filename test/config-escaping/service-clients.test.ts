@@ -26,26 +26,17 @@ function writeConfig(service: string, file: string) {
 
 const id = '0c9d4f0e-6f0f-4a55-9d3c-5b2f3f6f1a77';
 
-/** Requests that the role `service` does not permit, with a policy rule, and whether a compute node may send them. */
-const nodeRequests = {
-  neutron: [
-    [`GET /floatingips?port_id=${id}`, 'get_floatingip', true],
-    [`GET /networks/${id}`, 'get_network:provider:physical_network', true],
-    [`GET /ports/${id}`, 'get_port:resource_request', true],
-    [`DELETE /networks/${id}`, 'delete_network', false],
-    ['GET /routers', 'get_router', false],
-  ],
-  cinder: [
-    [`GET /volumes/${id}`, 'volume:get', true],
-    [`DELETE /volumes/${id}`, 'volume:delete', true],
-    [`DELETE /volumes/${id}?force=true`, 'volume_extension:volume_admin_actions:force_delete', false],
-    [`DELETE /attachments/${id}`, 'volume:attachment_delete', true],
-    [`POST /attachments/${id}/action`, 'volume:attachment_complete', true],
-    [`GET /volumes/${id}?_method=PUT`, 'volume:update', false],
-    ['GET /volumes/detail', 'volume:get_all', false],
-    [`DELETE /backups/${id}`, 'backup:delete', false],
-  ],
-} as const;
+/** Cinder requests that the role `service` does not permit, their policy rule, and whether a node may send them. */
+const nodeRequests = [
+  [`GET /volumes/${id}`, 'volume:get', true],
+  [`DELETE /volumes/${id}`, 'volume:delete', true],
+  [`DELETE /volumes/${id}?force=true`, 'volume_extension:volume_admin_actions:force_delete', false],
+  [`DELETE /attachments/${id}`, 'volume:attachment_delete', true],
+  [`POST /attachments/${id}/action`, 'volume:attachment_complete', true],
+  [`GET /volumes/${id}?_method=PUT`, 'volume:update', false],
+  ['GET /volumes/detail', 'volume:get_all', false],
+  [`DELETE /backups/${id}`, 'backup:delete', false],
+] as const;
 
 describe.each(Object.keys(supportedReleases))('OpenStack %s', (release) => {
   async function run(script: string, args: readonly string[], input = ''): Promise<unknown> {
@@ -69,17 +60,38 @@ describe.each(Object.keys(supportedReleases))('OpenStack %s', (release) => {
     expect(sent.filter(({ ca }) => ca !== '/etc/openstack/apis.crt')).toEqual([]);
   });
 
-  it.each(Object.entries(nodeRequests))(
-    '%s admits only the listed requests of compute nodes',
-    async (service, rows) => {
-      const { path, preload } = writeConfig(service, `${service}.conf`);
-      const input = ['service,compute-node', 'service'].flatMap((roles) =>
-        rows.map(([request, rule]) => [roles, request, rule]),
-      );
-      const results = await run('node_requests.py', [service, path, preload], JSON.stringify(input));
-      expect(results).toEqual([...rows.map(([, , isAllowed]) => isAllowed), ...rows.map(() => false)]);
-    },
-  );
+  it('Cinder elevates and logs only the listed requests of compute nodes', async () => {
+    const { path, preload } = writeConfig('cinder', 'cinder.conf');
+    const node = ['service,compute-node', 'default', 'service'];
+    const others = [node.with(0, 'service'), node.with(1, 'other'), node.with(2, 'other')];
+    const input = [node, ...others].flatMap((token) => nodeRequests.map(([request, rule]) => [token, request, rule]));
+    expect(await run('cinder_node_requests.py', [path, preload], JSON.stringify(input))).toEqual({
+      allowed: input.map((_, index) => nodeRequests[index]?.[2] ?? false),
+      logged: nodeRequests.flatMap(([request, , isAllowed]) => (isAllowed ? expect.stringContaining(request) : [])),
+    });
+  });
+
+  it('Neutron lets a compute node manage the port of an instance, but not its network', async () => {
+    const rules = cloud.secrets.get('cloud-neutron-config')?.['policy-defaults.yaml'] ?? '';
+    expect(await run('neutron_node_requests.py', [mkdtempSync(join(directory, 'neutron-'))], rules)).toEqual({
+      // The rules change nothing for an administrator, a member, a reader, another project or another service.
+      affectedCallers: ['node'],
+      // Nova reads none of these fields.
+      hiddenFields: ['floatingips/tags', 'networks/provider:segmentation_id', 'networks/tags', 'ports/tags', 'subnets/tags'],
+      statuses: {
+        'bind the port': 200,
+        'unbind the port': 200,
+        'delete the port': 204,
+        'update the network': 403,
+        'delete the subnet': 403,
+        'update the floating IP': 403,
+        'delete the floating IP': 403,
+        'read the router': 404,
+        'read the security group': 404,
+        'create a network': 403,
+      },
+    });
+  });
 
   it('Cinder creates a volume for an instance in any availability zone, and Nova attaches it', async () => {
     const paths = ['cinder', 'nova'].map((service) => writeConfig(service, `${service}.conf`).path);

@@ -11,10 +11,13 @@ import { patchScript } from '../patches/load.ts';
 
 const id = 'node-user';
 
-/** No upstream policy refers to this role. Only `allowNodeRequests` gives it a meaning. */
+/** No upstream policy refers to this role. Only `nodeUserRule` and `allowNodeRequests` give it a meaning. */
 const role = 'compute-node';
 
 export const nodeUserRoles = ['service', role];
+
+/** The oslo.policy check that matches the token of a compute node. */
+export const nodeUserRule = `(role:service and role:${role})`;
 
 const userName = <Spec>(scope: RenderContext<Spec>): string => `nova-node-${credentialTimestamp(scope, id)}`;
 
@@ -34,8 +37,9 @@ export function nodeAuthOptions<Spec>(scope: RenderContext<Spec>): IniSections[s
 
 /**
  * Returns Python source for the `preload` of an API. It lets the compute nodes send these requests for every project.
+ * Prefer `nodeUserRule` if the database queries of the service return the rows of other projects.
  *
- * @param requests Regular expressions for the method and the path below the API version, such as `GET /ports/ID`. `ID`
+ * @param requests Regular expressions for the method and the path below the API version, such as `GET /volumes/ID`. `ID`
  * stands for a UUID. Only a GET request may have a query string.
  */
 export function allowNodeRequests(...requests: readonly string[]): string {

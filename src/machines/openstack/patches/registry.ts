@@ -139,7 +139,7 @@ const patches = {
     source: asset(import.meta.url, 'scripts/enforce_access_rules.py'),
   },
   'node-requests': {
-    kinds: ['Cinder', 'Neutron'],
+    kinds: ['Cinder'],
     releases: ['2025.1', reviewed],
     reason:
       'The API denies the background requests of nova-compute, whose user has no `admin` role. Policy rules do not affect the project filter of database queries.',

@@ -23,7 +23,6 @@ import {
   ovnClientLivenessProbe,
   ovnConfigSection,
 } from '../../nodes/ovn-client.ts';
-import { allowNodeRequests } from '../../credentials/node-user.ts';
 import { dependencyRefField, hostNameField } from '../../config/spec-fields.ts';
 import { apiCallTimeoutOptions, clusterClientTimeouts } from '../../config/timeouts.ts';
 import { sizeApiWorkers } from '../../service/api-workers.ts';
@@ -33,6 +32,7 @@ import { designateApiUrl } from '../designate/client.ts';
 import { metadataProxySecret, neutronApiPort } from './client.ts';
 import { metadataAgentConfigFiles, metadataAgentDaemonSet } from './metadata-agent.ts';
 import { dnsServersOption, ml2Options, networkDefaults, networkFields, providerNetworkSections } from './networks.ts';
+import { nodePolicy } from './node-policy.ts';
 import { ovnDatabaseSyncJob, ovnSyncConditions, resyncOvnOnDataAccepted } from './ovn-sync.ts';
 import { neutronRestrictedOptions } from './restricted-options.ts';
 import type { IniSections } from '../../config/secret-encodings.ts';
@@ -44,12 +44,6 @@ import { usesIPv6 } from '../../../resources/network/ip-family.ts';
 const loadPolicyScript = asset(import.meta.url, 'scripts/load_policy.py');
 const fillGeneveTable = databaseScriptCommand(asset(import.meta.url, 'scripts/fill_geneve_table.py'));
 const config = { '/etc/neutron/neutron.conf': neutronSections, '/etc/neutron/plugins/ml2/ml2_conf.ini': ml2Sections };
-
-/** The requests that nova-compute sends without the token of a user. Source: `nova/network/neutron.py`. */
-const nodeRequestsScript = allowNodeRequests(
-  'GET /(floatingips|networks|ports|subnets)(/ID)?',
-  '(PUT|DELETE) /ports/ID',
-);
 
 const fields = {
   ovnRef: dependencyRefField('OVNNetwork', 'ovn'),
@@ -130,9 +124,9 @@ export const neutron = defineOpenStackService({
     healthPath: '/healthcheck',
     needsStartTime: true,
     workers: apiWorkerProfile,
+    mountedFiles: ({ cr }) => nodePolicy.mountedFiles(cr.spec),
     preload: [
       loadPolicyScript,
-      nodeRequestsScript,
       patchScript(['neutron-ovsdb-reconnect', 'neutron-migrated-port', 'neutron-hash-ring']),
     ].join('\n'),
     container: (scope, { liveness }) => ({
@@ -180,7 +174,7 @@ export const neutron = defineOpenStackService({
   config,
   optionReaders: { [middlewareSections]: ['server'] },
   configBlocker: checkOvnAddresses,
-  files: (scope) => ovnClientCertificateFiles(getOvnConnectionInfo(scope)),
+  files: (scope) => ({ ...ovnClientCertificateFiles(getOvnConnectionInfo(scope)), ...nodePolicy.files(scope.cr.spec) }),
   nodeFiles: metadataAgentConfigFiles,
   mountedFiles: (scope) => ovnClientCertificatePaths(getOvnConnectionInfo(scope)),
   checks: { script: asset(import.meta.url, '../scripts/neutron_checks.py'), adminPaths: ['/v2.0/agents'] },
