@@ -1079,7 +1079,6 @@ spec:
                       - rpc-requeue
                       - rpc-reply-polling
                       - uwsgi-signals
-                      - node-requests
                       - neutron-hash-ring
                       - neutron-migrated-port
                       - neutron-ovn-sync

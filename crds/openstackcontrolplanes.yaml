@@ -4611,7 +4611,6 @@ spec:
                           - rpc-requeue
                           - rpc-reply-polling
                           - uwsgi-signals
-                          - node-requests
                           - neutron-hash-ring
                           - neutron-migrated-port
                           - neutron-ovn-sync

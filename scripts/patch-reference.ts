@@ -1,13 +1,14 @@
 import { patchNames, runtimePatches, type PatchName } from '../src/machines/openstack/patches/registry.ts';
 
 function renderPatch(name: PatchName): string {
-  const { kinds, releases, reason, targets, onFailure, offSwitch } = runtimePatches[name];
+  const { kinds, releases, reason, upstream, targets, onFailure, offSwitch } = runtimePatches[name];
   return `### ${name}
 
 - **Without the patch:** ${reason}
+- **Upstream:** ${'reference' in upstream ? upstream.reference : upstream.none}
 - **Services:** ${kinds?.join(', ') ?? 'All that use the target'}
 - **Needed in:** ${[...new Set(releases)].join(' to ')}
-- **If the check fails:** ${onFailure === 'exit' ? 'The process exits.' : 'The patch is skipped.'}
+- **If the check fails:** ${onFailure === 'exit' ? 'The rollout is held, or the process exits.' : 'The patch is skipped.'}
 - **Allowed in \`disabledPatches\`:** ${offSwitch === undefined ? 'Yes' : `No. ${offSwitch}`}
 - **Targets:**
 ${targets.map((target) => `  - \`${target}\`\n`).join('')}`;
@@ -23,7 +24,9 @@ The operator changes some Python code of OpenStack and its libraries in memory w
 
 ## Check which patches are active
 
-Each process logs one line for each patch that it loads:
+Before an image changes, the Job \`NAME-image-check\` checks the targets in the new images. If a required patch does not match, the operator [holds the change](../concepts/held-changes.md). Other patches are skipped. The condition \`PatchesApplied=False\` lists the skipped and the disabled patches, and does not affect \`Ready\`.
+
+The Job does not run for a first deployment, for Horizon, for a rebuilt image with the same tag, or after an update of the operator. To cover these cases, read the log. Each process logs one line for each patch that it loads:
 
 \`\`\`sh
 kubectl logs deployment/cloud-neutron-server | grep 'Runtime patch'

@@ -12,16 +12,23 @@ import { reservePort } from './reserve-port.ts';
 
 const token = '0b7e3a52-6f1c-4d0e-9a44-5c2f8e1d7b90';
 
-it.each(oldestAndNewestRelease)('the noVNC proxy of %s logs no console token', async (release) => {
+/** Sends the token to a proxy in debug mode, and returns its log. */
+async function readProxyLog(release: string, hasEnv: boolean): Promise<string> {
   const folder = mkdtempSync(join(tmpdir(), 'console-'));
   const [config, port] = [join(folder, 'nova.conf'), await reservePort()];
-  writeFileSync(config, `[DEFAULT]\nweb = ${folder}\n[vnc]\nnovncproxy_host = 127.0.0.1\nnovncproxy_port = ${port}\n`);
+  writeFileSync(
+    config,
+    `[DEFAULT]\ndebug = true\ndefault_log_levels = nova=DEBUG\nweb = ${folder}\n[vnc]\nnovncproxy_host = 127.0.0.1\nnovncproxy_port = ${port}\n`,
+  );
   const scope = createRenderContext<VncConsoleSpec>({ kind: 'Nova', name: 'a', spec: { virtType: 'fake' } });
   const bin = dirname(pythonPathForRelease(release));
-  const { command } = consoleProxyContainer(scope, config);
+  const { command, env } = consoleProxyContainer(scope, config);
   const [program = '', ...args] = command.map((word) => word.replace(`${kollaVenvPath}/bin`, bin));
-  const proxy = spawn(program, args, { stdio: ['ignore', 'pipe', 'pipe'] });
-  const exited = once(proxy, 'exit');
+  const proxy = spawn(program, args, {
+    stdio: ['ignore', 'pipe', 'pipe'],
+    env: { ...process.env, ...(hasEnv && (env as object)) },
+  });
+  const exited = once(proxy, 'close');
   onTestFinished(async () => {
     proxy.kill();
     await exited;
@@ -37,7 +44,12 @@ it.each(oldestAndNewestRelease)('the noVNC proxy of %s logs no console token', a
   await waitFor(() => fetch(`http://127.0.0.1:${port}/vnc_lite.html?path=%3Ftoken%3D${token}`));
   // The proxy has no database, so it closes the WebSocket when it tries to validate the token.
   await once(new WebSocket(`ws://127.0.0.1:${port}/?token=${token}`, 'binary'), 'close');
-  await waitFor(() => expect(log).toContain("Path: '/?token="));
+  proxy.kill();
+  await exited;
+  return log;
+}
 
-  expect(log).not.toContain(token);
+it.each(oldestAndNewestRelease)('the noVNC proxy of %s logs no console token', async (release) => {
+  expect(await readProxyLog(release, true)).not.toContain(token);
+  expect(await readProxyLog(release, false)).toContain(token);
 });

@@ -1,11 +1,14 @@
 // @module-tag nightly
 /** Checks the runtime patches against the real packages of each release. */
-import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { kinds } from '../../src/machines/index.ts';
+import { patchCheckArguments } from '../../src/machines/openstack/patches/check.ts';
+import { isOpenStackService } from '../../src/machines/openstack/service/service-descriptor.ts';
 import { patchScript } from '../../src/machines/openstack/patches/load.ts';
-import { patchNames, runtimePatches, type PatchName } from '../../src/machines/openstack/patches/registry.ts';
+import { patchNames, runtimePatches } from '../../src/machines/openstack/patches/registry.ts';
 import { relaxedGcScript } from '../../src/machines/openstack/service/service-container.ts';
 import { supportedReleases } from '../../src/machines/openstack/upgrade/releases.ts';
 import { createCephKeySecrets, testCeph } from '../support/ceph.ts';
@@ -21,14 +24,10 @@ const setUp = {
   Glance: '',
   Neutron: '',
   Nova: 'import nova.cmd.compute, nova.objects; nova.objects.register_all()',
-  noVNC: '',
   Keystone: `import sys, unittest.mock
 sys.modules.update({name: unittest.mock.MagicMock() for name in ["ldap", "ldap.controls", "ldap.dn", "ldap.filter", "ldappool"]})
 import keystone.server; keystone.server.configure(config_files=[])`,
 };
-
-/** The noVNC proxy needs its own process, because it uses eventlet even if nova-compute does not. */
-const loadersOf = (name: PatchName) => (name === 'nova-console-tokens' ? ['noVNC'] : runtimePatches[name].kinds);
 
 const resultsIn = (log: string): Record<string, string> =>
   Object.fromEntries([...log.matchAll(/Runtime patch (\S+): (.*)/g)].map(([, name, result]) => [name, result]));
@@ -36,12 +35,14 @@ const resultsIn = (log: string): Record<string, string> =>
 describe.each(Object.keys(supportedReleases))('OpenStack %s', (release) => {
   it.each(Object.entries(setUp))('has the targets of the patches for %s', async (kind, prelude) => {
     // The patch for Memcached needs certificates, so the tests of the rendered containers cover it.
-    const names = patchNames.filter((name) => name !== 'memcached-tls' && (loadersOf(name)?.includes(kind) ?? true));
+    const names = patchNames.filter(
+      (name) => name !== 'memcached-tls' && (runtimePatches[name].kinds?.includes(kind) ?? true),
+    );
     const imports = names.flatMap((name) => runtimePatches[name].onImport ?? []).join(', ');
     const program = `${relaxedGcScript}${prelude}\n${patchScript(names)}import ${imports}`;
     const folder = mkdtempSync(join(tmpdir(), 'patches-'));
     onTestFinished(() => rmSync(folder, { recursive: true }));
-    const env = { USE_SCP_PROTOCOL: 'true', HEARTBEAT_FILE: join(folder, 'heartbeat'), HEARTBEAT_DIRECTORY: folder };
+    const env = { HEARTBEAT_FILE: join(folder, 'heartbeat'), HEARTBEAT_DIRECTORY: folder };
     const { code, stderr } = await runSubprocess([pythonPathForRelease(release), '-c', program], '', env);
     const expected = names.map((name) => {
       const {
@@ -53,6 +54,26 @@ describe.each(Object.keys(supportedReleases))('OpenStack %s', (release) => {
     expect(code, stderr).toBe(0);
     expect(resultsIn(stderr)).toEqual(Object.fromEntries(expected));
   });
+
+  it.each(kinds.filter(isOpenStackService).map(({ type }) => type.kind))(
+    'passes the image check of %s',
+    async (kind) => {
+      // The virtual environments have no python-ldap.
+      const names = patchNames.filter(
+        (name) => name !== 'keystone-ldap-failover' && (runtimePatches[name].kinds?.includes(kind) ?? true),
+      );
+      const folder = mkdtempSync(join(tmpdir(), 'patches-'));
+      onTestFinished(() => rmSync(folder, { recursive: true }));
+      const env = { TERMINATION_LOG: join(folder, 'message') };
+      const { code, stdout, stderr } = await runSubprocess(
+        [pythonPathForRelease(release), ...patchCheckArguments(names)],
+        '',
+        env,
+      );
+      expect(resultsIn(stdout), stderr).toEqual(Object.fromEntries(names.map((name) => [name, 'checked'])));
+      expect([code, readFileSync(env.TERMINATION_LOG, 'utf8')]).toEqual([0, '']);
+    },
+  );
 
   describe('rendered containers', () => {
     let cloud: LocalCloud;

@@ -1,6 +1,9 @@
-import { globSync, readFileSync } from 'node:fs';
+import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { jobOutputPatterns } from '../../src/machines/openstack/job-outputs.ts';
+import { patchCheckArguments } from '../../src/machines/openstack/patches/check.ts';
 import { disabledPatchesField, patchScript } from '../../src/machines/openstack/patches/load.ts';
 import { patchNames, runtimePatches, type PatchName } from '../../src/machines/openstack/patches/registry.ts';
 import { supportedReleases } from '../../src/machines/openstack/upgrade/releases.ts';
@@ -41,7 +44,7 @@ describe('the registry', () => {
     // The search must recognize every known patch.
     expect(new Set(changes.map(([name]) => name))).toEqual(new Set(patchNames));
     const unchecked = changes.filter(([name, change]) => {
-      const checked = ['setattr', 'addFilter', ...runtimePatches[name as PatchName].targets.join().split(/\W/)];
+      const checked = ['setattr', ...runtimePatches[name as PatchName].targets.join().split(/\W/)];
       return !checked.includes(change.split('.').at(-1) ?? '');
     });
     expect(unchecked).toEqual([]);
@@ -53,8 +56,20 @@ describe('the registry', () => {
     expect(patchNames.filter((name) => !releases.includes(runtimePatches[name].releases[1]))).toEqual([]);
   });
 
+  it.each(patchNames)('has an upstream reference for %s, or the reason why there is none', (name) => {
+    const { upstream } = runtimePatches[name];
+    const link =
+      /\]\(https:\/\/(bugs\.launchpad\.net\/bugs|(github\.com|opendev\.org)\/[-\w/]+\/(issues|commit))\/\w+\)/;
+    if ('reference' in upstream) expect(upstream.reference).toMatch(link);
+    else expect(upstream.none).toMatch(/^[A-Z]\S*( \S+){7,}\.$/);
+  });
+
+  it('has only names that the check of an image can report', () => {
+    expect(patchNames.filter((name) => !jobOutputPatterns.skippedPatches.test(`skipped ${name}`))).toEqual([]);
+  });
+
   it('lets a service disable only its own patches, and none that protects credentials', () => {
-    const names = ['rpc-requeue', 'nova-heartbeat', 'cinder-heartbeat', 'nova-console-tokens', 'memcached-tls'];
+    const names = ['rpc-requeue', 'nova-heartbeat', 'cinder-heartbeat', 'log-context', 'memcached-tls'];
     expect(names.filter((name) => disabledPatchesField('Nova').safeParse([name]).success)).toEqual(names.slice(0, 2));
   });
 });
@@ -89,7 +104,6 @@ print("unchanged" if before == vars(Reconnect.Backoff) else "changed", end="")`;
     'node-requests',
     'alembic-database-url',
     'keystone-totp',
-    'nova-console-tokens',
     'nova-restored-instances',
   ] as const)('ends a process that lacks the target of %s, even if it catches every exception', async (name) => {
     const { targets, offSwitch } = runtimePatches[name];
@@ -105,5 +119,32 @@ finally:
       stdout: '',
       stderr: expect.stringContaining(targets[0] ?? ''),
     });
+  });
+});
+
+describe('the check of an image', () => {
+  const image = {
+    'cinder/objects.py': 'def register_all(): pass',
+    'cinder/utils.py': 'def get_root_helper(): pass',
+    'ovs/reconnect.py':
+      'class Reconnect:\n class Backoff:\n  deadline = lambda fsm, now: fsm.state_entered + fsm.backoff',
+  };
+  const rejection = expect.stringMatching(/^does not match the runtime patch cinder-root-helper \(.*cinder.utils/);
+
+  it.each([
+    { change: {}, code: 0, message: '' },
+    { change: { 'ovs/reconnect.py': '' }, code: 0, message: 'skipped neutron-ovsdb-reconnect' },
+    { change: { 'cinder/utils.py': 'def get_root_helper(added): pass' }, code: 65, message: rejection },
+    { change: { 'cinder/utils.py': undefined }, code: 65, message: rejection },
+  ])('exits with code $code after the change $change', async ({ change, code, message }) => {
+    const root = mkdtempSync(join(tmpdir(), 'image-'));
+    onTestFinished(() => rmSync(root, { recursive: true }));
+    for (const name of ['cinder', 'ovs']) mkdirSync(join(root, name));
+    for (const [path, text] of Object.entries({ ...image, ...change }))
+      if (text !== undefined) writeFileSync(join(root, path), text);
+    const env = { PYTHONPATH: root, TERMINATION_LOG: join(root, 'message') };
+    const command = [python, '-S', ...patchCheckArguments(['cinder-root-helper', 'neutron-ovsdb-reconnect'])];
+    const result = await runSubprocess(command, '', env);
+    expect({ code: result.code, message: read(env.TERMINATION_LOG) }).toEqual({ code, message });
   });
 });

@@ -27,6 +27,8 @@ export const jobOutputPatterns = {
   audit: /^audit (none|[a-z]+:[a-z]+!?=\d+(,[a-z]+:[a-z]+!?=\d+)*)$/,
   /** The unknown options in `extraConfig`: `unknown <total> <index>[=<closest section>/<closest name>] …`. */
   unknownOptions: /^unknown \d{1,4}( \d{1,4}(=(DEFAULT|[-a-z0-9_.:]{1,64})\/[a-z0-9_]{1,64})?){1,4}$/,
+  /** The optional patches whose targets a new image lacks: `skipped <name> …`. */
+  skippedPatches: /^skipped( [a-z]+(-[a-z]+){1,3}){1,32}$/,
   /** The address of a compute node on the migration network, which an init container of nova-compute reports. */
   migrationAddress: /^migration-address ([0-9a-f.:]{2,45})$/,
 } as const;

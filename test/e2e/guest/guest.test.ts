@@ -91,7 +91,7 @@ describe('A control plane with a real hypervisor', () => {
     expect(openConsole(url)).toMatch(/^\d+x\d+ QEMU \(instance-\w+\)\n$/);
     expect(() => openConsole(`${url}0`)).toThrow('the console was closed');
     const log = await kubectl(['logs', '-n', namespace, '-l', 'app.kubernetes.io/component=novncproxy', '--tail=-1']);
-    expect([log.includes('token=***'), log.includes(url.slice(-36))]).toEqual([true, false]);
+    expect([log.includes('Runtime patch'), log.includes(url.slice(-36))]).toEqual([true, false]);
   });
 
   it('configures QEMU to offer only VeNCrypt on the node network', async () => {

@@ -61,7 +61,7 @@ export const podRunbook: Readonly<Record<string, RunbookEntry>> = {
   ChangeHeld: {
     requiresUserAction: true,
     description:
-      'The operator has not applied a change, because it would cause a lasting loss, or because the new Pods could not be created, could not be scheduled or could not pull their image. Correct or revert the field that the message names, change the policy or quota, or add the missing nodes. If the message names a lasting loss that you intend, set the annotation that the message shows.',
+      'The operator has not applied a change, because it would cause a lasting loss, or because the new Pods could not be created, could not be scheduled or could not use their image. Correct or revert the field that the message names, change the policy or quota, or add the missing nodes. If the message names a lasting loss that you intend, set the annotation that the message shows.',
     commands: [editSpecCommand],
     docsPage: 'concepts/held-changes.md',
   },

@@ -22,6 +22,12 @@ export function loggingOptions(scope: RenderContext<unknown>) {
   return { use_stderr: true, ...(hasJsonLogs(scope) && { use_json: true }) };
 }
 
+/** The option `default_log_levels` replaces the defaults of oslo.log, so a value must repeat those of the libraries. */
+export const libraryLogLevels = [
+  'amqp=WARN,iso8601=WARN,keystoneauth=WARN,keystonemiddleware=WARN,sqlalchemy=WARN,stevedore=WARN,urllib3=WARN',
+  'dogpile=INFO,oslo.cache=INFO,oslo.messaging=INFO,oslo_messaging=INFO,oslo_policy=INFO',
+].join(',');
+
 /** Jobs always log text, which their scripts and the status quote. */
 export function jobLoggingEnv(scope: RenderContext<unknown>): Record<string, string> {
   return hasJsonLogs(scope) ? { OS_DEFAULT__USE_JSON: 'false' } : {};

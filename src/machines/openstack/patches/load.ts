@@ -10,7 +10,7 @@ import { patchNames, runtimePatches, type PatchName } from './registry.ts';
 
 type Env = Readonly<Record<string, string>>;
 
-const loaderScript = asset(import.meta.url, 'load_patch.py');
+export const loaderScript = asset(import.meta.url, 'load_patch.py');
 
 /**
  * Returns Python source that checks, applies and logs these patches in order. It is the same for all releases, because
@@ -36,6 +36,9 @@ export function patchScript(names: readonly PatchName[], call = ''): string {
   return loaderScript + statements.join('');
 }
 
+/** Returns true if Python source contains the patch as a result of `patchScript`. */
+export const isPatchLoadedBy = (source: string, name: PatchName): boolean => source.includes(`{"name":"${name}",`);
+
 /** Returns the field `spec.disabledPatches` of a kind. It accepts only the patches that the kind loads. */
 export function disabledPatchesField(kind: string) {
   const names = patchNames.filter((name) => {
@@ -49,13 +52,14 @@ export function disabledPatchesField(kind: string) {
     .describe('Runtime patches that the operator does not apply to this service. Changing the list restarts its Pods.');
 }
 
-interface PatchesSpec {
-  readonly disabledPatches?: readonly string[];
+/** Returns `spec.disabledPatches`. */
+export function listDisabledPatches({ cr }: RenderContext<unknown>): readonly string[] {
+  return (cr.spec as { readonly disabledPatches?: readonly string[] }).disabledPatches ?? [];
 }
 
 /** Adds the variable for `spec.disabledPatches` to `env`. Returns `env` unchanged if no patch is disabled. */
-export function withDisabledPatches({ cr }: RenderContext<unknown>, env?: Env): Env | undefined {
-  const { disabledPatches = [] } = cr.spec as PatchesSpec;
+export function withDisabledPatches(scope: RenderContext<unknown>, env?: Env): Env | undefined {
+  const disabledPatches = listDisabledPatches(scope);
   return disabledPatches.length === 0 ? env : { ...env, DISABLED_PATCHES: disabledPatches.toSorted().join(',') };
 }
 

@@ -29,6 +29,16 @@ def has_target(target: str) -> bool:
     return not names or {*names.split()} <= list_used_names(found.__code__)
 
 
+def check_targets(patch: Any) -> bool:
+    """Returns false if the image does not need the patch. Raises an exception if it lacks a target."""
+    if not eval(patch.get("neededIf", "True")):
+        return False
+    for target in patch["targets"]:
+        if not has_target(target):
+            raise LookupError(f"the image does not match '{target}'")
+    return True
+
+
 def log_patch(patch: Any, result: str) -> None:
     if __name__ == "sitecustomize" and "onImport" not in patch:
         # Each Python command that the service runs also loads this module, and the service reads its output.
@@ -43,11 +53,8 @@ def apply_patch(patch: Any) -> None:
     if "offSwitch" not in patch and patch["name"] in os.environ.get("DISABLED_PATCHES", "").split(","):
         return log_patch(patch, "disabled")
     try:
-        if not eval(patch.get("neededIf", "True")):
+        if not check_targets(patch):
             return log_patch(patch, "not needed")
-        for target in patch["targets"]:
-            if not has_target(target):
-                raise LookupError(f"the image does not match '{target}'")
         exec(compile(patch["source"], f"<patch {patch['name']}>", "exec"), {"__name__": patch["name"]})
     except Exception as error:
         problem = f"({type(error).__name__}: {error}). Use an image of a supported OpenStack release"

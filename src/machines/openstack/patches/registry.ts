@@ -11,8 +11,10 @@ interface RuntimePatch {
   readonly kinds?: readonly string[];
   /** The first and last OpenStack release that need the patch. In others, it must be harmless or have `neededIf`. */
   readonly releases: readonly [first: string, last: string];
-  /** The behavior without the patch, in Markdown. Name the upstream bug if there is one. */
+  /** The behavior without the patch, in Markdown. */
   readonly reason: string;
+  /** Markdown that links to an upstream report or change and states how it relates, or the reason why there is none. */
+  readonly upstream: { readonly reference: string } | { readonly none: string };
   /**
    * The code that the patch replaces or relies on, as `module:attribute`. Append `(a, b)` to require that number of
    * positional parameters. Append ` uses x y` to require that the function refers to these names or strings. The check
@@ -25,7 +27,9 @@ interface RuntimePatch {
   readonly offSwitch?: string;
   /** Delays the patch until the service imports this module, and thus until eventlet has patched the process. */
   readonly onImport?: string;
-  /** A Python expression that is false where the patch must not be applied. It can call `has_target`. */
+  /** Set if the API loads the patch only for some specs. The check of a new image omits it for the others. */
+  readonly dependsOnSpec?: true;
+  /** A Python expression that is false if the image does not need the patch. It can call `has_target`. */
   readonly neededIf?: string;
   readonly source: string;
 }
@@ -35,6 +39,14 @@ export const ldapProbeModule = { ldap_probe: asset(import.meta.url, '../service/
 
 /** The newest release for which the patches were reviewed. A test fails until it is the newest supported release. */
 const reviewed = '2026.2';
+
+const bug = (id: number): string => `[bug ${id}](https://bugs.launchpad.net/bugs/${id})`;
+const commit = (project: string, id: string): string =>
+  `[commit ${id}](https://opendev.org/openstack/${project}/commit/${id})`;
+const unreported = { none: 'This project has found no report of the defect, and has not filed one yet.' };
+const forProbes = {
+  none: 'It is not a defect. The readiness probe of the operator needs a signal that the service lacks.',
+};
 
 const amqp = 'oslo_messaging._drivers.amqpdriver';
 const glanceDownloads = 'glance.common.scripts.utils';
@@ -46,8 +58,8 @@ const compute = 'nova.compute.manager';
 const patches = {
   'openssl-error-queue': {
     releases: ['2025.1', reviewed],
-    reason:
-      'The error of a broken TLS connection fails the next read on a healthy one ([CPython issue 148594](https://github.com/python/cpython/issues/148594)).',
+    reason: 'The error of a broken TLS connection fails the next read on a healthy one.',
+    upstream: { reference: 'Reported as [CPython issue 148594](https://github.com/python/cpython/issues/148594).' },
     targets: ['read', 'write', 'send', 'do_handshake'].map((method) => `ssl:SSLSocket.${method}`),
     onFailure: 'skip',
     source: asset(import.meta.url, 'scripts/clear_openssl_errors.py'),
@@ -55,6 +67,7 @@ const patches = {
   'rpc-requeue': {
     releases: ['2025.1', reviewed],
     reason: 'An RPC server that is shutting down acknowledges requests without handling them. Their callers time out.',
+    upstream: unreported,
     targets: [`${amqp}:RpcAMQPListener.__call__(self, message)`, `${amqp}:RpcAMQPListener.stop uses _shutoff`],
     onFailure: 'skip',
     onImport: amqp,
@@ -62,8 +75,8 @@ const patches = {
   },
   'rpc-reply-polling': {
     releases: ['2025.1', '2026.1'],
-    reason:
-      'Each RPC call takes at least 500 ms, because oslo.messaging polls for the reply at that interval to avoid [bug 2035113](https://bugs.launchpad.net/bugs/2035113).',
+    reason: 'Each RPC call takes at least 500 ms, because oslo.messaging polls for the reply at that interval.',
+    upstream: { reference: `The fix of ${bug(2035113)} added the polling. OpenStack 2026.2 no longer polls.` },
     targets: [`${amqp}:ReplyWaiters.get(self, msg_id, timeout) uses _queues`],
     onFailure: 'skip',
     onImport: amqp,
@@ -74,6 +87,7 @@ const patches = {
     releases: ['2025.1', reviewed],
     reason:
       'Most services log the values of all options when they start, even if `log_options` is false. These include the values that `extraConfig` reads from Secrets.',
+    upstream: unreported,
     targets: ['oslo_config.cfg:ConfigOpts.log_opt_values(self, logger, lvl)'],
     onFailure: 'exit',
     offSwitch: 'The patch has an effect only if `log_options` is false.',
@@ -84,6 +98,7 @@ const patches = {
     releases: ['2025.1', reviewed],
     reason:
       "Each JSON log record contains the whole request context. That includes the service catalog and, in Heat, the user's password or EC2 signature.",
+    upstream: unreported,
     targets: ['oslo_context.context:RequestContext.get_logging_values(self)'],
     onFailure: 'exit',
     offSwitch: 'The patch has an effect only on JSON logs.',
@@ -93,6 +108,7 @@ const patches = {
   'uwsgi-signals': {
     releases: ['2025.1', reviewed],
     reason: 'An API can replace the signal handlers of its uWSGI worker, which delays the termination of the Pod.',
+    upstream: { none: 'It is not a defect of one project. uWSGI lets an application replace its handlers.' },
     targets: ['signal:signal'],
     onFailure: 'skip',
     source: asset(import.meta.url, 'scripts/keep_shutdown_handlers.py'),
@@ -101,6 +117,10 @@ const patches = {
     releases: ['2025.1', reviewed],
     reason:
       "python-memcached connects without TLS. OpenStack's [TLS options](../adr/0016-one-security-mode.md) either do not work or lose the timeouts.",
+    upstream: {
+      reference:
+        '[python-memcached issue 171](https://github.com/linsomniac/python-memcached/issues/171) requested TLS, and was closed without it.',
+    },
     targets: [
       'memcache:_Host._get_socket(self) uses _check_dead family address socket_timeout buffer flush_on_next_connect mark_dead',
       'memcache:_Host.connect uses _get_socket',
@@ -113,9 +133,11 @@ const patches = {
   },
   'glance-http-proxy': {
     kinds: ['Glance'],
+    dependsOnSpec: true,
     releases: ['2026.2', reviewed],
     reason:
       "With an HTTP proxy, an image import connects to the proxy's port on the host of the image, and sends the proxy's credentials there.",
+    upstream: unreported,
     targets: ['HTTPHandler.http_open', 'HTTPSHandler.https_open'].map(
       (method) => `${glanceDownloads}:_ValidatedExternal${method}(self, req) uses _pinned_ip_for_request`,
     ),
@@ -130,6 +152,7 @@ const patches = {
     releases: ['2025.1', reviewed],
     reason:
       'The API does not apply the access rules of an application credential to every request of a user. The read-only credential of the monitor depends on them.',
+    upstream: unreported,
     targets: [
       'keystonemiddleware.auth_token:BaseAuthProtocol.validate_allowed_request(self, request, token) uses service_token method path',
       'keystonemiddleware.auth_token:BaseAuthProtocol.process_request uses _service_token_roles_required service_token_valid',
@@ -143,6 +166,7 @@ const patches = {
     releases: ['2025.1', reviewed],
     reason:
       'The API denies the background requests of nova-compute, whose user has no `admin` role. Policy rules do not affect the project filter of database queries.',
+    upstream: { none: 'It is not a defect. Cinder expects that nova-compute has the role `admin`.' },
     targets: ['oslo_context.context:RequestContext.from_environ(cls, environ) uses roles HTTP_X_ROLES'],
     onFailure: 'exit',
     source: asset(import.meta.url, 'scripts/node_requests.py'),
@@ -152,6 +176,7 @@ const patches = {
     releases: ['2025.1', reviewed],
     reason:
       'The Pod of a worker is ready even if its driver has failed. A new scheduler can reject all volumes for two minutes.',
+    upstream: forProbes,
     targets: ['cinder.service:Service.report_state(self) uses is_working model_disconnected'],
     onFailure: 'exit',
     onImport: 'cinder.service',
@@ -161,6 +186,7 @@ const patches = {
     kinds: ['Cinder'],
     releases: ['2025.1', reviewed],
     reason: 'Cinder runs `qemu-img` through `sudo`, which fails in an unprivileged Pod. No option changes that.',
+    upstream: { none: 'It is not a defect. Cinder expects that its user can run `sudo`.' },
     targets: ['cinder.utils:get_root_helper()'],
     onFailure: 'exit',
     onImport: 'cinder.utils',
@@ -171,24 +197,29 @@ const patches = {
     releases: ['2025.1', reviewed],
     reason:
       "Cinder looks up projects through Keystone's public endpoint, which Pods may be unable to reach. No option changes that.",
+    upstream: unreported,
     targets: ['keystoneclient.client:Client', 'cinder.api.api_utils:_keystone_client uses client Client'],
     onFailure: 'skip',
     source: asset(import.meta.url, 'scripts/use_internal_keystone.py'),
   },
   'glance-stage-proxy': {
     kinds: ['Glance'],
+    dependsOnSpec: true,
     releases: ['2025.1', reviewed],
     reason:
       'With `imageImport`, Glance cannot forward a request over TLS to the Pod that has staged an image. If that Pod no longer exists, deleting the image fails with HTTP 500.',
+    upstream: { reference: `The client comes from ${commit('glance', '782ff60cbf')}. No report is known.` },
     targets: ['glance.context:get_ksa_client(context)', 'glance.api.v2.images:glance_context.get_ksa_client'],
     onFailure: 'skip',
     source: asset(import.meta.url, 'scripts/proxy_to_stage_host.py'),
   },
   'glance-foreign-images': {
     kinds: ['Glance'],
+    dependsOnSpec: true,
     releases: ['2025.1', reviewed],
     reason:
       'Glance deletes image data in the pool or bucket that its database names, even if another one is configured. A restored copy of a cloud would delete the images of the original.',
+    upstream: { none: 'It is not a defect. Glance supports locations in other pools and buckets.' },
     targets: ['glance_store._drivers.rbd:Store.delete', 'glance_store._drivers.s3:Store.delete'],
     onFailure: 'exit',
     source: asset(import.meta.url, 'scripts/keep_foreign_images.py'),
@@ -197,6 +228,7 @@ const patches = {
     kinds: ['Designate', 'Keystone'],
     releases: ['2025.1', reviewed],
     reason: 'The schema migration fails if the database password needs percent-encoding, and logs the password.',
+    upstream: { none: 'Keystone 2026.2 has a fix, but this project has found no report for Keystone or Designate.' },
     targets: ['alembic.config:Config.set_main_option(self, name, value)'],
     onFailure: 'exit',
     offSwitch: 'The patch has no effect unless Alembic rejects the database URL.',
@@ -204,16 +236,20 @@ const patches = {
   },
   'keystone-ldap-failover': {
     kinds: ['Keystone'],
+    dependsOnSpec: true,
     releases: ['2025.1', reviewed],
     reason: 'Each connection of a sign-in waits for an unreachable LDAP server before it tries the next one.',
+    upstream: { none: 'It would be a new feature. Keystone leaves the choice of the server to libldap.' },
     targets: ['keystone.identity.backends.ldap.common:BaseLdap.get_connection uses use_pool LDAP_URL conn_timeout'],
     onFailure: 'skip',
     source: withPythonModules(ldapProbeModule, asset(import.meta.url, 'scripts/ldap_failover.py')),
   },
   'keystone-password-exemption': {
     kinds: ['Keystone'],
+    dependsOnSpec: true,
     releases: ['2025.1', reviewed],
     reason: 'A password policy can reject the generated passwords of service accounts. No user option exempts them.',
+    upstream: { none: 'It would be a new feature, in the form of another user option.' },
     targets: [
       'keystone.common.validation.validators:validate_password(password)',
       'keystone.identity.core:Manager.create_user uses validators validate_password',
@@ -224,9 +260,11 @@ const patches = {
   },
   'keystone-totp': {
     kinds: ['Keystone'],
+    dependsOnSpec: true,
     releases: ['2025.1', reviewed],
     reason:
       'Keystone does not offer TOTP. The option `[auth] methods` cannot extend the default list, which differs between images.',
+    upstream: { none: 'It is not a defect. Keystone expects that a deployment lists all methods.' },
     targets: ['keystone.auth.core:load_auth_methods() uses AUTH_PLUGINS_LOADED methods'],
     onFailure: 'exit',
     offSwitch: 'The patch is loaded only if `totpEnabled` is true.',
@@ -237,6 +275,7 @@ const patches = {
     releases: ['2026.2', reviewed],
     reason:
       'Neutron loses the OVN events of a stopped API process for up to 60 seconds. In older releases, the operator also prevents that with the option `api_workers`.',
+    upstream: { reference: `The fix of ${bug(2155306)} removed the option that avoids the cache. No report is known.` },
     targets: ['neutron.common.ovn.hash_ring_manager:HashRingManager._load_hash_ring uses _wait_startup_before_caching'],
     onFailure: 'skip',
     source: asset(import.meta.url, 'scripts/reload_hash_ring.py'),
@@ -245,6 +284,7 @@ const patches = {
     kinds: ['Neutron'],
     releases: ['2026.1', reviewed],
     reason: 'A port can stay `DOWN` after a live migration.',
+    upstream: { reference: `The check comes from ${commit('neutron', 'ee20f78e72')}. No report is known.` },
     targets: [`${ovsdb}.ovsdb_monitor:PortBindingChassisUpdateEvent.match_fn(self, event, row, old) uses chassis`],
     onFailure: 'skip',
     source: asset(import.meta.url, 'scripts/activate_migrated_port.py'),
@@ -254,6 +294,7 @@ const patches = {
     releases: ['2025.1', reviewed],
     reason:
       'After a restore, `neutron-ovn-db-sync-util` keeps outdated attributes in OVN, and omits address groups. In 2026.1, it also omits localnet ports.',
+    upstream: unreported,
     targets: [
       'neutron.cmd.ovn.neutron_ovn_db_sync_util:main',
       `${ovsdb}.ovn_db_sync:OvnNbSynchronizer.do_sync(self)`,
@@ -268,23 +309,18 @@ const patches = {
     kinds: ['Neutron', 'Octavia'],
     releases: ['2025.1', reviewed],
     reason: 'Writes are blocked for up to 24 seconds after the OVN northbound database has elected a new leader.',
+    upstream: {
+      none: 'It is not a defect. The pause is a default of the `ovs` library, for which Neutron has no option.',
+    },
     targets: ['ovs.reconnect:Reconnect.Backoff.deadline(fsm, now) uses state_entered backoff'],
     onFailure: 'skip',
     source: asset(import.meta.url, 'scripts/reconnect_quickly.py'),
-  },
-  'nova-console-tokens': {
-    kinds: ['Nova'],
-    releases: ['2025.1', reviewed],
-    reason: 'The noVNC proxy logs console tokens, which give access to instances.',
-    targets: ['nova.cmd.novncproxy:main', 'nova.console.websocketproxy:NovaWebSocketProxy.get_logger uses LOG'],
-    onFailure: 'exit',
-    offSwitch: 'The patch changes only the text of log lines.',
-    source: asset(import.meta.url, 'scripts/mask_console_tokens.py'),
   },
   'nova-heartbeat': {
     kinds: ['Nova'],
     releases: ['2025.1', reviewed],
     reason: 'The Pod of nova-compute is ready before the host can build instances, so a rollout continues too early.',
+    upstream: forProbes,
     targets: [
       'nova.servicegroup.drivers.db:DbDriver._report_state(self, service) uses model_disconnected',
       'nova.servicegroup.drivers.mc:MemcachedDriver._report_state(self, service) uses model_disconnected',
@@ -299,6 +335,7 @@ const patches = {
     kinds: ['Nova'],
     releases: ['2026.1', '2026.1'],
     reason: 'A restart of nova-compute interrupts running instance builds and snapshots.',
+    upstream: { reference: `Fixed in 2026.2 by ${commit('nova', 'fec26fb64b')}.` },
     targets: ['nova.service:Service.stop(self)', `${compute}:ComputeManager.cleanup_host(self)`],
     onFailure: 'skip',
     onImport: compute,
@@ -309,6 +346,7 @@ const patches = {
     kinds: ['Nova'],
     releases: ['2025.1', reviewed],
     reason: 'An instance whose build was queued during a restart of nova-compute gets the status `ERROR`.',
+    upstream: { reference: `The fix of ${bug(1833581)} added this behavior. No report is known.` },
     targets: [
       'nova.service:Service.start(self)',
       `${compute}:ComputeManager._error_out_instances_whose_build_was_interrupted uses _set_instance_obj_error_state`,
@@ -322,6 +360,7 @@ const patches = {
     releases: ['2025.1', reviewed],
     reason:
       'nova-compute does not start on a [reinstalled node](../operate/node-maintenance.md#reinstall-a-compute-node).',
+    upstream: { none: 'It is not a defect. Nova expects that a deployment tool restores the file `compute_id`.' },
     targets: [
       `${compute}:ComputeManager._ensure_existing_node_identity(self, service_ref)`,
       'nova.virt.node:read_local_node_uuid',
@@ -336,6 +375,7 @@ const patches = {
     releases: ['2025.1', reviewed],
     reason:
       'After a restore, nova-compute can stop or **destroy instances** to match [outdated records](../operate/after-restore.md#locked-instances).',
+    upstream: { none: 'It would be a new feature. Nova assumes that its database is never older than its hosts.' },
     targets: [
       'nova.service:Service.start(self)',
       'nova.virt.driver:ComputeDriver.manage_image_cache(self, context, instances)',
@@ -356,13 +396,13 @@ const patches = {
     kinds: ['Nova'],
     releases: ['2025.1', reviewed],
     reason: 'Copying a disk to another node fails, because `scp` uses SFTP, which the migration account rejects.',
+    upstream: { none: 'It is not a defect. The migration account of the operator rejects SFTP.' },
     targets: [
       'oslo_concurrency.processutils:execute',
       'nova.virt.libvirt.volume.remotefs:SshDriver.copy_file uses scp processutils execute',
     ],
     onFailure: 'skip',
     onImport: 'nova.virt.libvirt.volume.remotefs',
-    neededIf: '"USE_SCP_PROTOCOL" in os.environ',
     source: asset(import.meta.url, 'scripts/use_scp_protocol.py'),
   },
   'octavia-finish-requests': {
@@ -370,6 +410,7 @@ const patches = {
     releases: ['2025.1', reviewed],
     reason:
       'A stopping API process discards the changes that it has accepted but not yet applied to OVN. Their load balancers stay in `PENDING_CREATE`, `PENDING_UPDATE` or `PENDING_DELETE`.',
+    upstream: unreported,
     targets: [
       `${ovnProvider}.__init__ uses helper_thread request_handler`,
       `${ovnProvider}.shutdown(self) uses requests REQ_TYPE_EXIT`,

@@ -88,6 +88,18 @@ export const runbook: Runbook = {
     commands: [editSpecCommand],
     docsPage: 'configure/openstack-configuration.md',
   },
+  PatchesSkipped: {
+    description:
+      'The image of the service does not match an optional runtime patch, so the service runs without it. Read the effect in the entry of the patch. If you cannot accept it, return to the previous image.',
+    commands: [editSpecCommand],
+    docsPage: 'reference/runtime-patches.md',
+  },
+  PatchesDisabled: {
+    description:
+      'The service runs without the runtime patches in `disabledPatches`. Remove each entry that you no longer need.',
+    commands: [editSpecCommand],
+    docsPage: 'reference/runtime-patches.md',
+  },
   PolicyInvalid: {
     requiresUserAction: true,
     description:

@@ -71,6 +71,7 @@ import { omitUndefined } from '../../../kube/object.ts';
 import { dependencyServers } from '../pods/server-addresses.ts';
 import { openStackOperator } from '../operator.ts';
 import { insecureOptionConditions } from '../config/insecure-options.ts';
+import { patchConditions, patchInspection } from '../patches/check.ts';
 import { disabledPatchesField, withDisabledPatches } from '../patches/load.ts';
 import { componentReplicasField, type ReplicasSpec } from './component-replicas.ts';
 import { httpProxySecrets, withHttpProxy } from './http-proxy.ts';
@@ -203,6 +204,7 @@ interface ServiceKindOptions<Spec> extends CommonServiceOptions<Spec, ServiceKin
     readonly workload?: string;
     readonly otherServices?: readonly string[];
     readonly wsgi?: string;
+    readonly preload?: string | ((spec: Spec) => string | undefined);
   };
   readonly database?: Pick<ReadinessOptions, 'section'>;
   /** The files that `extraConfig` can change. */
@@ -339,6 +341,7 @@ export function defineServiceKind<Fields extends z.ZodRawShape = {}, Status exte
         ...(options.conditions?.(scope) ?? []),
         ...certificateExpiryConditions(scope),
         ...insecureOptionConditions(scope),
+        ...patchConditions(scope),
       ],
       status: (scope) => ({ ...buildApiStatus(scope, url(scope)), ...options.status?.(scope) }),
     } satisfies ReconcilePlan<BaseServiceSpec> as ReconcilePlan<unknown>,
@@ -369,7 +372,7 @@ export function defineServiceKind<Fields extends z.ZodRawShape = {}, Status exte
  * database lock, and the workloads wait for the storage checks.
  */
 function withHoldsAndUpgrade(
-  { storage = [], migration, upgrade, credentialUsers }: ServiceKindOptions<BaseServiceSpec>,
+  { kind, api, storage = [], migration, upgrade, credentialUsers }: ServiceKindOptions<BaseServiceSpec>,
   steps: ReconcilePlan<BaseServiceSpec>['steps'],
 ) {
   const declared = Object.values(steps).flatMap(({ resources }) => resources);
@@ -394,7 +397,7 @@ function withHoldsAndUpgrade(
   );
   const workloadIds = upgrade.groups.flatMap(({ workloads }) => workloads);
   const isRejected = (scope: RenderContext<BaseServiceSpec>) => blockIfRejected(scope, migration) !== undefined;
-  const checked = addImageCheck(held, workloadIds, { id: dbSyncJobId, isRejected });
+  const checked = addImageCheck(held, workloadIds, { id: dbSyncJobId, isRejected }, patchInspection(kind, api.preload));
   // The check reads the state of the workflow, so the guards must observe the workloads without it.
   return { steps: checked, workflow: defineServiceUpgrade(migration, { ...upgrade, groups }, held) };
 }

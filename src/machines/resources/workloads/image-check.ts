@@ -5,9 +5,9 @@
 
 import * as z from 'zod';
 import { Builtin, type Workload } from '../../../kube/object.ts';
-import { isProvisioned } from '../../engine/checkpoint.ts';
+import { isProvisioned, type Checkpoint } from '../../engine/checkpoint.ts';
 import { unkeyedHash } from '../../engine/digest.ts';
-import { withHold } from '../../engine/holds.ts';
+import { withHold, withoutAction } from '../../engine/holds.ts';
 import { podTemplateImages } from '../../engine/images.ts';
 import type { ReconcilePlan } from '../../engine/kind.ts';
 import {
@@ -17,19 +17,25 @@ import {
   type ManagedResource,
   type Observation,
 } from '../../engine/managed-resource.ts';
-import { cachedPerContext, type RenderContext } from '../../engine/render-context.ts';
+import { cachedPerContext, type CachedPod, type RenderContext } from '../../engine/render-context.ts';
 import { wrapWithInstances } from '../for-each.ts';
 import { jobResource } from '../jobs/job.ts';
 import { optionalResource } from '../optional-resource.ts';
 import { minimalResourceRequests, type PodScheduling } from '../pods/pod-spec.ts';
-import { findStuckTerminatingPod, hasPodFinished, listComponentPods } from '../pods/pods.ts';
+import { findStuckTerminatingPod, hasPodFinished, hasPodSucceeded, listComponentPods } from '../pods/pods.ts';
 import { isCheckSkipped, reportHeldChange } from './change-checks.ts';
 import { hasImage, specReplicas, workloadImage } from './rollout.ts';
-import { defineEntry, withEntries } from '../../engine/checkpoint-entry.ts';
+import { defineEntry, withEntries, type EntryUpdates } from '../../engine/checkpoint-entry.ts';
 
 const id = 'image-check';
-/** The hash of the Job inputs whose images could not be pulled. */
+/** The hash of the Job inputs whose images could not be pulled, or were rejected. */
 const failedPullEntry = defineEntry('failed-pull', 'resource', z.string());
+/** The termination messages of passed inspections, for the images that are running or desired. */
+const reportsEntry = defineEntry(
+  'image-reports',
+  'resource',
+  z.array(z.object({ image: z.string(), report: z.string(), isRunning: z.boolean() })),
+);
 const pullFailures = new Set(['ErrImagePull', 'ImagePullBackOff', 'InvalidImageName']);
 const cordonToleration = { key: 'node.kubernetes.io/unschedulable', operator: 'Exists', effect: 'NoSchedule' } as const;
 const nobodyUid = 65_534;
@@ -40,6 +46,18 @@ type CheckedSpec = PodScheduling & { readonly image?: string | undefined; readon
 interface Migration<Spec> {
   readonly id: string;
   readonly isRejected: (scope: RenderContext<Spec>) => boolean;
+}
+
+/** A program that the Job runs in each image, as `nobody` and without Secrets. */
+export interface ImageInspection<Spec> {
+  readonly command: (scope: RenderContext<Spec>) => readonly string[];
+  /** How the program rejects an image. Its termination message must continue the phrase "the image NAME". */
+  readonly rejection: { readonly exitCode: number; readonly prefix: string };
+}
+
+/** Returns the termination messages with which the images of the running workloads have passed their inspection. */
+export function listImageReports(checkpoint: Checkpoint): string[] {
+  return reportsEntry.read(checkpoint)?.flatMap(({ report, isRunning }) => (isRunning ? [report] : [])) ?? [];
 }
 
 /**
@@ -67,12 +85,13 @@ export function addImageCheck<Spec extends CheckedSpec, DependencyName extends s
   steps: ReconcilePlan<Spec, DependencyName>['steps'],
   workloadIds: readonly string[],
   migration?: Migration<Spec>,
+  inspection?: ImageInspection<Spec>,
 ): typeof steps {
   const held = Object.values(steps)
     .flatMap(({ resources }) => resources)
     .filter((resource) => workloadIds.includes(resource.id) || resource.id === migration?.id);
   const workloads = held.filter(({ type }) => type !== Builtin.Job);
-  const { job, hold } = defineImageCheck(workloads, migration);
+  const { job, hold } = defineImageCheck(workloads, migration, inspection);
   const wrap = (resource: ManagedResource<Spec>) => [
     held.includes(resource) ? wrapWithInstances(resource, (each) => withHold(each, hold)) : resource,
     ...(resource === held[0] ? [job] : []),
@@ -85,19 +104,25 @@ export function addImageCheck<Spec extends CheckedSpec, DependencyName extends s
 function defineImageCheck<Spec extends CheckedSpec>(
   declared: readonly ManagedResource<Spec>[],
   migration?: Migration<Spec>,
+  inspection?: ImageInspection<Spec>,
 ) {
   const listCandidates = (scope: RenderContext<Spec>) => listWorkloadsWithPods(scope, declared);
   // Include the workloads that already have their new image, so that the Job runs only once during a staged upgrade.
-  const job = imageCheckJob(
-    cachedPerContext((scope: RenderContext<Spec>) => {
-      const needed = listCandidates(scope).filter(({ resource }) => resource.observe(scope).isUnneeded !== true);
-      return [...new Set(needed.flatMap(({ resource, image }) => resource.podImages?.(scope) ?? image))].sort();
-    }),
-  );
+  const listImages = cachedPerContext((scope: RenderContext<Spec>) => {
+    const needed = listCandidates(scope).filter(({ resource }) => resource.observe(scope).isUnneeded !== true);
+    return [...new Set(needed.flatMap(({ resource, image }) => resource.podImages?.(scope) ?? image))].sort();
+  });
+  const job = imageCheckJob(listImages, inspection);
+  /** Returns the cause if an image cannot be pulled, or if the inspection has rejected it. */
+  const findFailure = (scope: RenderContext<Spec>, { reason, message }: Observation): string | undefined => {
+    if (pullFailures.has(reason)) return message;
+    return reason === 'JobFailed' && inspection ? findRejection(scope, inspection) : undefined;
+  };
   // The checkpoint remembers a failed pull, because no Pod shows it while the Job is being replaced.
   const hasFailed = (scope: RenderContext<Spec>): boolean => {
-    const { reason, jobInputs = '' } = job.observe(scope);
-    return pullFailures.has(reason) || failedPullEntry.read(scope.checkpoint) === unkeyedHash(jobInputs);
+    const observation = job.observe(scope);
+    if (findFailure(scope, observation) !== undefined) return true;
+    return failedPullEntry.read(scope.checkpoint) === unkeyedHash(observation.jobInputs ?? '');
   };
   const listWaiting = cachedPerContext((scope: RenderContext<Spec>) =>
     listCandidates(scope).filter(({ resource, live, image, isHealthy }) => {
@@ -115,10 +140,12 @@ function defineImageCheck<Spec extends CheckedSpec>(
       managed.id === migration?.id ? action.verb === 'create' : resource.id === managed.id,
     );
     if (action.type !== managed.type || !isWaiting) return undefined;
-    const { completed, message, involvedObject } = job.observe(scope);
+    const observation = job.observe(scope);
+    const { completed, message, involvedObject } = observation;
     if (completed) return undefined;
-    if (hasFailed(scope)) return { ...reportFailedPull(scope, message), involvedObject };
-    const waiting = `${managed.type.kind}/${managed.name(scope)} is waiting for Job/${job.name(scope)} to pull the new images`;
+    if (hasFailed(scope))
+      return { ...reportFailure(scope, findFailure(scope, observation) ?? message), involvedObject };
+    const waiting = `${managed.type.kind}/${managed.name(scope)} is waiting for Job/${job.name(scope)} to check the new images`;
     return { health: 'progressing', reason: 'Waiting', message: waiting, requeueAt: scope.now + 15_000 };
   };
   const noChange = { ...unneeded, message: 'No new image needs to be checked' };
@@ -126,11 +153,55 @@ function defineImageCheck<Spec extends CheckedSpec>(
   const observe = (scope: RenderContext<Spec>) => {
     const observation = waitForCanceledPod(scope, optional.observe(scope));
     const failure = !observation.completed && hasFailed(scope) ? unkeyedHash(observation.jobInputs ?? '') : undefined;
-    // The Job also reports the hold, because the waiting workload can be in a later step.
-    const held = pullFailures.has(observation.reason) && reportFailedPull(scope, observation.message);
-    return withEntries({ ...observation, ...held }, failedPullEntry.write(failure));
+    const reports = inspection && updateReports(scope, declared, listImages);
+    return withEntries(withReportedHold(scope, observation, findFailure(scope, observation)), {
+      ...failedPullEntry.write(failure),
+      ...reports,
+    });
   };
   return { hold, job: { ...optional, observe, checksSpec: true as const } };
+}
+
+/** The Job also reports the hold, because the waiting workload can be in a later step. */
+function withReportedHold(scope: RenderContext<CheckedSpec>, observation: Observation, cause: string | undefined) {
+  if (cause === undefined) return observation;
+  if (observation.reason !== 'JobFailed') return { ...observation, ...reportFailure(scope, cause) };
+  // Another inspection of a rejected image would have the same result, so the Job runs again only on request.
+  if (scope.pendingRequest('retry') !== undefined && observation.action !== undefined) return observation;
+  const { requeueAt: _, ...rejected } = observation;
+  return withoutAction(rejected, reportFailure(scope, cause));
+}
+
+function listExits(pods: readonly CachedPod[]) {
+  return pods
+    .flatMap(({ status }) => [...(status?.initContainerStatuses ?? []), ...(status?.containerStatuses ?? [])])
+    .map(({ image = '', state }) => {
+      const { exitCode, message = '' } = state?.terminated ?? {};
+      return { image, exitCode, report: message.trim() };
+    });
+}
+
+function findRejection<Spec>(scope: RenderContext<Spec>, { rejection }: ImageInspection<Spec>): string | undefined {
+  const exit = listExits(listComponentPods(scope, id)).find(
+    ({ exitCode, report }) => exitCode === rejection.exitCode && report.startsWith(rejection.prefix),
+  );
+  return exit && `the image ${exit.image} ${exit.report}`;
+}
+
+/** Records the reports of a successful Job, and removes those of the images that are no longer in use. */
+function updateReports<Spec>(
+  scope: RenderContext<Spec>,
+  declared: readonly ManagedResource<Spec>[],
+  listDesired: (scope: RenderContext<Spec>) => readonly string[],
+): EntryUpdates {
+  const exits = listExits(listComponentPods(scope, id).filter(hasPodSucceeded));
+  const all = [...(reportsEntry.read(scope.checkpoint) ?? []), ...exits];
+  if (all.every(({ report }) => report === '')) return {};
+  const running = listWorkloadsWithPods(scope, declared).flatMap(({ live }) => podTemplateImages(live));
+  const kept = [...new Map(all.map(({ image, report }) => [image, report]))]
+    .map(([image, report]) => ({ image, report, isRunning: running.includes(image) }))
+    .filter(({ image, report, isRunning }) => report !== '' && (isRunning || listDesired(scope).includes(image)));
+  return reportsEntry.write(kept.length === 0 ? undefined : kept);
 }
 
 /** Keeps the resource from being Ready while the Pod of a canceled check is terminating, unless that Pod is stuck. */
@@ -144,7 +215,7 @@ function waitForCanceledPod(scope: RenderContext<unknown>, observation: Observat
   return { ...observation, health: 'progressing', reason: 'Waiting', message, requeueAt: stuckAt ?? scope.now + 1000 };
 }
 
-function reportFailedPull(scope: RenderContext<CheckedSpec>, cause: string) {
+function reportFailure(scope: RenderContext<CheckedSpec>, cause: string) {
   const field = (['image', 'imagePins'] as const).find((name) => scope.cr.spec[name] !== undefined) ?? 'release';
   return reportHeldChange(scope, 'image', field, cause);
 }
@@ -185,14 +256,22 @@ function listWorkloadsWithPods<Spec>(scope: RenderContext<Spec>, declared: reado
   });
 }
 
-function imageCheckJob<Spec extends CheckedSpec>(listImages: (scope: RenderContext<Spec>) => readonly string[]) {
+function imageCheckJob<Spec extends CheckedSpec>(
+  listImages: (scope: RenderContext<Spec>) => readonly string[],
+  inspection: ImageInspection<Spec> | undefined,
+) {
   return jobResource<Spec>({
     id,
-    inputs: (scope) => ({ images: unkeyedHash(listImages(scope).join(' ')) }),
+    inputs: (scope) => ({
+      images: unkeyedHash(listImages(scope).join(' ')),
+      ...(inspection && { inspection: unkeyedHash(inspection.command(scope).join(' ')) }),
+    }),
     container: (scope) => {
       const { resources: _, tolerations = [], ...scheduling } = scope.cr.spec;
       const [first = '', ...others] = listImages(scope);
-      const common = { command: ['sleep', '0'], servers: [], mounts: [], requests: minimalResourceRequests };
+      const common = inspection
+        ? { command: inspection.command(scope), servers: [], mounts: [{ path: '/tmp', empty: true } as const] }
+        : { command: ['sleep', '0'], servers: [], mounts: [], requests: minimalResourceRequests };
       return {
         ...common,
         image: first,

@@ -14,6 +14,7 @@ import { isPrivilegeMissing } from '../../../engine/status/nodes.ts';
 import { readStoredStatus } from '../../../engine/status/stored-status.ts';
 import { findRestoreOfData } from '../../database/restore-state.ts';
 import { auditConditionType } from '../../service/audit.ts';
+import { patchesConditionType } from '../../patches/check.ts';
 import { extraConfigConditionType } from '../../service/config-check.ts';
 import { housekeepingConditionType } from '../../service/housekeeping.ts';
 import { identityCatalogType, keystoneAdminPasswordRef, type KeystoneSpec } from '../../service/identity.ts';
@@ -259,6 +260,7 @@ export function defineControlPlane(services: readonly OpenStackServiceKind[]): K
           extraConfigConditionType,
           extraConfigSecureConditionType,
           overridesConditionType,
+          patchesConditionType,
         ].flatMap((type) =>
           worstCondition(components.flatMap(({ kind, id }) => copyCondition(getComponent(scope, kind, id), type))),
         ),

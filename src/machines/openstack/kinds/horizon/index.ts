@@ -31,6 +31,7 @@ import { keyDirectory, renderSettings, staticDirectory } from './settings.ts';
 import { horizonSpec, type HorizonSpec } from './spec.ts';
 import { openStackOperator } from '../../operator.ts';
 import { egressNetworkPolicy } from '../../../resources/network/egress-policy.ts';
+import { patchConditions } from '../../patches/check.ts';
 import { withDisabledPatches } from '../../patches/load.ts';
 import { httpProxySecrets, withHttpProxy } from '../../service/http-proxy.ts';
 import { caBundleSecrets, getCABundle } from '../../service/site-cas.ts';
@@ -194,7 +195,7 @@ const kind = defineKindWithOverrides(
         ],
       },
     },
-    conditions: certificateExpiryConditions,
+    conditions: (scope) => [...certificateExpiryConditions(scope), ...patchConditions(scope)],
     status: (scope) => buildApiStatus(scope, ownServiceUrl(scope, workload, port)),
   },
 );

@@ -1,12 +1,11 @@
+import { libraryLogLevels } from '../../config/logging.ts';
 import type { IniSections } from '../../config/secret-encodings.ts';
 
 const logLevels = [
   // Keystone warns about a world-readable key repository for every token. Kubernetes does not allow setting the mode of
   // a Secret volume's directory. Only Keystone's group can read the keys in it.
   'keystone.common.fernet_utils=ERROR',
-  // The option replaces the defaults of oslo.log and Keystone, so repeat them for the libraries that Keystone uses.
-  'amqp=WARN,iso8601=WARN,keystoneauth=WARN,keystonemiddleware=WARN,sqlalchemy=WARN,stevedore=WARN,urllib3=WARN',
-  'dogpile=INFO,oslo.cache=INFO,oslo.messaging=INFO,oslo_messaging=INFO,oslo_policy=INFO',
+  libraryLogLevels,
 ].join(',');
 
 /** Adds `default_log_levels` to sections of `keystone.conf`. */

@@ -121,7 +121,6 @@ function novaComputeContainer(
       OS_DEFAULT__HOST: { fieldPath: 'spec.nodeName' },
       OS_DEFAULT__MY_IP: { fieldPath: 'status.hostIP' },
       ...computeLauncher.env,
-      USE_SCP_PROTOCOL: 'true',
       // Migrations and resizes that involve this host can finish during the sleep.
       ...shutdownEnv(scope, 30),
       ...patches.env,

@@ -14,6 +14,7 @@ import { dayMs } from '../../tls/lifetime.ts';
 import { apiCertificateSecretName } from '../../tls/served-certificate.ts';
 import type { IniSections } from '../../config/secret-encodings.ts';
 import { CertificateSecretID } from '../../tls/certificate-secrets.ts';
+import { libraryLogLevels } from '../../config/logging.ts';
 import { patchScript, serverPatches } from '../../patches/load.ts';
 import { wildcardAddress } from '../../../resources/network/ip-family.ts';
 
@@ -75,7 +76,12 @@ export const consoleProxyService: ManagedResource<VncConsoleSpec> = serviceResou
   targetPort: noVncProxyPort,
 });
 
-const proxyPatches = patchScript([...serverPatches, 'nova-console-tokens']);
+const proxyPatches = patchScript(serverPatches);
+/**
+ * At the level INFO, the proxy logs the path of each request, which contains the console token. The variable takes
+ * precedence over `extraConfig`. Source: `websockify/websockifyserver.py`.
+ */
+const proxyEnv = { OS_DEFAULT__DEFAULT_LOG_LEVELS: `nova.console.websocketproxy=WARN,${libraryLogLevels}` };
 const clientCertificateDirectory = '/etc/nova-transport';
 
 /**
@@ -102,6 +108,7 @@ export function consoleProxyContainer(
       ],
       proxyPatches,
     ),
+    env: proxyEnv,
     ports: { vnc: noVncProxyPort },
     ...httpProbes(noVncProxyPort, '/vnc_lite.html', undefined, isPlainHttpServed(spec) ? 'HTTP' : 'HTTPS'),
     mounts: [

@@ -1,0 +1,59 @@
+/** Checks the targets of the patches in a new image, and reports the patches that a service runs without (ADR 22). */
+
+import { asset, shellCommand, withPythonModules } from '../../engine/asset.ts';
+import type { ConditionInput } from '../../engine/kind.ts';
+import type { RenderContext } from '../../engine/render-context.ts';
+import { listImageReports, type ImageInspection } from '../../resources/workloads/image-check.ts';
+import { rejectionExitCode } from '../service/check-job.ts';
+import { kollaVenvBinary, relaxedGcScript } from '../service/service-container.ts';
+import { isPatchLoadedBy, listDisabledPatches, loaderScript } from './load.ts';
+import { patchNames, runtimePatches, type PatchName } from './registry.ts';
+
+export const patchesConditionType = 'PatchesApplied';
+
+const checkScript = withPythonModules({ load_patch: loaderScript }, asset(import.meta.url, 'check_patches.py'));
+
+/** Returns the `python3` arguments that run `check_patches.py`. */
+export function patchCheckArguments(names: readonly PatchName[]): string[] {
+  const patches = names.map((name) => {
+    const { targets, onImport, neededIf, onFailure } = runtimePatches[name];
+    // The module `uwsgi` exists only inside that server.
+    return { name, targets: targets.filter((target) => !target.startsWith('uwsgi:')), onImport, neededIf, onFailure };
+  });
+  return ['-c', relaxedGcScript + checkScript, JSON.stringify(patches)];
+}
+
+/** Returns the check of the patches that a service loads. `preload` is the Python source that its API runs at startup. */
+export function patchInspection<Spec>(
+  kind: string,
+  preload: string | ((spec: Spec) => string | undefined) | undefined,
+): ImageInspection<Spec> {
+  return {
+    command: (scope) => {
+      const source = (typeof preload === 'function' ? preload(scope.cr.spec) : preload) ?? '';
+      const names = patchNames.filter((name) => {
+        const { kinds = [kind], dependsOnSpec } = runtimePatches[name];
+        if (!kinds.includes(kind) || listDisabledPatches(scope).includes(name)) return false;
+        return dependsOnSpec !== true || isPatchLoadedBy(source, name);
+      });
+      // Some images of a service, such as libvirt, contain no OpenStack code.
+      return shellCommand('[ ! -e "$1" ] || exec "$@"', kollaVenvBinary('python3'), ...patchCheckArguments(names));
+    },
+    rejection: { exitCode: rejectionExitCode, prefix: 'does not match the runtime patch ' },
+  };
+}
+
+/** Returns the condition `PatchesApplied=False` if a patch is disabled or known to be skipped, and otherwise none. */
+export function patchConditions(scope: RenderContext<unknown>): ConditionInput[] {
+  const disabled = listDisabledPatches(scope);
+  const reported = listImageReports(scope.checkpoint).flatMap((report) => report.split(' '));
+  const skipped = patchNames.filter((patch) => reported.includes(patch) && !disabled.includes(patch));
+  const parts = [
+    ...(skipped.length > 0 ? [`its image does not match ${skipped.join(', ')}`] : []),
+    ...(disabled.length > 0 ? [`disabledPatches lists ${disabled.join(', ')}`] : []),
+  ];
+  if (parts.length === 0) return [];
+  const message = `${scope.kind}/${scope.name} runs without some runtime patches, because ${parts.join(', and ')}`;
+  const reason = skipped.length > 0 ? 'PatchesSkipped' : 'PatchesDisabled';
+  return [{ type: patchesConditionType, status: 'False', reason, message }];
+}
