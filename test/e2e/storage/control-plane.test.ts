@@ -7,8 +7,9 @@ import { allowedUpgradeTargets, defaultRelease } from '../../../src/machines/ope
 import { runKubectlPlugin } from '../../support/plugin.ts';
 import type { RealCeph } from '../../support/real-ceph.ts';
 import { confirmStorageChange, startCeph, storeCephKey, waitForReadyReason } from '../support/ceph.ts';
-import { createRestrictedNamespace } from '../support/cluster.ts';
+import { createRestrictedNamespace, runContainerdCli } from '../support/cluster.ts';
 import { deployControlPlane, patchControlPlaneSpec } from '../support/control-plane.ts';
+import { deriveImage } from '../support/derived-image.ts';
 import { useDeploymentFixture } from '../support/fixture.ts';
 import { kubectl, listObjects, readClusterInfo, waitFor } from '../support/kubectl.ts';
 import {
@@ -160,6 +161,35 @@ describe('A control plane on Ceph', () => {
     await confirmStorageChange(namespace, cinder);
     await waitUntilReady();
     expect(await listHosts()).toEqual(['cinder@rbd-ceph']);
+  });
+
+  it('holds new images if one of them has changed the target of a required patch', async () => {
+    const image = (name: string, suffix = '') =>
+      `quay.io/openstack.kolla/cinder-${name}:${defaultRelease}-ubuntu-noble${suffix}`;
+    const listImages = () => kubectl(['get', '-n', namespace, 'deployments', '-o=jsonpath={..image}']);
+    const before = await listImages();
+    const print = 'from cinder import utils; print(utils.__file__, open(utils.__file__).read(), sep="\\0")';
+    const output = await kubectl([
+      'exec',
+      '-n',
+      namespace,
+      'deployment/cloud-cinder-api',
+      '--',
+      'python3',
+      '-c',
+      print,
+    ]);
+    const [path = '', source = ''] = output.split('\0');
+    deriveImage(image('volume'), image('volume', '-changed'), path, source.replace('def get_root_helper(', '$&added'));
+    for (const name of ['api', 'scheduler', 'backup'])
+      runContainerdCli('images', 'tag', '--force', image(name), image(name, '-changed'));
+    await patchControlPlaneSpec({ cinder: { image: image('api', '-changed') } });
+    const isHeld = async () =>
+      (await waitForReadyReason(namespace, cinder, 'ChangeHeld')).includes('cinder-root-helper');
+    await waitFor('the status to name the patch', 180, isHeld, 2000);
+    expect(await listImages()).toBe(before);
+    await patchControlPlaneSpec({ cinder: { image: null } });
+    await waitUntilReady();
   });
 
   it.runIf(isOnDemand).each(['image', 'volume'])('passes the Tempest tests of the %s API', hours(2), async (api) => {
