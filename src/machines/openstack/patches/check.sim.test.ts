@@ -7,7 +7,7 @@ import { patchesConditionType } from './check.ts';
 
 const repository = 'quay.io/openstack.kolla';
 const checksPatch = (name: string) => (pod: KubeObject) =>
-  pod.metadata.name.includes('-image-check-') && JSON.stringify(pod['spec']).includes(name);
+  pod.metadata.name.includes('-image-check-') && JSON.stringify(pod['spec']).includes(String.raw`\"${name}\"`);
 
 async function startCloud() {
   const cloud = await startComputeCluster({ release: '2026.1' });
