@@ -35,6 +35,11 @@ it('holds an image that does not match a required patch, until the patch is disa
   await change({ nova: { image } });
   await waitFor(() => conditionOf(controlPlane(), 'Stalled')?.message.includes(terminationMessage) === true);
   const check = uidOf('image-check');
+  const { initContainers = [], containers = [] } = get(Builtin.Job, 'c-nova-image-check')?.spec?.template.spec ?? {};
+  const checking = [...initContainers, ...containers].filter(({ command }) =>
+    command?.join().includes('nova-heartbeat'),
+  );
+  expect(checking.map((container) => container.image)).toEqual([`${repository}/nova-compute:2026.1-rebuilt`]);
   await clock.advance(900_000);
   expect([imageOf('c-nova-api'), uidOf('db-sync'), uidOf('image-check')]).toEqual([...before, check]);
   expect(conditionOf(cr('Nova', 'c-nova'), 'Stalled')?.reason).toBe('ChangeHeld');

@@ -4,8 +4,10 @@ import { asset, shellCommand, withPythonModules } from '../../engine/asset.ts';
 import type { ConditionInput } from '../../engine/kind.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { listImageReports, type ImageInspection } from '../../resources/workloads/image-check.ts';
+import { relatedServiceImage } from '../pods/images.ts';
 import { rejectionExitCode } from '../service/check-job.ts';
 import { kollaVenvBinary, relaxedGcScript } from '../service/service-container.ts';
+import type { ImageSpec } from '../upgrade/releases.ts';
 import { isPatchLoadedBy, listDisabledPatches, loaderScript } from './load.ts';
 import { patchNames, runtimePatches, type PatchName } from './registry.ts';
 
@@ -23,18 +25,24 @@ export function patchCheckArguments(names: readonly PatchName[]): string[] {
   return ['-c', relaxedGcScript + checkScript, JSON.stringify(patches)];
 }
 
-/** Returns the check of the patches that a service loads. `preload` is the Python source that its API runs at startup. */
-export function patchInspection<Spec>(
-  kind: string,
-  preload: string | ((spec: Spec) => string | undefined) | undefined,
-): ImageInspection<Spec> {
+interface InspectedService<Spec> {
+  readonly kind: string;
+  /** The name of the API's Kolla image. */
+  readonly image: string;
+  readonly api: { readonly preload?: string | ((spec: Spec) => string | undefined) };
+}
+
+/** Returns the check of the patches that a service loads in each of its images. */
+export function patchInspection<Spec extends ImageSpec>(service: InspectedService<Spec>): ImageInspection<Spec> {
+  const { kind, api } = service;
   return {
-    command: (scope) => {
-      const source = (typeof preload === 'function' ? preload(scope.cr.spec) : preload) ?? '';
+    command: (scope, image) => {
+      const preload = (typeof api.preload === 'function' ? api.preload(scope.cr.spec) : api.preload) ?? '';
       const names = patchNames.filter((name) => {
-        const { kinds = [kind], dependsOnSpec } = runtimePatches[name];
+        const { kinds = [kind], images, dependsOnSpec } = runtimePatches[name];
         if (!kinds.includes(kind) || listDisabledPatches(scope).includes(name)) return false;
-        return dependsOnSpec !== true || isPatchLoadedBy(source, name);
+        if (images?.some((each) => relatedServiceImage(scope, service.image, each) === image) === false) return false;
+        return dependsOnSpec !== true || isPatchLoadedBy(preload, name);
       });
       // Some images of a service, such as libvirt, contain no OpenStack code.
       return shellCommand('[ ! -e "$1" ] || exec "$@"', kollaVenvBinary('python3'), ...patchCheckArguments(names));

@@ -9,6 +9,8 @@ import { restoreLockModule } from '../backup/restore-lock.ts';
 interface RuntimePatch {
   /** The kinds that load the patch. Defaults to all services. */
   readonly kinds?: readonly string[];
+  /** The Kolla images that load the patch. The others may lack its packages. Defaults to all images of the kinds. */
+  readonly images?: readonly string[];
   /** The first and last OpenStack release that need the patch. In others, it must be harmless or have `neededIf`. */
   readonly releases: readonly [first: string, last: string];
   /** The behavior without the patch, in Markdown. */
@@ -163,6 +165,7 @@ const patches = {
   },
   'node-requests': {
     kinds: ['Cinder'],
+    images: ['cinder-api'],
     releases: ['2025.1', reviewed],
     reason:
       'The API denies the background requests of nova-compute, whose user has no `admin` role. Policy rules do not affect the project filter of database queries.',
@@ -194,6 +197,7 @@ const patches = {
   },
   'cinder-internal-keystone': {
     kinds: ['Cinder'],
+    images: ['cinder-api'],
     releases: ['2025.1', reviewed],
     reason:
       "Cinder looks up projects through Keystone's public endpoint, which Pods may be unable to reach. No option changes that.",
@@ -272,6 +276,7 @@ const patches = {
   },
   'neutron-hash-ring': {
     kinds: ['Neutron'],
+    images: ['neutron-server'],
     releases: ['2026.2', reviewed],
     reason:
       'Neutron loses the OVN events of a stopped API process for up to 60 seconds. In older releases, the operator also prevents that with the option `api_workers`.',
@@ -282,6 +287,7 @@ const patches = {
   },
   'neutron-migrated-port': {
     kinds: ['Neutron'],
+    images: ['neutron-server'],
     releases: ['2026.1', reviewed],
     reason: 'A port can stay `DOWN` after a live migration.',
     upstream: { reference: `The check comes from ${commit('neutron', 'ee20f78e72')}. No report is known.` },
@@ -291,6 +297,7 @@ const patches = {
   },
   'neutron-ovn-sync': {
     kinds: ['Neutron'],
+    images: ['neutron-server'],
     releases: ['2025.1', reviewed],
     reason:
       'After a restore, `neutron-ovn-db-sync-util` keeps outdated attributes in OVN, and omits address groups. In 2026.1, it also omits localnet ports.',
@@ -307,6 +314,7 @@ const patches = {
   },
   'neutron-ovsdb-reconnect': {
     kinds: ['Neutron', 'Octavia'],
+    images: ['neutron-server', 'octavia-api', 'octavia-driver-agent'],
     releases: ['2025.1', reviewed],
     reason: 'Writes are blocked for up to 24 seconds after the OVN northbound database has elected a new leader.',
     upstream: {
@@ -318,6 +326,7 @@ const patches = {
   },
   'nova-heartbeat': {
     kinds: ['Nova'],
+    images: ['nova-compute'],
     releases: ['2025.1', reviewed],
     reason: 'The Pod of nova-compute is ready before the host can build instances, so a rollout continues too early.',
     upstream: forProbes,
@@ -333,6 +342,7 @@ const patches = {
   },
   'nova-long-tasks': {
     kinds: ['Nova'],
+    images: ['nova-compute'],
     releases: ['2026.1', '2026.1'],
     reason: 'A restart of nova-compute interrupts running instance builds and snapshots.',
     upstream: { reference: `Fixed in 2026.2 by ${commit('nova', 'fec26fb64b')}.` },
@@ -344,6 +354,7 @@ const patches = {
   },
   'nova-queued-builds': {
     kinds: ['Nova'],
+    images: ['nova-compute'],
     releases: ['2025.1', reviewed],
     reason: 'An instance whose build was queued during a restart of nova-compute gets the status `ERROR`.',
     upstream: { reference: `The fix of ${bug(1833581)} added this behavior. No report is known.` },
@@ -357,6 +368,7 @@ const patches = {
   },
   'nova-node-identity': {
     kinds: ['Nova'],
+    images: ['nova-compute'],
     releases: ['2025.1', reviewed],
     reason:
       'nova-compute does not start on a [reinstalled node](../operate/node-maintenance.md#reinstall-a-compute-node).',
@@ -372,6 +384,7 @@ const patches = {
   },
   'nova-restored-instances': {
     kinds: ['Nova'],
+    images: ['nova-compute'],
     releases: ['2025.1', reviewed],
     reason:
       'After a restore, nova-compute can stop or **destroy instances** to match [outdated records](../operate/after-restore.md#locked-instances).',
@@ -394,6 +407,7 @@ const patches = {
   },
   'nova-scp-protocol': {
     kinds: ['Nova'],
+    images: ['nova-compute'],
     releases: ['2025.1', reviewed],
     reason: 'Copying a disk to another node fails, because `scp` uses SFTP, which the migration account rejects.',
     upstream: { none: 'It is not a defect. The migration account of the operator rejects SFTP.' },
@@ -407,6 +421,7 @@ const patches = {
   },
   'octavia-finish-requests': {
     kinds: ['Octavia'],
+    images: ['octavia-api'],
     releases: ['2025.1', reviewed],
     reason:
       'A stopping API process discards the changes that it has accepted but not yet applied to OVN. Their load balancers stay in `PENDING_CREATE`, `PENDING_UPDATE` or `PENDING_DELETE`.',

@@ -372,7 +372,7 @@ export function defineServiceKind<Fields extends z.ZodRawShape = {}, Status exte
  * database lock, and the workloads wait for the storage checks.
  */
 function withHoldsAndUpgrade(
-  { kind, api, storage = [], migration, upgrade, credentialUsers }: ServiceKindOptions<BaseServiceSpec>,
+  { kind, image, api, storage = [], migration, upgrade, credentialUsers }: ServiceKindOptions<BaseServiceSpec>,
   steps: ReconcilePlan<BaseServiceSpec>['steps'],
 ) {
   const declared = Object.values(steps).flatMap(({ resources }) => resources);
@@ -397,7 +397,12 @@ function withHoldsAndUpgrade(
   );
   const workloadIds = upgrade.groups.flatMap(({ workloads }) => workloads);
   const isRejected = (scope: RenderContext<BaseServiceSpec>) => blockIfRejected(scope, migration) !== undefined;
-  const checked = addImageCheck(held, workloadIds, { id: dbSyncJobId, isRejected }, patchInspection(kind, api.preload));
+  const checked = addImageCheck(
+    held,
+    workloadIds,
+    { id: dbSyncJobId, isRejected },
+    patchInspection({ kind, image, api }),
+  );
   // The check reads the state of the workflow, so the guards must observe the workloads without it.
   return { steps: checked, workflow: defineServiceUpgrade(migration, { ...upgrade, groups }, held) };
 }

@@ -30,7 +30,7 @@ import { defineEntry, withEntries, type EntryUpdates } from '../../engine/checkp
 const id = 'image-check';
 /** The hash of the Job inputs whose images could not be pulled, or were rejected. */
 const failedPullEntry = defineEntry('failed-pull', 'resource', z.string());
-/** The termination messages of passed inspections, for the images that are running or desired. */
+/** The termination messages of passed inspections, for the running images and those of the last check. */
 const reportsEntry = defineEntry(
   'image-reports',
   'resource',
@@ -50,7 +50,7 @@ interface Migration<Spec> {
 
 /** A program that the Job runs in each image, as `nobody` and without Secrets. */
 export interface ImageInspection<Spec> {
-  readonly command: (scope: RenderContext<Spec>) => readonly string[];
+  readonly command: (scope: RenderContext<Spec>, image: string) => readonly string[];
   /** How the program rejects an image. Its termination message must continue the phrase "the image NAME". */
   readonly rejection: { readonly exitCode: number; readonly prefix: string };
 }
@@ -153,7 +153,7 @@ function defineImageCheck<Spec extends CheckedSpec>(
   const observe = (scope: RenderContext<Spec>) => {
     const observation = waitForCanceledPod(scope, optional.observe(scope));
     const failure = !observation.completed && hasFailed(scope) ? unkeyedHash(observation.jobInputs ?? '') : undefined;
-    const reports = inspection && updateReports(scope, declared, listImages);
+    const reports = inspection && updateReports(scope, declared);
     return withEntries(withReportedHold(scope, observation, findFailure(scope, observation)), {
       ...failedPullEntry.write(failure),
       ...reports,
@@ -188,20 +188,16 @@ function findRejection<Spec>(scope: RenderContext<Spec>, { rejection }: ImageIns
   return exit && `the image ${exit.image} ${exit.report}`;
 }
 
-/** Records the reports of a successful Job, and removes those of the images that are no longer in use. */
-function updateReports<Spec>(
-  scope: RenderContext<Spec>,
-  declared: readonly ManagedResource<Spec>[],
-  listDesired: (scope: RenderContext<Spec>) => readonly string[],
-): EntryUpdates {
+/** Records the reports of a successful Job. They replace the earlier ones, except for those of running images. */
+function updateReports<Spec>(scope: RenderContext<Spec>, declared: readonly ManagedResource<Spec>[]): EntryUpdates {
   const exits = listExits(listComponentPods(scope, id).filter(hasPodSucceeded));
-  const all = [...(reportsEntry.read(scope.checkpoint) ?? []), ...exits];
-  if (all.every(({ report }) => report === '')) return {};
+  const earlier = reportsEntry.read(scope.checkpoint)?.filter(({ isRunning }) => isRunning || exits.length === 0) ?? [];
+  const reports = [...new Map([...earlier, ...exits].map(({ image, report }) => [image, report]))].filter(
+    ([, report]) => report !== '',
+  );
+  if (reports.length === 0) return reportsEntry.write(undefined);
   const running = listWorkloadsWithPods(scope, declared).flatMap(({ live }) => podTemplateImages(live));
-  const kept = [...new Map(all.map(({ image, report }) => [image, report]))]
-    .map(([image, report]) => ({ image, report, isRunning: running.includes(image) }))
-    .filter(({ image, report, isRunning }) => report !== '' && (isRunning || listDesired(scope).includes(image)));
-  return reportsEntry.write(kept.length === 0 ? undefined : kept);
+  return reportsEntry.write(reports.map(([image, report]) => ({ image, report, isRunning: running.includes(image) })));
 }
 
 /** Keeps the resource from being Ready while the Pod of a canceled check is terminating, unless that Pod is stuck. */
@@ -260,24 +256,32 @@ function imageCheckJob<Spec extends CheckedSpec>(
   listImages: (scope: RenderContext<Spec>) => readonly string[],
   inspection: ImageInspection<Spec> | undefined,
 ) {
+  const buildContainer = (scope: RenderContext<Spec>, image: string) =>
+    inspection
+      ? {
+          image,
+          command: inspection.command(scope, image),
+          servers: [],
+          mounts: [{ path: '/tmp', empty: true } as const],
+        }
+      : { image, command: ['sleep', '0'], servers: [], mounts: [], requests: minimalResourceRequests };
   return jobResource<Spec>({
     id,
-    inputs: (scope) => ({
-      images: unkeyedHash(listImages(scope).join(' ')),
-      ...(inspection && { inspection: unkeyedHash(inspection.command(scope).join(' ')) }),
-    }),
+    inputs: (scope) => {
+      const commands = inspection && listImages(scope).flatMap((image) => inspection.command(scope, image));
+      return {
+        images: unkeyedHash(listImages(scope).join(' ')),
+        ...(commands && { inspection: unkeyedHash(commands.join(' ')) }),
+      };
+    },
     container: (scope) => {
       const { resources: _, tolerations = [], ...scheduling } = scope.cr.spec;
       const [first = '', ...others] = listImages(scope);
-      const common = inspection
-        ? { command: inspection.command(scope), servers: [], mounts: [{ path: '/tmp', empty: true } as const] }
-        : { command: ['sleep', '0'], servers: [], mounts: [], requests: minimalResourceRequests };
       return {
-        ...common,
-        image: first,
+        ...buildContainer(scope, first),
         user: nobodyUid,
         omitsDefaultSecrets: true,
-        initContainers: others.map((image, index) => ({ ...common, name: `image-${index}`, image })),
+        initContainers: others.map((image, index) => ({ ...buildContainer(scope, image), name: `image-${index}` })),
         scheduling: { ...scheduling, tolerations: [...tolerations, cordonToleration] },
       };
     },
