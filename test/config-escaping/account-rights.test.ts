@@ -8,6 +8,7 @@ import { nodeUserRoles } from '../../src/machines/openstack/credentials/node-use
 import { glance } from '../../src/machines/openstack/kinds/glance/index.ts';
 import { keystone } from '../../src/machines/openstack/kinds/keystone/index.ts';
 import { objectStoreCheck } from '../../src/machines/openstack/kinds/keystone/object-store.ts';
+import { nodePolicy } from '../../src/machines/openstack/kinds/neutron/node-policy.ts';
 import { isOpenStackService } from '../../src/machines/openstack/service/service-descriptor.ts';
 import { kindByConfigFile } from '../support/options.ts';
 import { prepareKeystone } from './keystone-server.ts';
@@ -55,12 +56,15 @@ describe.each(oldestAndNewestRelease)('OpenStack %s', (release) => {
     return stdout;
   }
 
-  /** Evaluates the policy of `service` with the rules that the operator renders for `resource`. */
+  /** Evaluates the policy of `service` with the rules that the operator renders for `resource` and Neutron. */
   async function listAllowed(resource: ResourceFixture, service: string, ...callers: object[]): Promise<string[][]> {
     const command = [server.python, join(import.meta.dirname, 'allowed_rules.py'), service, JSON.stringify(callers)];
-    const path = `/etc/${resource.kind.type.kind.toLowerCase()}/policy.d/defaults.yaml`;
-    const rules = (await renderConfigFiles(resource))['policy-defaults.yaml'] ?? '';
-    return JSON.parse(await run({ command, env: {}, files: () => [[path, rules]], directoryFiles: () => [] }));
+    const key = 'policy-defaults.yaml';
+    const files: [string, string][] = [
+      [`/etc/${resource.kind.type.kind.toLowerCase()}/policy.d/${key}`, (await renderConfigFiles(resource))[key] ?? ''],
+      [`/etc/neutron/policy.d/${key}`, nodePolicy.files({})[key]?.join('') ?? ''],
+    ];
+    return JSON.parse(await run({ command, env: {}, files: () => files, directoryFiles: () => [] }));
   }
 
   beforeAll(async () => {
