@@ -93,7 +93,13 @@ hidden = {f"{key[0]}/{key[2]}" for key, value in after["admin"].items() if after
 
 def binding(host, instance):
     owner = instance and "compute:nova"
-    return {"binding:host_id": host, "binding:profile": {}, "device_id": instance, "device_owner": owner, "dns_name": ""}
+    return {
+        "binding:host_id": host,
+        "binding:profile": {},
+        "device_id": instance,
+        "device_owner": owner,
+        "dns_name": "",
+    }
 
 
 responses = {
