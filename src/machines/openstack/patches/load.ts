@@ -52,9 +52,13 @@ export function disabledPatchesField(kind: string) {
     .describe('Runtime patches that the operator does not apply to this service. Changing the list restarts its Pods.');
 }
 
+interface PatchesSpec {
+  readonly disabledPatches?: readonly string[];
+}
+
 /** Returns `spec.disabledPatches`. */
 export function listDisabledPatches({ cr }: RenderContext<unknown>): readonly string[] {
-  return (cr.spec as { readonly disabledPatches?: readonly string[] }).disabledPatches ?? [];
+  return (cr.spec as PatchesSpec).disabledPatches ?? [];
 }
 
 /** Adds the variable for `spec.disabledPatches` to `env`. Returns `env` unchanged if no patch is disabled. */
