@@ -17,7 +17,7 @@ async function startCloud() {
     ...cloud,
     imageOf: (name: string) => get(Builtin.Deployment, name)?.spec?.template.spec?.containers[0]?.image,
     condition: () => conditionOf(controlPlane(), patchesConditionType),
-    async rollOut(spec: object) {
+    rollOut: async (spec: object) => {
       await change(spec);
       await waitFor(() => isReady(controlPlane()));
     },

@@ -175,7 +175,7 @@ function withReportedHold(scope: RenderContext<CheckedSpec>, observation: Observ
 function listExits(pods: readonly CachedPod[]) {
   return pods
     .flatMap(({ status }) => [...(status?.initContainerStatuses ?? []), ...(status?.containerStatuses ?? [])])
-    .map(({ image = '', state }) => {
+    .map(({ image, state }) => {
       const { exitCode, message = '' } = state?.terminated ?? {};
       return { image, exitCode, report: message.trim() };
     });
