@@ -77,7 +77,13 @@ describe.each(Object.keys(supportedReleases))('OpenStack %s', (release) => {
       // The rules change nothing for an administrator, a member, a reader, another project or another service.
       affectedCallers: ['node'],
       // Nova reads none of these fields.
-      hiddenFields: ['floatingips/tags', 'networks/provider:segmentation_id', 'networks/tags', 'ports/tags', 'subnets/tags'],
+      hiddenFields: [
+        'floatingips/tags',
+        'networks/provider:segmentation_id',
+        'networks/tags',
+        'ports/tags',
+        'subnets/tags',
+      ],
       statuses: {
         'bind the port': 200,
         'unbind the port': 200,
