@@ -1062,7 +1062,6 @@ spec:
                     enum:
                       - openssl-error-queue
                       - rpc-requeue
-                      - rpc-reply-polling
                       - uwsgi-signals
                       - node-requests
                       - cinder-heartbeat

@@ -1048,7 +1048,6 @@ spec:
                     enum:
                       - openssl-error-queue
                       - rpc-requeue
-                      - rpc-reply-polling
                       - uwsgi-signals
                       - glance-stage-proxy
                       - glance-foreign-images

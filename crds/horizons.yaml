@@ -740,7 +740,6 @@ spec:
                     enum:
                       - openssl-error-queue
                       - rpc-requeue
-                      - rpc-reply-polling
                       - uwsgi-signals
                 cinderRef:
                   description: Name of a Cinder resource in the same namespace. Horizon shows the panel for volume backups if that resource sets spec.backup.

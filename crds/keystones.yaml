@@ -1497,7 +1497,6 @@ spec:
                     enum:
                       - openssl-error-queue
                       - rpc-requeue
-                      - rpc-reply-polling
                       - uwsgi-signals
                       - keystone-ldap-failover
                       - keystone-password-exemption

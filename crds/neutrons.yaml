@@ -1077,7 +1077,6 @@ spec:
                     enum:
                       - openssl-error-queue
                       - rpc-requeue
-                      - rpc-reply-polling
                       - uwsgi-signals
                       - neutron-hash-ring
                       - neutron-migrated-port

@@ -1336,7 +1336,6 @@ spec:
                     enum:
                       - openssl-error-queue
                       - rpc-requeue
-                      - rpc-reply-polling
                       - uwsgi-signals
                       - nova-heartbeat
                       - nova-long-tasks

@@ -887,7 +887,6 @@ spec:
                     enum:
                       - openssl-error-queue
                       - rpc-requeue
-                      - rpc-reply-polling
                       - uwsgi-signals
                       - neutron-ovsdb-reconnect
                       - octavia-finish-requests

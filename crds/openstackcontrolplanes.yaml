@@ -2863,7 +2863,6 @@ spec:
                         enum:
                           - openssl-error-queue
                           - rpc-requeue
-                          - rpc-reply-polling
                           - uwsgi-signals
                           - keystone-ldap-failover
                           - keystone-password-exemption
@@ -3207,7 +3206,6 @@ spec:
                         enum:
                           - openssl-error-queue
                           - rpc-requeue
-                          - rpc-reply-polling
                           - uwsgi-signals
                 glance:
                   default:
@@ -3578,7 +3576,6 @@ spec:
                         enum:
                           - openssl-error-queue
                           - rpc-requeue
-                          - rpc-reply-polling
                           - uwsgi-signals
                           - glance-stage-proxy
                           - glance-foreign-images
@@ -3967,7 +3964,6 @@ spec:
                         enum:
                           - openssl-error-queue
                           - rpc-requeue
-                          - rpc-reply-polling
                           - uwsgi-signals
                           - node-requests
                           - cinder-heartbeat
@@ -4233,7 +4229,6 @@ spec:
                         enum:
                           - openssl-error-queue
                           - rpc-requeue
-                          - rpc-reply-polling
                           - uwsgi-signals
                 neutron:
                   default:
@@ -4609,7 +4604,6 @@ spec:
                         enum:
                           - openssl-error-queue
                           - rpc-requeue
-                          - rpc-reply-polling
                           - uwsgi-signals
                           - neutron-hash-ring
                           - neutron-migrated-port
@@ -5006,7 +5000,6 @@ spec:
                         enum:
                           - openssl-error-queue
                           - rpc-requeue
-                          - rpc-reply-polling
                           - uwsgi-signals
                           - nova-heartbeat
                           - nova-long-tasks
@@ -5271,7 +5264,6 @@ spec:
                         enum:
                           - openssl-error-queue
                           - rpc-requeue
-                          - rpc-reply-polling
                           - uwsgi-signals
                 heat:
                   x-kubernetes-validations:
@@ -5545,7 +5537,6 @@ spec:
                         enum:
                           - openssl-error-queue
                           - rpc-requeue
-                          - rpc-reply-polling
                           - uwsgi-signals
                     housekeeping:
                       description: If set, a scheduled Job permanently removes the database rows of deleted objects. In a control plane, omitted fields default to its spec.housekeeping.
@@ -5806,7 +5797,6 @@ spec:
                         enum:
                           - openssl-error-queue
                           - rpc-requeue
-                          - rpc-reply-polling
                           - uwsgi-signals
                           - neutron-ovsdb-reconnect
                           - octavia-finish-requests
@@ -5956,7 +5946,6 @@ spec:
                         enum:
                           - openssl-error-queue
                           - rpc-requeue
-                          - rpc-reply-polling
                           - uwsgi-signals
                     branding:
                       description: Name, images and links that replace those of OpenStack in the dashboard.

@@ -80,7 +80,7 @@ describe.each(Object.keys(supportedReleases))('OpenStack %s', (release) => {
     beforeAll(async () => {
       const cluster = await createTestCluster();
       await createCephKeySecrets(cluster.admin, namespace);
-      const nova = { virtType: 'fake', disabledPatches: ['rpc-reply-polling'] };
+      const nova = { virtType: 'fake', disabledPatches: ['nova-node-identity'] };
       cloud = await createLocalCloud(cluster, {
         release,
         ceph: testCeph,
@@ -103,7 +103,7 @@ describe.each(Object.keys(supportedReleases))('OpenStack %s', (release) => {
       expect(await start('nova-compute', (log) => log.includes('nova-heartbeat'))).toMatchObject({
         'openssl-error-queue': 'applied',
         'rpc-requeue': 'applied',
-        'rpc-reply-polling': 'disabled',
+        'nova-node-identity': 'disabled',
         'nova-queued-builds': 'applied',
         'nova-restored-instances': 'applied',
         'nova-heartbeat': 'applied',

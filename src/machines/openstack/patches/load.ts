@@ -68,13 +68,7 @@ export function withDisabledPatches(scope: RenderContext<unknown>, env?: Env): E
 }
 
 /** The patches that every API, worker and agent loads before it imports OpenStack. */
-export const serverPatches: readonly PatchName[] = [
-  'openssl-error-queue',
-  'rpc-requeue',
-  'rpc-reply-polling',
-  'log-options',
-  'log-context',
-];
+export const serverPatches: readonly PatchName[] = ['openssl-error-queue', 'rpc-requeue', 'log-options', 'log-context'];
 
 /** Python imports this module from `PYTHONPATH` at every start, before a program can change `sys.path`. */
 export const siteModule = 'sitecustomize.py';

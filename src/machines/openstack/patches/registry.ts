@@ -75,16 +75,6 @@ const patches = {
     onImport: amqp,
     source: asset(import.meta.url, 'scripts/requeue_after_stop.py'),
   },
-  'rpc-reply-polling': {
-    releases: ['2025.1', '2026.1'],
-    reason: 'Each RPC call takes at least 500 ms, because oslo.messaging polls for the reply at that interval.',
-    upstream: { reference: `The fix of ${bug(2035113)} added the polling. OpenStack 2026.2 no longer polls.` },
-    targets: [`${amqp}:ReplyWaiters.get(self, msg_id, timeout) uses _queues`],
-    onFailure: 'skip',
-    onImport: amqp,
-    neededIf: `has_target("${amqp}:ReplyWaiters.get uses sleep")`,
-    source: asset(import.meta.url, 'scripts/poll_replies_often.py'),
-  },
   'log-options': {
     releases: ['2025.1', reviewed],
     reason:
