@@ -1,13 +1,14 @@
 #!/usr/bin/env bash
 # Usage: ceph.sh [--name NAME] [--address IP] [up|gateway|stop|wipe]
-# Runs a Ceph cluster with one monitor, one manager and one OSD from Debian's packages, for tests. The OSD is a sparse file.
+# Runs a Ceph cluster with one monitor, one manager, one MDS and one OSD from Debian's packages, for tests. The OSD is a sparse file.
 #   up     creates or starts the cluster, and prints the path of its ceph.conf. Use it as `ceph --conf PATH`.
 #   gateway  starts or restarts an Object Gateway (RGW) for the running cluster, and prints its URL. It reads the
 #          section [client.rgw] from standard input. Set GATEWAY_CA to the CA file of Keystone, and GATEWAY_HOSTS to lines
 #          that replace /etc/hosts for the gateway.
 #   stop   stops the daemons and keeps the data
 #   wipe   stops the daemons and deletes the data
-# The cluster has the pools images, volumes, backups and vms, and the users glance, cinder, cinder-backup and nova.
+# The cluster has the pools images, volumes, backups and vms, the file system cephfs, and the users glance, cinder,
+# cinder-backup, manila and nova.
 # It listens on the bridge address of the node by default, where all Pods and nodes can reach it.
 . "$(dirname "$0")/env.sh"
 name=ceph address=$node_ip action=up
@@ -49,7 +50,7 @@ if [ "$action" = gateway ]; then
 fi
 
 if [ "$action" != up ]; then
-  stop_daemons 10 rgw osd mgr mon >&2
+  stop_daemons 10 rgw mds osd mgr mon >&2
   [ "$action" = stop ] || rm -rf "$dir"
   exit
 fi
@@ -57,8 +58,8 @@ fi
 create_cluster() {
   local fsid daemon
   fsid=$(cat /proc/sys/kernel/random/uuid)
-  stop_daemons 10 osd mgr mon
-  rm -rf "$dir"; mkdir -p "$dir"/{mon,mgr,osd,run,log}
+  stop_daemons 10 mds osd mgr mon
+  rm -rf "$dir"; mkdir -p "$dir"/{mon,mgr,mds,osd,run,log}
   # On trixie, the default of osd_class_dir is a relative path, with which no RBD image can be created.
   cat >"$CEPH_CONF" <<END
 [global]
@@ -89,6 +90,10 @@ mon_data = $dir/mon
 mgr_initial_modules = iostat
 [mgr]
 mgr_data = $dir/mgr
+[mds]
+mds_data = $dir/mds
+# Without an admin socket, the MDS never answers the eviction of a client, and the manager waits for it forever.
+admin_socket = $dir/run/mds.asok
 [osd]
 osd_data = $dir/osd
 END
@@ -96,17 +101,19 @@ END
   add_key() { ceph-authtool "$dir/keyring" --gen-key -n "$@"; }
   add_key client.admin --cap mon 'allow *' --cap osd 'allow *' --cap mgr 'allow *'
   add_key osd.0 --cap mon 'allow profile osd' --cap mgr 'allow profile osd' --cap osd 'allow *'
-  add_key mgr.a --cap mon 'allow profile mgr' --cap osd 'allow *'
+  add_key mgr.a --cap mon 'allow profile mgr' --cap osd 'allow *' --cap mds 'allow *'
+  add_key mds.a --cap mon 'allow profile mds' --cap mgr 'allow profile mds' --cap osd 'allow *' --cap mds allow
   # These are the capabilities that docs/configure/ceph.md lists.
   add_user() { add_key "client.$1" --cap mon 'profile rbd' --cap mgr "profile rbd pool=$2" --cap osd "profile rbd pool=$2${3:-}"; }
   add_user glance images
   add_user cinder volumes ', profile rbd-read-only pool=images'
   add_user cinder-backup backups
   add_user nova vms ', profile rbd-read-only pool=images'
+  add_key client.manila --cap mon 'allow r' --cap mgr 'allow rw'
   monmaptool --create --fsid "$fsid" --addv a "[v2:$address:3300,v1:$address:6789]" "$dir/monmap"
   ceph-mon -i a --mkfs --monmap "$dir/monmap" --keyring "$dir/keyring"
   # The monitor must not get a copy. It would accept the keys in that file even after 'ceph auth rm'.
-  for daemon in mgr osd; do cp "$dir/keyring" "$dir/$daemon/"; done
+  for daemon in mgr mds osd; do cp "$dir/keyring" "$dir/$daemon/"; done
 }
 
 create_osd() {
@@ -118,18 +125,24 @@ create_osd() {
 
 {
   "$here/deps.sh" ceph
-  [ -f "$dir/created" ] || create_cluster
+  [ -f "$dir/created" ] && [ -d "$dir/mds" ] || create_cluster
   spawn mon ceph-mon -f -i a
   wait_for 120 "Ceph monitor" mon ceph --connect-timeout 20 mon stat
   [ -f "$dir/created" ] || create_osd
   spawn osd ceph-osd -f -i 0
   spawn mgr ceph-mgr -f -i a
+  spawn mds ceph-mds -f -i a
   pools=(images volumes backups vms)
-  [ -f "$dir/created" ] || for pool in "${pools[@]}"; do ceph osd pool create "$pool"; done
+  [ -f "$dir/created" ] || {
+    for pool in "${pools[@]}" cephfs-metadata cephfs-data; do ceph osd pool create "$pool"; done
+    ceph fs new cephfs cephfs-metadata cephfs-data
+  }
   for pool in "${pools[@]}"; do wait_for 240 "pool $pool" osd timeout 60 rbd pool init "$pool"; done
   # Cinder and Nova read the capacity from the manager's statistics. Debian's manager never reports HEALTH_OK.
   has_statistics() { ceph df --format json | jq -e '.pools | any(.name == "vms")'; }
   wait_for 240 "Ceph manager" mgr has_statistics
+  has_active_mds() { ceph mds stat | grep -q up:active; }
+  wait_for 240 "Ceph MDS" mds has_active_mds
   touch "$dir/created"
 } >&2
 echo "$CEPH_CONF"

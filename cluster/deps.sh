@@ -9,7 +9,7 @@ list_packages() {
     cluster) echo openssl curl jq util-linux iproute2 ca-certificates;;
     node) echo openssl curl jq iproute2 runc containerd containernetworking-plugins iptables ipset conntrack;;
     images) echo mmdebstrap debian-archive-keyring gcc libc6-dev python3 jq util-linux curl unzip zstd;;
-    ceph) echo ceph-mon ceph-mgr ceph-osd ceph-common python3-rados python3-rbd qemu-utils qemu-block-extra jq;;
+    ceph) echo ceph-mon ceph-mgr ceph-osd ceph-mds ceph-common python3-cephfs python3-rados python3-rbd qemu-utils qemu-block-extra jq;;
     radosgw) echo radosgw;;
     buildah) echo buildah;;
     capture) echo tcpdump;;

@@ -22,7 +22,7 @@ export KUBECONFIG=$dir/kubeconfigs/admin.kubeconfig
     ip -n $client_netns addr add 10.90.0.2/30 dev eth0; ip -n $client_netns link set eth0 up; ip -n $client_netns link set lo up
   fi
   mkdir -p /etc/netns/$client_netns "$dir/gateway"
-  names=$(for domain in "$@"; do for api in keystone glance placement neutron nova novnc cinder barbican designate heat octavia horizon; do echo "$api.$domain"; done; done)
+  names=$(for domain in "$@"; do for api in keystone glance placement neutron nova novnc cinder barbican designate heat manila octavia horizon; do echo "$api.$domain"; done; done)
   printf '127.0.0.1 localhost\n%s %s\n' $address "${names//$'\n'/ }" >/etc/netns/$client_netns/hosts
   : >/etc/netns/$client_netns/resolv.conf
 

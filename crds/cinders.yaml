@@ -830,7 +830,7 @@ spec:
                     maximum: 32
                 ceph:
                   type: object
-                  description: Existing Ceph cluster that stores the RBD images. The operator does not deploy Ceph.
+                  description: Existing Ceph cluster that stores the data. The operator does not deploy Ceph.
                   properties:
                     fsid:
                       type: string

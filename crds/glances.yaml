@@ -818,7 +818,7 @@ spec:
                           message: the name of a StorageClass must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                 ceph:
                   type: object
-                  description: Existing Ceph cluster that stores the RBD images. The operator does not deploy Ceph.
+                  description: Existing Ceph cluster that stores the data. The operator does not deploy Ceph.
                   properties:
                     fsid:
                       type: string

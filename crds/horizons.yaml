@@ -765,6 +765,14 @@ spec:
                   x-kubernetes-validations:
                     - rule: self.matches(r'^[a-z]([-a-z0-9]*[a-z0-9])?$')
                       message: the Heat name must start with a lowercase letter and contain only a-z, 0-9 and hyphens, such as heat
+                manilaRef:
+                  description: Name of the Manila resource in the same namespace. Horizon shows the share panels if that resource exists.
+                  type: string
+                  maxLength: 32
+                  pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
+                  x-kubernetes-validations:
+                    - rule: self.matches(r'^[a-z]([-a-z0-9]*[a-z0-9])?$')
+                      message: the Manila name must start with a lowercase letter and contain only a-z, 0-9 and hyphens, such as manila
                 octaviaRef:
                   description: Name of the Octavia resource in the same namespace. Horizon shows the load balancer panels if that resource exists.
                   type: string

@@ -15,6 +15,7 @@ resources:
   - novas.yaml
   - barbicans.yaml
   - heats.yaml
+  - manilas.yaml
   - octavias.yaml
   - horizons.yaml
   - openstackcontrolplanes.yaml

@@ -891,7 +891,7 @@ spec:
                       message: the Cinder name must start with a lowercase letter and contain only a-z, 0-9 and hyphens, such as cinder
                 ceph:
                   type: object
-                  description: Existing Ceph cluster that stores the RBD images. The operator does not deploy Ceph.
+                  description: Existing Ceph cluster that stores the data. The operator does not deploy Ceph.
                   properties:
                     fsid:
                       type: string

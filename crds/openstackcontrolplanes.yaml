@@ -166,7 +166,7 @@ spec:
                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                           message: the name of an OpenStackBackupSchedule must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                 availability:
-                  description: Whether the control plane is highly available. The value Single runs 1 replica of each component. If spec.availability is HA, MariaDB, RabbitMQ, the OVN databases and Keystone run 3 replicas each. Memcached, Designate, Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat, Octavia and Horizon run 2 replicas each. An API that stores data on a PersistentVolumeClaim keeps 1 replica. To override a replica count, set it on the component, such as in spec.nova.replicas. You cannot return to Single after status.availability has become HA. Defaults to Single.
+                  description: Whether the control plane is highly available. The value Single runs 1 replica of each component. If spec.availability is HA, MariaDB, RabbitMQ, the OVN databases and Keystone run 3 replicas each. Memcached, Designate, Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat, Manila, Octavia and Horizon run 2 replicas each. An API that stores data on a PersistentVolumeClaim keeps 1 replica. To override a replica count, set it on the component, such as in spec.nova.replicas. You cannot return to Single after status.availability has become HA. Defaults to Single.
                   type: string
                   enum:
                     - Single
@@ -178,7 +178,7 @@ spec:
                   enum:
                     - ovn
                 ceph:
-                  description: Existing Ceph cluster for images, volumes and instance disks. The field `rbd` of each service selects its user and pool. The operator does not deploy Ceph.
+                  description: Existing Ceph cluster for images, volumes, instance disks and shares. The field `rbd` or `cephfs` of each service selects its user and location. The operator does not deploy Ceph.
                   type: object
                   properties:
                     fsid:
@@ -213,14 +213,14 @@ spec:
                       x-kubernetes-validations:
                         - rule: has(self.gateway) || has(self.ingress) || has(self.service)
                           message: endpoints.public must set at least one of gateway, ingress and service, to select how the APIs are exposed
-                        - rule: "!has(self.hosts) || !((has(self.gateway) || has(self.ingress)) || has(self.port)) || self.hosts.all(a, self.hosts[a].all(h, self.hosts.all(b, a == b || !(h in self.hosts[b])) && (!has(self.domains) || self.domains.all(d, ['keystone', 'designate', 'glance', 'cinder', 'placement', 'neutron', 'nova', 'barbican', 'heat', 'octavia', 'horizon', 'novnc'].all(b, a == b || h != b + '.' + d)))))"
+                        - rule: "!has(self.hosts) || !((has(self.gateway) || has(self.ingress)) || has(self.port)) || self.hosts.all(a, self.hosts[a].all(h, self.hosts.all(b, a == b || !(h in self.hosts[b])) && (!has(self.domains) || self.domains.all(d, ['keystone', 'designate', 'glance', 'cinder', 'placement', 'neutron', 'nova', 'barbican', 'heat', 'manila', 'octavia', 'horizon', 'novnc'].all(b, a == b || h != b + '.' + d)))))"
                           message: endpoints.public.hosts must give each API a different hostname when endpoints.public sets gateway, ingress or port, because all APIs then share one port
                         - rule: "!has(self.port) || (has(self.gateway) || has(self.ingress)) || (has(self.service) && self.service.type == 'LoadBalancer')"
                           message: endpoints.public.port must not be set when endpoints.public.service.type is NodePort, because Kubernetes allocates the node ports
-                        - rule: "!has(self.service) || !has(self.service.apiAnnotations) || self.service.apiAnnotations.all(api, api in ['keystone', 'designate', 'glance', 'cinder', 'placement', 'neutron', 'nova', 'barbican', 'heat', 'octavia', 'horizon', 'novnc'])"
-                          message: endpoints.public.service.apiAnnotations must map API names to annotations. The valid API names are keystone, designate, glance, cinder, placement, neutron, nova, barbican, heat, octavia, horizon, novnc
-                        - rule: "!has(self.hosts) || self.hosts.all(name, name in ['keystone', 'designate', 'glance', 'cinder', 'placement', 'neutron', 'nova', 'barbican', 'heat', 'octavia', 'horizon'] || name == 'novnc')"
-                          message: endpoints.public.hosts must map API names to hostnames. The valid API names are keystone, designate, glance, cinder, placement, neutron, nova, barbican, heat, octavia, horizon, novnc
+                        - rule: "!has(self.service) || !has(self.service.apiAnnotations) || self.service.apiAnnotations.all(api, api in ['keystone', 'designate', 'glance', 'cinder', 'placement', 'neutron', 'nova', 'barbican', 'heat', 'manila', 'octavia', 'horizon', 'novnc'])"
+                          message: endpoints.public.service.apiAnnotations must map API names to annotations. The valid API names are keystone, designate, glance, cinder, placement, neutron, nova, barbican, heat, manila, octavia, horizon, novnc
+                        - rule: "!has(self.hosts) || self.hosts.all(name, name in ['keystone', 'designate', 'glance', 'cinder', 'placement', 'neutron', 'nova', 'barbican', 'heat', 'manila', 'octavia', 'horizon'] || name == 'novnc')"
+                          message: endpoints.public.hosts must map API names to hostnames. The valid API names are keystone, designate, glance, cinder, placement, neutron, nova, barbican, heat, manila, octavia, horizon, novnc
                         - rule: has(self.domains) || ((has(self.service) && self.service.type == 'LoadBalancer') && !(has(self.gateway) || has(self.ingress))) || (has(self.hosts) && ['keystone', 'glance', 'placement', 'neutron', 'nova'].all(name, name in self.hosts) && (!has(self.consoles) || !self.consoles || 'novnc' in self.hosts))
                           message: each API must have a hostname. Set endpoints.public.domains, or list every API in endpoints.public.hosts
                         - rule: "!has(oldSelf.domains) || !has(self.domains) || oldSelf.domains[0] in self.domains"
@@ -242,7 +242,7 @@ spec:
                               - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                                 message: each entry in endpoints.public.domains and endpoints.public.hosts must be a DNS name that contains only a-z, 0-9, hyphens and dots, such as cloud.example.org
                         hosts:
-                          maxProperties: 12
+                          maxProperties: 13
                           description: Custom hostnames for individual APIs. Each map key is an API name, such as keystone, and each value is a list of hostnames. For that API, the list replaces the hostnames derived from spec.endpoints.public.domains.
                           type: object
                           additionalProperties:
@@ -1301,7 +1301,7 @@ spec:
                           - rule: isCIDR(self)
                             message: each entry of nodeCIDRs must be an IP address range in CIDR notation, such as 10.0.0.0/24
                 housekeeping:
-                  description: If set, scheduled Jobs permanently remove the database rows of deleted objects in Keystone, Glance, Cinder, Nova, Heat and Octavia. The field `housekeeping` of a service overrides single settings.
+                  description: If set, scheduled Jobs permanently remove the database rows of deleted objects in Keystone, Glance, Cinder, Nova, Heat, Manila and Octavia. The field `housekeeping` of a service overrides single settings.
                   type: object
                   properties:
                     enabled:
@@ -1343,7 +1343,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Memcached, Designate, Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat, Octavia and Horizon, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Memcached, Designate, Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat, Manila, Octavia and Horizon, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 5
@@ -1581,7 +1581,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Memcached, Designate, Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat, Octavia and Horizon, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Memcached, Designate, Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat, Manila, Octavia and Horizon, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 5
@@ -1748,7 +1748,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Memcached, Designate, Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat, Octavia and Horizon, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Memcached, Designate, Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat, Manila, Octavia and Horizon, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 3
@@ -2049,7 +2049,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Memcached, Designate, Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat, Octavia and Horizon, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Memcached, Designate, Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat, Manila, Octavia and Horizon, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -2898,7 +2898,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Memcached, Designate, Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat, Octavia and Horizon, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Memcached, Designate, Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat, Manila, Octavia and Horizon, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -3230,7 +3230,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Memcached, Designate, Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat, Octavia and Horizon, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Memcached, Designate, Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat, Manila, Octavia and Horizon, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -3613,7 +3613,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Memcached, Designate, Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat, Octavia and Horizon, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Memcached, Designate, Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat, Manila, Octavia and Horizon, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -4002,7 +4002,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Memcached, Designate, Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat, Octavia and Horizon, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Memcached, Designate, Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat, Manila, Octavia and Horizon, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -4249,7 +4249,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Memcached, Designate, Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat, Octavia and Horizon, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Memcached, Designate, Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat, Manila, Octavia and Horizon, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -4645,7 +4645,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Memcached, Designate, Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat, Octavia and Horizon, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Memcached, Designate, Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat, Manila, Octavia and Horizon, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -5037,7 +5037,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Memcached, Designate, Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat, Octavia and Horizon, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Memcached, Designate, Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat, Manila, Octavia and Horizon, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -5275,7 +5275,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Memcached, Designate, Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat, Octavia and Horizon, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Memcached, Designate, Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat, Manila, Octavia and Horizon, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -5560,6 +5560,334 @@ spec:
                             - rule: self.matches('^([0-9]{1,6}[hms]){1,3}$') && [duration(self).getSeconds()].all(s, s >= 86400 && s <= 315360000 && s % 86400 == 0)
                               message: the value must be a duration from 24h to 87600h, in steps of 24h. Use whole numbers with the units h, m and s
                           description: Time for which the rows of deleted objects are kept. Defaults to 720h. Must be a duration from 24h to 87600h, in steps of 24h.
+                manila:
+                  x-kubernetes-validations:
+                    - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
+                      message: the release field must match the OpenStack release in the tag of the image field, such as 2026.1. Change one of the two fields, or remove the release field
+                    - rule: "!has(self.image) || !self.image.matches('(^|/)manila-api(:[^/@]*)?@')"
+                      message: image must use a tag instead of a digest, because the operator reuses the tag of the manila-api image to pull the other images of this service. To use digests, set spec.imagePins instead
+                  description: Settings for the Manila custom resource that the control plane creates. Manila deploys the OpenStack Shared File Systems service, which provides shares in CephFS.
+                  type: object
+                  properties:
+                    replicas:
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Memcached, Designate, Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat, Manila, Octavia and Horizon, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      type: integer
+                      minimum: 0
+                      maximum: 32
+                    apiWorkers:
+                      description: Number of worker processes in each API Pod. Defaults to one for each CPU core in resources.
+                      type: integer
+                      minimum: 1
+                      maximum: 64
+                    image:
+                      description: Container image to run. The image name must start with a prefix from the operator's --image-prefix flag or --allowed-images flag. Defaults to the Kolla image for the OpenStack release, from the registry in --image-prefix.
+                      type: string
+                      maxLength: 255
+                      pattern: ^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$
+                      x-kubernetes-validations:
+                        - rule: self.matches(r'^([a-zA-Z0-9]([-a-zA-Z0-9.]*[a-zA-Z0-9])?(:[0-9]{1,5})?\/)?[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*(\/[a-z0-9]+((\.|__?|-+)[a-z0-9]+)*)*(:[A-Za-z0-9_][-A-Za-z0-9_.]{0,127})?(@sha256:[0-9a-f]{64})?$')
+                          message: image must have the form [registry/]name[:tag][@sha256:digest], such as quay.io/openstack.kolla/keystone:2026.1-ubuntu-noble
+                    release:
+                      description: OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep their initial release until you set this field.
+                      type: string
+                      enum:
+                        - "2025.1"
+                        - "2025.2"
+                        - "2026.1"
+                        - "2026.2"
+                    resources:
+                      x-kubernetes-validations:
+                        - rule: "!has(self.requests) || !has(self.limits) || self.requests.all(k, !(k in self.limits) || [self.requests[k]].all(v, [string(v)].all(a, [self.limits[k]].all(v, [string(v)].all(b, !isQuantity(a) || !isQuantity(b) || quantity(a).compareTo(quantity(b)) <= 0)))))"
+                          message: each entry of requests must not exceed the same entry of limits. Lower the request, or raise the limit
+                      description: Resource requests and limits for each container. By default, the operator sets requests and no limits.
+                      type: object
+                      properties:
+                        requests:
+                          maxProperties: 3
+                          x-kubernetes-validations:
+                            - rule: self.all(k, k in ['cpu', 'memory', 'ephemeral-storage'])
+                              message: each key must be cpu, memory or ephemeral-storage
+                            - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
+                              message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
+                            - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
+                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
+                          description: Amounts of cpu, memory and ephemeral-storage that Kubernetes reserves for each container.
+                          type: object
+                          additionalProperties:
+                            maxLength: 32
+                            x-kubernetes-int-or-string: true
+                        limits:
+                          maxProperties: 3
+                          x-kubernetes-validations:
+                            - rule: self.all(k, k in ['cpu', 'memory', 'ephemeral-storage'])
+                              message: each key must be cpu, memory or ephemeral-storage
+                            - rule: "!has(self.cpu) || [self.cpu].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('0')) >= 0 && q.compareTo(quantity('10k')) < 0)))"
+                              message: cpu must be a number of cores from 0 to less than 10000, such as 2, "0.5" or "500m"
+                            - rule: self.all(k, k == 'cpu' || [self[k]].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Mi')) >= 0 || q.compareTo(quantity('0')) == 0))))
+                              message: memory and ephemeral-storage must be 0 or at least 1Mi. Include a unit, such as 2Gi, because a plain number means bytes
+                          description: Maximum amounts of the same resources that each container can use.
+                          type: object
+                          additionalProperties:
+                            maxLength: 32
+                            x-kubernetes-int-or-string: true
+                    nodeSelector:
+                      maxProperties: 16
+                      x-kubernetes-validations:
+                        - rule: self.all(key, key.size() <= 253 && key.matches(r'^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*\/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
+                          message: each key must be a valid Kubernetes label or annotation key, such as disk or example.com/disk
+                      description: Labels that a node must have to run the Pods of this custom resource. DaemonSet Pods, such as nova-compute and ovn-controller, ignore this field and run on the nodes that have the openstack.k8s.io/compute or openstack.k8s.io/network label.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 63
+                        pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
+                        x-kubernetes-validations:
+                          - rule: self.matches(r'^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$')
+                            message: a label value must contain only letters, digits, hyphens, underscores and dots, and must start and end with a letter or digit
+                    podLabels:
+                      maxProperties: 16
+                      x-kubernetes-validations:
+                        - rule: "!self.exists(k, k.matches('^((openstack.k8s|(apps|batch|service|statefulset).kubernetes).io/|(app.kubernetes.io/(name|instance|component|managed-by)|velero.io/exclude-from-backup|pod-template-(hash|generation)|controller-(uid|revision-hash)|job-name)$)'))"
+                          message: keys must not be labels that the operator or Kubernetes sets, such as app.kubernetes.io/name
+                      description: Additional labels of the Pods. A change restarts the Pods.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 63
+                    podAnnotations:
+                      maxProperties: 16
+                      x-kubernetes-validations:
+                        - rule: "!self.exists(k, k.matches('^openstack.k8s.io/|security.(alpha|beta).kubernetes.io/'))"
+                          message: keys must not start with openstack.k8s.io/ or select a security profile
+                      description: Additional annotations of the Pods. A change restarts the Pods.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 8192
+                    scratchSize:
+                      description: Size limit of each scratch volume (emptyDir), from 1Gi to 64Ti. Kubernetes evicts a Pod that exceeds it. Defaults to 20Gi.
+                      x-kubernetes-validations:
+                        - rule: "[self].all(v, [string(v)].all(s, isQuantity(s) && [quantity(s)].all(q, q.compareTo(quantity('1Gi')) >= 0 && q.compareTo(quantity('64Ti')) <= 0)))"
+                          message: size must be from 1Gi to 64Ti. Include a unit, such as 10Gi, because a plain number means bytes
+                      maxLength: 32
+                      x-kubernetes-int-or-string: true
+                    database:
+                      description: Credentials that the service uses to connect to its MariaDB database.
+                      default: {}
+                      type: object
+                      properties:
+                        secretName:
+                          description: Name of a Secret that contains the password of the database user in the key `password`. If omitted, the operator generates a password.
+                          type: string
+                          maxLength: 253
+                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                          x-kubernetes-validations:
+                            - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                              message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
+                    deletionPolicy:
+                      description: Whether the data, passwords and keys of this service are kept when it is deleted. Retain keeps them. Delete removes them permanently. If this field is omitted, removing the service from the control plane keeps them, and deleting the whole control plane follows spec.deletionPolicy of the control plane.
+                      type: string
+                      enum:
+                        - Retain
+                        - Delete
+                    messageQueue:
+                      description: Connection to an external RabbitMQ that the operator does not manage.
+                      default: {}
+                      type: object
+                      properties:
+                        secretName:
+                          description: Name of a Secret that contains the URL of an external RabbitMQ in the key `transport_url` (`rabbit://<user>:<password>@<host>:5672/<vhost>`). Each host in the URL requires a user, a password and a port. IPv6 addresses are not supported. If this field is set, rabbitmqRef is ignored.
+                          type: string
+                          maxLength: 253
+                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                          x-kubernetes-validations:
+                            - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                              message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
+                    componentReplicas:
+                      maxProperties: 16
+                      x-kubernetes-validations:
+                        - rule: self.all(key, key in ['scheduler'])
+                          message: "componentReplicas must have only these keys: scheduler. The field replicas scales the API, and no other component can be scaled"
+                      description: "Number of Pods of individual components: scheduler. A component without an entry has as many Pods as the API. If replicas is 0, all components stop."
+                      type: object
+                      additionalProperties:
+                        type: integer
+                        minimum: 1
+                        maximum: 32
+                    cephfs:
+                      description: CephFS file system that stores the shares, and the Ceph user with which Manila manages them.
+                      default: {}
+                      type: object
+                      properties:
+                        fileSystem:
+                          default: cephfs
+                          description: Name of the existing CephFS file system for shares. Defaults to cephfs.
+                          type: string
+                          maxLength: 64
+                          pattern: ^[A-Za-z0-9][A-Za-z0-9._-]*$
+                          x-kubernetes-validations:
+                            - rule: self.matches(r'^[A-Za-z0-9][A-Za-z0-9._-]*$')
+                              message: fileSystem must start with a letter or digit and contain only letters, digits, dots, underscores and hyphens, such as cephfs
+                        user:
+                          default: manila
+                          description: Name of the Ceph user, without the prefix "client.". Defaults to manila.
+                          type: string
+                          maxLength: 64
+                          pattern: ^[A-Za-z0-9][A-Za-z0-9_-]*$
+                          x-kubernetes-validations:
+                            - rule: self.matches(r'^[A-Za-z0-9][A-Za-z0-9_-]*$')
+                              message: user must contain only letters, digits, underscores and hyphens. Omit the prefix client., as in cinder
+                        secretName:
+                          default: ceph-manila
+                          description: Name of a Secret that contains the key of the Ceph user in the key `userKey`. Defaults to ceph-manila.
+                          type: string
+                          maxLength: 253
+                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                          x-kubernetes-validations:
+                            - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                              message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
+                    extraConfig:
+                      default: []
+                      description: Options to add or override in the OpenStack configuration files of the service. The operator rejects options that it must control, such as the database connection. It also rejects options that hold credentials, affect access control or execute code.
+                      maxItems: 128
+                      type: array
+                      x-kubernetes-list-type: map
+                      x-kubernetes-list-map-keys:
+                        - file
+                        - section
+                        - key
+                      items:
+                        type: object
+                        x-kubernetes-validations:
+                          - rule: (has(self.value) != has(self.values)) != has(self.secretName) && !(has(self.value) && has(self.values))
+                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must set exactly one of value, values (a list) and secretName'"
+                          - rule: "!has(self.values) || ' hpe3par_fpg netapp_flexgroup_pools '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(oslo_messaging_notifications/driver)$')"
+                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must use value instead of values, because the option accepts only one value'"
+                          - rule: "!(' access_key access_secret access_token admin_token application_credential_secret asyncio_connection asyncio_slave_connection authorization_code backend_argument client_secret code connection connection_string consumer_key consumer_secret hmac_keys idp_otp_key memcache_password memcache_secret_key oauth2_client_secret passcode password redis_password slave_connection ssl_client_key_password token transport_url as13000_nas_password backend_url cephfs_ganesha_server_password emc_nas_password flashblade_api glusterfs_ganesha_server_password glusterfs_server_password gpfs_ssh_password hdfs_ssh_pw hitachi_hnas_password hitachi_hnas_ssh_private_key hitachi_hsp_password hpe3par_cifs_admin_access_password hpe3par_password hpe3par_san_password hpealletra_password infinibox_password infortrend_nas_password instorage_nas_password macrosan_nas_password maprfs_ssh_pw netapp_ca_certificate_file netapp_certificate_file netapp_password netapp_private_key_file nexenta_password qnap_nas_password quobyte_api_password service_instance_password tegile_nas_password vast_api_token vast_mgmt_password weka_org_admin_secret weka_password zfs_ssh_user_password zfssa_auth_password approle_role_id approle_secret_id fixed_key root_token_id '.contains(' ' + self.key + ' '))"
+                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, even from a Secret, because it is a credential. Remove the option, and use the corresponding spec field if one exists'"
+                          - rule: "!(' access_token_endpoint auth_uri auth_url connection_parameters device_authorization_endpoint discovery_endpoint endpoint endpoint_override identity_provider_url insecure memcache_servers memcached_servers oauth2_endpoint otlp_endpoint redirect_host redirect_uri redis_sentinels redis_server service_provider_endpoint www_authenticate_uri auth_endpoint barbican_endpoint vault_url verify_ssl '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(neutron/url)$'))"
+                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls where the service sends passwords, tokens or files. Remove the option, and reference dependencies in the spec instead'"
+                          - rule: "!(' delay_auth_decision enforce_new_defaults enforce_scope http_basic_auth_user_file policy_default_rule policy_dirs policy_file service_token_roles service_token_roles_required admin_only_el_metadata admin_only_metadata auth_strategy '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(keystone_authtoken/service_type)$'))"
+                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls authentication or authorization. Remove the option, and use policyOverrides or assign roles in Keystone instead'"
+                          - rule: "!(' api_paste_config backdoor_port backdoor_socket capabilities config_dir config_file config_source group helper_command log_config log_config_append proxies user backup_driver backup_mount_template backup_share_mount_template backup_share_unmount_template backup_unmount_template cephfs_conf_path compute_api_class data_manager db_backend db_driver drivers_private_storage_class hook_drivers image_api_class interface_driver monkey_patch monkey_patch_modules network_api_class osapi_share_extension quota_driver rootwrap_config scheduler_driver scheduler_host_manager scheduler_json_config_location scheduler_manager share_api_class share_driver share_helpers share_manager share_mount_template share_unmount_template volume_api_class api_class '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(quota/driver|key_manager/backend)$'))"
+                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because it controls which code runs or with which privileges. Remove the option, and build the change into the image instead'"
+                          - rule: "!(' logging_context_format_string logging_debug_format_suffix logging_default_format_string logging_exception_prefix '.contains(' ' + self.key + ' '))"
+                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because a custom log format can prevent the operator from redacting passwords. Remove the option'"
+                          - rule: "!(' auth_plugin auth_section auth_type default_domain_id default_domain_name domain_id domain_name lock_path memcache_security_strategy project_domain_id project_domain_name project_id project_name rabbit_quorum_queue rabbit_transient_quorum_queue region_name system_scope tenant_id tenant_name trust_id user_domain_id user_domain_name user_id user_name username cephfs_auth_id cephfs_cluster_name cephfs_filesystem_name cephfs_protocol_helper_type data_topic driver_handles_share_servers enabled_share_backends enabled_share_protocols scheduler_topic share_backend_name share_topic state_path '.contains(' ' + self.key + ' ') || (self.section + '/' + self.key).matches('(?i)^(DEFAULT/host)$'))"
+                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must not be set, because the operator manages it. Remove the option, and use the corresponding spec field if one exists'"
+                          - rule: "!self.key.matches('[A-Z]')"
+                            messageExpression: "'option ' + self.key + ' in section [' + self.section + '] of ' + self.file + ' must be lowercase, because OpenStack services ignore option names with uppercase letters'"
+                        properties:
+                          file:
+                            type: string
+                            enum:
+                              - manila.conf
+                            description: Name of the configuration file in which to set the option.
+                          section:
+                            type: string
+                            maxLength: 64
+                            pattern: ^[A-Za-z][\w.:-]*$
+                            x-kubernetes-validations:
+                              - rule: self.matches(r'^[A-Za-z][\w.:-]*$')
+                                message: section must start with a letter and contain only letters, digits, underscores, dots, colons and hyphens, such as DEFAULT. Omit the brackets
+                            description: Section of the configuration file, without brackets, such as DEFAULT.
+                          key:
+                            type: string
+                            maxLength: 64
+                            pattern: ^[A-Za-z][\w.]*$
+                            x-kubernetes-validations:
+                              - rule: self.matches(r'^[A-Za-z][\w.]*$')
+                                message: key must start with a letter and contain only letters, digits, underscores and dots. For example, use log_file instead of log-file
+                            description: Name of the configuration option, such as debug.
+                          value:
+                            description: Value of the option, on a single line. Set exactly one of value, values and secretName.
+                            type: string
+                            maxLength: 1024
+                            pattern: ^[^\r\n\x00]*$
+                            x-kubernetes-validations:
+                              - rule: "!self.matches('[\\r\\n\\x00]')"
+                                message: each value must be a single line without NUL characters
+                          values:
+                            description: Values of an option that can be repeated. The file gets one line for each value.
+                            maxItems: 16
+                            type: array
+                            items:
+                              type: string
+                              maxLength: 1024
+                              pattern: ^[^\r\n\x00]*$
+                              x-kubernetes-validations:
+                                - rule: "!self.matches('[\\r\\n\\x00]')"
+                                  message: each value must be a single line without NUL characters
+                          secretName:
+                            description: Name of a Secret that contains the value, in a key with the name of the option.
+                            type: string
+                            maxLength: 253
+                            pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                            x-kubernetes-validations:
+                              - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
+                                message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
+                          components:
+                            description: Components that receive the option, and that restart when it changes. Defaults to the components that can read the option.
+                            minItems: 1
+                            maxItems: 3
+                            type: array
+                            x-kubernetes-list-type: set
+                            items:
+                              type: string
+                              enum:
+                                - api
+                                - scheduler
+                                - share
+                        required:
+                          - file
+                          - section
+                          - key
+                    policyOverrides:
+                      maxProperties: 256
+                      x-kubernetes-validations:
+                        - rule: self.all(key, key.size() <= 128 && key.matches(r'^[A-Za-z][\w.:*/-]*$'))
+                          message: "each rule name must start with a letter, and have at most 128 letters, digits and the characters _ . : * / -"
+                      description: Rules that replace the default API policy of the service, by rule name, as in policy.yaml. A Job checks them before any Pod reads them.
+                      type: object
+                      additionalProperties:
+                        type: string
+                        maxLength: 1024
+                        pattern: ^\s*[!-~][^\x00]*$
+                        x-kubernetes-validations:
+                          - rule: self.matches(r'^\s*[!-~][^\x00]*$')
+                            message: a rule must not be empty. Use '@' to allow every user, or '!' to deny every user
+                    disabledPatches:
+                      description: Runtime patches that the operator does not apply to this service. Changing the list restarts its Pods.
+                      maxItems: 16
+                      type: array
+                      items:
+                        type: string
+                        enum:
+                          - openssl-error-queue
+                          - rpc-requeue
+                          - uwsgi-signals
+                    housekeeping:
+                      description: If set, a scheduled Job permanently removes the database rows of deleted objects. In a control plane, omitted fields default to its spec.housekeeping.
+                      type: object
+                      properties:
+                        enabled:
+                          description: Whether housekeeping runs. Defaults to true.
+                          type: boolean
+                        schedule:
+                          description: Start times, as a cron expression in UTC. Defaults to 0 3 * * *.
+                          type: string
+                          maxLength: 100
+                          pattern: ^(\*|[0-5]?[0-9])([-,][0-5]?[0-9]|,\*|\/[1-9][0-9]?)* (\*|([01]?[0-9]|2[0-3]))([-,]([01]?[0-9]|2[0-3])|,\*|\/[1-9][0-9]?)* (\*|(0?[1-9]|[12][0-9]|3[01]))([-,](0?[1-9]|[12][0-9]|3[01])|,\*|\/[1-9][0-9]?)* (\*|(0?[1-9]|1[0-2]))([-,](0?[1-9]|1[0-2])|,\*|\/[1-9][0-9]?)* (\*|[0-7])([-,][0-7]|,\*|\/[1-9][0-9]?)*$
+                          x-kubernetes-validations:
+                            - rule: self.matches(r'^(\*|[0-5]?[0-9])([-,][0-5]?[0-9]|,\*|\/[1-9][0-9]?)* (\*|([01]?[0-9]|2[0-3]))([-,]([01]?[0-9]|2[0-3])|,\*|\/[1-9][0-9]?)* (\*|(0?[1-9]|[12][0-9]|3[01]))([-,](0?[1-9]|[12][0-9]|3[01])|,\*|\/[1-9][0-9]?)* (\*|(0?[1-9]|1[0-2]))([-,](0?[1-9]|1[0-2])|,\*|\/[1-9][0-9]?)* (\*|[0-7])([-,][0-7]|,\*|\/[1-9][0-9]?)*$')
+                              message: schedule must be a cron expression with five numeric fields (minute, hour, day of month, month, day of week), such as 0 2 * * *
+                        retention:
+                          type: string
+                          maxLength: 16
+                          x-kubernetes-validations:
+                            - rule: self.matches('^([0-9]{1,6}[hms]){1,3}$') && [duration(self).getSeconds()].all(s, s >= 86400 && s <= 315360000 && s % 86400 == 0)
+                              message: the value must be a duration from 24h to 87600h, in steps of 24h. Use whole numbers with the units h, m and s
+                          description: Time for which the rows of deleted objects are kept. Defaults to 720h. Must be a duration from 24h to 87600h, in steps of 24h.
                 octavia:
                   x-kubernetes-validations:
                     - rule: "!has(self.release) || !has(self.image) || !self.image.matches(':[0-9]{4}[.][0-9]([^0-9/][^/]*)?$') || self.image.contains(':' + self.release)"
@@ -5570,7 +5898,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Memcached, Designate, Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat, Octavia and Horizon, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Memcached, Designate, Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat, Manila, Octavia and Horizon, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -5830,7 +6158,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Memcached, Designate, Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat, Octavia and Horizon, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Memcached, Designate, Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat, Manila, Octavia and Horizon, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -6070,9 +6398,9 @@ spec:
                   message: nodeGroups must not have the role compute when nova.virtType is fake, because simulated compute hosts are not nodes. Set roles to [gateway]
                 - rule: "!has(self.nodeGroups) || has(self.ovnNetwork) || self.nodeGroups.all(group, !has(group.networkMappings) && !has(group.tunnelInterface) && !(has(group.resources) && has(group.resources.ovnController)))"
                   message: nodeGroups must not have network settings when neutron.ovnRef is set. Specify them in spec.nodeGroups of that OVNNetwork
-                - rule: has(self.ceph) || !((has(self.glance) && has(self.glance.rbd)) || (has(self.cinder) && has(self.cinder.rbd)) || (has(self.nova) && has(self.nova.rbd)))
-                  message: ceph must be set, because a service stores its data in RBD. Specify ceph.fsid and ceph.monitors
-                - rule: "!has(self.ceph) || ((has(self.glance) && has(self.glance.rbd)) || (has(self.cinder) && has(self.cinder.rbd)) || (has(self.nova) && has(self.nova.rbd)))"
+                - rule: has(self.ceph) || !((has(self.glance) && has(self.glance.rbd)) || (has(self.cinder) && has(self.cinder.rbd)) || (has(self.nova) && has(self.nova.rbd)) || (has(self.manila) && has(self.manila.cephfs)))
+                  message: ceph must be set, because a service stores its data in Ceph. Specify ceph.fsid and ceph.monitors
+                - rule: "!has(self.ceph) || ((has(self.glance) && has(self.glance.rbd)) || (has(self.cinder) && has(self.cinder.rbd)) || (has(self.nova) && has(self.nova.rbd)) || (has(self.manila) && has(self.manila.cephfs)))"
                   message: ceph must not be set unless a service uses it. Set the field rbd of a service, such as glance.rbd
                 - rule: "!has(self.designate) || !has(self.endpoints) || !has(self.endpoints.public) || has(self.endpoints.public.domains) || ((has(self.endpoints.public.service) && self.endpoints.public.service.type == 'LoadBalancer') && !(has(self.endpoints.public.gateway) || has(self.endpoints.public.ingress))) || (has(self.endpoints.public.hosts) && 'designate' in self.endpoints.public.hosts)"
                   message: the designate API must have a hostname when endpoints.public is set. Set endpoints.public.domains, or add designate to endpoints.public.hosts
@@ -6082,6 +6410,8 @@ spec:
                   message: the barbican API must have a hostname when endpoints.public is set. Set endpoints.public.domains, or add barbican to endpoints.public.hosts
                 - rule: "!has(self.heat) || !has(self.endpoints) || !has(self.endpoints.public) || has(self.endpoints.public.domains) || ((has(self.endpoints.public.service) && self.endpoints.public.service.type == 'LoadBalancer') && !(has(self.endpoints.public.gateway) || has(self.endpoints.public.ingress))) || (has(self.endpoints.public.hosts) && 'heat' in self.endpoints.public.hosts)"
                   message: the heat API must have a hostname when endpoints.public is set. Set endpoints.public.domains, or add heat to endpoints.public.hosts
+                - rule: "!has(self.manila) || !has(self.endpoints) || !has(self.endpoints.public) || has(self.endpoints.public.domains) || ((has(self.endpoints.public.service) && self.endpoints.public.service.type == 'LoadBalancer') && !(has(self.endpoints.public.gateway) || has(self.endpoints.public.ingress))) || (has(self.endpoints.public.hosts) && 'manila' in self.endpoints.public.hosts)"
+                  message: the manila API must have a hostname when endpoints.public is set. Set endpoints.public.domains, or add manila to endpoints.public.hosts
                 - rule: "!has(self.octavia) || !has(self.endpoints) || !has(self.endpoints.public) || has(self.endpoints.public.domains) || ((has(self.endpoints.public.service) && self.endpoints.public.service.type == 'LoadBalancer') && !(has(self.endpoints.public.gateway) || has(self.endpoints.public.ingress))) || (has(self.endpoints.public.hosts) && 'octavia' in self.endpoints.public.hosts)"
                   message: the octavia API must have a hostname when endpoints.public is set. Set endpoints.public.domains, or add octavia to endpoints.public.hosts
                 - rule: "!has(self.horizon) || !has(self.endpoints) || !has(self.endpoints.public) || has(self.endpoints.public.domains) || ((has(self.endpoints.public.service) && self.endpoints.public.service.type == 'LoadBalancer') && !(has(self.endpoints.public.gateway) || has(self.endpoints.public.ingress))) || (has(self.endpoints.public.hosts) && 'horizon' in self.endpoints.public.hosts)"

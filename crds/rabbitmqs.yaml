@@ -550,7 +550,7 @@ spec:
                       minItems: 1
                       maxItems: 24
                       type: array
-                      description: Exchanges to which services publish. Each one gets its own user. An exchange has the name of its service, except that Cinder uses openstack.
+                      description: Exchanges to which services publish. Each one gets its own user. An exchange has the name of its service, except that Cinder and Manila use openstack.
                       items:
                         type: string
                         maxLength: 32

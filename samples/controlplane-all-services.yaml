@@ -1,5 +1,5 @@
-# A control plane with every service. Cinder needs an existing Ceph cluster: replace the FSID and the monitors, and create
-# the key Secrets as described in docs/configure/ceph.md. To try it in the sandbox, run:
+# A control plane with every service. Cinder and Manila need an existing Ceph cluster: replace the FSID and the monitors,
+# and create the key Secrets as described in docs/configure/ceph.md. To try it in the sandbox, run:
 #   npm start -- --file samples/controlplane-all-services.yaml --file samples/sandbox/ceph-keys.yaml
 apiVersion: openstack.k8s.io/v1alpha1
 kind: OpenStackControlPlane
@@ -18,5 +18,6 @@ spec:
   cinder: {}
   designate: {}
   heat: {}
+  manila: {}
   octavia: {}
   horizon: {}

@@ -21,6 +21,7 @@ spec:
           - heats
           - horizons
           - keystones
+          - manilas
           - mariadbs
           - memcacheds
           - neutrons
@@ -50,6 +51,7 @@ spec:
           'spec.horizon.image': it.?spec.?horizon.?image.orValue(''),
           'spec.image': it.?spec.?image.orValue(''),
           'spec.keystone.image': it.?spec.?keystone.?image.orValue(''),
+          'spec.manila.image': it.?spec.?manila.?image.orValue(''),
           'spec.mariadb.image': it.?spec.?mariadb.?image.orValue(''),
           'spec.memcached.image': it.?spec.?memcached.?image.orValue(''),
           'spec.monitor.instance.image': it.?spec.?monitor.?instance.?image.orValue(''),

@@ -120,7 +120,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.binary }} of the cloud {{ $labels.control_plane }} in {{ $labels.namespace }} is down on {{ $value }} hosts"
-          description: OpenStack receives no heartbeats from an enabled Nova or Cinder service, or from a Neutron agent.
+          description: OpenStack receives no heartbeats from an enabled Nova, Cinder or Manila service, or from a Neutron agent.
           runbook_url: docs/troubleshooting/alerts.md#openstackservicedown
       - alert: OpenStackCapacityLow
         expr: |-

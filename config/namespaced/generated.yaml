@@ -29,6 +29,7 @@ rules:
       - heats
       - horizons
       - keystones
+      - manilas
       - mariadbs
       - memcacheds
       - neutrons
@@ -55,6 +56,7 @@ rules:
       - heats/status
       - horizons/status
       - keystones/status
+      - manilas/status
       - mariadbs/status
       - memcacheds/status
       - neutrons/status
@@ -80,6 +82,7 @@ rules:
       - heats/finalizers
       - horizons/finalizers
       - keystones/finalizers
+      - manilas/finalizers
       - mariadbs/finalizers
       - memcacheds/finalizers
       - neutrons/finalizers

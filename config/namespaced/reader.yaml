@@ -46,6 +46,7 @@ rules:
       - heats.openstack.k8s.io
       - horizons.openstack.k8s.io
       - keystones.openstack.k8s.io
+      - manilas.openstack.k8s.io
       - mariadbs.openstack.k8s.io
       - memcacheds.openstack.k8s.io
       - neutrons.openstack.k8s.io

@@ -33,6 +33,7 @@ spec:
           - heats
           - horizons
           - keystones
+          - manilas
           - mariadbs
           - memcacheds
           - neutrons
@@ -358,6 +359,7 @@ spec:
           - heats
           - horizons
           - keystones
+          - manilas
           - mariadbs
           - memcacheds
           - neutrons

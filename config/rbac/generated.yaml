@@ -28,6 +28,7 @@ rules:
       - heats
       - horizons
       - keystones
+      - manilas
       - mariadbs
       - memcacheds
       - neutrons
@@ -54,6 +55,7 @@ rules:
       - heats/status
       - horizons/status
       - keystones/status
+      - manilas/status
       - mariadbs/status
       - memcacheds/status
       - neutrons/status
@@ -79,6 +81,7 @@ rules:
       - heats/finalizers
       - horizons/finalizers
       - keystones/finalizers
+      - manilas/finalizers
       - mariadbs/finalizers
       - memcacheds/finalizers
       - neutrons/finalizers
@@ -344,6 +347,7 @@ rules:
       - heats.openstack.k8s.io
       - horizons.openstack.k8s.io
       - keystones.openstack.k8s.io
+      - manilas.openstack.k8s.io
       - mariadbs.openstack.k8s.io
       - memcacheds.openstack.k8s.io
       - neutrons.openstack.k8s.io

@@ -17,6 +17,7 @@ rules:
       - heats
       - horizons
       - keystones
+      - manilas
       - mariadbs
       - memcacheds
       - neutrons

@@ -113,6 +113,7 @@ export default defineConfig({
           page('Encrypt volumes', '/configure/encrypted-volumes'),
           page('Enable the Horizon dashboard', '/configure/horizon'),
           page('Enable Heat', '/configure/heat'),
+          page('Enable Manila', '/configure/manila'),
           page('Enable Octavia', '/configure/octavia'),
           page('Enable Designate', '/configure/designate'),
         ],

@@ -18,3 +18,8 @@ apiVersion: v1
 kind: Secret
 metadata: { name: ceph-nova }
 stringData: { userKey: AQAAAAAAAAAAABAAbm92YSBzYW1wbGUgICAgIA== }
+---
+apiVersion: v1
+kind: Secret
+metadata: { name: ceph-manila }
+stringData: { userKey: AQAAAAAAAAAAABAAbWFuaWxhIHNhbXBsZSAgIA== }

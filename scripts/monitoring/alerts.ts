@@ -179,7 +179,8 @@ const alerts: readonly AlertDefinition[] = [
     ].join('\n'),
     for: '15m',
     summary: `{{ $labels.binary }} of ${cloud} is down on {{ $value }} hosts`,
-    meaning: 'OpenStack receives no heartbeats from an enabled Nova or Cinder service, or from a Neutron agent.',
+    meaning:
+      'OpenStack receives no heartbeats from an enabled Nova, Cinder or Manila service, or from a Neutron agent.',
     steps: [
       'To list the hosts, query `openstack_service_up == 0`.',
       '[Read the logs](../operate/logs-and-shell.md) of the service. If its host no longer exists, delete the service or agent with the `openstack` command.',

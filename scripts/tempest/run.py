@@ -37,8 +37,8 @@ class Plugin:
     catalog_type: str
     # A regular expression for the IDs of its API tests.
     tests: str
-    # Returns its sections of tempest.conf, given the endpoint interface, such as "public".
-    config: Callable[[str], dict[str, dict[str, object]]]
+    # Returns its sections of tempest.conf, given the endpoint interface, such as "public", and the connection.
+    config: Callable[[str, openstack.connection.Connection], dict[str, dict[str, object]]]
 
 
 # Each plugin is a test set with the name of its service. requirements.txt pins its package.
@@ -46,17 +46,37 @@ PLUGINS = {
     "designate": Plugin(
         catalog_type="dns",
         tests=r"^designate_tempest_plugin\.tests\.api\.v2\.",
-        config=lambda interface: {
+        config=lambda interface, _: {
             "dns": {"endpoint_type": interface, "build_interval": 3},
             "dns_feature_enabled": dict.fromkeys(
                 ["api_v2_root_recordsets", "api_v2_quotas", "enforce_new_defaults"], True
             ),
         },
     ),
+    "manila": Plugin(
+        catalog_type="shared-file-system",
+        tests=r"^manila_tempest_tests\.tests\.api\.",
+        config=lambda interface, connection: {
+            "share": {
+                "catalog_type": "sharev2",
+                "endpoint_type": interface,
+                "max_api_microversion": max_microversion(connection.shared_file_system),
+                "build_interval": 1,
+                "build_timeout": 180,
+                "multitenancy_enabled": False,
+                "default_share_type_name": "default",
+                "backend_names": "cephfs",
+                "capability_storage_protocol": "CEPHFS",
+                **dict.fromkeys(["enable_protocols", "enable_ro_access_level_for_protocols"], "cephfs"),
+                "enable_ip_rules_for_protocols": "",
+                "enable_cert_rules_for_protocols": "",
+            },
+        },
+    ),
     "octavia": Plugin(
         catalog_type="load-balancer",
         tests=r"^octavia_tempest_plugin\.tests\.api\.",
-        config=lambda interface: {
+        config=lambda interface, _: {
             "load_balancer": {
                 "endpoint_type": interface,
                 "provider": "ovn",
@@ -243,7 +263,7 @@ def build_config(cloud: Cloud, fixtures: Fixtures, args: argparse.Namespace) -> 
             "port_security": True,
             "ipv6_subnet_attributes": True,
         },
-        **(PLUGINS[args.set].config(interface) if args.set in PLUGINS else {}),
+        **(PLUGINS[args.set].config(interface, connection) if args.set in PLUGINS else {}),
     }
 
 

@@ -192,7 +192,7 @@ it.each([
   ['RollingBackKeystone', 'RolledBack', 'step done'],
   ['RollbackRejected', 'Idle', 'release corrected'],
 ])('without optional services, %s leads to %s', (from, to, text) => {
-  const omitted = ['Cinder', 'Designate', 'Barbican', 'Heat', 'Octavia', 'Horizon'].map(
+  const omitted = ['Cinder', 'Designate', 'Barbican', 'Heat', 'Manila', 'Octavia', 'Horizon'].map(
     (kind) => `Upgrade.Upgrading${kind}`,
   );
   const { edges } = omitStates(getDiagram(openStackControlPlane), omitted);

@@ -17,6 +17,7 @@ import { RealCeph } from '../support/real-ceph.ts';
 const [address, deadMonitor] = ['127.0.0.46', '127.0.0.47'];
 const wrongKey = 'AQAAAAAAAAAAABAAd3Jvbmcga2V5ICAgICAgIA==';
 const volumes = { user: 'cinder', pool: 'volumes' };
+const shares = { user: 'manila', fileSystem: 'cephfs' };
 const waiting = { timeout: 600_000, interval: 200 };
 
 let ceph: RealCeph;
@@ -26,7 +27,7 @@ afterAll(() => void ceph.control('wipe'));
 interface CheckInput {
   readonly fsid?: string;
   readonly monitors?: readonly string[];
-  readonly targets?: readonly { user: string; pool: string }[];
+  readonly targets?: readonly { user: string; pool?: string; fileSystem?: string }[];
   readonly key?: string;
 }
 
@@ -93,6 +94,8 @@ it.each([
   },
   { fault: 'a wrong FSID', input: { fsid: '11111111-2222-4333-8444-555555555555' }, cause: 'wrong-fsid' },
   { fault: 'a missing pool', input: { targets: [{ ...volumes, pool: 'missing' }] }, cause: 'no-pool' },
+  { fault: 'a missing file system', input: { targets: [{ ...shares, fileSystem: 'missing' }] }, cause: 'no-pool' },
+  { fault: 'no manager capabilities', input: { targets: [{ ...shares, user: 'cinder' }] }, cause: 'no-permission' },
   { fault: 'no capabilities', input: { targets: [{ ...volumes, pool: 'backups' }] }, cause: 'no-permission' },
   { fault: 'read-only capabilities', input: { targets: [{ ...volumes, pool: 'images' }] }, cause: 'no-permission' },
 ])('reports $fault as $cause', async ({ input, cause }) => {
@@ -106,6 +109,19 @@ it.each([
   { subject: 'monitor', input: { monitors: [address, 'mon.invalid'] }, code: 21 },
 ])('identifies the second $subject in the exit code', async ({ input, code }) => {
   expect(await createPod(input).start().exitCode).toBe(code);
+});
+
+it('uses the file system of another installation only after a takeover', async () => {
+  const run = (INSTALLATION: string, TAKE_OVER_FROM = '') =>
+    createPod({ targets: [shares] }, { INSTALLATION, TAKE_OVER_FROM, CHECK_ONCE: 'true' }).start().exitCode;
+  expect([await run('original'), await run('original'), await run('copy')]).toEqual([0, 0, storeInUseExitCode]);
+  expect([await run('copy', 'original'), await run('original')]).toEqual([0, storeInUseExitCode]);
+});
+
+it('reports a file system without an active MDS', async () => {
+  ceph.run('ceph', 'fs', 'fail', 'cephfs');
+  onTestFinished(() => void ceph.run('ceph', 'fs', 'set', 'cephfs', 'joinable', 'true'));
+  expect(await createPod({ targets: [shares] }).start().exitCode).toBe(80);
 });
 
 it('uses the pool of another installation only after a takeover', async () => {

@@ -7,9 +7,11 @@ import { kinds } from '../../src/machines/index.ts';
 import { nodeUserRoles } from '../../src/machines/openstack/credentials/node-user.ts';
 import { glance } from '../../src/machines/openstack/kinds/glance/index.ts';
 import { keystone } from '../../src/machines/openstack/kinds/keystone/index.ts';
+import { manila } from '../../src/machines/openstack/kinds/manila/index.ts';
 import { objectStoreCheck } from '../../src/machines/openstack/kinds/keystone/object-store.ts';
 import { nodePolicy } from '../../src/machines/openstack/kinds/neutron/node-policy.ts';
 import { isOpenStackService } from '../../src/machines/openstack/service/service-descriptor.ts';
+import { testCeph } from '../support/ceph.ts';
 import { kindByConfigFile } from '../support/options.ts';
 import { prepareKeystone } from './keystone-server.ts';
 import { oldestAndNewestRelease } from './package-options.ts';
@@ -134,11 +136,14 @@ describe.each(oldestAndNewestRelease)('OpenStack %s', (release) => {
     const callers = groups.map(([roles]) => ({
       roles: roles.split(', ').flatMap((role) => (role === 'admin' ? adminRoles : role)),
     }));
+    const secrets = { ...fixture.secrets, 'ceph-manila': { userKey: `AQ${'A'.repeat(36)}==` } };
+    const spec = { ceph: testCeph, messageQueue: { secretName: `${fixture.name}-broker` } };
+    const manilaFixture = { ...fixture, kind: manila, spec, secrets };
     const lines = groups.map(([roles, members]) => [`${members.map(([name]) => name).join(', ')} (roles: ${roles})`]);
     for (const kind of ['Keystone', ...new Set(otherServices)]) {
       const references = [{ roles: [] }, { roles: adminRoles }];
       const [everyUser = [], ofAdmin = [], ...allowed] = await listAllowed(
-        fixture,
+        kind === 'Manila' ? manilaFixture : fixture,
         kind.toLowerCase(),
         ...references,
         ...callers,

@@ -324,7 +324,7 @@ it('backs up only the keys of a cloud with an external database, including all r
     symlinkSync('..1', path('mounted', name, '..data'));
   }
   writeFiles('secrets/encryption', largePair);
-  const services = 'keystone glance placement neutron nova cinder barbican heat octavia designate'.split(' ');
+  const services = 'keystone glance placement neutron nova cinder barbican heat manila octavia designate'.split(' ');
   const releases = Object.fromEntries(services.map((name) => [name, '2026.1']));
   const request = { id: 'b'.repeat(54), writer: 'w'.repeat(36), releases, keysOnly: true };
   for (const command of ['upload', 'verify', 'check'])

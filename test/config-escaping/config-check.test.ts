@@ -27,6 +27,7 @@ const typedOptions = {
   cinder: 'DEFAULT/quota_volumes=20 backend_defaults/rbd_max_clone_depth=3 rbd-fast/rados_connect_timeout=5',
   barbican: 'quotas/quota_secrets=-1',
   designate: 'DEFAULT/quota_zones=20 service:api/default_limit_v2=50',
+  manila: 'quota/shares=20 cephfs/reserved_share_percentage=10',
   octavia: 'quotas/default_load_balancer_quota=10 ovn/ovsdb_connection_timeout=60',
   heat: 'DEFAULT/max_stacks_per_tenant=50',
 };

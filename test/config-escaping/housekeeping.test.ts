@@ -8,6 +8,7 @@ import { cinder } from '../../src/machines/openstack/kinds/cinder/index.ts';
 import { glance } from '../../src/machines/openstack/kinds/glance/index.ts';
 import { heat } from '../../src/machines/openstack/kinds/heat/index.ts';
 import { keystone } from '../../src/machines/openstack/kinds/keystone/index.ts';
+import { manila } from '../../src/machines/openstack/kinds/manila/index.ts';
 import { nova } from '../../src/machines/openstack/kinds/nova/index.ts';
 import { supportedReleases } from '../../src/machines/openstack/upgrade/releases.ts';
 import { testCeph } from '../support/ceph.ts';
@@ -26,6 +27,7 @@ const [old, recent] = ["'2025-11-01'", 'UTC_TIMESTAMP()'];
 
 const secrets = {
   'mariadb-metadata-secret': { secret: 'secret' },
+  'ceph-manila': { userKey: `AQ${'A'.repeat(36)}==` },
   'ceph-cinder': { userKey: `AQ${'A'.repeat(36)}==` },
 };
 const secretOwners = { 'mariadb-metadata-secret': 'Neutron/mariadb' };
@@ -79,6 +81,14 @@ describe.each(Object.keys(supportedReleases))('OpenStack %s', (release) => {
       VALUES ('old', @type, 1, ${old}), ('recent', @type, 1, ${recent}), ('live', @type, 0, NULL)`);
     await runSuccessfully();
     expect(await query('SELECT id FROM volumes ORDER BY id')).toEqual(['live', 'recent']);
+  });
+
+  it('purges deleted shares', async () => {
+    const { query, runSuccessfully } = await prepare(manila, { ceph: testCeph });
+    await query(`INSERT INTO shares (id, deleted, deleted_at)
+      VALUES ('old', 'old', ${old}), ('recent', 'recent', ${recent}), ('live', 'False', NULL)`);
+    await runSuccessfully();
+    expect(await query('SELECT id FROM shares ORDER BY id')).toEqual(['live', 'recent']);
   });
 
   it('purges deleted stacks, and deletes the records of stopped engines', async () => {

@@ -25,6 +25,7 @@ const packageByConfigFile: Readonly<Record<string, string>> = {
   'cinder.conf': 'cinder',
   'designate.conf': 'designate',
   'heat.conf': 'openstack-heat',
+  'manila.conf': 'manila',
   'octavia.conf': 'octavia',
 };
 
@@ -36,6 +37,7 @@ const requiredEtcFiles = [
   'barbican/barbican-api-paste.ini',
   'designate/api-paste.ini',
   'heat/api-paste.ini',
+  'manila/api-paste.ini',
   'cinder/api-paste.ini',
   'cinder/resource_filters.json',
   ...['nova', 'neutron'].map((name) => `${name}/rootwrap.conf`),
@@ -68,6 +70,11 @@ const cinderTemplateSections: Readonly<Record<string, string>> = {
   // Both sections take the options of the keystoneauth1 password plugin.
   glance: 'service_user',
   nova: 'service_user',
+};
+
+const templateSections: Readonly<Record<string, typeof cinderTemplateSections>> = {
+  cinder: cinderTemplateSections,
+  manila: { cephfs: 'DEFAULT' },
 };
 
 /** Maps the release code names that Nova uses to version numbers. */
@@ -105,7 +112,7 @@ describe.each(Object.entries(supportedReleases))('OpenStack %s', (name, release)
     for (const service of new Set(Object.values(packageByConfigFile)))
       known.set(service, qualifiedNames(await listPackageOptions(name, service)));
     const isListed = (service: string, [section, key]: OsloOptionName): boolean =>
-      [section, service === 'cinder' ? cinderTemplateSections[section] : section].some(
+      [section, templateSections[service]?.[section] ?? section].some(
         (each) => known.get(service)?.has(`${each}/${key}`) === true,
       );
     const unknown = report.optionKeys.flatMap(([service, options]) =>

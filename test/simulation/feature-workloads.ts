@@ -26,6 +26,7 @@ export const features = {
   heat: [true, false],
   horizon: [true, false],
   ldap: [true, false],
+  manila: [true, false],
   octavia: [true, false],
   policyOverrides: [true, false],
   housekeeping: [true, false],
@@ -63,6 +64,7 @@ function buildSpec(row: Features): object {
     ...(row.designate && { designate: {} }),
     ...(row.heat && { heat: {} }),
     ...(row.horizon && { horizon: {} }),
+    ...(row.manila && { manila: {} }),
     ...(row.octavia && { octavia: {} }),
     ...(row.ldap && { keystone: { ldap: [testDirectory] } }),
     ...(row.policyOverrides && { neutron: { policyOverrides: { create_router: 'role:admin' } } }),
@@ -130,7 +132,7 @@ function checkService(ctx: ScenarioContext, row: Features, kind: string, release
 
   const isAdmittedBy = (server: string) => contains(ctx.find(Builtin.NetworkPolicy, `cloud-${server}`), `"${service}"`);
   check('MariaDB ingress rule', isAdmittedBy('mariadb'), kind !== 'Horizon');
-  check('RabbitMQ ingress rule', isAdmittedBy('rabbitmq'), /Cinder|Designate|Heat|Neutron|Nova/.test(kind));
+  check('RabbitMQ ingress rule', isAdmittedBy('rabbitmq'), /Cinder|Designate|Heat|Manila|Neutron|Nova/.test(kind));
   if (['Horizon', 'Keystone'].includes(kind)) return;
   const config = decodeSecretValue(
     ctx.find(Builtin.Secret, `${name}-config`),
@@ -143,7 +145,8 @@ function checkService(ctx: ScenarioContext, row: Features, kind: string, release
 /** Checks that each Cinder worker has its own image, and that only the scheduler ever runs two Pods. */
 function checkCinderWorkers(ctx: ScenarioContext, row: Features): void {
   for (const worker of ['scheduler', 'volume', ...(row.cinder === 'cinder-backup' ? ['backup'] : [])]) {
-    const spec = getPath(ctx.find(Builtin.Deployment, `cloud-cinder-${worker}`), 'spec') ?? {};
+    const name = `cloud-cinder-${worker}${worker === 'volume' ? '-rbd-ceph' : ''}`;
+    const spec = getPath(ctx.find(Builtin.Deployment, name), 'spec') ?? {};
     const isExclusive = worker !== 'scheduler';
     ctx.check(`cinder-${worker} has its image`, JSON.stringify(spec).includes(`/cinder-${worker}:`));
     ctx.check(`cinder-${worker} has its replicas`, getPath(spec, 'replicas') === (row.ha && !isExclusive ? 2 : 1));

@@ -137,9 +137,9 @@ export function firstContainerImage(object: KubeObject): string | undefined {
   return containers?.[0]?.image;
 }
 
-/** Replaces the component in a Cinder, Designate, Heat, Nova, Neutron or OVN image name with `*`, as in `nova-*:TAG`. */
+/** Replaces the component in a Cinder, Designate, Heat, Manila, Nova, Neutron or OVN image name with `*`, as in `nova-*:TAG`. */
 export function normalizeServiceImage(image: string): string {
-  return image.replace(/(^|\/)(cinder|designate|heat|nova|neutron|ovn)-[a-z\d-]+(?=[:@]|$)/, '$1$2-*');
+  return image.replace(/(^|\/)(cinder|designate|heat|manila|nova|neutron|ovn)-[a-z\d-]+(?=[:@]|$)/, '$1$2-*');
 }
 
 /**

@@ -11,7 +11,7 @@ export const cephKeySecrets = parseAllDocuments(
   readFileSync(new URL('../../samples/sandbox/ceph-keys.yaml', import.meta.url), 'utf8'),
 ).map((document) => document.toJS() as KubeObject);
 
-/** Creates the Secrets that the default Ceph users of Glance, Cinder and Nova refer to. */
+/** Creates the Secrets that the default Ceph users of Glance, Cinder, Manila and Nova refer to. */
 export async function createCephKeySecrets(client: KubeClient, namespace: string): Promise<void> {
   for (const secret of cephKeySecrets)
     await client.create(Builtin.Secret, { ...secret, metadata: { ...secret.metadata, namespace } });
@@ -19,6 +19,8 @@ export async function createCephKeySecrets(client: KubeClient, namespace: string
 
 /** Adds `ceph` to the spec of a service or a control plane if the spec needs that field and does not mention it. */
 export function withCephIfUsed<Spec extends object>(spec: Spec): Spec {
-  const { cinder, glance, nova, rbd } = spec as Readonly<Record<string, { readonly rbd?: unknown } | null | undefined>>;
-  return cinder || rbd || glance?.rbd || nova?.rbd ? { ceph: testCeph, ...spec } : spec;
+  const { cinder, glance, manila, nova, rbd } = spec as Readonly<
+    Record<string, { readonly rbd?: unknown } | null | undefined>
+  >;
+  return cinder || manila || rbd || glance?.rbd || nova?.rbd ? { ceph: testCeph, ...spec } : spec;
 }

@@ -53,11 +53,12 @@ export function optionNamesForFile(file: string, group: string): readonly string
 export const sharedOptionsFile = 'every file';
 
 /**
- * The CEL rules that restrict config option values. Each key is a label for a rule. Each value is a substring of that
+ * The CEL rules that restrict the names or values of config options. Each key is a label for a rule. Each value is a substring of that
  * rule's expression.
  */
 const valueRules = {
   'short names only': "self.value.matches('^[^.]*$')",
+  uppercase: "!self.key.matches('[A-Z]')",
   'seconds only': "self.value.matches('^[0-9]{1,7}$')",
 };
 

@@ -461,6 +461,14 @@ const baseTables: Readonly<Record<string, readonly TransitionTableRow[]>> = {
     'Bootstrapped',
     'DBCleanedUp',
   ),
+  'SecretsReady DBCreated DBSynced BackendsReady Deployed Bootstrapped': sequentialStepRows(
+    'SecretsReady',
+    'DBCreated',
+    'DBSynced',
+    'BackendsReady',
+    'Deployed',
+    'Bootstrapped',
+  ),
   'SecretsReady DBCreated DBSynced PoolConfigured Deployed Bootstrapped': sequentialStepRows(
     'SecretsReady',
     'DBCreated',

@@ -32,6 +32,7 @@ const checksByService: Readonly<Record<string, readonly string[]>> = {
   neutron: ['read', 'write', 'ovn'],
   nova: ['read', 'write', 'queue'],
   cinder: ['read', 'write', 'queue'],
+  manila: ['read', 'write', 'queue'],
   horizon: ['read'],
 };
 const failedAfterMs = 60_000;

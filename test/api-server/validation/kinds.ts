@@ -44,6 +44,7 @@ import {
 import { horizonSettingCases, vendorDataCases } from './vendor-data-and-horizon.ts';
 import {
   cinderStorageCases,
+  manilaStorageCases,
   controlPlaneCephCases,
   glanceStorageCases,
   novaStorageCases,
@@ -235,6 +236,7 @@ export const validationCasesByKind: Readonly<Record<string, KindValidationCases>
   },
   Glance: { fields: { replicas: oneReplica, ...glanceStorageCases } },
   Cinder: { minimal: { ceph: testCeph }, fields: { image: multiImageFieldCases('cinder-api'), ...cinderStorageCases } },
+  Manila: { minimal: { ceph: testCeph }, fields: { image: multiImageFieldCases('manila-api'), ...manilaStorageCases } },
   Octavia: { fields: { image: multiImageFieldCases('octavia-api') } },
   Designate: { fields: { image: multiImageFieldCases('designate-api'), ...designateCases } },
   Heat: { fields: { image: multiImageFieldCases('heat-api') } },

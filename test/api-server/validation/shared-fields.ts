@@ -406,6 +406,7 @@ export const sharedFieldCases: Readonly<Record<string, FieldValidationCases>> = 
   neutronRef: referenceCases('neutronRef', 'neutron'),
   cinderRef: referenceCases('cinderRef', 'cinder'),
   designateRef: referenceCases('designateRef', 'designate'),
+  manilaRef: referenceCases('manilaRef', 'manila'),
   octaviaRef: referenceCases('octaviaRef', 'octavia'),
   heatRef: referenceCases('heatRef', 'heat'),
   ovnRef: referenceCases('ovnRef', 'ovn'),

@@ -145,12 +145,23 @@ export const novaStorageCases: Readonly<Record<string, FieldValidationCases>> = 
 
 const backend = (index: number) => ({ name: `backend-${index}`, pool: `pool-${index}` });
 
+const requiredCephCases = withInvalidCases(cephCases, ...required('ceph'), {
+  description: 'no spec',
+  field: 'spec',
+  expectedError: 'Required value',
+});
+
+export const manilaStorageCases: Readonly<Record<string, FieldValidationCases>> = {
+  ceph: requiredCephCases,
+  cephfs: {
+    invalid: objectCases('cephfs', {}, [...userCases, ...strings('fileSystem', 64, ['', '-a', 'a/b', 'a b'])]),
+    typical: { ...user, fileSystem: 'shares' },
+    boundary: { fileSystem: 'a'.repeat(64) },
+  },
+};
+
 export const cinderStorageCases: Readonly<Record<string, FieldValidationCases>> = {
-  ceph: withInvalidCases(cephCases, ...required('ceph'), {
-    description: 'no spec',
-    field: 'spec',
-    expectedError: 'Required value',
-  }),
+  ceph: requiredCephCases,
   rbd: { invalid: objectCases('rbd', {}, userCases), typical: user, boundary: { user: 'a'.repeat(64) } },
   backends: {
     invalid: [
@@ -179,7 +190,7 @@ export const controlPlaneCephCases: FieldValidationCases = {
   ...withInvalidCases(
     cephCases,
     rejectedByRule({ ceph: testCeph }, '!has(self.ceph) ||'),
-    ...[{ cinder: {} }, { glance: { rbd: {} } }, { nova: { rbd: {} } }].map((spec) =>
+    ...[{ cinder: {} }, { manila: {} }, { glance: { rbd: {} } }, { nova: { rbd: {} } }].map((spec) =>
       rejectedByRule({ ...spec, ceph: null }, 'has(self.ceph) || !('),
     ),
   ),

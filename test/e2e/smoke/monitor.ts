@@ -43,7 +43,10 @@ const referenceChecks = {
 
 /** Waits until the checks of the reference cloud and `additional` pass. Each value lists the checks of a service. */
 export async function expectPassingChecks(additional: Readonly<Record<string, string>> = {}): Promise<void> {
-  const passedChecks = Object.entries({ ...referenceChecks, ...additional }).flatMap(([service, names]) =>
+  const manila = (await getObject(namespace, 'manila', `${controlPlaneName}-manila`)) && {
+    manila: 'catalog read write queue',
+  };
+  const passedChecks = Object.entries({ ...referenceChecks, ...manila, ...additional }).flatMap(([service, names]) =>
     names.split(' ').map((name) => `${service} ${name} Passed`),
   );
   const poll = async () => (await readResult()).toSorted();

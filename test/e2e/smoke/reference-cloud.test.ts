@@ -7,7 +7,7 @@ import type { Plan } from '../../../src/plan/schema.ts';
 import { expectPlanToComeTrue } from '../../support/plan-oracle.ts';
 import { spawnKubectlPlugin, spawnKubectlPluginWithInput } from '../../support/plugin.ts';
 import { readReferenceCloud } from '../../support/reference-cloud.ts';
-import { isGate } from '../../support/tier.ts';
+import { isGate, isOnDemand } from '../../support/tier.ts';
 import { openPage, submitPassword } from '../services/browser.ts';
 import { waitForReadyReason } from '../support/ceph.ts';
 import { listStartedJobNames } from '../support/cluster.ts';
@@ -60,12 +60,16 @@ import {
 } from './monitor.ts';
 import { expectOverridesInContainers, expectSiteCAAndJsonLogs, withOverrides } from './overrides.ts';
 import { expectOnlyDeclaredConnections } from './port-scan.ts';
+import { expectAuditedShares, expectNoStuckShareAfterRollout, expectWorkingShare } from './shares.ts';
 import { expectRequestInLogs, expectShellCleanupAfter, expectSignedInUi, expectWorkingShell } from './tools.ts';
 import { createImage, createServer, createWorkload, readSecret } from './workloads.ts';
 import { expectNoPlaintextCredentials } from './plaintext.ts';
 
 let cloud: ReferenceCloud;
-useDeploymentFixture([namespace], async () => (cloud = await deployReferenceCloud(withOverrides)));
+/** The sample has no Manila, because the tutorial does not require a CephFS file system. */
+const hasManila = !isGate;
+const prepare = async () => ({ ...(await withOverrides.prepare()), ...(hasManila && { manila: {} }) });
+useDeploymentFixture([namespace], async () => (cloud = await deployReferenceCloud({ ...withOverrides, prepare })));
 
 const servicesByType = {
   'block-storage': 'cinder',
@@ -77,6 +81,7 @@ const servicesByType = {
   network: 'neutron',
   orchestration: 'heat',
   placement: 'placement',
+  ...(hasManila && { sharev2: 'manila' }),
   volumev3: 'cinder',
 };
 const services = [...new Set(Object.values(servicesByType))];
@@ -251,6 +256,10 @@ describe('A project member', () => {
     ceph.runOnEncryptedVolume(restored.rbdImage, (await readKey(restored.path)).value, 'read -P 0x5a 0 64k');
   });
 
+  it.runIf(hasManila)('creates a share, grants access, and writes and reads a file with a Ceph client', () =>
+    expectWorkingShare(cloud),
+  );
+
   it('creates and deletes a stack that uses Barbican, Cinder, Glance and Neutron', async () => {
     const { ceph, member } = cloud;
     const image = await createImage(cloud);
@@ -281,6 +290,9 @@ describe('A project member', () => {
     await page.goto(`${url}/project/networks/`);
     await submitPassword(page, cloud.memberLogin.name, cloud.memberLogin.password);
     expect(await page.locator('#networks').innerText()).toContain(name);
+    if (!hasManila) return;
+    await page.goto(`${url}/project/shares/`);
+    expect(await page.locator('#shares').innerText()).toContain('Create Share');
   });
 });
 
@@ -294,6 +306,14 @@ describe('The reference cloud', () => {
     const { passed, failed } = await runTempest(namespace, 'smoke');
     expect(failed).toEqual([]);
     expect(passed.length).toBeGreaterThanOrEqual(85);
+  });
+
+  it.skipIf(isGate)('leaves no share in the status creating after a rollout', () =>
+    expectNoStuckShareAfterRollout(cloud),
+  );
+
+  it.runIf(isOnDemand)('passes the API tests of manila-tempest-plugin', { timeout: 7_200_000 }, async () => {
+    expect((await runTempest(namespace, 'manila')).failed).toEqual([]);
   });
 
   it('has no pending change in the plan of its manifest', async () => {
@@ -389,15 +409,18 @@ describe('The reference cloud', () => {
   });
 
   // In the nightly tier, this test follows the upgrade, so that a member also uses each service on the new release.
-  it('passes verify, which sends no plaintext credential and leaves no project, user or volume behind', async () => {
+  it('passes verify, which sends no plaintext credential and leaves no project, user, volume or share behind', async () => {
     const listResources = async () => [
       await cloud.admin.json('GET', 'identity/projects'),
       await cloud.admin.json('GET', 'identity/users'),
       cloud.ceph.listImages('volumes'),
+      hasManila && cloud.ceph.run('ceph', 'fs', 'subvolume', 'ls', 'cephfs'),
     ];
     const before = await listResources();
     await expectNoPlaintextCredentials(async () => {
-      expect(await runVerifyCommand()).toEqual(referenceVerifyResults);
+      expect(await runVerifyCommand()).toEqual(
+        referenceVerifyResults.flatMap((step) => (hasManila && step === 'volume ok' ? [step, 'share ok'] : step)),
+      );
     });
     expect(await listResources()).toEqual(before);
   });
@@ -410,6 +433,13 @@ describe('The reference cloud', () => {
 
   it.skipIf(isGate).each(Object.entries(silentFaults))('reports %s until the repair', (_, faults) =>
     expectFaultsReported(cloud, faults),
+  );
+});
+
+// A difference stays in the status until the next audit, so this test follows the restores.
+describe('The audit', () => {
+  it.skipIf(isGate)('finds missing, orphaned and resized shares, and access without a rule', () =>
+    expectAuditedShares(cloud),
   );
 });
 

@@ -19,6 +19,7 @@ import {
   runAdminScript,
   runVerifyCommand,
 } from '../support/minimal-control-plane.ts';
+import { expectIndependentBackends } from './backends.ts';
 import { keystoneWithFastHashes, runTempest } from '../support/tempest.ts';
 
 const [glance, cinder] = ['glance/cloud-glance', 'cinder/cloud-cinder'];
@@ -191,6 +192,8 @@ describe('A control plane on Ceph', () => {
     await patchControlPlaneSpec({ cinder: { image: null } });
     await waitUntilReady();
   });
+
+  it('creates volumes in one backend while another backend is broken', hours(1), () => expectIndependentBackends(ceph));
 
   it.runIf(isOnDemand).each(['image', 'volume'])('passes the Tempest tests of the %s API', hours(2), async (api) => {
     expect((await runTempest(namespace, 'api', '--filter', `\\.api\\.${api}\\.`)).failed).toEqual([]);

@@ -210,7 +210,7 @@ describe('An instance on Ceph', () => {
     const snapshot = await create('snapshot', { volume_id: volume });
     const backup = await create('backup', { volume_id: volume });
 
-    const selector = ['-l', 'app.kubernetes.io/name=cinder,app.kubernetes.io/component=volume'];
+    const selector = ['-l', 'app.kubernetes.io/name=cinder,app.kubernetes.io/component=volume-rbd-ceph'];
     const getNode = async () =>
       ((await listObjects(namespace, 'pods', ...selector))[0]?.['spec'] as { nodeName: string } | undefined)?.nodeName;
     const oldNode = (await getNode()) ?? '';

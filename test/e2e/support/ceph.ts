@@ -5,7 +5,7 @@ import { applyObject, getObject, kubectl, waitFor } from './kubectl.ts';
 /** Starts Ceph on the host, and stores the keys of its users in `namespace`, which must exist. */
 export async function startCeph(namespace: string): Promise<RealCeph> {
   const ceph = new RealCeph();
-  for (const user of ['glance', 'cinder', 'cinder-backup', 'nova'])
+  for (const user of ['glance', 'cinder', 'cinder-backup', 'manila', 'nova'])
     await storeCephKey(namespace, user, ceph.keyOf(user));
   return ceph;
 }

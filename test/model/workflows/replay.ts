@@ -90,6 +90,7 @@ export class FailedRuns {
 /** The spec fields that apply unless a scenario overrides them. The fake driver needs no compute nodes. */
 const baseSpecs: Readonly<Record<string, object>> = {
   Cinder: { ceph: testCeph },
+  Manila: { ceph: testCeph },
   Nova: { virtType: 'fake' },
   OpenStackControlPlane: { ovnNetwork: {}, nova: { virtType: 'fake' } },
 };

@@ -57,7 +57,11 @@ describe('a broken cloud keeps its certificates, its backups and its size for 40
     const create = ({ admin }: WorkflowRun) =>
       admin.create(Builtin.Secret, { apiVersion: 'v1', kind: 'Secret', metadata, stringData });
     const extraConfig = [{ file: 'keystone.conf', section: 'plugin', key: 'api_key', secretName: 'site' }];
-    const spec = { caBundleSecretName: 'site', keystone: { extraConfig }, overrides: [{ files: [{ secretName: 'site' }] }] };
+    const spec = {
+      caBundleSecretName: 'site',
+      keystone: { extraConfig },
+      overrides: [{ files: [{ secretName: 'site' }] }],
+    };
     const result = await replayUnattended(cloudWith('HA'), {
       ...lostNode,
       prepare: async (run) => {
@@ -76,7 +80,7 @@ describe('a broken cloud keeps its certificates, its backups and its size for 40
 
   it('with all services and a missing Keystone password', async () => {
     const cloud = cloudWith('Single');
-    const services = { cinder: {}, designate: {}, heat: {}, octavia: {}, horizon: {}, ceph: testCeph };
+    const services = { cinder: {}, designate: {}, heat: {}, manila: {}, octavia: {}, horizon: {}, ceph: testCeph };
     const specs = { [cloud.kind]: { ...cloud.specs?.[cloud.kind], ...services } };
     const result = await replayUnattended({ ...cloud, specs }, allConditions['a missing Keystone password']);
     expect(result).toEqual({ expired: [], hasBackups: true, problems: [] });

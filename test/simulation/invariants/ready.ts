@@ -81,6 +81,11 @@ const requiredObjectsByKind: Readonly<Record<string, RequiredObjects>> = {
     [Builtin.Service, '-web'],
     [Builtin.Secret, '-config', '-secret-keys'],
   ],
+  Manila: [
+    [Builtin.Deployment, '-api', '-scheduler'],
+    [Builtin.Service, '-api'],
+    [Builtin.Secret, ...serviceSecretSuffixes],
+  ],
   Octavia: [
     [Builtin.Deployment, '-api'],
     [Builtin.Service, '-api'],

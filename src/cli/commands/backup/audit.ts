@@ -22,10 +22,10 @@ interface Difference {
 
 export const auditCommand: CommandDefinition<{ timeout: number; output: 'text' | 'json' }> = {
   name: 'audit',
-  summary: 'Compare the databases with the real instances, volumes and images',
+  summary: 'Compare the databases with the real instances, volumes, shares and images',
   description:
-    'List the instances, volumes and images that are missing, orphaned, moved or resized, each with its remedy. The audit changes nothing in OpenStack, and updates the DataConsistent condition. ' +
-    'The exit code is 2 if a difference needs a repair. Orphaned volumes and images only waste space, and do not affect the exit code.\n\n' +
+    'List the instances, volumes, shares and images that are missing, orphaned, moved or resized, each with its remedy. The audit changes nothing in OpenStack, and updates the DataConsistent condition. ' +
+    'The exit code is 2 if a difference needs a repair. Orphaned volumes, shares and images only waste space, and do not affect the exit code.\n\n' +
     'Requires permission to list and patch the custom resources, to list Jobs and to read Pod logs.',
   options: [timeoutOption, outputOption('text', 'json')],
   examples: { 'Audit the cloud': 'audit -n openstack' },
@@ -33,7 +33,7 @@ export const auditCommand: CommandDefinition<{ timeout: number; output: 'text' |
     const { cli } = context;
     const { all } = await loadResources(context, output);
     const services = all.filter(({ kind, cr }) => isOpenStackService(kind) && kind.service.hasAudit(cr.spec ?? {}));
-    if (services.length === 0) throw new UsageError('This namespace has no Glance, Cinder or Nova to audit.');
+    if (services.length === 0) throw new UsageError('This namespace has no Glance, Cinder, Manila or Nova to audit.');
     const [request, deadline] = [new Date(cli.clock.now()).toISOString(), cli.clock.monotonic() + timeout];
     for (const service of services) await annotateResource(context, service, { [Annotation.audit]: request });
     const isRequested = ({ metadata }: KubeObject) =>

@@ -37,7 +37,7 @@ export const verifyCommand: CommandDefinition<Flags> = {
   summary: 'Run an end-to-end smoke test of the cloud',
   description:
     'Run a Job that creates a temporary project and a user with the role member. As that user, the Job uploads an image, creates a network and boots an instance. If ' +
-    'an external network exists, it also checks that a router gets a gateway. If the cloud has Cinder, it attaches a volume to the instance. With Heat, it creates a stack. With Octavia, it creates a load balancer. With Barbican, it stores and reads a secret. With Designate, it creates a zone and a record. With an object store, it stores and reads an object through the Swift API. If the cloud has Horizon, it signs in to the dashboard. The Job then deletes everything that it created, even if you interrupt this command. If the Job is killed or a service is down, the next run completes the cleanup.\n\n' +
+    'an external network exists, it also checks that a router gets a gateway. If the cloud has Cinder, it attaches a volume to the instance. With Manila, it creates a share. With Heat, it creates a stack. With Octavia, it creates a load balancer. With Barbican, it stores and reads a secret. With Designate, it creates a zone and a record. With an object store, it stores and reads an object through the Swift API. If the cloud has Horizon, it signs in to the dashboard. The Job then deletes everything that it created, even if you interrupt this command. If the Job is killed or a service is down, the next run completes the cleanup.\n\n' +
     'With --ssh, the Job instead boots a public image with a floating IP, and runs a command in it over SSH. It stops at the first hop that fails, and prints what to check next. The image must run shell scripts from user data, as CirrOS and images with cloud-init do. Pods must be able to reach the external network.\n\n' +
     'Requires permission to list the custom resources, to get Deployments, to create and list Jobs and to read Pods and their logs.',
   arguments: [
@@ -107,6 +107,7 @@ const catalogTypeByStep: Readonly<Record<string, string>> = {
   server: 'compute',
   balancer: 'load-balancer',
   volume: 'block-storage',
+  share: 'sharev2',
   stack: 'orchestration',
   secret: 'key-manager',
   zone: 'dns',

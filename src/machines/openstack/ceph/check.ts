@@ -4,11 +4,12 @@ import { asset } from '../../engine/asset.ts';
 import { withCheckLoop } from '../service/storage-check.ts';
 import type { CheckFailure } from '../../resources/workloads/check-failure.ts';
 
-/** One pool, and the Ceph user that must be able to write to it. */
+/** One pool or CephFS file system, and the Ceph user that must be able to write to it. */
 interface CheckTarget {
   readonly user: string;
   readonly secretName: string;
-  readonly pool: string;
+  readonly pool?: string;
+  readonly fileSystem?: string;
 }
 
 /**
@@ -21,13 +22,15 @@ export interface CheckSettings {
   readonly targets: readonly CheckTarget[];
 }
 
+type Causes = Readonly<Record<number, (subject: CheckSettings & CheckTarget & { monitor: string }) => CheckFailure>>;
+
 export const cephCheckScript = withCheckLoop(asset(import.meta.url, 'scripts/check_ceph.py'));
 
 /**
  * Maps each failure cause of `check_ceph.py` to a status reason and message. The key is the tens digit of the exit
  * code. Only cause 2, a monitor name that does not resolve, uses `monitor`.
  */
-const causes: Readonly<Record<number, (subject: CheckSettings & CheckTarget & { monitor: string }) => CheckFailure>> = {
+const causes: Causes = {
   1: ({ monitors }) => ({
     reason: 'CephUnreachable',
     isTransient: true,
@@ -65,9 +68,28 @@ const causes: Readonly<Record<number, (subject: CheckSettings & CheckTarget & { 
   }),
 };
 
+/** The causes for a target that is a file system. */
+const fileSystemCauses: Causes = {
+  ...causes,
+  5: ({ fileSystem }) => ({
+    reason: 'CephFileSystemNotFound',
+    message: `The CephFS file system ${fileSystem} does not exist. Create it, or correct its name in the spec`,
+  }),
+  6: ({ user, fileSystem }) => ({
+    reason: 'CephPermissionDenied',
+    message: `The Ceph user client.${user} cannot create a subvolume in the file system ${fileSystem}. Give it the capabilities mon 'allow r' and mgr 'allow rw'`,
+  }),
+  8: ({ fileSystem }) => ({
+    reason: 'CephFileSystemUnavailable',
+    isTransient: true,
+    message: `The Ceph monitors respond, but a write to the file system ${fileSystem} fails. Check 'ceph status' for an active MDS and an active manager, and the network path from the Pods to the managers`,
+  }),
+};
+
 /** Returns the problem that an exit code of `check_ceph.py` stands for, or undefined if `causes` does not list it. */
 export function describeCephExitCode(settings: CheckSettings, exitCode: number): CheckFailure | undefined {
-  const [describe, index] = [causes[Math.floor(exitCode / 10)], exitCode % 10];
+  const index = exitCode % 10;
   const [target = settings.targets[0], monitor = ''] = [settings.targets[index], settings.monitors[index]];
+  const describe = (target?.fileSystem === undefined ? causes : fileSystemCauses)[Math.floor(exitCode / 10)];
   return target && describe?.({ ...settings, ...target, monitor });
 }

@@ -16,11 +16,12 @@ import {
   type StorageLocations,
 } from './storage-change.ts';
 
-/** A Ceph user of a service, and the pools that it writes to. */
+/** A Ceph user of a service, and the pools or the file system that it writes to. */
 interface CephUser {
   readonly user: string;
   readonly secretName: string;
   readonly pools: readonly string[];
+  readonly fileSystem?: string;
 }
 
 interface CephClientOptions<Spec> {
@@ -93,9 +94,10 @@ export function defineCephClient<Spec extends CephSpec & PodScheduling>(
   const settings = (spec: Spec): CheckSettings => ({
     fsid: spec.ceph?.fsid ?? '',
     monitors: listMonitorAddresses(spec.ceph),
-    targets: listUsers(spec).flatMap(({ user, secretName, pools }) =>
-      pools.map((pool) => ({ user, secretName, pool })),
-    ),
+    targets: listUsers(spec).flatMap(({ user, secretName, pools, fileSystem }) => [
+      ...pools.map((pool) => ({ user, secretName, pool })),
+      ...(fileSystem === undefined ? [] : [{ user, secretName, fileSystem }]),
+    ]),
   });
   const digest = cachedPerContext((scope: RenderContext<Spec>) => {
     const keys = listUsers(scope.cr.spec).map((user) => secretDigest(scope, cephKeyRef(user)));
@@ -138,7 +140,9 @@ export function defineCephClient<Spec extends CephSpec & PodScheduling>(
     script: cephCheckScript,
     env: ({ cr }) => {
       const { targets, ...cluster } = settings(cr.spec);
-      return { CEPH_CHECK: JSON.stringify({ ...cluster, targets: targets.map(({ user, pool }) => ({ user, pool })) }) };
+      return {
+        CEPH_CHECK: JSON.stringify({ ...cluster, targets: targets.map(({ secretName: _, ...target }) => target) }),
+      };
     },
     mountedFiles: ({ cr }) => mountedFiles(cr.spec),
     digest,

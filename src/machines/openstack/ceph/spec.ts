@@ -24,7 +24,7 @@ export const cephClusterField = z
         'Addresses of the Ceph monitors, such as 10.0.0.1, [fd00::1] or mon1.example.org:3300. For a port other than 3300 or 6789, specify an IP address with the protocol, such as v2:10.0.0.1:13300. The forms that Rook and `ceph mon dump` print are also accepted.',
       ),
   })
-  .describe('Existing Ceph cluster that stores the RBD images. The operator does not deploy Ceph.');
+  .describe('Existing Ceph cluster that stores the data. The operator does not deploy Ceph.');
 
 /**
  * Returns the monitors in the form `[PROTOCOL:]HOST[:PORT]`. This removes the name in Rook's `a=10.0.0.1:6789`, and
@@ -46,6 +46,13 @@ export const cephPoolField = patternStringField(
   64,
   cephNamePattern,
   'pool must start with a letter or digit and contain only letters, digits, dots, underscores and hyphens, such as volumes',
+);
+
+/** The schema of the name of a CephFS file system, without a default or a description. */
+export const cephFileSystemField = patternStringField(
+  64,
+  cephNamePattern,
+  'fileSystem must start with a letter or digit and contain only letters, digits, dots, underscores and hyphens, such as cephfs',
 );
 
 /** Returns the fields that select a Ceph user and its key. */

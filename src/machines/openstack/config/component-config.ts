@@ -6,7 +6,7 @@
 
 import { Builtin } from '../../../kube/object.ts';
 import type { FileTemplates } from '../../engine/managed-resource.ts';
-import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
+import type { RenderContext } from '../../engine/render-context.ts';
 import { renderOsloConfig, type ExtraConfigEntry } from './oslo-config.ts';
 import type { IniSections } from './secret-encodings.ts';
 
@@ -57,7 +57,7 @@ export function componentConfigKey(
 
 /**
  * Renders the shared copy of an oslo.config file, plus a separate copy for each component that has its own
- * `extraConfig` entries. A separate copy that is no longer needed is still rendered while the component's Deployment
+ * `extraConfig` entries. A separate copy that is no longer needed is still rendered while a Deployment
  * mounts it, because the update of that Deployment can be postponed.
  */
 export function renderComponentConfigs(
@@ -72,15 +72,14 @@ export function renderComponentConfigs(
     renderOsloConfig(scope, file, entriesForComponent(extraConfig, readers, component), sections);
   const ownCopies = components.flatMap((component) => {
     const key = ownConfigKey(file, component);
-    const isNeeded =
-      componentConfigKey(file, extraConfig, readers, component) === key || isMounted(scope, component, key);
+    const isNeeded = componentConfigKey(file, extraConfig, readers, component) === key || isMounted(scope, key);
     return isNeeded ? [[key, render(component)]] : [];
   });
   return { [file]: render(), ...Object.fromEntries(ownCopies) };
 }
 
-function isMounted(scope: RenderContext<unknown>, component: string, key: string): boolean {
-  const ref = { namespace: scope.namespace, name: managedResourceName(scope, component) };
-  const [container] = scope.lookup.get(Builtin.Deployment, ref)?.spec?.template.spec?.containers ?? [];
-  return container?.volumeMounts?.some(({ subPath }) => subPath === key) === true;
+function isMounted(scope: RenderContext<unknown>, key: string): boolean {
+  return scope.lookup
+    .listLabeled(Builtin.Deployment)
+    .some(({ spec }) => spec?.template.spec?.containers[0]?.volumeMounts?.some(({ subPath }) => subPath === key));
 }

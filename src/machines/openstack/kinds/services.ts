@@ -10,6 +10,7 @@ export { glance } from './glance/index.ts';
 export { horizon } from './horizon/index.ts';
 export { heat } from './heat/index.ts';
 export { keystone } from './keystone/index.ts';
+export { manila } from './manila/index.ts';
 export { neutron } from './neutron/index.ts';
 export { nova } from './nova/index.ts';
 export { octavia } from './octavia/index.ts';

@@ -104,6 +104,13 @@ const requiredOptions: Readonly<Record<string, Readonly<Record<string, string>>>
     privsep_osbrick: 'helper_command',
     ...messagingOptions,
   },
+  'manila-config/manila.conf': {
+    DEFAULT: 'host transport_url state_path enabled_share_backends enabled_share_protocols default_share_type',
+    database: 'connection',
+    keystone_authtoken: authtoken,
+    cephfs: 'share_driver driver_handles_share_servers cephfs_conf_path cephfs_auth_id cephfs_filesystem_name',
+    ...messagingOptions,
+  },
   'neutron-config/neutron.conf': {
     DEFAULT:
       'core_plugin service_plugins transport_url notify_nova_on_port_status_changes notify_nova_on_port_data_changes',
@@ -241,6 +248,7 @@ describe('every Pod of every kind', () => {
         ['network', 'neutron', ['admin', 'service'], 'http://neutron-server.default.svc:9696'],
         ['orchestration', 'heat', ['service'], 'http://heat-api.default.svc:8004/v1/%(project_id)s'],
         ['placement', 'placement', ['service'], 'http://placement-api.default.svc:8778'],
+        ['sharev2', 'manila', ['service'], 'http://manila-api.default.svc:8786/v2'],
       ]),
     );
   });

@@ -13,7 +13,7 @@ export const storageRunbook: Readonly<Record<string, RunbookEntry>> = {
   StoreInUse: {
     requiresUserAction: true,
     description:
-      'An external database, RabbitMQ virtual host, Ceph pool or S3 bucket is marked as used by another installation. If this cloud is a copy or a drill, give it its own store. If it replaces the other installation, stop that installation and confirm the takeover with the command in the condition message.',
+      'An external database, RabbitMQ virtual host, Ceph pool, CephFS file system or S3 bucket is marked as used by another installation. If this cloud is a copy or a drill, give it its own store. If it replaces the other installation, stop that installation and confirm the takeover with the command in the condition message.',
     commands: [logsCommand, previousLogsCommand, editSpecCommand],
     docsPage: 'operate/take-over-stores.md',
   },
@@ -26,7 +26,7 @@ export const storageRunbook: Readonly<Record<string, RunbookEntry>> = {
   CephKeyRejected: {
     requiresUserAction: true,
     description:
-      'Ceph rejects the key of a user. The key is wrong or was replaced, the user does not exist, or the user lacks the monitor capability `profile rbd`. Store the current key in the Secret that the condition message names. The operator verifies the new key before it restarts any Pod.',
+      'Ceph rejects the key of a user. The key is wrong or was replaced, the user does not exist, or the user lacks monitor capabilities. Store the current key in the Secret that the condition message names. The operator verifies the new key before it restarts any Pod.',
     commands: ['ceph auth get client.USER', previousLogsCommand],
     docsPage,
   },
@@ -44,10 +44,23 @@ export const storageRunbook: Readonly<Record<string, RunbookEntry>> = {
     commands: ['ceph osd pool ls', 'ceph osd pool create POOL && rbd pool init POOL', editSpecCommand],
     docsPage,
   },
+  CephFileSystemNotFound: {
+    requiresUserAction: true,
+    description:
+      'The CephFS file system that the spec names does not exist. The operator does not create file systems. Create it, or correct its name in the spec.',
+    commands: ['ceph fs ls', editSpecCommand],
+    docsPage: 'configure/manila.md',
+  },
+  CephFileSystemUnavailable: {
+    description:
+      'The Ceph monitors respond, but a write to the CephFS file system fails or times out. Check that an MDS and a manager are active, and that the pools are not full. Also check that the Pods can reach the managers on the ports 6800 to 7568.',
+    commands: ['ceph health detail', previousLogsCommand],
+    docsPage: 'configure/manila.md',
+  },
   CephPermissionDenied: {
     requiresUserAction: true,
     description:
-      'A Ceph user lacks the permission to write to its pool. Add `profile rbd pool=POOL` to the OSD capabilities of the user. `ceph auth caps` replaces all capabilities, so include the existing ones.',
+      'A Ceph user lacks the permission to write to its pool. Add `profile rbd pool=POOL` to the OSD capabilities of the user. The user of Manila instead needs the manager capability `allow rw`. `ceph auth caps` replaces all capabilities, so include the existing ones.',
     commands: ['ceph auth get client.USER', previousLogsCommand],
     docsPage,
   },

@@ -58,7 +58,7 @@ it('every Python server loads the patches for OpenSSL and oslo.messaging', async
       'cloud-neutron-periodic-workers',
       'cloud-nova-conductor',
       'cloud-nova-compute',
-      'cloud-cinder-volume',
+      'cloud-cinder-volume-rbd-ceph',
       'cloud-heat-engine',
     ]),
   );

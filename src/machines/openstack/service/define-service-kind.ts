@@ -355,7 +355,7 @@ export function defineServiceKind<Fields extends z.ZodRawShape = {}, Status exte
     checks: options.checks,
     ...(wsgi === undefined ? {} : { wsgiModule: wsgi.replace(/:.*/, '') }),
     usesMessaging: options.messaging !== undefined,
-    usesCeph: 'ceph' in (definition.fields ?? {}),
+    cephField: (['rbd', 'cephfs'] as const).find((field) => field in (definition.fields ?? {})),
     notificationExchange: notificationExchangeOf(options),
     usesApiVolume: (section) => options.usesApiVolume?.(section as BaseServiceSpec) === true,
     hasAudit: (own) => options.audit !== undefined && options.audit.isEnabled?.(own as BaseServiceSpec) !== false,

@@ -12,6 +12,7 @@ import { asServiceCheck } from '../../resources/workloads/check-failure.ts';
 import { deploymentResource } from '../../resources/workloads/workload.ts';
 import type { WorkerProfile } from './api-workers.ts';
 import { apiService } from './api.ts';
+import { deploymentPerBackend } from './backend-workers.ts';
 import { cacheClientFiles, cacheClientMounts } from './cache.ts';
 import { componentConfigKey, renderComponentConfigs, type OptionReaders } from '../config/component-config.ts';
 import { configSourceDigest } from '../config/config-secret.ts';
@@ -133,6 +134,11 @@ interface WorkerOptions<Spec> extends WorkloadContainerOptions<Spec> {
    * - `replicated`: as many Pods as `spec.componentReplicas` sets, or else as the API, with a PodDisruptionBudget.
    */
   readonly scaling?: 'single' | 'exclusive' | 'replicated';
+  /**
+   * Set to run one Deployment per storage backend. `list` returns their names. Each Pod gets its own name in the
+   * environment variable `variable`.
+   */
+  readonly backends?: { readonly list: (spec: Spec) => readonly string[]; readonly variable: string };
   /** Returns false if the spec does not need the worker. By default, the worker always runs. */
   readonly isEnabled?: (spec: Spec) => boolean;
   /**
@@ -408,33 +414,38 @@ function apiResources(options: Options, files: (scope: Scope) => FileTemplates):
 
 function workerResources(options: Options, files: (scope: Scope) => FileTemplates): ManagedResource<BaseServiceSpec>[] {
   return Object.entries(options.workers ?? {}).flatMap(([id, worker]) => {
-    const { command, connectsTo, scaling = 'single', isEnabled } = worker;
+    const { command, connectsTo, scaling = 'single', isEnabled, backends } = worker;
     const image = (scope: Scope) => relatedServiceImage(scope, options.image, worker.image ?? options.image);
     const replicas = (cr: BaseServiceSpec) =>
       scaling === 'replicated' ? replicasOfComponent(cr, id) : Math.min(cr.replicas, 1);
-    const deployment = deploymentResource<BaseServiceSpec>({
-      id,
-      replicas,
-      image,
-      strategy: scaling === 'exclusive' ? 'Recreate' : undefined,
-      ...(worker.isEssential ? {} : { isAuxiliary: true }),
-      config: (scope, pod) => withPolicyDigest(scope, configSourceDigest(scope, files, pod)),
-      pod: (scope) => {
-        const base = serviceContainer(options, scope, 'worker', command, { ...worker, id });
-        const ports = connectsTo?.map((port) => (port === 'database' ? getServiceDatabase(scope).port : port));
-        const probes = ports && tcpConnectedProbes(...ports);
-        const defaults = { ...base, image: image(scope), requests: { memory: '256Mi' }, ...probes };
-        const container = { ...defaults, ...worker.container?.(scope, defaults) };
-        const patches = sitePatches(scope, options.kind.toLowerCase());
-        return buildPodSpec(scope, {
-          ...container,
-          command: withRelaxedPythonGc(container.command),
-          env: { ...container.env, ...patches.env },
-          mounts: [...container.mounts, ...patches.mounts],
-        });
-      },
-    });
-    const workload = worker.isCheck ? asServiceCheck(deployment) : deployment;
+    const deploymentFor = (deploymentId: string, env: ContainerOptions['env'] = {}) =>
+      deploymentResource<BaseServiceSpec>({
+        id: deploymentId,
+        replicas,
+        image,
+        strategy: scaling === 'exclusive' ? 'Recreate' : undefined,
+        ...(worker.isEssential ? {} : { isAuxiliary: true }),
+        config: (scope, pod) => withPolicyDigest(scope, configSourceDigest(scope, files, pod)),
+        pod: (scope) => {
+          const base = serviceContainer(options, scope, 'worker', command, { ...worker, id });
+          const ports = connectsTo?.map((port) => (port === 'database' ? getServiceDatabase(scope).port : port));
+          const probes = ports && tcpConnectedProbes(...ports);
+          const defaults = { ...base, image: image(scope), requests: { memory: '256Mi' }, ...probes };
+          const container = { ...defaults, ...worker.container?.(scope, defaults) };
+          const patches = sitePatches(scope, options.kind.toLowerCase());
+          return buildPodSpec(scope, {
+            ...container,
+            command: withRelaxedPythonGc(container.command),
+            env: { ...container.env, ...patches.env, ...env },
+            mounts: [...container.mounts, ...patches.mounts],
+          });
+        },
+      });
+    if (backends !== undefined)
+      return deploymentPerBackend(id, backends.list, (each, name) =>
+        deploymentFor(each, { [backends.variable]: name }),
+      );
+    const workload = worker.isCheck ? asServiceCheck(deploymentFor(id)) : deploymentFor(id);
     return [
       ...(scaling === 'replicated' ? [podDisruptionBudget({ workloadId: id, replicas })] : []),
       isEnabled === undefined ? workload : optionalWorkload(workload, isEnabled),

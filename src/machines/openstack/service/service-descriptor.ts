@@ -20,8 +20,8 @@ export interface ServiceDescriptor {
   /** The WSGI module of the API. Undefined if the kind builds its own workloads. */
   readonly wsgiModule?: string;
   readonly usesMessaging: boolean;
-  /** True if the spec has the field `ceph`. */
-  readonly usesCeph: boolean;
+  /** The spec field that makes the service use `spec.ceph`. Undefined if the service cannot use Ceph. */
+  readonly cephField?: 'rbd' | 'cephfs' | undefined;
   /** The exchange to which the service publishes notifications. Undefined if it sends none. */
   readonly notificationExchange?: string | undefined;
   /**

@@ -24,7 +24,7 @@ export function findUnfinishedRollout<Spec>(scope: RenderContext<Spec>, workload
 
 /** Returns a terminating Pod that can still be finishing requests. */
 export function findDrainingPod<Spec>(scope: RenderContext<Spec>, workloads: readonly ManagedResource<Spec>[]) {
-  const pod = workloads
+  const pod = expandInstances(workloads, scope)
     .flatMap(({ id }) => listComponentPods(scope, id))
     .find((each) => isPodTerminating(each) && !hasPodFinished(each) && !isPodNodeDown(scope, each));
   return pod && { kind: 'Pod', name: pod.metadata.name };

@@ -4,7 +4,7 @@ import { testCeph } from '../../../support/ceph.ts';
 import type { ScenarioAction, WorkflowScenario } from '../scenario.ts';
 
 const [kind, workflow] = ['OpenStackControlPlane', 'Change'];
-const optionalServices = { barbican: {}, cinder: {}, designate: {}, heat: {}, octavia: {}, horizon: {} };
+const optionalServices = { barbican: {}, cinder: {}, designate: {}, heat: {}, manila: {}, octavia: {}, horizon: {} };
 
 const edit =
   (spec: object): ScenarioAction =>

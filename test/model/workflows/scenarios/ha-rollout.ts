@@ -8,7 +8,18 @@ export const haRolloutScenarios: readonly WorkflowScenario[] = [
     kind,
     workflow: 'HARollout',
     title: 'conversion to high availability',
-    specs: { [kind]: { barbican: {}, cinder: {}, designate: {}, heat: {}, octavia: {}, horizon: {}, ceph: testCeph } },
+    specs: {
+      [kind]: {
+        barbican: {},
+        cinder: {},
+        designate: {},
+        heat: {},
+        manila: {},
+        octavia: {},
+        horizon: {},
+        ceph: testCeph,
+      },
+    },
     start: (cluster) => cluster.patch(kind, { spec: { availability: 'HA' } }),
     // After the start, the CRD rejects a return to Single, so the workflow cannot be canceled.
     actions: {

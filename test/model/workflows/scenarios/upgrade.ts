@@ -162,7 +162,7 @@ const brokerScenario: WorkflowScenario = {
 };
 
 export const upgradeScenarios: readonly WorkflowScenario[] = [
-  ...['Keystone', 'Glance', 'Cinder', 'Designate', 'Placement', 'Nova', 'Barbican', 'Heat', 'Octavia'].map(
+  ...['Keystone', 'Glance', 'Cinder', 'Designate', 'Placement', 'Nova', 'Barbican', 'Heat', 'Manila', 'Octavia'].map(
     serviceScenario,
   ),
   withNetworkNodes(serviceScenario('Neutron')),
@@ -195,6 +195,7 @@ export const upgradeScenarios: readonly WorkflowScenario[] = [
         cinder: {},
         designate: {},
         heat: {},
+        manila: {},
         octavia: {},
         horizon: {},
         ceph: testCeph,

@@ -37,9 +37,10 @@ from typing import Any, Optional
 import openstack
 import requests
 from barbican_checks import read_secrets, secret_path, update_secret
-from cloud_checks import CheckError, Client, Context, describe_error
+from cloud_checks import CheckError, Client, Context, describe_error, poll
 from designate_checks import read_zones, update_zone
 from heat_checks import read_stacks
+from manila_checks import call_manila, create_share
 from neutron_checks import update_network
 from nova_checks import boot_instance
 from octavia_checks import delete_load_balancer, read_load_balancers, update_load_balancer
@@ -259,6 +260,39 @@ def check_volume() -> str:
     return f"{result} and attached it to the instance"
 
 
+def list_shares(cloud: Any) -> list[Any]:
+    found = call_manila(Client(cloud.session), "GET", "/shares/detail").json()["shares"]
+    return [SimpleNamespace(**share) for share in found]
+
+
+def wait_for_share(cloud: Any, share_id: str, pending: str) -> Optional[str]:
+    """Returns the status that follows `pending`, or None if the share no longer exists."""
+    for is_late in poll():
+        status = next((share.status for share in list_shares(cloud) if share.id == share_id), None)
+        if status != pending or is_late:
+            break
+    return status
+
+
+def check_share() -> str:
+    """Creates no access rule, because Ceph would keep a user for it."""
+    share_id = create_share(context)["id"]
+    if (status := wait_for_share(member, share_id, "creating")) != "available":
+        messages = call_manila(context.member, "GET", f"/messages?resource_id={share_id}").json()["messages"]
+        causes = "".join(f": {message['user_message']}" for message in messages)
+        raise CheckError(f"The share is in status {status} instead of available{causes}")
+    locations = call_manila(context.member, "GET", f"/shares/{share_id}/export_locations").json()["export_locations"]
+    return f"Created a 1 GiB share at {locations[0]['path']}"
+
+
+def delete_share(cloud: Any, share: Any) -> None:
+    """Manila rejects the deletion of a share that is being created or deleted."""
+    if wait_for_share(cloud, share.id, "creating") not in ("deleting", None):
+        call_manila(Client(cloud.session), "DELETE", f"/shares/{share.id}")
+    if (status := wait_for_share(cloud, share.id, "deleting")) is not None:
+        raise CheckError(f"The share {share.id} is in status {status} after its deletion")
+
+
 def check_sign_in() -> str:
     """Signs in to Horizon as a browser does, and lists the flavors through it."""
     url = settings["dashboard"]
@@ -459,6 +493,7 @@ def empty_project(cloud: Any, project: Any) -> int:
             lambda key: call_keypairs("DELETE", f"/{key.name}", key.user_id),
         ),
         ("block-storage", lambda: cloud.block_storage.volumes(), lambda volume: delete_volume(cloud, volume)),
+        ("sharev2", lambda: list_shares(cloud), lambda share: delete_share(cloud, share)),
         ("image", lambda: cloud.image.images(), lambda image: cloud.image.delete_image(image)),
         ("network", lambda: cloud.network.routers(), lambda router: delete_router(cloud, router)),
         ("network", lambda: cloud.network.ports(), lambda port: cloud.network.delete_port(port)),
@@ -543,6 +578,8 @@ try:
             run_step("server", check_server, "compute")
         if "block-storage" in list_service_types():
             run_step("volume", check_volume, "block-storage")
+        if "sharev2" in list_service_types():
+            run_step("share", check_share, "sharev2")
         if "orchestration" in list_service_types():
             run_step("stack", check_stack, "orchestration")
         if passed["network"] and "load-balancer" in list_service_types():

@@ -1,7 +1,7 @@
-"""Checks repeatedly that each Ceph user can create an RBD image in its pools.
+"""Checks repeatedly that each Ceph user can create an RBD image in its pools, or a subvolume in its file system.
 
-$CEPH_CHECK is a JSON object: {fsid, monitors: [address], targets: [{user, pool}]}. The configuration and the keyrings
-are in Ceph's default paths.
+$CEPH_CHECK is a JSON object: {fsid, monitors: [address], targets: [{user, pool} or {user, fileSystem}]}. The
+configuration and the keyrings are in Ceph's default paths.
 
 The index in the exit code identifies the target, or the monitor for UNRESOLVABLE. STORE_IN_USE has no index.
 """
@@ -13,7 +13,7 @@ import os
 import socket
 import sys
 from contextlib import suppress
-from typing import Optional
+from typing import Any, Optional
 
 import rados
 import rbd
@@ -21,7 +21,7 @@ from check_loop import CheckError, run_checks
 from store_owner import STORE_IN_USE, claim_store
 
 # These numbers must match `causes` in check.ts.
-UNREACHABLE, UNRESOLVABLE, KEY_REJECTED, WRONG_CLUSTER, NO_POOL, NO_PERMISSION, POOL_FULL, POOL_FAILING = range(1, 9)
+UNREACHABLE, UNRESOLVABLE, KEY_REJECTED, WRONG_CLUSTER, NOT_FOUND, NO_PERMISSION, POOL_FULL, FAILING = range(1, 9)
 TIMEOUT_SECONDS = 10
 
 settings = json.loads(os.environ["CEPH_CHECK"])
@@ -77,8 +77,6 @@ def claim_pool(ioctx: rados.Ioctx, pool: str) -> None:
 
 
 def check_pool(cluster: rados.Rados, pool: str) -> None:
-    if (fsid := cluster.get_fsid()) != settings["fsid"]:
-        raise CheckError(WRONG_CLUSTER, f"The monitors report the FSID {fsid}")
     if is_full(cluster, pool):
         raise CheckError(POOL_FULL, f"The pool {pool} has the flag 'full'")
     try:
@@ -88,18 +86,56 @@ def check_pool(cluster: rados.Rados, pool: str) -> None:
                 rbd.RBD().create(ioctx, image_name, 4096, old_format=False)
             rbd.RBD().remove(ioctx, image_name)
     except rados.ObjectNotFound as error:
-        raise CheckError(NO_POOL, error) from error
+        raise CheckError(NOT_FOUND, error) from error
     except (rados.PermissionError, rados.PermissionDeniedError, rbd.PermissionError) as error:
         raise CheckError(NO_PERMISSION, f"{pool}: {error}") from error
     except (rados.Error, rbd.Error) as error:
-        raise CheckError(POOL_FAILING, f"{pool}: {error}") from error
+        raise CheckError(FAILING, f"{pool}: {error}") from error
 
 
-def check_target(index: int, user: str, pool: str) -> None:
+def run_command(send: Any, prefix: str, **arguments: str) -> Any:
+    code, output, message = send(json.dumps({"prefix": prefix, "format": "json", **arguments}), b"")
+    if code != 0:
+        cause = NO_PERMISSION if -code in (errno.EACCES, errno.EPERM) else FAILING
+        raise CheckError(cause, f"ceph {prefix}: {message or os.strerror(-code)}")
+    return json.loads(output) if output else None
+
+
+def check_file_system(cluster: rados.Rados, name: str) -> None:
+    """The user can write only through the manager. The owner marker is a group whose subvolume is named after the owner."""
+    maps = {
+        each["mdsmap"]["fs_name"]: each["mdsmap"] for each in run_command(cluster.mon_command, "fs dump")["filesystems"]
+    }
+    if name not in maps:
+        raise CheckError(NOT_FOUND, f"The file systems are {sorted(maps)}")
+    # Without an MDS, each command would block the manager until the MDS returns.
+    if not any(mds["state"] == "up:active" and "laggy_since" not in mds for mds in maps[name]["info"].values()):
+        raise CheckError(FAILING, f"The file system {name} has no active MDS")
+
+    def run(prefix: str, **arguments: str) -> Any:
+        group = os.environ["OWNER_MARKER"]
+        return run_command(cluster.mgr_command, f"fs {prefix}", vol_name=name, group_name=group, **arguments)
+
+    run("subvolumegroup create")
+    own = os.environ["INSTALLATION"]
+    for owner in {each["name"] for each in run("subvolume ls")} - {own}:
+        if conflict := claim_store(f"CephFS file system {name}", owner, lambda _: None):
+            raise CheckError(STORE_IN_USE, conflict)
+        run("subvolume rm", sub_name=owner)
+    # For an existing subvolume, this command writes its attributes again.
+    run("subvolume create", sub_name=own)
+
+
+def check_target(index: int, target: dict[str, str]) -> None:
     try:
-        cluster = connect(user)
+        cluster = connect(target["user"])
         try:
-            check_pool(cluster, pool)
+            if (fsid := cluster.get_fsid()) != settings["fsid"]:
+                raise CheckError(WRONG_CLUSTER, f"The monitors report the FSID {fsid}")
+            if "pool" in target:
+                check_pool(cluster, target["pool"])
+            else:
+                check_file_system(cluster, target["fileSystem"])
         finally:
             cluster.shutdown()
     except CheckError as error:
@@ -113,7 +149,7 @@ def find_problem() -> Optional[CheckError]:
         for index, target in enumerate(settings["targets"]):
             # Exit with a traceback if librados hangs despite its timeouts.
             faulthandler.dump_traceback_later(30 * TIMEOUT_SECONDS, exit=True)
-            check_target(index, target["user"], target["pool"])
+            check_target(index, target)
     except CheckError as error:
         return error
     finally:

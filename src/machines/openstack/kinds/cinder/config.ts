@@ -33,6 +33,7 @@ export function cinderSections(scope: RenderContext<CinderSpec>): IniSections {
     DEFAULT: {
       host: cinderHost,
       state_path: '/tmp',
+      // Each cinder-volume Pod overrides this list with its own backend.
       enabled_backends: backends.map(({ name }) => backendSection(name)).join(','),
       default_volume_type: backends[0]?.name ?? '',
       // Clients request a volume in the zone of its instance. All backends are in one Ceph cluster, which serves every zone.

@@ -42,7 +42,7 @@ it('upgrades without the backup service, and gives each Pod only the keyrings th
   await deploy({ ...withCinder({ backup: {} }), release: '2026.1' });
   const users = (name: string) =>
     JSON.stringify(deployment(`cinder-${name}`)?.spec).match(/(?<=ceph\.client\.)[-a-z]+/g) ?? [];
-  expect(['api', 'scheduler', 'volume', 'backup'].map(users)).toEqual([
+  expect(['api', 'scheduler', 'volume-rbd-ceph', 'backup'].map(users)).toEqual([
     [],
     [],
     ['cinder'],

@@ -10,10 +10,9 @@ const script = asset(import.meta.url, 'scripts/has_heartbeats.sh');
 it.each([
   { agesInSeconds: [], isReady: false },
   { agesInSeconds: [], disabled: 'cinder-heartbeat,rpc-requeue', isReady: true },
-  { agesInSeconds: [5], isReady: false },
-  { agesInSeconds: [5, 130], isReady: false },
-  { agesInSeconds: [5, 15], isReady: true },
-])('a Pod with two backends and heartbeats $agesInSeconds s ago is ready: $isReady', (row) => {
+  { agesInSeconds: [130], isReady: false },
+  { agesInSeconds: [5], isReady: true },
+])('a Pod with heartbeats $agesInSeconds s ago is ready: $isReady', (row) => {
   const { agesInSeconds, disabled, isReady } = row;
   const directory = mkdtempSync(join(tmpdir(), 'heartbeats-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
@@ -22,7 +21,7 @@ it.each([
     writeFileSync(file, '');
     utimesSync(file, time, time);
   }
-  const [command = '', ...args] = shellCommand(script, 2);
+  const [command = '', ...args] = shellCommand(script);
   const { status } = spawnSync(command, args, {
     env: { ...process.env, HEARTBEAT_DIRECTORY: directory, DISABLED_PATCHES: disabled },
   });

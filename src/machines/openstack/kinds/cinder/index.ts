@@ -53,13 +53,13 @@ const ceph = defineCephClient<CinderSpec>({
 
 /**
  * Returns the container settings for cinder-scheduler, cinder-volume or cinder-backup. The container is ready while
- * `serviceCount` Cinder services in it send heartbeats. cinder-volume runs one service per backend.
+ * its service sends heartbeats.
  *
  * Cinder never retries a driver that failed to initialize, so the startup probe restarts the container after five
  * minutes without these heartbeats.
  */
-function workerContainer({ command }: ContainerOptions, serviceCount = 1): Partial<ContainerOptions> {
-  const probe = { exec: { command: shellCommand(hasHeartbeatsScript, serviceCount) }, timeoutSeconds: 5 };
+function workerContainer({ command }: ContainerOptions): Partial<ContainerOptions> {
+  const probe = { exec: { command: shellCommand(hasHeartbeatsScript) }, timeoutSeconds: 5 };
   return {
     command: withRelaxedPythonGc(command, workerPatches),
     env: { HEARTBEAT_DIRECTORY: '/tmp/heartbeats' },
@@ -120,17 +120,18 @@ export const cinder = defineOpenStackService({
       scaling: 'replicated',
       container: (_scope, defaults) => workerContainer(defaults),
     },
-    // Only one cinder-volume Pod may run at a time. All Pods use the same Cinder host name, so a second Pod would reset
-    // the volume operations in progress of the first one when it starts.
+    // Only one Pod may run for each backend. Its Pods use the same Cinder host name, so a second Pod would reset the
+    // volume operations in progress of the first one when it starts.
     volume: {
       command: ['cinder-volume'],
       image: 'cinder-volume',
       scaling: 'exclusive',
-      mountedFiles: ({ cr }) => ceph.mountedFiles(cr.spec, ['rbd']),
-      container: (scope, defaults) => {
-        const { length } = scope.cr.spec.backends;
-        return { ...workerContainer(defaults, length), requests: { memory: `${192 * (1 + length)}Mi` } };
+      backends: {
+        list: ({ backends }) => backends.map(({ name }) => backendSection(name)),
+        variable: 'OS_DEFAULT__ENABLED_BACKENDS',
       },
+      mountedFiles: ({ cr }) => ceph.mountedFiles(cr.spec, ['rbd']),
+      container: (_scope, defaults) => ({ ...workerContainer(defaults), requests: { memory: '384Mi' } }),
     },
     backup: {
       command: ['cinder-backup'],

@@ -1,9 +1,10 @@
 /** The Jobs that keep Cinder's volume types and service records in line with the spec. */
 
+import { Label } from '../../../engine/annotations.ts';
 import { asset } from '../../../engine/asset.ts';
 import { waitingFor, withHold } from '../../../engine/holds.ts';
 import type { JobInputs } from '../../../engine/checkpoint.ts';
-import type { ManagedResource } from '../../../engine/managed-resource.ts';
+import { expandInstances, type ManagedResource } from '../../../engine/managed-resource.ts';
 import type { RenderContext } from '../../../engine/render-context.ts';
 import { databaseJobMutex, verifyDatabaseDataID } from '../../database/database.ts';
 import { imageFor } from '../../pods/images.ts';
@@ -11,7 +12,7 @@ import { kollaVenvBinary } from '../../service/service-container.ts';
 import { findUnsettled } from '../../../resources/unsettled.ts';
 import { jobResource } from '../../../resources/jobs/job.ts';
 import type { ContainerOptions } from '../../../resources/pods/pod-spec.ts';
-import { isPodTerminating, listComponentPods } from '../../../resources/pods/pods.ts';
+import { hasTerminalPhase, isPodTerminating } from '../../../resources/pods/pods.ts';
 import { backendSection, cinderConfigPath, cinderHost } from './config.ts';
 import type { CinderSpec } from './spec.ts';
 
@@ -74,9 +75,12 @@ export function cleanUpJob(
     otherInputs: (scope) => ({ image: imageFor(scope, 'cinder-api') }),
     container,
   });
+  // The Pod of a removed backend outlives its Deployment, so `workloads` does not list it.
   const hasOldPods = (scope: Scope): boolean =>
-    findUnsettled(scope, workloads) !== undefined ||
-    workloads.some(({ id }) => listComponentPods(scope, id).some(isPodTerminating));
+    findUnsettled(scope, expandInstances(workloads, scope)) !== undefined ||
+    scope.lookup
+      .pods(scope.namespace, { [Label.name]: 'cinder', [Label.instance]: scope.name })
+      .some((pod) => isPodTerminating(pod) && !hasTerminalPhase(pod));
   return withHold(
     job,
     waitingFor(({ scope }) => (hasOldPods(scope) ? 'the rollout of the Cinder Pods' : undefined)),

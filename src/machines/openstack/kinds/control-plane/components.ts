@@ -176,7 +176,7 @@ export function defineComponents(
           deletionPolicy: isOptionalService ? 'Retain' : deletionPolicy,
           imagePins,
           networkPolicy,
-          ...(configured.rbd && ceph && { ceph }),
+          ...((configured.rbd ?? configured.cephfs) && ceph && { ceph }),
           ...referenceFields(scope, referenced),
           ...releaseFields(scope, services, upgrade, component),
           ...configured,

@@ -238,7 +238,10 @@ describe.each([
     await cloud.waitFor(() =>
       cloud.world.api.store
         .list(Builtin.Pod, namespace)
-        .some((pod) => isApiPod(pod) && pod.metadata.uid !== lost.metadata.uid && recordAt(pod, 'status')['phase'] === 'Running'),
+        .some(
+          (pod) =>
+            isApiPod(pod) && pod.metadata.uid !== lost.metadata.uid && recordAt(pod, 'status')['phase'] === 'Running',
+        ),
     );
     await cloud.setFile(type, `${padding}second`);
     await waitForRollout(2);
@@ -286,7 +289,11 @@ it('runs the cleanup Jobs of a foreground deletion without the files', async () 
   await cloud.setFile('Secret', 'a');
   await cloud.apply('Placement', 'placement', { deletionPolicy: 'Delete' });
   await cloud.override([{ files: [{ secretName: 'extra' }] }]);
-  await cloud.admin.delete(cloud.typeOf('Placement'), { namespace, name: 'placement' }, { propagationPolicy: 'Foreground' });
+  await cloud.admin.delete(
+    cloud.typeOf('Placement'),
+    { namespace, name: 'placement' },
+    { propagationPolicy: 'Foreground' },
+  );
   await cloud.waitFor(() => cloud.cr('Placement', 'placement') === undefined);
 });
 

@@ -43,7 +43,11 @@ export type ControlPlaneSpec = z.output<z.ZodObject<ReturnType<typeof cloudField
 type SectionSpec = ImageSpec &
   SectionPodSettings &
   HousekeepingSpec &
-  Partial<Pick<MessagingSpec, 'messageQueue'>> & { readonly deletionPolicy?: string; readonly rbd?: object };
+  Partial<Pick<MessagingSpec, 'messageQueue'>> & {
+    readonly deletionPolicy?: string;
+    readonly rbd?: object;
+    readonly cephfs?: object;
+  };
 
 /** Returns a component's section of the spec, or undefined if an optional section is omitted. */
 export function sectionOf(spec: ControlPlaneSpec, section: string): SectionSpec | undefined {
@@ -101,7 +105,7 @@ const cloudFields = (services: readonly OpenStackServiceKind[]) => ({
   ceph: cephClusterField
     .optional()
     .describe(
-      'Existing Ceph cluster for images, volumes and instance disks. The field `rbd` of each service selects its user and pool. The operator does not deploy Ceph.',
+      'Existing Ceph cluster for images, volumes, instance disks and shares. The field `rbd` or `cephfs` of each service selects its user and location. The operator does not deploy Ceph.',
     ),
   endpoints: z
     .strictObject({ public: publicEndpointsSchema(services).optional() })
@@ -117,7 +121,7 @@ const cloudFields = (services: readonly OpenStackServiceKind[]) => ({
   tls: controlPlaneTlsField,
   networkPolicy: networkPolicyField,
   housekeeping: housekeepingField.describe(
-    'If set, scheduled Jobs permanently remove the database rows of deleted objects in Keystone, Glance, Cinder, Nova, Heat and Octavia. The field `housekeeping` of a service overrides single settings.',
+    'If set, scheduled Jobs permanently remove the database rows of deleted objects in Keystone, Glance, Cinder, Nova, Heat, Manila and Octavia. The field `housekeeping` of a service overrides single settings.',
   ),
 });
 

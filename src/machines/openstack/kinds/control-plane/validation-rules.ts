@@ -76,12 +76,14 @@ export const controlPlaneValidationRules: readonly CelValidationRule[] = [
 
 /** Returns the rules that require `spec.ceph` if and only if a service uses it. */
 export function cephValidationRules(services: readonly OpenStackServiceKind[]): CelValidationRule[] {
-  const names = services.filter(({ service }) => service.usesCeph).map(({ service }) => service.name);
-  const isUsed = `(${names.map((name) => `(has(self.${name}) && has(self.${name}.rbd))`).join(' || ') || 'false'})`;
+  const uses = services.flatMap(({ service: { name, cephField } }) =>
+    cephField === undefined ? [] : `(has(self.${name}) && has(self.${name}.${cephField}))`,
+  );
+  const isUsed = `(${uses.join(' || ') || 'false'})`;
   return [
     {
       rule: `has(self.ceph) || !${isUsed}`,
-      message: 'ceph must be set, because a service stores its data in RBD. Specify ceph.fsid and ceph.monitors',
+      message: 'ceph must be set, because a service stores its data in Ceph. Specify ceph.fsid and ceph.monitors',
     },
     {
       rule: `!has(self.ceph) || ${isUsed}`,

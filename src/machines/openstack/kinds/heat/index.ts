@@ -160,5 +160,7 @@ export const heat = defineOpenStackService({
     SecretsReady: 'The Secrets that contain the passwords, the encryption key and the configuration exist.',
     Deployed: 'The Heat API is ready, and the engine is connected to RabbitMQ.',
   },
-  controlPlane: { calls: ['block-storage', 'compute', 'dns', 'image', 'key-manager', 'load-balancer', 'network'] },
+  controlPlane: {
+    calls: ['block-storage', 'compute', 'dns', 'image', 'key-manager', 'load-balancer', 'network', 'sharev2'],
+  },
 });

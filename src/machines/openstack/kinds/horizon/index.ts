@@ -54,7 +54,6 @@ const service: ServiceDescriptor = {
   uid: 42420,
   wsgiModule,
   usesMessaging: false,
-  usesCeph: false,
   usesApiVolume: () => false,
   hasAudit: () => false,
   rollback: 'supported',

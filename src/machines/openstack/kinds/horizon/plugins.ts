@@ -15,9 +15,9 @@ interface HorizonPlugin {
   readonly distribution: string;
   /**
    * The policy files, relative to the package. Without them, Horizon shows every action, and the API rejects those that
-   * its policy forbids.
+   * its policy forbids. `service` is the name that the plugin uses for them, and defaults to `catalogType`.
    */
-  readonly policy?: { readonly overrides: string; readonly defaults: string };
+  readonly policy?: { readonly service?: string; readonly overrides: string; readonly defaults: string };
 }
 
 export const horizonPlugins = [
@@ -35,6 +35,18 @@ export const horizonPlugins = [
     module: 'heat_dashboard',
     distribution: 'heat-dashboard',
     policy: { overrides: 'conf/heat_policy.yaml', defaults: 'conf/default_policies/heat.yaml' },
+  },
+  {
+    kind: 'Manila',
+    catalogType: 'sharev2',
+    subject: 'share',
+    module: 'manila_ui.local',
+    distribution: 'manila-ui',
+    policy: {
+      service: 'share',
+      overrides: '../conf/manila_policy.yaml',
+      defaults: '../conf/default_policies/manila.yaml',
+    },
   },
   {
     kind: 'Octavia',

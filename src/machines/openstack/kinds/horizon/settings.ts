@@ -44,6 +44,11 @@ export function renderSettings(scope: Scope): string {
     // Do not prompt for the user's password when a stack is created. Heat uses Keystone trusts instead, and single
     // sign-on users have no password.
     OPENSTACK_HEAT_STACK: { enable_user_pass: false },
+    OPENSTACK_MANILA_FEATURES: {
+      enabled_share_protocols: ['CephFS'],
+      enable_replication: false,
+      enable_migration: false,
+    },
     CONSOLE_TYPE: 'VNC',
     ENFORCE_PASSWORD_CHECK: true,
     HORIZON_CONFIG: { ...passwordConfig, ...branding.horizonConfig },

@@ -28,7 +28,7 @@ export const brokerNotificationsField = z
       .min(1)
       .max(24)
       .describe(
-        'Exchanges to which services publish. Each one gets its own user. An exchange has the name of its service, except that Cinder uses openstack.',
+        'Exchanges to which services publish. Each one gets its own user. An exchange has the name of its service, except that Cinder and Manila use openstack.',
       ),
     maxQueueSize: maxQueueSizeField,
   })

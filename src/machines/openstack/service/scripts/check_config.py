@@ -82,6 +82,8 @@ def resolve_section(service: str, section: str) -> str:
     section = normalize_section(section)
     if service == "cinder" and section.startswith("rbd-"):
         return "backend_defaults"
+    if service == "manila" and section == "cephfs":
+        return "DEFAULT"
     return "glance_store" if service == "glance" and section in ("file", "rbd") else section
 
 

@@ -37,8 +37,9 @@ for plugin in inputs["plugins"]:
     enabled.__path__ = [*enabled.__path__, *panels.__path__]
     if "policy" in plugin:
         package = Path(panels.__path__[0]).parent
-        POLICY_FILES[plugin["catalogType"]] = str(package / plugin["policy"]["overrides"])
-        DEFAULT_POLICY_FILES[plugin["catalogType"]] = str(package / plugin["policy"]["defaults"])
+        service = plugin["policy"].get("service", plugin["catalogType"])
+        POLICY_FILES[service] = str(package / plugin["policy"]["overrides"])
+        DEFAULT_POLICY_FILES[service] = str(package / plugin["policy"]["defaults"])
 
 # Horizon imports all names of this module. The name `enabled` would replace its own list of dashboards.
 __all__ = [name for name in dir() if name.isupper()]

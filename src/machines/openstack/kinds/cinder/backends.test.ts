@@ -1,0 +1,81 @@
+import { expect, it, onTestFinished } from 'vitest';
+import { cephKeySecrets, testCeph } from '../../../../../test/support/ceph.ts';
+import {
+  conditionOf,
+  createReadyCluster,
+  isReady,
+  keystoneStack,
+  namespace,
+} from '../../../../../test/support/test-cluster.ts';
+import { Builtin, type KubeObject } from '../../../../kube/object.ts';
+import { Label } from '../../../engine/annotations.ts';
+import { Annotation } from '../../operator.ts';
+
+const [hdd, ssd] = ['hdd', 'ssd'].map((name) => ({ name, pool: name }));
+const spec = { ceph: testCeph, backends: [hdd, ssd] };
+const componentOf = ({ metadata }: KubeObject) => metadata.labels?.[Label.component] ?? '';
+
+async function createCloud() {
+  const cloud = await createReadyCluster([...keystoneStack, ['RabbitMQ', 'rabbitmq'], ['Cinder', 'cinder', spec]], {
+    secrets: cephKeySecrets,
+  });
+  onTestFinished(() => cloud.world.stop());
+  const listPods = (component: string) =>
+    cloud.world.api.store.list(Builtin.Pod).filter((pod) => componentOf(pod) === component);
+  return {
+    ...cloud,
+    listPods,
+    cinder: () => cloud.cr('Cinder', 'cinder'),
+    startOperator: async () => {
+      const operator = await cloud.start();
+      onTestFinished(() => operator.kill());
+    },
+    waitFor: async (condition: () => boolean) => expect(await cloud.clock.advanceUntil(condition)).toBe(true),
+  };
+}
+
+it('gives the Pod of each backend only that backend', async () => {
+  const { listPods } = await createCloud();
+  for (const backend of ['rbd-hdd', 'rbd-ssd']) {
+    const env = expect.arrayContaining([{ name: 'OS_DEFAULT__ENABLED_BACKENDS', value: backend }]);
+    expect(listPods(`volume-${backend}`)).toMatchObject([{ spec: { containers: [{ env }] } }]);
+  }
+});
+
+it('names a broken backend, and still updates the other one', async () => {
+  const { world, admin, apply, cinder, listPods, startOperator, waitFor } = await createCloud();
+  await startOperator();
+  world.overridePodBehavior((pod) => componentOf(pod) === 'volume-rbd-ssd', { crash: true });
+  await admin.delete(Builtin.Pod, { namespace, name: listPods('volume-rbd-ssd')[0]!.metadata.name });
+  await waitFor(() => conditionOf(cinder(), 'Ready')?.message.includes('Deployment/cinder-volume-rbd-ssd') === true);
+  expect(conditionOf(cinder(), 'Available')?.status).toBe('True');
+  await apply('Cinder', 'cinder', { ...spec, podLabels: { team: 'a' } });
+  await waitFor(() => listPods('volume-rbd-hdd').some((pod) => pod.metadata.labels?.['team'] === 'a' && isReady(pod)));
+});
+
+it('deletes the Deployment of a removed backend', async () => {
+  const { apply, cinder, get, listPods, startOperator, waitFor } = await createCloud();
+  await startOperator();
+  const annotations = { [Annotation.acceptStorageChange]: '2' };
+  await apply('Cinder', 'cinder', { ...spec, backends: [hdd] }, { annotations });
+  await waitFor(() => listPods('volume-rbd-ssd').length === 0 && isReady(cinder()));
+  expect(get(Builtin.Deployment, 'cinder-volume-rbd-ssd')).toBeUndefined();
+});
+
+it('starts no backend until a Pod that runs all backends has terminated', async () => {
+  const { admin, clock, cinder, get, listPods, startOperator, waitFor } = await createCloud();
+  const { metadata, spec: deploymentSpec } = get(Builtin.Deployment, 'cinder-volume-rbd-hdd')!;
+  const { uid: _, resourceVersion: __, managedFields: ___, ...copied } = metadata;
+  const combined = { apiVersion: 'apps/v1', kind: 'Deployment', metadata: copied, spec: deploymentSpec };
+  for (const name of ['hdd', 'ssd'])
+    await admin.delete(Builtin.Deployment, { namespace, name: `cinder-volume-rbd-${name}` });
+  await admin.create(Builtin.Deployment, JSON.parse(JSON.stringify(combined).replaceAll('volume-rbd-hdd', 'volume')));
+  await waitFor(() => listPods('volume').some(isReady) && listPods('volume-rbd-hdd').length === 0);
+
+  await startOperator();
+  const hasBackend = () => get(Builtin.Deployment, 'cinder-volume-rbd-hdd') !== undefined;
+  await waitFor(hasBackend);
+  expect([get(Builtin.Deployment, 'cinder-volume'), listPods('volume')]).toEqual([undefined, []]);
+  await clock.advance(120_000);
+  expect(isReady(cinder())).toBe(true);
+});
