@@ -22,12 +22,38 @@ import { runSubprocess } from './subprocess.ts';
 const setUp = {
   Cinder: 'import cinder.cmd.volume, cinder.objects; cinder.objects.register_all()',
   Glance: '',
+  Manila: 'import manila.cmd.share',
   Neutron: '',
   Nova: 'import nova.cmd.compute, nova.objects; nova.objects.register_all()',
   Keystone: `import sys, unittest.mock
 sys.modules.update({name: unittest.mock.MagicMock() for name in ["ldap", "ldap.controls", "ldap.dn", "ldap.filter", "ldappool"]})
 import keystone.server; keystone.server.configure(config_files=[])`,
 };
+
+/** The request can finish only if the service waits for it. */
+const stopManilaDuringRequest = `import manila.cmd.share, os, threading, unittest.mock, oslo_messaging
+from manila import service
+started, awaited = threading.Event(), threading.Event()
+class Manager:
+    def create(self, context):
+        print("started", flush=True)
+        started.set()
+        awaited.wait()
+        print("finished", flush=True)
+service.CONF([])
+transport = oslo_messaging.get_rpc_transport(service.CONF, "fake:/")
+target = oslo_messaging.Target(topic="share", server="host")
+server = oslo_messaging.get_rpc_server(transport, target, [Manager()])
+wait = server.wait
+server.wait = lambda: (awaited.set(), wait())
+server.start()
+oslo_messaging.get_rpc_client(transport, target).cast({}, "create")
+started.wait()
+with unittest.mock.patch.multiple(service, db=unittest.mock.DEFAULT, rpc=unittest.mock.DEFAULT):
+    share = service.Service("host", "manila-share", "share", "unittest.mock.MagicMock")
+    share.rpcserver = server
+    share.stop()
+os._exit(0)`;
 
 const resultsIn = (log: string): Record<string, string> =>
   Object.fromEntries([...log.matchAll(/Runtime patch (\S+): (.*)/g)].map(([, name, result]) => [name, result]));
@@ -53,6 +79,15 @@ describe.each(Object.keys(supportedReleases))('OpenStack %s', (release) => {
     });
     expect(code, stderr).toBe(0);
     expect(resultsIn(stderr)).toEqual(Object.fromEntries(expected));
+  });
+
+  it.each([
+    [[], 'started\n'],
+    [['manila-finish-requests'], 'started\nfinished\n'],
+  ] as const)('stops a Manila service during a request, with the patches %j', async (names, expected) => {
+    const program = `${relaxedGcScript}${patchScript(names)}${stopManilaDuringRequest}`;
+    const { stdout, stderr } = await runSubprocess([pythonPathForRelease(release), '-c', program], '');
+    expect(stdout, stderr).toBe(expected);
   });
 
   it.each(kinds.filter(isOpenStackService).map(({ type }) => type.kind))(

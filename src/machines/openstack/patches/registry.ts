@@ -264,6 +264,17 @@ const patches = {
     offSwitch: 'The patch is loaded only if `totpEnabled` is true.',
     source: asset(import.meta.url, 'scripts/enable_totp.py'),
   },
+  'manila-finish-requests': {
+    kinds: ['Manila'],
+    images: ['manila-scheduler', 'manila-share'],
+    releases: ['2025.1', reviewed],
+    reason: 'A stopping service abandons its running operations. Their shares keep a status such as `creating`.',
+    upstream: unreported,
+    targets: ['manila.service:Service.stop(self) uses rpcserver', 'manila.service:Service.__init__ uses rpcserver'],
+    onFailure: 'skip',
+    onImport: 'manila.service',
+    source: asset(import.meta.url, 'scripts/finish_share_requests.py'),
+  },
   'neutron-hash-ring': {
     kinds: ['Neutron'],
     images: ['neutron-server'],

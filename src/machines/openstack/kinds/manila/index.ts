@@ -11,12 +11,13 @@ import { middlewareSections } from '../../config/component-config.ts';
 import { castellanRestrictedOptions } from '../../config/forbidden-options.ts';
 import type { IniSections } from '../../config/secret-encodings.ts';
 import { databaseJobMutex, verifyDatabaseDataID } from '../../database/database.ts';
+import { patchScript } from '../../patches/load.ts';
 import { imageTagRequiredRules, relatedServiceImage } from '../../pods/images.ts';
 import type { ServiceSpec } from '../../service/define-service-kind.ts';
 import { defineOpenStackService } from '../../service/define-service.ts';
 import { messagingProbePorts, type MessagingSpec } from '../../service/messaging.ts';
 import { definePolicyDefaults } from '../../service/policy.ts';
-import { configFileMounts, kollaVenvBinary, tcpConnectedProbes } from '../../service/service-container.ts';
+import { configFileMounts, kollaVenvBinary, tcpConnectedProbes, withRelaxedPythonGc } from '../../service/service-container.ts';
 import { manilaRestrictedOptions } from './restricted-options.ts';
 
 const uid = 42429;
@@ -24,6 +25,7 @@ const configPath = '/etc/manila/manila.conf';
 const backend = 'cephfs';
 const defaultShareType = 'default';
 
+const workerPatches = patchScript(['manila-finish-requests']);
 const createShareTypeScript = asset(import.meta.url, 'scripts/create_share_type.py');
 
 const fields = {
@@ -81,8 +83,9 @@ function manilaSections({ cr: { spec } }: Scope): IniSections {
  * driver has listed the subvolumes of the file system, so the probes also prove the backend. The state in Manila's
  * service list does not, because every start refreshes it. Source: `Service.start` in `manila/service.py`.
  */
-function workerContainer(scope: Scope): Partial<ContainerOptions> {
+function workerContainer(scope: Scope, { command }: ContainerOptions): Partial<ContainerOptions> {
   return {
+    command: withRelaxedPythonGc(command, workerPatches),
     ...tcpConnectedProbes(...messagingProbePorts(scope as Scope & RenderContext<MessagingSpec>)),
     // On shutdown, a service waits up to a minute for its running operations. Nothing resumes an interrupted one.
     gracePeriodSeconds: 90,
