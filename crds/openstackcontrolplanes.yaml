@@ -5866,6 +5866,7 @@ spec:
                           - openssl-error-queue
                           - rpc-requeue
                           - uwsgi-signals
+                          - manila-finish-requests
                     housekeeping:
                       description: If set, a scheduled Job permanently removes the database rows of deleted objects. In a control plane, omitted fields default to its spec.housekeeping.
                       type: object

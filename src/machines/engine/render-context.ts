@@ -18,6 +18,8 @@ export function hasMultipleRotationTargets(request: string): boolean {
 /** A Secret as the cache stores it. It has a keyed digest of each value instead of the data. */
 export interface CachedSecret extends KubeObject, Pick<Secret, 'type' | 'immutable'> {
   digests: Readonly<Record<string, string>>;
+  /** Set if the Secret has more keys than `digests` may have. It is a digest of all data. */
+  overflowDigest?: string;
   /** The time at which a client other than the operator last wrote the data. */
   externallyModifiedAt?: string;
   /**

@@ -76,18 +76,23 @@ function trimNode(operator: OperatorDefinition, node: KubeObject): KubeObject {
 /** A ConfigMap has digests as a Secret does, so that it can be compared with its copy whatever its size. */
 function trimConfigMap(operator: OperatorDefinition, configMap: KubeObject, digest: KeyedDigestFn): KubeObject {
   const cached = limitObjectSize(trimMetadata(operator, configMap));
-  return { ...cached, digests: digestValues(configMap, getBase64Data(configMap), digest) };
+  return { ...cached, ...digestValues(configMap, getBase64Data(configMap), digest) };
 }
 
 function digestValues(
   { metadata }: KubeObject,
   data: Readonly<Record<string, string>>,
   digest: KeyedDigestFn,
-): CachedSecret['digests'] {
+): Pick<CachedSecret, 'digests' | 'overflowDigest'> {
   const digestOf = namespacedDigest(digest, metadata.namespace ?? '');
-  return Object.fromEntries(
-    selectSecretKeys(Object.keys(data)).flatMap((key) => (data[key] === undefined ? [] : [[key, digestOf(data[key])]])),
+  const names = Object.keys(data);
+  const entries = selectSecretKeys(names).flatMap((key) =>
+    data[key] === undefined ? [] : [[key, digestOf(data[key])]],
   );
+  return {
+    digests: Object.fromEntries(entries),
+    ...(entries.length < names.length && { overflowDigest: digestOf(JSON.stringify(data, names.toSorted())) }),
+  };
 }
 
 function trimJob(operator: OperatorDefinition, job: KubeObject): KubeObject {
@@ -257,7 +262,7 @@ function trimSecret(
     metadata,
     ...(typeof type === 'string' ? { type: truncateName(type) } : {}),
     ...(immutable === true ? { immutable } : {}),
-    digests: digestValues(secret, data, digest),
+    ...digestValues(secret, data, digest),
     ...(invalidKeys.length === 0 ? {} : { invalidKeys }),
     ...parseTransportPorts(data['transport_url']),
     ...omitUndefined(

@@ -283,6 +283,8 @@ export function declaredSecretNames(
     name: cr.metadata.name,
     cr,
     lookup,
+    operator: kind.operator,
+    sign: () => '',
     checkpoint: emptyCheckpoint,
     // A Secret that only another resource's spec names is that resource's declaration.
     getCustomResource: () => undefined,

@@ -352,7 +352,7 @@ it('a restore stops no service while a source of files and its copy are missing'
   await until(() => job('r-import') !== undefined);
 });
 
-it('a backup and a restore complete after the source of their files is deleted', async () => {
+it('a backup and a restore complete after a source of their files is deleted, and another is mistyped', async () => {
   const cloud = await startCloud();
   const { admin, clock, cr, patch, until } = cloud;
   const metadata = { namespace, name: 'extra' };
@@ -361,6 +361,8 @@ it('a backup and a restore complete after the source of their files is deleted',
   await patch('OpenStackControlPlane', 'c', { spec: { overrides } });
   await clock.advance(10 * minute);
   await admin.delete(Builtin.ConfigMap, metadata);
+  const typo = { targets: ['backup'], files: [{ configMapName: 'typo' }] };
+  await patch('OpenStackControlPlane', 'c', { spec: { overrides: [...overrides, typo] } });
   cloud.override('check', checkOutput());
   await cloud.restore('r', {});
   await until(() => isReady(cr(kind, 'r')));

@@ -167,6 +167,7 @@ function waitForControlPlane(scope: Scope): TaskProgress {
   const awaited = unready.find((object) => !isHeld(object) && !isSettled(object));
   const { cause, observedGeneration } = controlPlane.status ?? {};
   const isExplained =
+    isHeld(controlPlane) ||
     ['ChangeHeld', 'InvalidSpec'].includes(cause?.reason ?? '') ||
     unready.some(({ metadata }) => metadata.name === cause?.name);
   if (awaited === undefined && isExplained && observedGeneration === controlPlane.metadata.generation) return undefined;

@@ -4,6 +4,7 @@ import { omitUndefined } from '../../../kube/object.ts';
 import type { PodOverride } from '../../engine/pod-override.ts';
 import type { PodDefaults, RenderContext } from '../../engine/render-context.ts';
 import type { StoredResource } from '../../engine/status/stored-status.ts';
+import { getFileCopy } from '../../resources/pods/overrides.ts';
 
 /**
  * Returns the entries for a section, with targets that are relative to it. The entries for the whole cloud come first,
@@ -52,9 +53,12 @@ export function listCloudOverrides(scope: ScopeInCloud): readonly PodOverride[] 
 /** Returns the `podDefaults` of a kind whose Jobs get the overrides of the control plane in `controlPlaneRef`. */
 export function inheritOverrides(section: (typeof jobSections)[number]) {
   return (scope: ScopeInCloud): PodDefaults => {
-    const entries = selectAuxiliaryOverrides(listCloudOverrides(scope), section);
-    return entries.length === 0
-      ? {}
-      : { overrides: { entries, componentIds: [], owner: scope.cr.spec.controlPlaneRef } };
+    const owner = scope.cr.spec.controlPlaneRef;
+    // A source without a copy belongs to an edit that is held, which must not keep a backup from starting.
+    const entries = selectAuxiliaryOverrides(listCloudOverrides(scope), section).map((entry) => ({
+      ...entry,
+      files: entry.files?.filter((source) => getFileCopy(scope, owner, source)),
+    }));
+    return entries.length === 0 ? {} : { overrides: { entries, componentIds: [], owner } };
   };
 }

@@ -5,12 +5,12 @@ import { Label } from '../../engine/annotations.ts';
 import { unneeded, type ManagedResource, type Observation } from '../../engine/managed-resource.ts';
 import { buildManagedObject } from '../../engine/ownership.ts';
 import { fileCopyComponent, type FileSource, type PodOverride } from '../../engine/pod-override.ts';
-import { secretContentDigest, type CachedSecret, type RenderContext } from '../../engine/render-context.ts';
-import { isAcceptedSpec, readAcceptedSpec } from '../../engine/revision.ts';
+import type { CachedSecret, RenderContext } from '../../engine/render-context.ts';
+import { readAcceptedSpec } from '../../engine/revision.ts';
 import { isLastApplied, serverSideAppliedResource } from '../applied-resource.ts';
 import { removeExtraKeys } from '../drift.ts';
 import { optionalResource } from '../optional-resource.ts';
-import { fileCopySuffix, getFileCopy, listFileSources, listMountedFileCopies } from './overrides.ts';
+import { digestFiles, fileCopySuffix, getFileCopy, listFileSources, listMountedFileCopies } from './overrides.ts';
 
 type Scope = RenderContext<unknown>;
 
@@ -26,20 +26,18 @@ function getSource(scope: Scope, source: FileSource): (KubeObject & Partial<Cach
 
 function appliedCopy(id: string, source?: FileSource): ManagedResource<unknown> {
   const readSource = (scope: Scope) => source && getSource(scope, source);
-  const digestOf = (scope: Scope, { digests = {} }: Partial<CachedSecret> = {}) =>
-    secretContentDigest(scope, { digests });
   return serverSideAppliedResource<unknown, Secret>({
     id,
     type: Builtin.Secret,
     desired: (scope, self) => ({
       object: { ...buildManagedObject(scope, self, fileCopyComponent), type: 'Opaque' },
-      contentDigest: digestOf(scope, readSource(scope)),
+      contentDigest: digestFiles(scope, readSource(scope)),
       ...(source && { dataSource: locateSource(scope, source) }),
     }),
     assessHealth: (scope, live, desired) => {
       const original = readSource(scope);
       const [copy, origin] = [live, original].map((each) => `${each?.kind}/${each?.metadata.name}`);
-      const isSame = digestOf(scope, live) === digestOf(scope, original);
+      const isSame = digestFiles(scope, live) === digestFiles(scope, original);
       return {
         health: 'ready',
         completed: true,
@@ -52,13 +50,13 @@ function appliedCopy(id: string, source?: FileSource): ManagedResource<unknown> 
   });
 }
 
-function reportMissingSource(scope: Scope, source: FileSource): Observation {
+function reportMissingSource(scope: Scope, source: FileSource, isAdded: boolean): Observation {
   const { type, ref } = locateSource(scope, source);
   const involvedObject = { kind: type.kind, name: ref.name };
   const subject = `${type.kind}/${ref.name} (spec.overrides)`;
   const hasCopy = getFileCopy(scope, scope.name, source) !== undefined;
   // A fault that arises in the accepted spec must not stop the repair of other objects.
-  const isTolerated = hasCopy || isAcceptedSpec(scope);
+  const isTolerated = hasCopy || !isAdded;
   const common = { health: 'blocked', involvedObject, completed: isTolerated, isTolerated } as const;
   if (scope.lookup.isExistenceUnknown(type, ref)) {
     const message = `${subject} has not been read yet. If this persists, check the operator's log`;
@@ -72,8 +70,11 @@ function reportMissingSource(scope: Scope, source: FileSource): Observation {
 
 /** Returns true if the workload mounts the Secret, or has Pods of an earlier template, which might. */
 function mayMount({ metadata, spec, status }: Workload, name: string): boolean {
-  const counts = { observedGeneration: 0, replicas: 0, updatedReplicas: 0, ...status };
-  const isRolledOut = counts.observedGeneration === metadata.generation && counts.replicas === counts.updatedReplicas;
+  const counts = { replicas: 0, updatedReplicas: 0, desiredNumberScheduled: 0, updatedNumberScheduled: 0, ...status };
+  const isRolledOut =
+    status?.observedGeneration === metadata.generation &&
+    counts.replicas === counts.updatedReplicas &&
+    counts.desiredNumberScheduled === counts.updatedNumberScheduled;
   return !isRolledOut || listMountedFileCopies(spec?.template.spec).includes(name);
 }
 
@@ -88,14 +89,21 @@ function observeUnusedCopy(scope: Scope, id: string): Observation {
 
 /** Declares one Secret for each source in `listEntries`. The checks of an edit mount it before the edit is accepted. */
 export function fileCopies<Spec>(listEntries: (spec: Spec) => readonly PodOverride[]): ManagedResource<Spec> {
+  const listAccepted = (scope: RenderContext<Spec>) => {
+    const spec = readAcceptedSpec({ digest: scope.sign, operator: scope.operator }, scope.cr);
+    return spec === undefined ? [] : listFileSources(listEntries(spec as Spec));
+  };
+  const listSources = (scope: RenderContext<Spec>) => [
+    ...listAccepted(scope),
+    ...listFileSources(listEntries(scope.cr.spec)),
+  ];
   const observe = (scope: RenderContext<Spec>, id: string): Observation => {
-    const specs = [scope.cr.spec, readAcceptedSpec({ digest: scope.sign, operator: scope.operator }, scope.cr)];
-    const sources = listFileSources(specs.flatMap((spec) => (spec ? listEntries(spec as Spec) : [])));
-    const source = sources.find((each) => fileCopySuffix(each) === id);
+    const hasId = (each: FileSource) => fileCopySuffix(each) === id;
+    const source = listSources(scope).find(hasId);
     if (source === undefined) return observeUnusedCopy(scope, id);
     const observation = getSource(scope, source)
       ? appliedCopy(id, source).observe(scope)
-      : reportMissingSource(scope, source);
+      : reportMissingSource(scope, source, !listAccepted(scope).some(hasId));
     return { ...observation, watches: [locateSource(scope, source)] };
   };
   const instances = (scope: RenderContext<Spec>) => {
@@ -104,9 +112,11 @@ export function fileCopies<Spec>(listEntries: (spec: Spec) => readonly PodOverri
       .filter(({ metadata }) => metadata.labels?.[Label.component] === fileCopyComponent)
       .map(({ metadata }) => metadata.name.slice(scope.name.length + 1))
       .filter((id) => id.startsWith(`${fileCopyComponent}-`));
-    return [...new Set([...listFileSources(listEntries(scope.cr.spec)).map(fileCopySuffix), ...existing])].map(
-      (id): ManagedResource<Spec> => ({ ...appliedCopy(id), checksSpec: true, observe: (each) => observe(each, id) }),
-    );
+    return [...new Set([...listSources(scope).map(fileCopySuffix), ...existing])].map((id): ManagedResource<Spec> => ({
+      ...appliedCopy(id),
+      checksSpec: true,
+      observe: (each) => observe(each, id),
+    }));
   };
   return { ...appliedCopy(fileCopyComponent), checksSpec: true, instances };
 }

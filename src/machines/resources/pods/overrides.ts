@@ -1,8 +1,8 @@
 /** Applies the overrides of a custom resource to its Pods. `override-check.ts` reports those that cannot apply. */
 
 import type { V1Container, V1PodAffinityTerm, V1PodAntiAffinity, V1PodSpec, V1Volume } from '@kubernetes/client-node';
+import { hashForName } from '../../../kube/name-hash.ts';
 import { Builtin, omitUndefined, type Wire } from '../../../kube/object.ts';
-import { unkeyedHash } from '../../engine/digest.ts';
 import type { Observation } from '../../engine/managed-resource.ts';
 import {
   fileCopyComponent,
@@ -11,7 +11,12 @@ import {
   type PodOverrides,
   type Resources,
 } from '../../engine/pod-override.ts';
-import { managedResourceName, secretContentDigest, type RenderContext } from '../../engine/render-context.ts';
+import {
+  managedResourceName,
+  secretContentDigest,
+  type CachedSecret,
+  type RenderContext,
+} from '../../engine/render-context.ts';
 import { stringifyQuantities, toPodTolerations } from './pod-spec.ts';
 
 type Scope = RenderContext<unknown>;
@@ -58,7 +63,7 @@ export function listOverrides(scope: Scope, id: string, isNodeBound = false): Ma
   return (overrides === undefined ? [] : matchOverrides(overrides, id)).map((override) => {
     const { owner, container, isNamed, resources, priorityClassName } = override;
     // A foreground deletion removes the copies, and a cleanup Job must still start.
-    const isDeleting = scope.cr.metadata.deletionTimestamp !== undefined && owner === scope.name;
+    const isDeleting = scope.cr.metadata.deletionTimestamp !== undefined;
     const files = override.files?.filter((source) => !isDeleting || getFileCopy(scope, owner, source));
     const allowed = Object.entries(override.env ?? {}).filter(([name]) => scope.settings.allowedEnv.includes(name));
     const env = Object.fromEntries(allowed);
@@ -115,7 +120,7 @@ function mountPathOf({ secretName, configMapName }: FileSource): string {
 
 /** Returns the suffix of the Secret with the copy of a source. The name of a source can have the maximum length. */
 export const fileCopySuffix = (source: FileSource): string =>
-  `${fileCopyComponent}-${unkeyedHash(mountPathOf(source))}`;
+  `${fileCopyComponent}-${hashForName(mountPathOf(source))}`;
 
 const fileCopyName = (owner: string, source: FileSource): string =>
   managedResourceName({ name: owner }, fileCopySuffix(source));
@@ -125,10 +130,15 @@ export function getFileCopy({ lookup, namespace }: Scope, owner: string, source:
   return lookup.get(Builtin.Secret, { namespace, name: fileCopyName(owner, source) });
 }
 
+/** Returns a digest that is equal for a source and its copy, if they have the same files. */
+export function digestFiles(scope: Scope, { digests = {}, overflowDigest = '' }: Partial<CachedSecret> = {}): string {
+  return secretContentDigest(scope, { digests }) + overflowDigest;
+}
+
 /** Returns text that changes with the content of the files, or undefined if the overrides mount none. */
 export function describeFiles(scope: Scope, overrides: readonly MatchedOverride[]): string | undefined {
   const contents = listFileSources(overrides).map((source) =>
-    secretContentDigest(scope, getFileCopy(scope, scope.name, source) ?? { digests: {} }),
+    digestFiles(scope, getFileCopy(scope, scope.name, source)),
   );
   return contents.length === 0 ? undefined : contents.join();
 }

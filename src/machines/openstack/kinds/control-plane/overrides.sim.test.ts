@@ -119,10 +119,11 @@ it('reaches every container of the reference cloud with a compute node, by the n
   expect([...templates.keys()]).toEqual(
     expect.arrayContaining(['c-mariadb', 'c-ovn-ovs', 'c-nova-libvirt', 'c-nova-drain-guard-compute', 'b-upload']),
   );
+  const componentIds = targets.map((target) => target.split('/')[1]);
   for (const [name, object] of templates) {
     const { metadata } = recordAt(object, 'spec', 'template') as Pick<KubeObject, 'metadata'>;
     if (name.startsWith('c-') && !name.includes('drain-guard'))
-      expect(targets.map((target) => target.split('/')[1])).toContain(metadata.labels?.[Label.component]);
+      expect(componentIds).toContain(metadata.labels?.[Label.component]?.replace(/-rbd-ceph$/, ''));
     for (const { env, resources, volumeMounts = [] } of containersOf(podOf(object))) {
       expect(env, name).toContainEqual({ name: 'TZ', value: 'UTC' });
       expect(resources?.limits, name).toEqual(limits);
@@ -152,6 +153,14 @@ it('reaches every container of the reference cloud with a compute node, by the n
     priorityClassName: section.priorityClassName,
     containers: [{ resources: section.resources }],
   });
+
+  // A Pod that the rollout has not reached must be able to mount its files again after a reboot.
+  const [copy = ''] = listMountedFileCopies(cloud.get(Builtin.DaemonSet, 'c-ovn-ovs')?.spec?.template.spec);
+  const edit = { overrides: null, ovnNetwork: { openVSwitchUpdateStrategy: 'OnDelete' } };
+  await cloud.admin.mergePatch(cloud.typeOf(controlPlane), { namespace, name: 'c' }, { spec: edit });
+  await cloud.waitFor(() => !JSON.stringify(cloud.get(Builtin.DaemonSet, 'c-ovn-ovs')?.spec).includes(copy));
+  await cloud.clock.advance(300_000);
+  expect(cloud.get(Builtin.Secret, copy)).toBeDefined();
 });
 
 describe('the overrides of a control plane', () => {
@@ -267,6 +276,18 @@ it('copies binary files, follows removed keys, and reverts edits of the copy', a
   await cloud.waitFor(() => hasOnlyKeytab() && isReady(cloud.cr('Keystone', 'keystone')));
 });
 
+it('follows a change of the last of 100 files', async () => {
+  const cloud = await startKeystone();
+  const setFiles = (data: object) => cloud.admin.mergePatch(Builtin.ConfigMap, { namespace, name: 'extra' }, { data });
+  await cloud.setFile('ConfigMap', 'a');
+  await setFiles(Object.fromEntries(Array.from({ length: 99 }, (_, index) => [`x${index + 100}`, 'a'])));
+  await cloud.override([{ files: [{ configMapName: 'extra' }] }]);
+  const pods = cloud.listPods();
+  await setFiles({ x198: 'b' });
+  await cloud.waitFor(() => cloud.listPods().some((uid) => !pods.includes(uid)));
+  expect(cloud.readFiles('keystone-api').data).toHaveProperty('x198', btoa('b'));
+});
+
 it('repairs a workload and applies an edit after its Secret is deleted', async () => {
   const cloud = await startKeystone();
   await cloud.setFile('Secret', 'a');
@@ -328,7 +349,10 @@ it('rolls out a changed file of the accepted spec while an edit is held', async 
   const before = generation();
   await cloud.setFile('ConfigMap', 'second');
   await cloud.waitFor(() => generation() !== before);
-  expect(cloud.readFiles('keystone-api').data).toEqual({ file: btoa('second') });
+  const { copy, data } = cloud.readFiles('keystone-api');
+  expect(data).toEqual({ file: btoa('second') });
+  await cloud.admin.delete(Builtin.Secret, { namespace, name: copy });
+  await cloud.waitFor(() => cloud.get(Builtin.Secret, copy) !== undefined);
 });
 
 it('holds an override that no node can satisfy', async () => {

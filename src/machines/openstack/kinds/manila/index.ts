@@ -17,7 +17,12 @@ import type { ServiceSpec } from '../../service/define-service-kind.ts';
 import { defineOpenStackService } from '../../service/define-service.ts';
 import { messagingProbePorts, type MessagingSpec } from '../../service/messaging.ts';
 import { definePolicyDefaults } from '../../service/policy.ts';
-import { configFileMounts, kollaVenvBinary, tcpConnectedProbes, withRelaxedPythonGc } from '../../service/service-container.ts';
+import {
+  configFileMounts,
+  kollaVenvBinary,
+  tcpConnectedProbes,
+  withRelaxedPythonGc,
+} from '../../service/service-container.ts';
 import { manilaRestrictedOptions } from './restricted-options.ts';
 
 const uid = 42429;
