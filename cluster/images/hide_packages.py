@@ -71,6 +71,9 @@ def list_hidden_paths(requirements: list[str], modules: list[str]) -> Iterator[s
     if not requirements and files:
         yield VENV
         return
+    if any("openstack-2026.1" in layer for layer in sys.argv[2:]):
+        # The builds need an old setuptools, but Kolla's images of this release have one without that module.
+        yield from {path for path in with_parents({*files["setuptools"]}) if path.endswith("packages/pkg_resources")}
     selected = resolve(requirements)
     visible = with_parents({path for name in selected for path in files[name]})
     hidden = with_parents({path for name in files.keys() - selected for path in files[name]}) - visible
