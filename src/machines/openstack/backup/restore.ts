@@ -141,12 +141,13 @@ function checkSameControlPlane(scope: Scope): BlockedResult | undefined {
 /** Waits until each service has reported the result of its audit. A failed audit is a result too. */
 function waitForAudits(scope: Scope, kinds: DataKinds): TaskProgress {
   const accepted = getMariaDB(scope)?.status?.['acceptedData'];
-  const { live } =
-    listServices(scope, kinds).find(
-      ({ live: { status }, checkpoint }) =>
-        checkpoint?.handledRequests['acceptedData'] !== accepted ||
-        status?.conditions?.some(({ type, reason }) => type === auditConditionType && reason === auditPendingReason),
-    ) ?? {};
+  const isPending = ({ status }: StoredResource) =>
+    status?.conditions?.some(({ type, reason }) => type === auditConditionType && reason === auditPendingReason);
+  const service = listServices(scope, kinds).find(
+    (each) => each.checkpoint?.handledRequests['acceptedData'] !== accepted || isPending(each.live),
+  );
+  // The control plane reports the results of its services one reconcile later.
+  const live = service?.live ?? [getControlPlane(scope)].find((each) => each && isPending(each));
   return (
     live &&
     waitFor(scope, live, `Waiting for ${describeObject(live)} to start and audit its data`, 'DependencyNotReady')
