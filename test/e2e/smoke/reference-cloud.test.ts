@@ -68,7 +68,12 @@ import { expectNoPlaintextCredentials } from './plaintext.ts';
 let cloud: ReferenceCloud;
 /** The sample has no Manila, because the tutorial does not require a CephFS file system. */
 const hasManila = !isGate;
-const prepare = async () => ({ ...(await withOverrides.prepare()), ...(hasManila && { manila: {} }) });
+async function prepare() {
+  const spec = await withOverrides.prepare();
+  // With the default requests of Manila, no Job would fit on a host with two CPUs.
+  const small = { targets: ['manila'], resources: { requests: { cpu: '10m' } } };
+  return hasManila ? { ...spec, manila: {}, overrides: [...spec.overrides, small] } : spec;
+}
 useDeploymentFixture([namespace], async () => (cloud = await deployReferenceCloud({ ...withOverrides, prepare })));
 
 const servicesByType = {
