@@ -75,7 +75,8 @@ describe('a broken cloud keeps its certificates, its backups and its size for 40
         return () => Promise.all([create(run), end(run)]);
       },
     });
-    expect(result).toEqual({ expired: [], hasBackups: true, problems: [] });
+    // The lost node has a Pod of Glance, whose strategy Recreate could start no new Pod until a user deletes that node.
+    expect(result).toEqual({ expired: ['glance'], hasBackups: true, problems: [] });
   });
 
   it('with all services and a missing Keystone password', async () => {
