@@ -76,6 +76,10 @@ it('reports a failed migration as Degraded, and holds back the rollout until a r
   expect(statusOf('Keystone').run?.transitions.filter(({ to }) => to === 'Degraded')).toHaveLength(1);
   expect(warnings().map((event) => event['reason'])).toContain('JobFailed');
   expect(image()).toBe(before);
+  await waitFor(() => {
+    expect(conditionOf(resource('Keystone'), 'Stalled')?.status).toBe('True');
+    return statusOf('Keystone').machine?.attempts?.['db-sync']?.failures === 4;
+  });
 
   cloud.world.faults.clear();
   await waitForState('OpenStackControlPlane', 'Ready');

@@ -159,6 +159,11 @@ export const commonRunbook = (group: string): Runbook => ({
       'A Job failed. The operator retries it with increasing delays. Check the logs of the Job and fix the cause.',
     commands: [logsCommand],
   },
+  JobRetrying: {
+    description:
+      'A Job has failed at least three times, and the operator is running it again. If you have fixed the cause, wait for the Job to finish. Otherwise, check its logs.',
+    commands: [logsCommand],
+  },
   JobDeadlineExceeded: {
     description: 'A Job exceeded its deadline, and the operator will retry it. Check its logs to see where it stopped.',
     commands: [logsCommand],

@@ -6,6 +6,13 @@ import {
   syncJobInputs,
   buildLiveSyncJob,
   finishedJobStatus,
+  imagePullBackOffPod,
+  runningJobPod,
+  terminatedJobPod,
+  toIsoTimestamp,
+  jobRenderContext,
+  syncJobFixture,
+  type JobFixtureOverrides,
 } from '../../../../test/support/job-fixture.ts';
 import type { Observation } from '../../engine/managed-resource.ts';
 import { serializeJobInputs } from '../../engine/checkpoint.ts';
@@ -54,6 +61,42 @@ describe('a Job that failed', () => {
     { attempt: 9, stalled: true },
   ])('reports stalled=$stalled after failure $attempt', ({ attempt, stalled }) => {
     expect(observeSyncJob({ objects: [failed(attempt)] }).stalled).toBe(stalled);
+  });
+
+  describe('three times', () => {
+    const attempts = { sync: { key: serializeJobInputs(syncJobInputs('new')), failures: 3 } };
+    const retry = buildLiveSyncJob('new', {}, { [Annotation.attempt]: '4' });
+    const terminating = { ...failed(3), metadata: { ...failed(3).metadata, deletionTimestamp: toIsoTimestamp(now) } };
+
+    function observe({
+      stalled = 'True',
+      observedGeneration = 1,
+      ...overrides
+    }: JobFixtureOverrides & { stalled?: string; observedGeneration?: number }) {
+      const scope = jobRenderContext({ attempts, ...overrides });
+      const machine = { version: 1, value: { Provisioning: 'Degraded' } };
+      const status = { machine, observedGeneration, conditions: [{ type: 'Stalled', status: stalled }] };
+      return syncJobFixture.observe({ ...scope, cr: { ...scope.cr, status } });
+    }
+
+    it.each([
+      { phase: 'is being deleted', objects: [terminating] },
+      { phase: 'does not exist', objects: [] },
+      { phase: 'runs again', objects: [retry, runningJobPod] },
+      { phase: 'cannot start', objects: [retry, imagePullBackOffPod], reason: 'ImagePullBackOff' },
+    ])('stays stalled while it $phase', ({ objects, reason = 'JobRetrying' }) => {
+      expect(observe({ objects })).toMatchObject({ stalled: true, reason });
+    });
+
+    it.each([
+      { event: 'a retry request', annotations: { [Annotation.retry]: 'now' } },
+      { event: 'an edit', observedGeneration: 0 },
+      { event: 'the condition has cleared', stalled: 'False' },
+      { event: 'a change of its inputs', spec: { image: 'newer' } },
+      { event: 'its success', objects: [retry, terminatedJobPod('Succeeded')] },
+    ])('is not stalled after $event', ({ event: _, ...overrides }) => {
+      expect(observe(overrides).stalled).toBeUndefined();
+    });
   });
 
   it('reports the exit code, the end of the log and the time of the next attempt', () => {

@@ -1,6 +1,7 @@
 import { Builtin } from '../../../kube/object.ts';
 import type { Action, Observation } from '../../engine/managed-resource.ts';
 import type { RenderContext, CachedPod, CachedJob } from '../../engine/render-context.ts';
+import { readStoredStatus } from '../../engine/status/stored-status.ts';
 import { buildDeleteAction } from '../delete-action.ts';
 import { findPodFailure } from '../pods/pods.ts';
 
@@ -61,6 +62,30 @@ export function observeFailedJob<Spec>(
   return scope.now >= retryAt
     ? { ...base, ...deleteJobForRerun(live, `deleting the failed Job to run it again (attempt ${nextAttempt})`) }
     : { ...base, requeueAt: retryAt };
+}
+
+/** The reasons of a retry that has no problem of its own to report. */
+const routineReasons = new Set(['JobTerminating', 'PodsTerminating', 'NotRun', 'JobRunning']);
+
+/**
+ * Keeps a Job stalled during its automatic retries, so that `Stalled` does not clear with each attempt. An edit or a
+ * retry request does clear it, because the user has probably fixed the cause.
+ */
+export function withEarlierFailures<Spec>(
+  scope: RenderContext<Spec>,
+  failures: number,
+  observation: Observation,
+): Observation {
+  if (failures < stalledAfterAttempts || observation.completed || observation.health === 'failed') return observation;
+  const { conditions = [], observedGeneration } = readStoredStatus(scope.cr) ?? {};
+  const wasStalled = conditions.some(({ type, status }) => type === 'Stalled' && status === 'True');
+  const hasUserActed =
+    observedGeneration !== scope.cr.metadata.generation || scope.pendingRequest('retry') !== undefined;
+  if (!wasStalled || hasUserActed) return observation;
+  const { reason, involvedObject } = observation;
+  if (!routineReasons.has(reason)) return { ...observation, stalled: true };
+  const message = `Job/${involvedObject.name} has failed ${failures} times, and the operator is retrying it`;
+  return { ...observation, stalled: true, reason: 'JobRetrying', message };
 }
 
 /** Returns the attempt number of a Job. Any client can write the annotation, so an invalid value counts as 1. */

@@ -29,7 +29,7 @@ import {
 } from '../../engine/render-context.ts';
 import { findObjectDifference } from '../applied-resource.ts';
 import { revertDrift } from '../drift.ts';
-import { observeFailedJob, deleteJobForRerun } from './job-failure.ts';
+import { observeFailedJob, deleteJobForRerun, withEarlierFailures } from './job-failure.ts';
 import { describeRunningJob } from './job-progress.ts';
 import { migrationPodSettings } from './migration-job.ts';
 import { jobPodMetadata, restrictedPodSpec, type PodScheduling, type ContainerOptions } from '../pods/pod-spec.ts';
@@ -124,7 +124,8 @@ export function jobResource<Spec>(options: JobOptions<Spec>): ManagedResource<Sp
       }
       const inputs = options.inputs(scope);
       if (isBlocked(inputs)) return { ...inputs.blocked, health: 'blocked', completed: false };
-      const observation = observeJob(scope, options, resource, inputs);
+      const failures = countFailures(scope, options.id, inputs);
+      const observation = withEarlierFailures(scope, failures, observeJob(scope, options, resource, inputs));
       return {
         ...observation,
         ...acknowledgeRetryRequest(scope, resource, observation),
@@ -133,6 +134,12 @@ export function jobResource<Spec>(options: JobOptions<Spec>): ManagedResource<Sp
     }),
   };
   return resource;
+}
+
+/** Returns how often the Job has failed with these inputs. */
+function countFailures<Spec>(scope: RenderContext<Spec>, id: string, inputs: JobInputs): number {
+  const previous = scope.attempts[id];
+  return previous !== undefined && previous.key === serializeJobInputs(inputs) ? previous.failures : 0;
 }
 
 /** Returns the cached Job named `<custom resource name>-<id>`, regardless of its owner. */
@@ -537,8 +544,7 @@ function buildJobManifest<Spec>(
   inputs: JobInputs,
 ): KubeObject {
   const retryNonce = scope.pendingRequest('retry');
-  const previous = scope.attempts[options.id];
-  const attempt = previous?.key === serializeJobInputs(inputs) ? previous.failures + 1 : 1;
+  const attempt = countFailures(scope, options.id, inputs) + 1;
   const object = buildManagedObject(scope, resource, options.id);
   const { metadata } = object;
   const container = { ...options.container(scope), name: options.id };
