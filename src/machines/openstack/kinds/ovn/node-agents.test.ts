@@ -1,9 +1,9 @@
-import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { execFileSync, spawn } from 'node:child_process';
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { V1PodSpec } from '@kubernetes/client-node';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { mentioning } from '../../../../../test/support/messages.ts';
 import { digest, buildLiveObject, createRenderContext } from '../../../../../test/support/render-context.ts';
 import { ShellScriptRunner } from '../../../../../test/support/shell.ts';
@@ -176,6 +176,35 @@ describe('ovn-controller on a node', () => {
       reason: 'NoAddress',
       involvedObject: { kind: 'Service', name: 'a-sb-db-0' },
     });
+  });
+
+  it('is not ready while Open vSwitch runs without flows, although it is connected', async () => {
+    const shell = new ShellScriptRunner({
+      'ovs-vsctl': 'echo br-int',
+      'ovs-ofctl': 'echo "flow_count=$(cat "$STATE/flows")"',
+      'ovn-appctl': 'echo connected',
+      // Each call advances the time by 100 s.
+      date: 'echo >>"$STATE/ticks"; echo "$(wc -l <"$STATE/ticks")00"',
+    });
+    shell.write('flows', '0');
+    const script = readFileSync(join(import.meta.dirname, 'scripts/run_vswitchd.sh'), 'utf8');
+    const vswitchd = spawn(
+      'sh',
+      ['-ec', script.replaceAll('/run/openvswitch', shell.folder), 'sh', shell.path('ready'), 'sleep', '60'],
+      { env: { PATH: `${shell.folder}:${process.env['PATH']}`, STATE: shell.folder }, detached: true, stdio: 'ignore' },
+    );
+    onTestFinished(() => {
+      if (vswitchd.pid !== undefined) process.kill(-vswitchd.pid, 'SIGKILL');
+      shell.dispose();
+    });
+    const probe = renderPodSpec('controller').containers[0]?.readinessProbe?.exec?.command;
+    const isReady = () => shell.runCommand(probe?.slice(-3), { '/run/openvswitch/': '' }).status === 0;
+    const options = { timeout: 20_000 };
+
+    await expect.poll(() => existsSync(shell.path('ready')), options).toBe(true);
+    expect(isReady()).toBe(false);
+    shell.write('flows', '7');
+    await expect.poll(isReady, options).toBe(true);
   });
 
   it('needs no privileges other than the host network', () => {

@@ -41,6 +41,9 @@ const configId = 'config';
 
 const kernelModules: HostMount = { path: '/lib/modules', readOnly: true };
 
+/** Exists while Open vSwitch runs without flows. `run_vswitchd.sh` maintains it. */
+const noFlowsFile = '/run/openvswitch/no-flows';
+
 const controlSocketPath = (daemon: string): string => `/run/openvswitch/${daemon}.ctl`;
 const versionCommand = (daemon: string): string[] => ['ovs-appctl', '-t', controlSocketPath(daemon), 'version'];
 
@@ -217,6 +220,7 @@ function ovnControllerContainer(image: string, secret: string): KollaContainer {
   // Kolla copies its files only at startup, so the certificate has its own mount.
   const certificate = { path: '/etc/ovn-chassis', secret, keys: ['tls.key', 'tls.crt'] };
   const ca = { key: 'ca.crt', dest: '/etc/ovn/ca.crt', owner: 'root' };
+  const isConnected = 'ovn-appctl -t ovn-controller connection-status | grep -qx connected';
   const tlsArgs = ovnTlsArgs(certificate.path, ca.dest);
   return {
     name: 'ovn-controller',
@@ -231,7 +235,7 @@ function ovnControllerContainer(image: string, secret: string): KollaContainer {
     files: [ca],
     env: { OVN_RUNDIR: '/run/ovn', ...reloadsCertificatesEnv },
     mounts: [openVSwitchRunMount, { path: '/run/ovn', empty: true }, certificate],
-    readiness: execProbe(['sh', '-c', 'ovn-appctl -t ovn-controller connection-status | grep -qx connected'], 5),
+    readiness: execProbe(['sh', '-c', `test ! -e ${noFlowsFile} && ${isConnected}`], 5),
     liveness: {
       ...livenessProbe(ovnControllerLivenessCommand(openVSwitchDbAddresses.socket, tlsArgs)),
       timeoutSeconds: 10,

@@ -1,13 +1,14 @@
 #!/bin/sh -e
 # Usage: run_vswitchd.sh READY_FILE COMMAND...
 # Runs ovs-vswitchd so that established traffic continues during a restart (ADR 20). Creates READY_FILE when a rollout
-# may continue with the next node.
+# may continue with the next node. If br-int stays without flows, the file no-flows makes ovn-controller unready.
 #
 # The kernel forwards with its cached flows while no daemon runs. A new daemon would flush that cache at once, so
 # flow-restore-wait delays it until br-int has OpenFlow rules again. The other bridges need only their default rule.
 ready_file=$1
 shift
 saved=/run/openvswitch/saved-flows
+no_flows=/run/openvswitch/no-flows
 bridge=unix:/run/openvswitch/br-int.mgmt
 wait_seconds=60
 
@@ -50,14 +51,18 @@ resume_forwarding() {
     # If ovn-controller connected first, saved flows may have overwritten newer ones. It replaces all when it reconnects.
     ovs-appctl -t /run/openvswitch/ovs-vswitchd.ctl bridge/reconnect br-int || true
   fi
-  wait_for_flows ||
+  if ! wait_for_flows; then
     echo "br-int has no flows after $wait_seconds s, so the instances on this node have no network. Check its ovn-controller Pod."
+    touch "$no_flows" || true
+  fi
   until vsctl remove Open_vSwitch . other_config flow-restore-wait; do sleep 1; done
   # If the previous Pod had flows, its replacement caused the outage, and the rollout must stop here. Otherwise, waiting
   # could block the upgrade that repairs ovn-controller.
   while [ -d "$saved" ] && ! has_flows; do sleep 1; done
   rm -rf "$saved"
   touch "$ready_file"
+  while [ -e "$no_flows" ] && ! has_flows; do sleep 1; done
+  rm -f "$no_flows"
 }
 
 stop() {
@@ -69,6 +74,7 @@ stop() {
 
 # Old flows could allow traffic that a security group has blocked since then.
 if [ -d "$saved" ] && [ $(($(date +%s) - $(date -r "$saved" +%s))) -gt 600 ]; then rm -rf "$saved"; fi
+rm -f "$no_flows"
 existing=$(vsctl --no-wait init -- --if-exists get Bridge br-int name)
 if [ -n "$existing" ]; then
   vsctl --no-wait set Open_vSwitch . other_config:flow-restore-wait=true
