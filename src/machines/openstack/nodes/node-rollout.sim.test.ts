@@ -439,6 +439,40 @@ describe('a rollout with maxUnavailable 100%', () => {
   });
 });
 
+it('restarts one gateway at a time if each has its own group', async () => {
+  const gateways = ['n2', 'n3', 'n4'];
+  const nodeGroups = gateways.map((name) => ({
+    name,
+    roles: ['gateway'],
+    selector: { matchLabels: { 'kubernetes.io/hostname': name } },
+    networkMappings: [{ providerNetwork: 'public', bridge: 'br-ex', interface: 'eth1' }],
+  }));
+  const controllers = gateways.map((name) => `c-ovn-controller-${name}`);
+  const daemonSets = ['c-ovn-ovs', ...controllers];
+  const listServing = (names: string[]) =>
+    names.flatMap(cloud.podsOf).filter((pod) => isReady(pod) && pod.metadata.deletionTimestamp === undefined);
+  const countWorking = () =>
+    listServing(controllers).filter((pod) => listServing(['c-ovn-ovs']).map(nodeOf).includes(nodeOf(pod))).length;
+  cloud = await startComputeCluster({ release: '2026.1' });
+  await cloud.change({ nodeGroups, neutron: { providerNetworks: [{ name: 'public' }] } });
+  await cloud.waitFor(() => countWorking() === 3 && isReady(cloud.controlPlane()));
+  const existing = new Set(daemonSets.flatMap(cloud.podsOf).map(({ metadata }) => metadata.uid));
+  cloud.world.overridePodBehavior(
+    ({ metadata }) => !existing.has(metadata.uid) && daemonSets.includes(metadata.ownerReferences?.[0]?.name ?? ''),
+    { readyAfterMs: 20_000 },
+  );
+
+  const nodeRollout = { maxUnavailable: '100%' };
+  for (const ovnNetwork of [{ nodeRollout, podLabels: { team: 'a' } }, { release: '2026.2' }, { release: '2026.1' }]) {
+    const before = daemonSets.map(generationOf);
+    await cloud.change({ ovnNetwork });
+    await cloud.waitFor(() => {
+      expect(countWorking(), JSON.stringify(ovnNetwork)).toBeGreaterThanOrEqual(2);
+      return daemonSets.every((name, index) => generationOf(name) !== before[index]) && isReady(cloud.controlPlane());
+    });
+  }
+});
+
 it('stops a rollout while more than half of the nodes are unreachable', async () => {
   cloud = await startComputeCluster();
   const [restore] = ['n2', 'n3', 'n4'].map(cloud.loseNode);

@@ -190,6 +190,20 @@ it('rolls an upgrade back if spec.release is removed after the loss of the statu
   expect(['Keystone', 'Nova'].map((kind) => get(kind).spec?.release)).toEqual(['2026.1', '2026.1']);
 });
 
+it.each(['MariaDB', 'RabbitMQ'])('rolls OpenStack back while a downgrade of %s is refused', async (kind) => {
+  const { change, waitFor, settle, get, cloud } = await startCloud();
+  const releases = (release: string) => ({ release, [kind.toLowerCase()]: { release } });
+  await change(releases('2026.2'));
+  await waitFor(() => get('Placement').spec?.release === '2026.2');
+  await change(releases('2026.1'));
+  await settle();
+  const services = ['Keystone', 'Glance', 'Placement'].map(get);
+  expect(services.map((each) => [each.spec?.release, isReady(each)])).toEqual(services.map(() => ['2026.1', true]));
+  expect(recordAt(cloud(), 'status')['release']).toBe('2026.1');
+  expect(conditionOf(get(kind), 'Stalled')?.reason).toBe('IncompatibleRelease');
+  expect(['Available', 'Stalled'].map((type) => conditionOf(cloud(), type)?.status)).toEqual(['True', 'True']);
+});
+
 it('repairs a component while the rollout is stopped at an earlier one', async () => {
   const { change, labeled, waitFor, breakPods, settle, get } = await startCloud();
   breakPods('RabbitMQ', 'a');
