@@ -1008,6 +1008,7 @@ spec:
                       - rpc-requeue
                       - uwsgi-signals
                       - manila-finish-requests
+                      - manila-scheduler-start
                 housekeeping:
                   description: If set, a scheduled Job permanently removes the database rows of deleted objects. In a control plane, omitted fields default to its spec.housekeeping.
                   type: object

@@ -4606,6 +4606,7 @@ spec:
                           - rpc-requeue
                           - uwsgi-signals
                           - neutron-hash-ring
+                          - neutron-ipv6-checksums
                           - neutron-migrated-port
                           - neutron-ovn-sync
                           - neutron-ovsdb-reconnect
@@ -5867,6 +5868,7 @@ spec:
                           - rpc-requeue
                           - uwsgi-signals
                           - manila-finish-requests
+                          - manila-scheduler-start
                     housekeeping:
                       description: If set, a scheduled Job permanently removes the database rows of deleted objects. In a control plane, omitted fields default to its spec.housekeeping.
                       type: object

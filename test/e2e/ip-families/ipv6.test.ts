@@ -1,4 +1,3 @@
-import { spawnSync } from 'node:child_process';
 import { expect, it } from 'vitest';
 import { guestImageScript, loadGuestImages, openstack } from '../guest/cloud.ts';
 import {
@@ -54,14 +53,11 @@ it('boots an instance that gets an IPv6 address and reaches the metadata service
      openstack router create router
      openstack router add subnet router v6
      openstack server create --image guest --flavor tiny --network net --user-data /tmp/user-data --wait one
-     openstack network show net -f value -c id -c mtu
+     openstack network show net -f value -c mtu
      openstack server show one -f value -c addresses`,
   );
-  const [network, mtu, addresses = ''] = output.slice(-3);
+  const [mtu, addresses = ''] = output.slice(-2);
   expect(mtu).toBe('1422');
-  // With the userspace datapath, the metadata agent adds this rule only for IPv4.
-  const fillChecksums = `netns exec ovnmeta-${network} ip6tables -t mangle -A POSTROUTING -p tcp -j CHECKSUM --checksum-fill`;
-  await waitFor('the metadata namespace', 60, async () => spawnSync('ip', fillChecksums.split(' ')).status === 0);
   const consoleLog = await waitFor('the instance to read its metadata', 180, async () => {
     const text = (await runAdminScript('openstack console log show one')).join('\n');
     return text.includes('IPv6 metadata:') && text;

@@ -313,7 +313,7 @@ describe('The reference cloud', () => {
     expect(passed.length).toBeGreaterThanOrEqual(85);
   });
 
-  it.skipIf(isGate)('leaves no share in the status creating after a rollout', () =>
+  it.skipIf(isGate)('creates all shares that are requested during a restart or a rollout of Manila', () =>
     expectNoStuckShareAfterRollout(cloud),
   );
 

@@ -105,8 +105,7 @@ export async function expectNoStuckShareAfterRollout({ member }: ReferenceCloud)
   await waitFor('the old Manila Pods to terminate', 400, createUntilReplaced, 2000);
   await waitForStableReady(300);
   const statuses = await settleAndDelete();
-  console.log(`Shares that were requested during the rollout: ${statuses.join(' ')}`);
-  expect(statuses).toContain('available');
+  expect(statuses).toEqual(Array(Math.min(requests, 45)).fill('available'));
 }
 
 /** Changes the file system without Manila. A restore of an older database leaves the same differences. */

@@ -74,9 +74,9 @@ export const serverPatches: readonly PatchName[] = ['openssl-error-queue', 'rpc-
 export const siteModule = 'sitecustomize.py';
 
 /** The module of `sitePatches`, as a file for the configuration Secret. */
-export const sitePatchFiles: FileTemplates = {
+export const sitePatchFiles = {
   [siteModule]: [patchScript(serverPatches), asset(import.meta.url, 'load_cache_client.py')],
-};
+} satisfies FileTemplates;
 
 /**
  * Returns the environment and files that load `serverPatches` into a worker or agent. Python imports `sitecustomize.py`

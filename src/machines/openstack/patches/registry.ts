@@ -52,6 +52,7 @@ const forProbes = {
 
 const amqp = 'oslo_messaging._drivers.amqpdriver';
 const glanceDownloads = 'glance.common.scripts.utils';
+const metadataAgent = 'neutron.agent.ovn.metadata.agent';
 const ovsdb = 'neutron.plugins.ml2.drivers.ovn.mech_driver.ovsdb';
 const ovnProvider = 'ovn_octavia_provider.helper:OvnProviderHelper';
 /** This module reads options when it is imported, so a patch must not import it before Nova does. */
@@ -275,6 +276,22 @@ const patches = {
     onImport: 'manila.service',
     source: asset(import.meta.url, 'scripts/finish_share_requests.py'),
   },
+  'manila-scheduler-start': {
+    kinds: ['Manila'],
+    images: ['manila-scheduler', 'manila-share'],
+    releases: ['2025.1', reviewed],
+    reason: 'A new scheduler gives each share the status `error` until manila-share has sent its next report.',
+    upstream: { none: "It would be a new feature. Only Cinder's scheduler has an option to wait for its backends." },
+    targets: [
+      'manila.scheduler.host_manager:HostManager.get_all_host_states_share',
+      'manila.scheduler.host_manager:HostManager.__init__ uses service_states',
+      'manila.manager:SchedulerDependentManager._publish_service_capabilities(self, context)',
+      'manila.service:Service.start uses init_host_with_rpc',
+    ],
+    onFailure: 'skip',
+    onImport: 'manila.service',
+    source: asset(import.meta.url, 'scripts/await_share_backend.py'),
+  },
   'neutron-hash-ring': {
     kinds: ['Neutron'],
     images: ['neutron-server'],
@@ -285,6 +302,19 @@ const patches = {
     targets: ['neutron.common.ovn.hash_ring_manager:HashRingManager._load_hash_ring uses _wait_startup_before_caching'],
     onFailure: 'skip',
     source: asset(import.meta.url, 'scripts/reload_hash_ring.py'),
+  },
+  'neutron-ipv6-checksums': {
+    kinds: ['Neutron'],
+    images: ['neutron-metadata-agent'],
+    releases: ['2025.1', reviewed],
+    reason: 'With the userspace datapath, metadata responses over IPv6 have invalid checksums, so requests time out.',
+    upstream: { reference: `The fix of ${bug(1904871)} covers only IPv4.` },
+    targets: [
+      `${metadataAgent}:MetadataAgent._ensure_datapath_checksum(self, namespace) uses ovs_idl ovn_bridge IptablesManager`,
+    ],
+    onFailure: 'skip',
+    onImport: metadataAgent,
+    source: asset(import.meta.url, 'scripts/fill_ipv6_checksums.py'),
   },
   'neutron-migrated-port': {
     kinds: ['Neutron'],

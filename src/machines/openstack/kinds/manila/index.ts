@@ -30,7 +30,7 @@ const configPath = '/etc/manila/manila.conf';
 const backend = 'cephfs';
 const defaultShareType = 'default';
 
-const workerPatches = patchScript(['manila-finish-requests']);
+const workerPatches = patchScript(['manila-finish-requests', 'manila-scheduler-start']);
 const createShareTypeScript = asset(import.meta.url, 'scripts/create_share_type.py');
 
 const fields = {

@@ -3,7 +3,7 @@ import type { FileTemplates, ManagedResource } from '../../../engine/managed-res
 import type { RenderContext } from '../../../engine/render-context.ts';
 import { configSourceDigest } from '../../config/config-secret.ts';
 import { relatedServiceImage } from '../../pods/images.ts';
-import { sitePatches, sitePatchFiles } from '../../patches/load.ts';
+import { patchScript, siteModule, sitePatches, sitePatchFiles } from '../../patches/load.ts';
 import { renderKollaConfigJsonFiles, kollaPodSpec, type KollaContainer } from '../../pods/kolla-pod.ts';
 import { nodeRoleLabel, privilegedNodeAgent } from '../../nodes/node-agent.ts';
 import {
@@ -66,7 +66,7 @@ export function metadataAgentConfigFiles<Spec extends MetadataAgentSpec>(scope: 
       oslo_concurrency: { lock_path: '/tmp/locks' },
     }),
     ...ovnClientCertificateFiles(getOvnConnectionInfo(scope), 'chassis'),
-    ...sitePatchFiles,
+    [siteModule]: [...sitePatchFiles[siteModule], patchScript(['neutron-ipv6-checksums'])],
   };
 }
 
