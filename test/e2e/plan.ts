@@ -22,6 +22,7 @@ export const parts = {
     ['day2/release-upgrade'],
     ['day2/slow-requests'],
     ['install/install'],
+    ['install/move-from-0.2.0'],
     ['keystone/keystone'],
     ['schema-compatibility/schemas'],
     ['verify/tutorials'],

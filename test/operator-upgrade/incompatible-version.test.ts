@@ -6,9 +6,9 @@ import { backupSpec, restoreSpec } from '../support/backup-cloud.ts';
 import { qualifiedNameOf, resourceTypeOf } from './objects.ts';
 import { loadSampleManifest } from './samples.ts';
 import { listCreatedObjects, listRetainedObjects, withUpgradeTestCluster } from './steps.ts';
-import { checkOutOperatorVersion, currentOperatorVersion, type OperatorVersion } from './version.ts';
+import { checkOutIncompatibleVersion, currentOperatorVersion, type OperatorVersion } from './version.ts';
 
-const old = checkOutOperatorVersion('50e30471a5c6a92a184062fecbde55bc321df326', 'version 0.2.0');
+const old = checkOutIncompatibleVersion();
 const reason = 'IncompatibleState';
 const services = { MariaDB: 'mariadb', Memcached: 'memcached', Keystone: 'keystone' };
 const loadServices = (version = currentOperatorVersion) =>

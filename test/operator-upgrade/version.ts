@@ -39,6 +39,11 @@ export function checkOutBaselineVersion(): OperatorVersion {
   return checkOutOperatorVersion(commit, `version ${version}`);
 }
 
+/** Returns version 0.2.0, whose clouds cannot be upgraded in place. Throws if the clone lacks the version. */
+export function checkOutIncompatibleVersion(): OperatorVersion {
+  return checkOutOperatorVersion('50e30471a5c6a92a184062fecbde55bc321df326', 'version 0.2.0');
+}
+
 /**
  * Returns the release before this version, and the commit that added its heading to the changelog. The first heading
  * describes this version, whether it is released or not.

@@ -8,7 +8,7 @@ import { startCeph } from './ceph.ts';
 import { createRestrictedNamespace, operatorNamespace, readSecretData, waitForCondition } from './cluster.ts';
 import { waitForStableReady } from './disruption.ts';
 import { PublicClient, type OpenStackResource } from './gateway.ts';
-import { applyObject, kubectlTimeoutFlag, readClusterInfo } from './kubectl.ts';
+import { applyObject, getObject, kubectlTimeoutFlag, readClusterInfo } from './kubectl.ts';
 import {
   controlPlaneName,
   controlPlaneNamespace as namespace,
@@ -47,7 +47,9 @@ const distantSchedule = (): string => dailyScheduleAt(Date.now() + 12 * 3_600_00
 
 /** Starts the S3 server, and applies the backup schedule of the reference cloud with its Secrets. */
 export async function applyBackupSchedule(target: string, checkout = '.'): Promise<void> {
-  for (const secret of buildBackupSecrets(target)) await applyObject(secret);
+  // Existing keys stay, because stored backups need them.
+  for (const secret of buildBackupSecrets(target))
+    if ((await getObject(target, 'secret', secret.metadata.name)) === undefined) await applyObject(secret);
   const { schedule } = readReferenceCloud(checkout);
   Object.assign(schedule.spec, { schedule: distantSchedule() });
   Object.assign((schedule.spec['storage'] as { s3: object }).s3, { endpoint: runClusterScript('s3.sh').trim() });
