@@ -69,7 +69,9 @@ const patches = {
   'rpc-requeue': {
     releases: ['2025.1', reviewed],
     reason: 'An RPC server that is shutting down acknowledges requests without handling them. Their callers time out.',
-    upstream: unreported,
+    upstream: {
+      reference: `The fix of ${bug(1695746)} made the listener acknowledge each request on receipt. No report is known.`,
+    },
     targets: [`${amqp}:RpcAMQPListener.__call__(self, message)`, `${amqp}:RpcAMQPListener.stop uses _shutoff`],
     onFailure: 'skip',
     onImport: amqp,
@@ -79,7 +81,9 @@ const patches = {
     releases: ['2025.1', reviewed],
     reason:
       'Most services log the values of all options when they start, even if `log_options` is false. These include the values that `extraConfig` reads from Secrets.',
-    upstream: unreported,
+    upstream: {
+      reference: `The fix of ${bug(1461250)} added the option, but only for the launchers of oslo.service. No report is known.`,
+    },
     targets: ['oslo_config.cfg:ConfigOpts.log_opt_values(self, logger, lvl)'],
     onFailure: 'exit',
     offSwitch: 'The patch has an effect only if `log_options` is false.',
@@ -90,7 +94,9 @@ const patches = {
     releases: ['2025.1', reviewed],
     reason:
       "Each JSON log record contains the whole request context. That includes the service catalog and, in Heat, the user's password or EC2 signature.",
-    upstream: unreported,
+    upstream: {
+      reference: `The fix of ${bug(1866705)} removed only the field \`auth_token_info\`. No report is known.`,
+    },
     targets: ['oslo_context.context:RequestContext.get_logging_values(self)'],
     onFailure: 'exit',
     offSwitch: 'The patch has an effect only on JSON logs.',
@@ -129,7 +135,9 @@ const patches = {
     releases: ['2026.2', reviewed],
     reason:
       "With an HTTP proxy, an image import connects to the proxy's port on the host of the image, and sends the proxy's credentials there.",
-    upstream: unreported,
+    upstream: {
+      reference: `The behavior comes from the fixes of OSSA-2026-038, an advisory that includes ${bug(2158999)}. No report is known.`,
+    },
     targets: ['HTTPHandler.http_open', 'HTTPSHandler.https_open'].map(
       (method) => `${glanceDownloads}:_ValidatedExternal${method}(self, req) uses _pinned_ip_for_request`,
     ),
@@ -191,7 +199,9 @@ const patches = {
     releases: ['2025.1', reviewed],
     reason:
       "Cinder looks up projects through Keystone's public endpoint, which Pods may be unable to reach. No option changes that.",
-    upstream: unreported,
+    upstream: {
+      reference: `The lookup for default volume types comes from ${commit('cinder', 'e63cb8548a')}. No report is known.`,
+    },
     targets: ['keystoneclient.client:Client', 'cinder.api.api_utils:_keystone_client uses client Client'],
     onFailure: 'skip',
     source: asset(import.meta.url, 'scripts/use_internal_keystone.py'),
@@ -269,7 +279,9 @@ const patches = {
     images: ['manila-scheduler', 'manila-share'],
     releases: ['2025.1', reviewed],
     reason: 'A stopping service abandons its running operations. Their shares keep a status such as `creating`.',
-    upstream: unreported,
+    upstream: {
+      reference: `The defect appears with native threads, which come from ${commit('manila', '8c4deea2a4')} and are the default since 2026.2. No report is known.`,
+    },
     targets: ['manila.service:Service.stop(self) uses rpcserver', 'manila.service:Service.__init__ uses rpcserver'],
     onFailure: 'skip',
     onImport: 'manila.service',
@@ -302,7 +314,9 @@ const patches = {
     releases: ['2025.1', reviewed],
     reason:
       'After a restore, `neutron-ovn-db-sync-util` keeps outdated attributes in OVN, and omits address groups. In 2026.1, it also omits localnet ports.',
-    upstream: unreported,
+    upstream: {
+      reference: `Address groups for OVN come from ${commit('neutron', '783d87dfea')}, which did not extend the tool. No report is known.`,
+    },
     targets: [
       'neutron.cmd.ovn.neutron_ovn_db_sync_util:main',
       `${ovsdb}.ovn_db_sync:OvnNbSynchronizer.do_sync(self)`,
@@ -426,7 +440,9 @@ const patches = {
     releases: ['2025.1', reviewed],
     reason:
       'A stopping API process discards the changes that it has accepted but not yet applied to OVN. Their load balancers stay in `PENDING_CREATE`, `PENDING_UPDATE` or `PENDING_DELETE`.',
-    upstream: unreported,
+    upstream: {
+      reference: `The fix of ${bug(2093347)} removed the wait for the thread that applies the changes. No report is known.`,
+    },
     targets: [
       `${ovnProvider}.__init__ uses helper_thread request_handler`,
       `${ovnProvider}.shutdown(self) uses requests REQ_TYPE_EXIT`,

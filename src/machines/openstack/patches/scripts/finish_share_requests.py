@@ -1,6 +1,6 @@
 """Waits for the running RPC requests when a Manila service stops.
 
-`Service.wait` would do that, but the launcher calls it before the RPC server exists.
+`Service.wait` would do that, but with native threads, the worker exits as soon as `Service.stop` returns.
 """
 
 from typing import Any
