@@ -59,3 +59,7 @@
 - reason: The OVN provider of Octavia reports ACTIVE before it has removed the old members of a batch update.
   tests:
     - octavia_tempest_plugin\..*_member_batch_update
+
+- reason: The test expects HTTP 403, but Manila 22.0.2 hides the share of another project with HTTP 404.
+  tests:
+    - ExportLocationsNegativeTest\.test_\w+_by_different_project_user
