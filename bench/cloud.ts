@@ -27,17 +27,8 @@ const { values } = parseScriptArgs({
   options: {
     clouds: { type: 'string', default: '20' },
     runs: { type: 'string', default: '3' },
-    /**
-     * The availability mode of the control planes. With `HA`, each stateful component has three replicas and each API
-     * has several.
-     */
-    availability: { type: 'string' },
-    /** Additional spec fields as JSON, such as `{"tls": {"enabled": true}}`. */
-    spec: { type: 'string', default: '{}' },
     /** Path to the checkout of the operator version to measure. */
     checkout: { type: 'string', default: '.' },
-    /** Additional Node.js flags, such as `--flag=--cpu-prof`. */
-    flag: { type: 'string', multiple: true, default: [] },
   },
 });
 const jobs = [
@@ -64,7 +55,7 @@ const realisticDelays = {
 };
 
 buildOperatorBundle(values.checkout);
-const operator = new OperatorProcess(productionNodeArgs(values.checkout, ...values.flag));
+const operator = new OperatorProcess(productionNodeArgs(values.checkout));
 
 await withBenchCluster(
   async (harness) => {
@@ -189,8 +180,7 @@ function formatFlowControlStats({ cluster }: BenchHarness): string {
 }
 
 function deployControlPlanes(harness: BenchHarness, namespaces: readonly string[]): Promise<void> {
-  const { availability } = values;
-  const spec = { availability, ovnNetwork: {}, nova: { virtType: 'fake' }, ...(JSON.parse(values.spec) as object) };
+  const spec = { ovnNetwork: {}, nova: { virtType: 'fake' } };
   const controlPlanes = namespaces.map((namespace) => ({ metadata: { namespace, name: 'cloud' }, spec }));
   return createAndWaitForReady(harness, openStackControlPlane.type, controlPlanes);
 }

@@ -1,19 +1,15 @@
-import { execFileSync, fork } from 'node:child_process';
-import { once } from 'node:events';
+import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { isApiError } from '../src/kube/errors.ts';
 import { Builtin, type KubeObject, type ResourceType } from '../src/kube/object.ts';
-import { openStackControlPlane } from '../src/machines/index.ts';
 import { HttpKubeClient } from '../src/runtime/client/client.ts';
 import { loadKubeConfig } from '../src/runtime/client/kubeconfig.ts';
 import { systemClock as clock } from '../src/runtime/system.ts';
-import { OperatorProcess } from '../test/api-server/operator.ts';
+import type { OperatorProcess } from '../test/api-server/operator.ts';
 import { readCpuSeconds } from './cpu.ts';
 import { startRealCluster, type RealCluster } from '../test/support/real-cluster.ts';
 import { MANAGED_BY, ENABLED_LABEL } from '../src/machines/openstack/operator.ts';
 
-const memoryLimitMiB = 384;
 const timeoutMs = 180_000;
 
 export const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
@@ -31,12 +27,12 @@ export function buildOperatorBundle(folder: string): void {
 
 /**
  * Returns the Node.js arguments for running the operator bundle. The flags come from the Dockerfile and the Deployment
- * manifest. `extraFlags` override them.
+ * manifest.
  */
-export function productionNodeArgs(folder: string, ...extraFlags: readonly string[]): string[] {
+export function productionNodeArgs(folder: string): string[] {
   const entry = /^ENTRYPOINT (.*)$/m.exec(readFileSync(join(folder, 'Dockerfile'), 'utf8'))?.[1] ?? '';
   const flags = (JSON.parse(entry) as string[]).slice(1, -1);
-  return ['--max-old-space-size=192', ...flags, ...extraFlags, join(folder, 'dist', 'operator.js')];
+  return ['--max-old-space-size=192', ...flags, join(folder, 'dist', 'operator.js')];
 }
 
 /** Waits until the operator has listed all watched resources. */
@@ -91,7 +87,7 @@ export async function createAndWaitForReady(
 /** Starts a cluster, calls `run`, and stops the cluster afterwards. */
 export async function withBenchCluster(
   run: (harness: BenchHarness) => Promise<void>,
-  { name = 'bench-bounds', nodes = 2, checkout = '.' } = {},
+  { name, nodes, checkout }: { name: string; nodes: number; checkout: string },
 ): Promise<void> {
   const cluster = startRealCluster(name, { nodes, sourceTree: checkout });
   process.env['TEST_OPERATOR_KUBECONFIG'] = cluster.operatorKubeconfig;
@@ -104,31 +100,6 @@ export async function withBenchCluster(
     await client.close();
     cluster.stop();
   }
-}
-
-/** Starts bench/writer.ts in a separate process to write a load profile into the namespace. */
-export function startLoadWriter(
-  { cluster }: BenchHarness,
-  profile: string,
-  namespace: string,
-  mode: 'all' | 'watched' | 'unwatched',
-): LoadWriter {
-  const writer = fork(join(import.meta.dirname, 'writer.ts'), [cluster.kubeconfig, profile, namespace, mode]);
-  const exited = once(writer, 'exit').then(([code]) => {
-    if (code !== 0) throw new Error(`the writer of ${profile} exited with code ${code}`);
-  });
-  exited.catch(() => {});
-  const load = { written: 0, exited, stop: () => (writer.disconnect(), exited) };
-  writer.on('message', (written: number) => (load.written = written));
-  return load;
-}
-
-/** A running process that writes the objects of a load profile. */
-export interface LoadWriter {
-  /** Number of objects that have been created so far. */
-  readonly written: number;
-  readonly exited: Promise<void>;
-  stop(): Promise<void>;
 }
 
 /**
@@ -154,106 +125,4 @@ export async function createSimulatedNamespace(
     metadata: { name, labels: { [ENABLED_LABEL]: 'true' }, annotations },
   });
   while ((await client.list(Builtin.ServiceAccount, { namespace: name })).items.length === 0) await sleep(50);
-}
-
-/** Deletes the namespace and waits until it and its contents no longer exist. */
-export async function deleteNamespaceAndWait({ client }: BenchHarness, name: string): Promise<void> {
-  await client.delete(Builtin.Namespace, { name });
-  for (;;) {
-    const isDeleted = await client.get(Builtin.Namespace, { name }).then(
-      () => false,
-      (error: unknown) => isApiError(error, 'NotFound'),
-    );
-    if (isDeleted) return;
-    await sleep(200);
-  }
-}
-
-/**
- * Deploys a control plane in a new namespace and returns the seconds until it is Ready, or `Infinity` if it never is.
- */
-export async function measureSecondsToReady(
-  harness: BenchHarness,
-  operator: MonitoredOperator,
-  name: string,
-): Promise<number> {
-  await createSimulatedNamespace(harness, name);
-  const { client } = harness;
-  const { type } = openStackControlPlane;
-  const apiVersion = `${type.group}/${type.version}`;
-  const startedAt = clock.monotonic();
-  const spec = { ovnNetwork: {}, nova: { virtType: 'fake' } };
-  await client.create(type, { apiVersion, kind: type.kind, metadata: { namespace: name, name: 'cloud' }, spec });
-  while (operator.exitReason === undefined && clock.monotonic() - startedAt < timeoutMs) {
-    const cr = await client.get(type, { namespace: name, name: 'cloud' });
-    if (isReady(cr)) return (clock.monotonic() - startedAt) / 1000;
-    await sleep(100);
-  }
-  return Number.POSITIVE_INFINITY;
-}
-
-/** An operator process whose memory is sampled. It is killed when it exceeds the memory limit of its Pod. */
-export class MonitoredOperator {
-  readonly #process: OperatorProcess;
-  #samplesMiB: number[] = [];
-  #timer: NodeJS.Timeout | undefined;
-  exitReason: string | undefined;
-
-  constructor(folder: string) {
-    this.#process = new OperatorProcess(productionNodeArgs(folder));
-  }
-
-  get url(): string {
-    return this.#process.url;
-  }
-
-  get pid(): number {
-    return this.#process.pid;
-  }
-
-  /** Resolves when the operator is ready or has exited. */
-  async start(): Promise<void> {
-    [this.#samplesMiB, this.exitReason] = [[], undefined];
-    // Record the reason if the operator fails to start. If it exits after startup, `#sampleMemory` detects that.
-    await this.#process.start().catch((error: unknown) => (this.exitReason = String(error).split('\n')[0]));
-    this.#timer = setInterval(() => this.#sampleMemory(), 250);
-    const deadline = clock.monotonic() + timeoutMs;
-    while (this.exitReason === undefined && clock.monotonic() < deadline) {
-      if (
-        await fetch(`${this.url}/readyz`).then(
-          ({ ok }) => ok,
-          () => false,
-        )
-      )
-        return;
-      await sleep(100);
-    }
-    this.exitReason ??= `not ready after ${timeoutMs / 1000} s`;
-  }
-
-  async stop(): Promise<void> {
-    clearInterval(this.#timer);
-    await this.#process.kill();
-  }
-
-  /** Returns the peak memory usage, one sample for every two seconds, and the state of the process. */
-  formatMemoryReport(): string {
-    const series = this.#samplesMiB.filter((_, index) => index % 8 === 0).map((mib) => mib.toFixed(0));
-    const peak = Math.max(0, ...this.#samplesMiB).toFixed(0);
-    return `peak ${peak} MiB (${series.join(' ')}); ${this.exitReason ?? 'running'}`;
-  }
-
-  #sampleMemory(): void {
-    if (this.exitReason !== undefined) return;
-    try {
-      const mib = this.#process.residentMiB();
-      if (mib > 0) this.#samplesMiB.push(mib);
-      if (mib === 0) this.exitReason = 'exited: out of heap memory';
-      if (mib <= memoryLimitMiB) return;
-      this.exitReason = `killed at the memory limit of ${memoryLimitMiB} MiB`;
-      void this.#process.kill();
-    } catch {
-      this.exitReason = 'exited unexpectedly';
-    }
-  }
 }

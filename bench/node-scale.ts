@@ -3,7 +3,7 @@
  * uses a real API server with simulated nodes. The operator has the heap limit of its Pod.
  *
  * `--operations` enables leader election. It also rolls out a change, drains ten nodes and restarts the operator at the
- * last size. `--checkout DIR` measures another version. `--profile DIR` writes a CPU profile.
+ * last size. `--checkout DIR` measures another version.
  */
 import { Builtin } from '../src/kube/object.ts';
 import { openStackControlPlane } from '../src/machines/index.ts';
@@ -25,12 +25,11 @@ import {
 
 const { values, positionals } = parseScriptArgs({
   allowPositionals: true,
-  options: { checkout: { type: 'string', default: '.' }, operations: { type: 'boolean' }, profile: { type: 'string' } },
+  options: { checkout: { type: 'string', default: '.' }, operations: { type: 'boolean' } },
 });
 const namespace = 'openstack';
 const controlPlane = { namespace, name: 'cloud' };
-const profileFlags = values.profile === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${values.profile}`];
-const operator = new OperatorProcess(productionNodeArgs(values.checkout, ...profileFlags), {
+const operator = new OperatorProcess(productionNodeArgs(values.checkout), {
   leaderElect: values.operations === true,
   flags: ['--allow-privileged'],
 });
@@ -58,8 +57,7 @@ async function addNodes({ client }: BenchHarness, from: number, to: number): Pro
   }
 }
 
-/** The profiler uses CPU time even while the operator is idle. */
-const idleCpuSeconds = values.profile === undefined ? 0.16 : 1;
+const idleCpuSeconds = 0.16;
 
 /** Waits until the cloud is Ready with all nodes and their drain guards, and the operator has been idle for 11 s. */
 async function settle({ client }: BenchHarness, nodes: number, guards = nodes): Promise<void> {

@@ -2,9 +2,9 @@
  * `node bench/node.ts` measures a minimal control plane on a real node. It requires root and exclusive use of the node,
  * and it asserts nothing. It always measures the time from `kubectl apply` until the control plane is Ready.
  *
- * `--checkout` is the checkout of the operator version to measure. `--release` is the OpenStack release. `--measure` is
- * a comma-separated list of further measurements: `idle` (CPU and memory), `load` (API throughput with two CPU cores)
- * and `tls` (enabling TLS and replacing the CA).
+ * `--checkout` is the checkout of the operator version to measure. `--measure` is a comma-separated list of further
+ * measurements: `idle` (CPU and memory), `load` (API throughput with two CPU cores) and `tls` (enabling TLS and
+ * replacing the CA).
  */
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -29,11 +29,11 @@ import { measureOperatorLatency, formatOperatorLatency } from './operator-latenc
 const { values } = parseScriptArgs({
   options: {
     checkout: { type: 'string', default: '.' },
-    release: { type: 'string', default: '2026.1' },
     measure: { type: 'string', default: '' },
   },
 });
 const measurements = { idle: measureIdleUsage, load: measureLoad, tls: measureTlsChanges };
+const release = '2026.1';
 const requested = values.measure.split(',').filter((name) => name !== '');
 if (!requested.every((name) => name in measurements))
   throw new Error(`--measure must list only these names: ${Object.keys(measurements).join(', ')}`);
@@ -47,7 +47,7 @@ interface ObservedResource {
 }
 
 buildOperatorImage(values.checkout);
-startNode([values.release]);
+startNode([release]);
 try {
   await installOperator(values.checkout);
   await createRestrictedNamespace(controlPlaneNamespace);
@@ -62,7 +62,7 @@ try {
 
 async function measureDeployment(): Promise<void> {
   const startedAt = Date.now();
-  await applyControlPlane({ release: values.release, ovnNetwork: {}, nova: { virtType: 'fake' } });
+  await applyControlPlane({ release, ovnNetwork: {}, nova: { virtType: 'fake' } });
   await waitForCondition(controlPlaneNamespace, controlPlaneRef, 'Ready', 600);
   console.log(`the control plane is Ready after ${secondsSince(startedAt)} s`);
   console.log(await formatStateTimeline(startedAt));

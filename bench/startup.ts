@@ -44,7 +44,7 @@ await withBenchCluster(
     await measureOperatorStart('operator with a kubeconfig', [...operator, '--kubeconfig', cluster.operatorKubeconfig]);
     await withOperator(inPod, () => measureWhyCommand(harness));
   },
-  { name: 'bench-startup', checkout },
+  { name: 'bench-startup', nodes: 2, checkout },
 );
 
 /**
