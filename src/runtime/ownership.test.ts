@@ -82,29 +82,6 @@ describe('a pre-existing data object', () => {
     operator.kill();
     cloud.world.stop();
   });
-
-  it('is never mounted if it is an unowned PVC', async () => {
-    const cloud = await createTestCluster();
-    const claim = {
-      apiVersion: 'v1',
-      kind: 'PersistentVolumeClaim',
-      metadata: { name: 'data-mariadb-0', namespace },
-      spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } },
-    };
-    await cloud.admin.create(Builtin.PersistentVolumeClaim, claim);
-    const operator = await cloud.start();
-    await cloud.apply('MariaDB', 'mariadb');
-    const stalled = () => conditionOf(cloud.cr('MariaDB', 'mariadb'), 'Stalled');
-    expect(await cloud.clock.advanceUntil(() => stalled()?.status === 'True', 60_000)).toBe(true);
-    expect(stalled()).toMatchObject({ reason: 'NameConflict' });
-    expect(stalled()?.message).toContain('PersistentVolumeClaim/data-mariadb-0');
-    expect(cloud.get(Builtin.StatefulSet, 'mariadb')).toBeUndefined();
-    await cloud.admin.delete(Builtin.PersistentVolumeClaim, testObjectRef('data-mariadb-0'));
-    const ready = () => conditionOf(cloud.cr('MariaDB', 'mariadb'), 'Ready')?.status;
-    expect(await cloud.clock.advanceUntil(() => ready() === 'True', 120_000)).toBe(true);
-    operator.kill();
-    cloud.world.stop();
-  });
 });
 
 describe('an unlabeled object with the name of a managed resource', () => {
@@ -123,46 +100,6 @@ describe('an unlabeled object with the name of a managed resource', () => {
     expect(await cloud.clock.advanceUntil(() => condition('Ready')?.status === 'True', 15_000)).toBe(true);
     operator.kill();
     cloud.world.stop();
-  });
-});
-
-describe('a deletion with --cascade=orphan', () => {
-  it.each([
-    { policy: 'Retain', operator: 'alive' },
-    { policy: 'Delete', operator: 'alive' },
-    { policy: 'Delete', operator: 'down' },
-  ])('keeps workloads and data, which the next resource re-adopts ($policy, operator $operator)', async (row) => {
-    const harness = await startKeystoneStack({ Keystone: { deletionPolicy: row.policy } });
-    const { cluster } = harness;
-    const before = [harness.pods(), cluster.get(Builtin.Secret, 'keystone-fernet-keys')?.['data']];
-    const oldUid = cluster.cr('Keystone', 'keystone')?.metadata.uid;
-    if (row.operator !== 'alive') harness.kill();
-    await harness.remove('Keystone', 'Orphan');
-    await cluster.clock.advance(60_000);
-    if (row.operator !== 'alive') await harness.start();
-    expect(await harness.waitForDeletion('Keystone')).toBe(true);
-    await cluster.clock.advance(600_000);
-    const events = cluster.world.api.list(Builtin.Event, {}).items.filter((event) => event['reason'] === 'Orphaned');
-    expect(events).toMatchObject([
-      {
-        type: 'Normal',
-        regarding: { kind: 'Keystone', uid: oldUid },
-        note: expect.stringContaining('--cascade=orphan'),
-      },
-    ]);
-    expect([harness.pods(), cluster.get(Builtin.Secret, 'keystone-fernet-keys')?.['data']]).toEqual(before);
-    await harness.apply();
-    expect(await cluster.clock.advanceUntil(harness.isStackReady, 600_000)).toBe(true);
-    const api = cluster.get(Builtin.Deployment, 'keystone-api');
-    expect(api?.metadata.ownerReferences?.[0]?.uid).toBe(cluster.cr('Keystone', 'keystone')?.metadata.uid);
-    expect(api?.metadata.ownerReferences?.[0]?.uid).not.toBe(oldUid);
-    await cluster.clock.advance(600_000);
-    expect([
-      harness.pods(),
-      cluster.get(Builtin.Secret, 'keystone-fernet-keys')?.['data'],
-      harness.createdJobs,
-    ]).toEqual([...before, []]);
-    harness.end();
   });
 });
 

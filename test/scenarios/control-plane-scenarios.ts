@@ -52,30 +52,6 @@ export function registerControlPlaneScenarios(
       expect(valueAtPath(placement, 'spec.extraConfig') ?? []).toEqual([]);
     });
 
-    it('creates the resources of a phase only after all resources of the previous phase are Ready', async () => {
-      const ctx = await createControlPlane();
-      await waitForControlPlaneReady(ctx);
-      const controlPlane = await ctx.getOrThrow('OpenStackControlPlane', 'cloud');
-      expect(valueAtPath(controlPlane, 'status')).toMatchObject({ phase: 'Ready', progress: '9/9', state: 'Ready' });
-      const timeline = await Promise.all(
-        resourcesByPhase.map(async (names) => {
-          const crs = await Promise.all(names.map((ref) => ctx.getOrThrow(...(ref.split('/') as [string, string]))));
-          return {
-            createdAt: Math.min(...crs.map(({ metadata }) => Date.parse(metadata.creationTimestamp ?? ''))),
-            // The time when the last resource of this phase became Ready. The resolution is one second.
-            readyAt: Math.max(...crs.map((cr) => Date.parse(conditionOf(cr, 'Ready')?.lastTransitionTime ?? ''))),
-          };
-        }),
-      );
-      expect(timeline[1]!.createdAt).toBeGreaterThanOrEqual(timeline[0]!.readyAt);
-      expect(timeline[2]!.createdAt).toBeGreaterThanOrEqual(timeline[1]!.readyAt);
-      const written = (await harness.writes(ctx.namespace)).map((write) => write.split(' ')[1]);
-      const first = resourcesByPhase.flat().map((ref) => written.indexOf(ref));
-      const [infrastructure, identity, core] = [first.slice(0, 4), first.slice(4, 5), first.slice(5)];
-      expect(Math.max(...infrastructure)).toBeLessThan(Math.min(...identity));
-      expect(Math.max(...identity)).toBeLessThan(Math.min(...core));
-    });
-
     it('creates only restricted Pods whose Secrets, keys, PVCs and ServiceAccounts exist', async () => {
       const ctx = await readyControlPlane();
       const pods = await ctx.list('Pod');
@@ -367,25 +343,6 @@ export function registerControlPlaneScenarios(
         });
         await waitForControlPlaneReady(ctx);
       }
-    });
-
-    it('deletes its own OVNNetwork when the spec refers to another one, and recreates it when the reference is removed', async () => {
-      const ctx = new ScenarioContext(harness, await harness.createNamespace());
-      await ctx.create('OVNNetwork', 'shared');
-      await ctx.create('OpenStackControlPlane', 'cloud', { spec: minimalControlPlaneSpec });
-      await waitForControlPlaneReady(ctx);
-      await ctx.patch('OpenStackControlPlane', 'cloud', { spec: { ovnNetwork: null, neutron: { ovnRef: 'shared' } } });
-      await ctx.waitForDeletion('OVNNetwork', 'cloud-ovn');
-      await waitForControlPlaneReady(ctx);
-      expect(valueAtPath(await ctx.getOrThrow('OpenStackControlPlane', 'cloud'), 'status.progress')).toBe('8/8');
-      expect(valueAtPath(await ctx.getOrThrow('Neutron', 'cloud-neutron'), 'spec.ovnRef')).toBe('shared');
-      await ctx.patch('OpenStackControlPlane', 'cloud', { spec: { ovnNetwork: {}, neutron: { ovnRef: null } } });
-      await ctx.waitForReady('OVNNetwork', 'cloud-ovn');
-      await ctx.waitFor(
-        'Neutron uses the recreated OVNNetwork',
-        async () => valueAtPath(await ctx.getOrThrow('Neutron', 'cloud-neutron'), 'spec.ovnRef') === 'cloud-ovn',
-      );
-      await waitForControlPlaneReady(ctx);
     });
 
     itInSample('deletes its resources in reverse order and leaves nothing behind with the Delete policy', async () => {

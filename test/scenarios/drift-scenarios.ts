@@ -186,18 +186,5 @@ export function registerDriftScenarios(
       await ctx.create('Secret', 'keystone-credential-keys', { metadata: { labels, annotations }, data: keys['data'] });
       await ctx.waitForReady('Keystone', 'keystone');
     });
-
-    it('reports a name conflict with an unowned object and does not modify it', async () => {
-      const ctx = await newScenario();
-      await ctx.create('Service', 'memcached', { spec: { ports: [{ port: 1 }], selector: { app: 'mine' } } });
-      await ctx.create('Memcached', 'memcached');
-      await ctx.waitForCondition('Memcached', 'memcached', 'Ready', 'NameConflict', 'Service/memcached');
-      expect(valueAtPath(await ctx.getOrThrow('Service', 'memcached'), 'spec.selector')).toEqual({ app: 'mine' });
-      await ctx.delete('Service', 'memcached');
-      await ctx.patch('Memcached', 'memcached', {
-        metadata: { annotations: { 'openstack.k8s.io/reconcile-at': '1' } },
-      });
-      await ctx.waitForReady('Memcached', 'memcached');
-    });
   });
 }

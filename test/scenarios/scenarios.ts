@@ -333,21 +333,6 @@ export function registerCoreScenarios(
     });
 
     describe('deletion', () => {
-      it('keeps data and keys with Retain, and re-adopts them for a new resource with the same name', async () => {
-        const ctx = await newScenario();
-        await ctx.createKeystoneStack();
-        const secrets = await ctx.generatedSecretData();
-        await ctx.delete('Keystone', 'keystone');
-        await ctx.waitForDeletion('Keystone', 'keystone');
-        await ctx.waitForDeletion('Deployment', 'keystone-api');
-        await ctx.waitFor('the Jobs are deleted', async () => (await ctx.list('Job')).length === 0);
-        expect(await ctx.generatedSecretData()).toEqual(secrets);
-        await ctx.create('Keystone', 'keystone');
-        await ctx.waitForReady('Keystone', 'keystone');
-        expect(await ctx.generatedSecretData()).toEqual(secrets);
-        expect(await ctx.jobUids()).toEqual({});
-      });
-
       it('blocks deletion while another resource refers to it, and reports that resource', async () => {
         const ctx = await newScenario();
         await ctx.createKeystoneStack();

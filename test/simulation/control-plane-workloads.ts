@@ -124,6 +124,9 @@ function deletionWorkload(name: string, spec: object): SimulationWorkload {
 const findComponent = (ctx: ScenarioContext, kind: string, name: string): KubeObject | undefined =>
   ctx.find(ctx.typeOf(kind), `cloud-${name}`);
 
+const readStatusField = (ctx: ScenarioContext, field: string): unknown =>
+  getPath(ctx.find(ctx.typeOf(controlPlane), 'cloud'), 'status', field);
+
 const placementJobs = [
   'db-create',
   'db-sync',
@@ -139,7 +142,12 @@ const placementSecrets = [
 ];
 
 const specialWorkloads: readonly SimulationWorkload[] = [
-  controlPlaneWorkload('bring-up', { run: (ctx) => deployControlPlane(ctx, { monitor: {} }) }),
+  controlPlaneWorkload('bring-up', {
+    run: async (ctx) => {
+      await deployControlPlane(ctx, { monitor: {} });
+      ctx.check('the phase is Ready', readStatusField(ctx, 'phase') === 'Ready');
+    },
+  }),
   specChangeWorkload('upgrade', { keystone: { image: 'quay.io/openstack.kolla/keystone:2026.1-newer' } }),
   specChangeWorkload('release upgrade', { release: '2026.2' }),
   controlPlaneWorkload('release upgrade and rollback', {
@@ -213,6 +221,7 @@ const specialWorkloads: readonly SimulationWorkload[] = [
       await ctx.patch(controlPlane, 'cloud', { spec: { ovnNetwork: null, neutron: { ovnRef: 'shared' } } });
       await ctx.waitForDeletion('OVNNetwork/cloud-ovn');
       await ctx.waitForReady(cloud);
+      ctx.check('the progress omits the shared OVNNetwork', readStatusField(ctx, 'progress') === '8/8');
       // Switches back to the control plane's own OVNNetwork and keeps it unready. Neutron and Placement are deployed
       // after the OVNNetwork, but the operator must update them anyway.
       const restorePods = ctx.setPodBehavior('nb-db', { neverReady: true });

@@ -101,11 +101,18 @@ export function deleteAndRecreateWorkload(
         ctx.check(`no workload of ${self} was stopped by its deletion`, isUnchanged(uids, snapshotUids(ctx)));
       await ctx.apply(kind, name, { ...baseSpec, deletionPolicy });
       await ctx.waitForReady(self);
-      if (isOrphan || deletionPolicy === 'Retain')
-        ctx.check(`all data of ${self} was re-adopted`, isUnchanged(data, snapshotData(ctx)));
+      if (!isOrphan && deletionPolicy === 'Delete') return;
+      ctx.check(`all data of ${self} was re-adopted`, isUnchanged(data, snapshotData(ctx)));
+      ctx.check(`no Job of ${self} ran again`, snapshotJobs(ctx) === (isOrphan ? jobs : ''));
       if (!isOrphan) return;
       ctx.check(`each workload of ${self} was re-adopted`, isUnchanged(uids, snapshotUids(ctx)));
-      ctx.check(`no Job of ${self} ran again`, snapshotJobs(ctx) === jobs);
+      const owners = runtimeTypes
+        .flatMap((type) => ctx.list(type))
+        .map(({ metadata }) => metadata.ownerReferences?.[0]);
+      ctx.check(
+        'each workload has an existing owner',
+        owners.every((owner) => owner && ctx.find(ctx.typeOf(owner.kind), owner.name)?.metadata.uid === owner.uid),
+      );
     },
   };
 }

@@ -133,15 +133,20 @@ async function applyAndWait(ctx: ScenarioContext, resources: readonly string[]):
   if (resources.length > 0) await ctx.waitForReady(...resources);
 }
 
-function hasNameConflict(ctx: ScenarioContext, resource: string): boolean {
+/** Returns true if the resource is Stalled by a name conflict, and its message names one of the objects. */
+function hasNameConflict(ctx: ScenarioContext, resource: string, objects: ConflictCase['unownedObjects']): boolean {
   const [kind = '', name = ''] = resource.split('/');
   const conditions = (getPath(ctx.find(ctx.typeOf(kind), name), 'status', 'conditions') ?? []) as {
     type: string;
     status: string;
     reason: string;
+    message: string;
   }[];
   const stalled = conditions.find(({ type, status }) => type === 'Stalled' && status === 'True');
-  return stalled?.reason === 'NameConflict';
+  return (
+    stalled?.reason === 'NameConflict' &&
+    objects.some((each) => stalled.message.includes(`${each.type.kind}/${each.name}`))
+  );
 }
 
 /**
@@ -161,7 +166,7 @@ function nameConflictWorkload(
       const created: KubeObject[] = [];
       for (const object of unownedObjects) created.push(await ctx.createUnowned(object.type, toKubeObject(object)));
       await ctx.apply(kind, instance);
-      await ctx.waitFor(`${resource} reports NameConflict`, () => hasNameConflict(ctx, resource));
+      await ctx.waitFor(`${resource} reports NameConflict`, () => hasNameConflict(ctx, resource, unownedObjects));
       await ctx.advanceTime(60_000);
       if (resolution === 'deleted') {
         for (const object of unownedObjects) await ctx.remove(object.type, object.name);
@@ -199,7 +204,9 @@ const replacedPassword: SimulationWorkload = {
     const podsBefore = pods();
     await ctx.remove(Builtin.Secret, dbPassword.name);
     await ctx.createUnowned(Builtin.Secret, toKubeObject(dbPassword));
-    await ctx.waitFor('Keystone/keystone reports NameConflict', () => hasNameConflict(ctx, keystone.resource));
+    await ctx.waitFor('Keystone/keystone reports NameConflict', () =>
+      hasNameConflict(ctx, keystone.resource, [dbPassword]),
+    );
     await ctx.advanceTime(60_000);
     ctx.check('no Pod was replaced', pods() === podsBefore);
     await ctx.remove(Builtin.Secret, dbPassword.name);
