@@ -1,6 +1,7 @@
 import { existsSync, globSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { hasTag } from '../test/support/test-tags.ts';
 
 const pages = globSync(['*.md', '{cluster,docs,findings,src,test}/**/*.md'], {
   exclude: (path) => path.endsWith('node_modules'),
@@ -58,7 +59,9 @@ it('shows only code in the README that the linked source files contain', () => {
 });
 
 describe('the page of guarantees', () => {
-  const guarantees = readFileSync('docs/overview/guarantees.md', 'utf8').match(/^- .*/gm) ?? [];
+  const page = readFileSync('docs/overview/guarantees.md', 'utf8');
+  const listGuarantees = (text: string) => text.match(/^- .*/gm) ?? [];
+  const guarantees = listGuarantees(page);
   const listCitations = (text: string) => [...text.matchAll(/\[([^\]]+)\]\(\.\.\/\.\.\/([^)]+\.ts)\)/g)];
 
   /** Returns true if the file reports the invariant, such as `I8`, or has a string that contains the title. */
@@ -69,6 +72,20 @@ describe('the page of guarantees', () => {
     return /^test\/|\.test\.ts$/.test(path) && strings.some((text) => text.includes(title));
   }
 
+  /** Returns true if the gate runs the file, and no condition skips the test or a `describe` block around it. */
+  function isRunByGate(title: string, path: string): boolean {
+    if (hasTag(path, 'nightly')) return false;
+    if (/^test\/(e2e|vm-node)\/|\.mutation\.test\.ts$/.test(path) && !hasTag(path, 'gate')) return false;
+    const code = readFileSync(path, 'utf8');
+    const calls = [...code.slice(0, code.indexOf(title)).matchAll(/^( *)(?:it|describe)\w*\s*(\.\w+)?/gm)];
+    let depth = Infinity;
+    return calls.toReversed().every(([, indent = '', modifier = '']) => {
+      if (indent.length >= depth) return true;
+      depth = indent.length;
+      return !/skip|runIf|todo/.test(modifier);
+    });
+  }
+
   it('cites a test for each guarantee', () => {
     expect(guarantees.length).toBeGreaterThan(50);
     expect(guarantees.filter((guarantee) => listCitations(guarantee).length === 0)).toEqual([]);
@@ -77,5 +94,21 @@ describe('the page of guarantees', () => {
   it('cites only tests and invariants that exist', () => {
     const stale = guarantees.flatMap(listCitations).filter(([, title = '', path = '']) => !isEnforcedBy(title, path));
     expect(stale.map(([link]) => link)).toEqual([]);
+  });
+
+  it.each([
+    'Migrations and upgrades',
+    'Mistakes in a spec',
+    'Data',
+    'Deletion',
+    'Backups and restores',
+    'Copies of a cloud',
+    'Compute hosts',
+  ])('cites a test of the gate for each guarantee under "%s"', (heading) => {
+    const section = listGuarantees(page.split(/^## /m).find((text) => text.startsWith(`${heading}\n`)) ?? '');
+    expect(section).not.toEqual([]);
+    const hasGateTest = (text: string) =>
+      listCitations(text).some(([, title = '', path = '']) => isRunByGate(title, path));
+    expect(section.filter((guarantee) => !hasGateTest(guarantee))).toEqual([]);
   });
 });

@@ -1,10 +1,10 @@
-// @module-tag nightly
 // @module-tag data-safety
 import { describe, expect, it } from 'vitest';
 import { backupSpec, startCloud } from '../../test/support/backup-cloud.ts';
 import { observeHarm } from '../../test/support/cluster-offers.ts';
 import { computeGroup, defaultGroup, gatewayGroup, startSite } from '../../test/support/site.ts';
 import { conditionOf, isReady, namespace } from '../../test/support/test-cluster.ts';
+import { isGate } from '../../test/support/tier.ts';
 import { formatPlanAsText } from '../cli/commands/plan/format.ts';
 import { kinds } from '../machines/index.ts';
 import { Annotation, defaultOperatorConfig, openStackOperator } from '../machines/openstack/operator.ts';
@@ -55,7 +55,7 @@ describe('an edit that causes a lasting loss', () => {
     expect([hasCinder(), readHarm().lost]).toEqual([true, []]);
   });
 
-  it('deletes no data without an approval if the status is lost at the same time', async () => {
+  it.skipIf(isGate)('deletes no data without an approval if the status is lost at the same time', async () => {
     const site = await startSite();
     const readHarm = observeHarm(site);
     const [type, ref] = [site.typeOf('OpenStackControlPlane'), { namespace, name: 'c' }];
@@ -71,7 +71,7 @@ describe('an edit that causes a lasting loss', () => {
     expect([site.cr('Cinder', 'c-cinder'), isReady(site.controlPlane())]).toEqual([undefined, true]);
   });
 
-  it('is held if a lower keep would delete backups, until it has the approval of its plan', async () => {
+  it.skipIf(isGate)('is held if a lower keep would delete backups, until it has the approval of its plan', async () => {
     const { admin, apply, clock, cr, names, patch, until } = await startCloud();
     const kind = 'OpenStackBackupSchedule';
     const plan = async (verb: Change['verb'], spec: object, annotations = {}) => {
@@ -106,7 +106,7 @@ describe('an edit that causes a lasting loss', () => {
     await until(() => isReady(cr(kind, 's')) && names('OpenStackBackup').length === 1);
   });
 
-  it('is not held if the removed service retains its data, or if nodes have failed', async () => {
+  it.skipIf(isGate)('is not held if the removed service retains its data, or if nodes have failed', async () => {
     const site = await startSite();
     for (const node of ['gw0', 'gw1', 'gw2']) site.world.faults.inject(`node-lost:${node}`);
     await site.apply({ cinder: { deletionPolicy: 'Retain' } });
@@ -121,7 +121,7 @@ describe('an edit that causes a lasting loss', () => {
   });
 });
 
-describe('a plan of the site', () => {
+describe.skipIf(isGate)('a plan of the site', () => {
   const tooLarge = { mariadb: { resources: { requests: { memory: '511Gi' } } } };
 
   it.each([
@@ -161,7 +161,10 @@ describe('a plan of the site', () => {
   });
 });
 
-it('continues an edit after a step that restarts no Pod, without waiting for the deadline of the monitor', async () => {
-  const site = await startSite();
-  expect((await site.plan({ ceph: { monitors: ['192.0.2.1'] } })).holds).toEqual([]);
-});
+it.skipIf(isGate)(
+  'continues an edit after a step that restarts no Pod, without waiting for the deadline of the monitor',
+  async () => {
+    const site = await startSite();
+    expect((await site.plan({ ceph: { monitors: ['192.0.2.1'] } })).holds).toEqual([]);
+  },
+);

@@ -1,4 +1,4 @@
-// @module-tag nightly
+// @module-tag data-safety
 /** The programs that check or prepare rows in the databases of the services, with the real packages of each release. */
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -9,6 +9,7 @@ import { neutron } from '../../src/machines/openstack/kinds/neutron/index.ts';
 import { nova } from '../../src/machines/openstack/kinds/nova/index.ts';
 import { patchScript } from '../../src/machines/openstack/patches/load.ts';
 import { supportedReleases } from '../../src/machines/openstack/upgrade/releases.ts';
+import { byTier, isGate } from '../support/tier.ts';
 import { MariaDBTestServer } from './mariadb-server.ts';
 import { pythonPathForRelease } from './package-options.ts';
 import { prepareServiceJobs } from './schema-job.ts';
@@ -37,7 +38,9 @@ function expectSuccess({ code, stdout, stderr }: { code: number | null; stdout: 
   expect(code, (stdout + stderr).slice(-3000)).toBe(0);
 }
 
-describe.each(Object.keys(supportedReleases))('OpenStack %s', (release) => {
+const releases = Object.keys(supportedReleases);
+
+describe.each(byTier({ gate: releases.slice(-1), nightly: releases }))('OpenStack %s', (release) => {
   async function migrate(kind: KindDefinition) {
     const jobs = await prepareServiceJobs(
       server,
@@ -91,18 +94,21 @@ describe.each(Object.keys(supportedReleases))('OpenStack %s', (release) => {
       expect(stdout + stderr).not.toContain('hidden');
     });
 
-    it('accepts foreign mappings after the documented correction, which stores no address or password', async () => {
-      const [, statements = ''] =
-        /```sql\n(USE cloud_nova[^`]*)/.exec(readFileSync('docs/operate/manual-backup.md', 'utf8')) ?? [];
-      await cloud.query(
-        "UPDATE cell_mappings SET name = NULL, database_connection = 'mysql://a:secret@source/nova'",
-        '_api',
-      );
-      await cloud.query(statements.replaceAll('cloud_nova', cloud.fixture.name));
-      expectSuccess(await cloud.runJob('db-sync'));
-      const urls = await cloud.query('SELECT CONCAT(database_connection, transport_url) FROM cell_mappings', '_api');
-      expect(urls.join()).not.toMatch(/127\.|svc|secret|ssl/);
-    });
+    it.skipIf(isGate)(
+      'accepts foreign mappings after the documented correction, which stores no address or password',
+      async () => {
+        const [, statements = ''] =
+          /```sql\n(USE cloud_nova[^`]*)/.exec(readFileSync('docs/operate/manual-backup.md', 'utf8')) ?? [];
+        await cloud.query(
+          "UPDATE cell_mappings SET name = NULL, database_connection = 'mysql://a:secret@source/nova'",
+          '_api',
+        );
+        await cloud.query(statements.replaceAll('cloud_nova', cloud.fixture.name));
+        expectSuccess(await cloud.runJob('db-sync'));
+        const urls = await cloud.query('SELECT CONCAT(database_connection, transport_url) FROM cell_mappings', '_api');
+        expect(urls.join()).not.toMatch(/127\.|svc|secret|ssl/);
+      },
+    );
 
     it('starts on a reinstalled node with the same identity, once the node has no instances', async () => {
       const state = mkdtempSync(join(server.folder, 'state-'));
@@ -123,7 +129,7 @@ describe.each(Object.keys(supportedReleases))('OpenStack %s', (release) => {
     });
   });
 
-  it('heat-engine deletes the records of earlier engines without housekeeping', async () => {
+  it.skipIf(isGate)('heat-engine deletes the records of earlier engines without housekeeping', async () => {
     const { query, runJob } = await migrate(heat);
     await query(`SET @old = UTC_TIMESTAMP() - INTERVAL 8 DAY; INSERT INTO service (id, created_at, updated_at)
       VALUES ('stopped', @old, @old), ('crashed', @old, NULL), ('running', @old, UTC_TIMESTAMP())`);
@@ -132,7 +138,7 @@ describe.each(Object.keys(supportedReleases))('OpenStack %s', (release) => {
     expect(await query('SELECT id FROM service')).toEqual(['running']);
   });
 
-  it('Neutron has all Geneve IDs before its first start', async () => {
+  it.skipIf(isGate)('Neutron has all Geneve IDs before its first start', async () => {
     const { query } = await migrate(neutron);
     const summary = "CONCAT_WS(' ', COUNT(*), MIN(geneve_vni), MAX(geneve_vni), SUM(allocated))";
     expect(await query(`SELECT ${summary} FROM ml2_geneve_allocations`)).toEqual(['65536 1 65536 0']);

@@ -1,4 +1,3 @@
-// @module-tag nightly
 // @module-tag data-safety
 import { describe, expect, it, onTestFinished } from 'vitest';
 import {
@@ -16,7 +15,7 @@ import {
 import { type DrainTool, drainTools } from '../../../../../test/support/drain.ts';
 import { mentioning } from '../../../../../test/support/messages.ts';
 import { conditionOf, isReady, namespace } from '../../../../../test/support/test-cluster.ts';
-import { isGate } from '../../../../../test/support/tier.ts';
+import { everyNthInGate, isGate } from '../../../../../test/support/tier.ts';
 import { Builtin, type KubeObject } from '../../../../kube/object.ts';
 import { Annotation } from '../../operator.ts';
 import { recordAt } from '../../../../sandbox/json.ts';
@@ -58,43 +57,43 @@ async function startCloud(spec: object = inheritedWildcard) {
 
 const drainKeys = ['node.kubernetes.io/unschedulable', 'karpenter.sh/disrupted', 'ToBeDeletedByClusterAutoscaler'];
 
-describe.each([
-  { title: "a wildcard in the control plane's tolerations", inGate: ['kubectl', 'Karpenter'], spec: inheritedWildcard },
+const specs = [
+  { title: "a wildcard in the control plane's tolerations", spec: inheritedWildcard },
   {
     title: "a NoSchedule wildcard in Nova's tolerations",
-    inGate: ['Cluster Autoscaler'],
     spec: withNovaTolerations([{ operator: 'Exists', effect: 'NoSchedule' }]),
   },
   {
     title: 'tolerations for the taints of drains',
-    inGate: ['kubectl'],
     spec: withNovaTolerations(['compute', ...drainKeys].map((key) => ({ key, operator: 'Exists' }))),
   },
   {
     title: 'Pod metadata that opts out of drains',
-    inGate: ['Cluster API'],
     spec: {
       podLabels: { 'cluster.x-k8s.io/drain': 'skip' },
       podAnnotations: { 'karpenter.sh/do-not-disrupt': 'true' },
     },
   },
-])('with $title', ({ inGate, spec }) => {
-  const tools = Object.entries(drainTools).filter(([name]) => !isGate || inGate.includes(name));
+];
 
-  it.each(tools)('a drain by %s finishes only when no instances remain', async (_, tool) => {
-    const cloud = await startCloud(spec);
-    const finishes = cloud.startDrain(tool);
-    expect([await finishes(), cloud.condition()?.reason]).toEqual([false, 'DrainBlocked']);
-    cloud.setStuckInstances(0);
-    expect([await finishes(300), cloud.state()]).toEqual([true, 'Drained']);
+describe.each(everyNthInGate(specs.length, specs))('with $title', ({ spec }) => {
+  it.each(everyNthInGate(2, Object.entries(drainTools)))(
+    'a drain by %s finishes only when no instances remain',
+    async (_, tool) => {
+      const cloud = await startCloud(spec);
+      const finishes = cloud.startDrain(tool);
+      expect([await finishes(), cloud.condition()?.reason]).toEqual([false, 'DrainBlocked']);
+      cloud.setStuckInstances(0);
+      expect([await finishes(300), cloud.state()]).toEqual([true, 'Drained']);
 
-    cloud.api.mergePatch(Builtin.Node, node, { spec: { unschedulable: false, taints: [computeNodeTaint] } });
-    await cloud.waitForGuards();
-    await cloud.waitFor(() => cloud.state() === 'Idle' && isReady(cloud.controlPlane()));
-  });
+      cloud.api.mergePatch(Builtin.Node, node, { spec: { unschedulable: false, taints: [computeNodeTaint] } });
+      await cloud.waitForGuards();
+      await cloud.waitFor(() => cloud.state() === 'Idle' && isReady(cloud.controlPlane()));
+    },
+  );
 });
 
-describe('a drain', () => {
+describe.skipIf(isGate)('a drain', () => {
   it('waits while the operator is down', async () => {
     const cloud = await startCloud();
     await cloud.withOperatorStopped(async () => expect(await cloud.startDrain()()).toBe(false));
@@ -163,14 +162,14 @@ describe('a drain', () => {
   });
 });
 
-it('moves no instances when the descheduler evicts guard Pods from a schedulable node', async () => {
+it.skipIf(isGate)('moves no instances when the descheduler evicts guard Pods from a schedulable node', async () => {
   const cloud = await startCloud();
   expect(await cloud.startDrain({ relists: true })()).toBe(false);
   await cloud.waitForGuards();
   expect(cloud.get(Builtin.Job, 'c-nova-node-maintenance')).toBeUndefined();
 });
 
-it('replaces both guard Pods on a node with a new taint that a wildcard tolerates', async () => {
+it.skipIf(isGate)('replaces both guard Pods on a node with a new taint that a wildcard tolerates', async () => {
   const cloud = await startCloud();
   cloud.api.mergePatch(Builtin.Node, node, { spec: { taints: [{ key: 'gpu', effect: 'NoSchedule' }] } });
   const old = cloud.guards();
