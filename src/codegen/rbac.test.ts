@@ -170,7 +170,7 @@ describe('the RBAC rules are sufficient', () => {
       const harness = await createTestCluster();
       const deniedRequests = new Set<string>();
       const allowedRequests = new Set<string>();
-      const operator = await harness.start({
+      await harness.start({
         ...options,
         client: restrictedClient(installation, harness.world.client(), deniedRequests, allowedRequests),
       });
@@ -224,8 +224,7 @@ describe('the RBAC rules are sufficient', () => {
           undefined,
         ]);
       }
-      operator.kill();
-      harness.world.stop();
+      harness.stop();
       expect([...deniedRequests].sort()).toEqual(denied);
       expect([...allowedRequests]).toEqual(
         expect.arrayContaining([

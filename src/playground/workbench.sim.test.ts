@@ -37,8 +37,7 @@ const send = (action: string, value = '', headers: Record<string, string> = { Or
   });
 const post = async (...request: Parameters<typeof send>): Promise<number> => (await send(...request)).status;
 const read = async (path: string) => (await pages.request(path)).text;
-const waitFor = async (condition: () => boolean) =>
-  expect(await cloud.clock.advanceUntil(condition, 600_000)).toBe(true);
+const waitFor = (condition: () => boolean) => cloud.waitFor(condition, 600_000);
 
 it.each([
   ['another origin', { Origin: 'http://example.org' }],

@@ -48,10 +48,7 @@ beforeEach(async () => {
   writes = 0;
   policy = undefined;
 });
-afterEach(() => {
-  operator?.kill();
-  cloud.world.stop();
-});
+afterEach(() => cloud.stop());
 
 describe('an admission policy', () => {
   const toMirror = replaceInDeployments('quay.io/openstack.kolla', 'mirror.example/kolla');

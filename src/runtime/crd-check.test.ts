@@ -77,7 +77,6 @@ describe('the CRD check at startup', () => {
     await cloud.apply('Memcached', 'memcached');
     expect(await cloud.clock.advanceUntil(() => isReady(cloud.cr('Memcached', 'memcached')), 120_000)).toBe(true);
     expect(readinessCheck()).toBeUndefined();
-    operator.kill();
-    cloud.world.stop();
+    cloud.stop();
   });
 });

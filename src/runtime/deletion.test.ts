@@ -148,7 +148,7 @@ describe('deleting a control plane whose policy was Delete', () => {
   const startControlPlane = async () => {
     const spec = { ovnNetwork: {}, nova: { virtType: 'fake' }, deletionPolicy: 'Delete' };
     const cloud = await createReadyCluster([['OpenStackControlPlane', 'cloud', spec]]);
-    const operator = await cloud.start();
+    await cloud.start();
     await cloud.clock.advance(0);
     const startedJobs: string[] = [];
     cloud.world.api.store.subscribe(undefined, ({ type, object }) => {
@@ -160,11 +160,7 @@ describe('deleting a control plane whose policy was Delete', () => {
       });
     const remove = () => cloud.admin.delete(cloud.typeOf('OpenStackControlPlane'), testObjectRef('cloud'));
     const isGone = () => cloud.cr('OpenStackControlPlane', 'cloud') === undefined;
-    const stop = () => {
-      operator.kill();
-      cloud.world.stop();
-    };
-    return { cloud, startedJobs, retain, remove, isGone, stop };
+    return { cloud, startedJobs, retain, remove, isGone, stop: cloud.stop };
   };
 
   it('keeps the data if the policy was changed to Retain while it was paused', async () => {
@@ -199,7 +195,7 @@ describe('deleting a control plane whose policy was Delete', () => {
 describe('deleting a MariaDB with Delete', () => {
   it('deletes the PVC that the StatefulSet created to replace a lost one', async () => {
     const cloud = await createTestCluster();
-    const operator = await cloud.start();
+    await cloud.start();
     await cloud.apply('MariaDB', 'mariadb', { deletionPolicy: 'Delete' });
     const condition = (type: string) => conditionOf(cloud.cr('MariaDB', 'mariadb'), type);
     expect(await cloud.clock.advanceUntil(() => condition('Ready')?.status === 'True', 600_000)).toBe(true);
@@ -210,8 +206,7 @@ describe('deleting a MariaDB with Delete', () => {
     expect(await cloud.clock.advanceUntil(() => cloud.cr('MariaDB', 'mariadb') === undefined, 600_000)).toBe(true);
     await cloud.clock.advance(60_000);
     expect(cloud.get(Builtin.PersistentVolumeClaim, 'data-mariadb-0')).toBeUndefined();
-    operator.kill();
-    cloud.world.stop();
+    cloud.stop();
   });
 });
 

@@ -19,7 +19,7 @@ it('two namespaces with the same passwords share no digest that would reveal the
     for (const [kind, kindSpec] of Object.entries({ ...resources, Keystone: spec }))
       await cloud.apply(kind, kind.toLowerCase(), kindSpec, { namespace });
   }
-  const operator = await cloud.start();
+  await cloud.start();
   const crsIn = (namespace: string) =>
     Object.keys(resources).flatMap((kind) => cloud.world.api.list(cloud.typeOf(kind), { namespace }).items);
   const areAllReady = (): boolean => namespaces.every((namespace) => crsIn(namespace).every(isReady));
@@ -31,6 +31,5 @@ it('two namespaces with the same passwords share no digest that would reveal the
   });
   expect(first?.size).toBeGreaterThan(10);
   expect([...(first ?? [])].filter((digest) => second?.has(digest))).toEqual([]);
-  operator.kill();
-  cloud.world.stop();
+  cloud.stop();
 });

@@ -67,7 +67,7 @@ it('Events and conditions', async () => {
   };
   const waitForReady = () => clock.advanceUntil(() => isReady(cloud.cr('Keystone', 'keystone')), 600_000);
 
-  const operator = await cloud.start();
+  await cloud.start();
   for (const kind of ['MariaDB', 'Memcached', 'Keystone'])
     await cloud.apply(kind, kind.toLowerCase(), { deletionPolicy: 'Delete' });
   await waitForReady();
@@ -100,6 +100,5 @@ it('Events and conditions', async () => {
   await expectWording('foreground deletion', event('CleanUpSkipped', 'keystone'));
   await admin.delete(cloud.typeOf('Memcached'), at('memcached'), { propagationPolicy: 'Orphan' });
   await expectWording('orphan deletion', event('Orphaned', 'memcached'));
-  operator.kill();
-  cloud.world.stop();
+  cloud.stop();
 });

@@ -38,7 +38,7 @@ describe('a pre-existing data object', () => {
       const cloud = await createTestCluster();
       const object = forgedSecret(kind, id, keys);
       const { metadata } = await cloud.admin.create(Builtin.Secret, object);
-      const operator = await cloud.start();
+      await cloud.start();
       for (const name of ['MariaDB', 'Memcached', 'Keystone']) await cloud.apply(name, name.toLowerCase());
       const stalled = () => conditionOf(cloud.cr(kind, kind.toLowerCase()), 'Stalled');
       expect(await cloud.clock.advanceUntil(() => stalled()?.status === 'True', 600_000)).toBe(true);
@@ -57,8 +57,7 @@ describe('a pre-existing data object', () => {
       await cloud.admin.delete(Builtin.Secret, testObjectRef(object.metadata.name));
       expect(await cloud.clock.advanceUntil(() => stalled()?.status === 'False', 60_000)).toBe(true);
       expect(cloud.get(Builtin.Secret, object.metadata.name)?.['data']).not.toEqual(object['data']);
-      operator.kill();
-      cloud.world.stop();
+      cloud.stop();
     },
   );
 
@@ -67,7 +66,7 @@ describe('a pre-existing data object', () => {
     const object = forgedSecret('MariaDB', 'root-password', ['password']);
     delete object.metadata.annotations?.['openstack.k8s.io/checkpoint'];
     const { metadata } = await cloud.admin.create(Builtin.Secret, object);
-    const operator = await cloud.start();
+    await cloud.start();
     const annotations = { 'openstack.k8s.io/adopt': `Secret/mariadb-root-password=${metadata.uid}` };
     await cloud.apply('MariaDB', 'mariadb', {}, { annotations });
     const stalled = () => conditionOf(cloud.cr('MariaDB', 'mariadb'), 'Stalled');
@@ -79,8 +78,7 @@ describe('a pre-existing data object', () => {
     const found = cloud.get(Builtin.Secret, 'mariadb-root-password');
     expect(found?.['data']).toEqual(object['data']);
     expect(found?.metadata.annotations?.['openstack.k8s.io/signature']).not.toMatch(/^0+:/);
-    operator.kill();
-    cloud.world.stop();
+    cloud.stop();
   });
 });
 
@@ -90,7 +88,7 @@ describe('an unlabeled object with the name of a managed resource', () => {
     const metadata = { name: 'memcached', namespace };
     const spec = { ports: [{ port: 80 }], selector: { app: 'other' } };
     await cloud.admin.create(Builtin.Service, { apiVersion: 'v1', kind: 'Service', metadata, spec });
-    const operator = await cloud.start();
+    await cloud.start();
     await cloud.apply('Memcached', 'memcached');
     const condition = (type: string) => conditionOf(cloud.cr('Memcached', 'memcached'), type);
     expect(await cloud.clock.advanceUntil(() => condition('Stalled')?.status === 'True', 10_000)).toBe(true);
@@ -98,8 +96,7 @@ describe('an unlabeled object with the name of a managed resource', () => {
     for (const type of ['Stalled', 'Deployed', 'Ready']) expect(condition(type)?.reason).toBe('NameConflict');
     await cloud.admin.delete(Builtin.Service, testObjectRef('memcached'));
     expect(await cloud.clock.advanceUntil(() => condition('Ready')?.status === 'True', 15_000)).toBe(true);
-    operator.kill();
-    cloud.world.stop();
+    cloud.stop();
   });
 });
 
@@ -134,14 +131,13 @@ describe('two operators', () => {
     const cloud = await createTestCluster();
     const annotations = { 'openstack.k8s.io/operator': 'elsewhere.'.repeat(100) };
     await cloud.apply('Memcached', 'memcached', {}, { annotations });
-    const operator = await cloud.start();
+    await cloud.start();
     const findEvent = () =>
       cloud.world.api.list(Builtin.Event, {}).items.find(({ reason }) => reason === 'OtherOperator');
     expect(await cloud.clock.advanceUntil(() => findEvent() !== undefined)).toBe(true);
     expect(findEvent()?.['note']).toContain('openstack.k8s.io/operator');
     expect(findEvent()?.['note']).not.toContain('elsewhere.');
-    operator.kill();
-    cloud.world.stop();
+    cloud.stop();
   });
 });
 

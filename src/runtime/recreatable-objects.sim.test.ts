@@ -37,10 +37,7 @@ const nodes = [1, 2, 3].map((index) => ({ name: `node-${index}` }));
 
 let cloud: TestCluster;
 let operator: { kill(): void } | undefined;
-afterEach(() => {
-  operator?.kill();
-  cloud.world.stop();
-});
+afterEach(() => cloud.stop());
 
 interface TypedObject {
   readonly type: ResourceType;

@@ -38,11 +38,6 @@ const dataOf = (cloud: TestCluster) =>
     .filter(({ metadata }) => metadata.ownerReferences === undefined)
     .map(({ metadata: { name, uid }, data }) => ({ name, uid, data }));
 
-async function waitFor(cloud: TestCluster, condition: () => boolean): Promise<void> {
-  const isMet = await cloud.clock.advanceUntil(condition, 3_600_000);
-  expect(isMet, conditionOf(cloud.cr(controlPlane, 'c'), 'Ready')?.message).toBe(true);
-}
-
 /** Starts an operator on a Ready control plane. Records every Job and Pod created afterwards. */
 async function start(spec: object) {
   const cloud = await createReadyCluster([[controlPlane, 'c', spec]], {
@@ -64,8 +59,8 @@ async function deleteAndAwait(
   const name = nameOf(kind);
   const uid = cloud.cr(kind, name)?.metadata.uid;
   await cloud.admin.delete(cloud.typeOf(kind), { namespace, name }, { propagationPolicy });
-  await waitFor(cloud, () => cloud.cr(kind, name)?.metadata.uid !== uid && isReady(cloud.cr(kind, name)));
-  await waitFor(cloud, () => isReady(cloud.cr(controlPlane, 'c')));
+  await cloud.waitFor(() => cloud.cr(kind, name)?.metadata.uid !== uid && isReady(cloud.cr(kind, name)));
+  await cloud.waitFor(() => isReady(cloud.cr(controlPlane, 'c')));
 }
 
 function setPaused(cloud: TestCluster, isPaused: boolean) {
@@ -101,9 +96,9 @@ describe('a deleted child of a control plane with deletionPolicy Delete', () => 
       const { cloud, created } = await start(highlyAvailable);
       await setPaused(cloud, true);
       await cloud.admin.delete(cloud.typeOf(kind), { namespace, name: nameOf(kind) });
-      await waitFor(cloud, () => cloud.cr(kind, nameOf(kind)) === undefined && !isReady(cloud.cr('Nova', 'c-nova')));
+      await cloud.waitFor(() => cloud.cr(kind, nameOf(kind)) === undefined && !isReady(cloud.cr('Nova', 'c-nova')));
       await setPaused(cloud, false);
-      await waitFor(cloud, () => children.every((child) => isReady(cloud.cr(child, nameOf(child)))));
+      await cloud.waitFor(() => children.every((child) => isReady(cloud.cr(child, nameOf(child)))));
       expect(created).toEqual({ Job: [], Pod: [] });
     },
   );
@@ -112,7 +107,7 @@ describe('a deleted child of a control plane with deletionPolicy Delete', () => 
     const { cloud } = await start({ ...basic, release: '2025.1' });
     const releaseOf = (kind: string) => specRelease(cloud.cr(kind, nameOf(kind)));
     await cloud.apply(controlPlane, 'c', { ...basic, release: '2026.1' });
-    await waitFor(cloud, () => releaseOf('Nova') === '2026.1' && isReady(cloud.cr(controlPlane, 'c')));
+    await cloud.waitFor(() => releaseOf('Nova') === '2026.1' && isReady(cloud.cr(controlPlane, 'c')));
     await cloud.apply(controlPlane, 'c', basic);
     for (const kind of ['RabbitMQ', 'Keystone']) await deleteAndAwait(cloud, kind, 'Background');
     expect(['RabbitMQ', 'Keystone'].map(releaseOf)).toEqual(['2025.1', '2026.1']);
@@ -122,10 +117,10 @@ describe('a deleted child of a control plane with deletionPolicy Delete', () => 
     const { cloud } = await start(basic);
     await setPaused(cloud, true);
     await cloud.admin.delete(cloud.typeOf('Placement'), { namespace, name: 'c-placement' });
-    await waitFor(cloud, () => cloud.cr('Placement', 'c-placement') === undefined);
+    await cloud.waitFor(() => cloud.cr('Placement', 'c-placement') === undefined);
     expect(cloud.get(Builtin.Deployment, 'c-placement-api')).toBeDefined();
     await cloud.admin.delete(cloud.typeOf(controlPlane), { namespace, name: 'c' });
-    await waitFor(cloud, () => workloads(cloud).every(({ metadata }) => !metadata.name.startsWith('c-')));
+    await cloud.waitFor(() => workloads(cloud).every(({ metadata }) => !metadata.name.startsWith('c-')));
   });
 });
 
@@ -140,7 +135,7 @@ describe('a deletion that a referrer blocks', () => {
     const mariadb = () => cloud.cr('MariaDB', 'mariadb');
     const data = dataOf(cloud);
     await cloud.admin.delete(type, ref);
-    await waitFor(cloud, () => conditionOf(mariadb(), 'Ready')?.reason === 'StillReferenced');
+    await cloud.waitFor(() => conditionOf(mariadb(), 'Ready')?.reason === 'StillReferenced');
     expect(conditionOf(mariadb(), 'Stalled')).toMatchObject({
       status: 'True',
       reason: 'StillReferenced',
@@ -149,9 +144,9 @@ describe('a deletion that a referrer blocks', () => {
     expect(mariadb()?.['status']).toMatchObject({ cause: { kind: 'Keystone', needs: 'UserAction' } });
 
     await cloud.admin.delete(type, ref, { propagationPolicy: 'Orphan' });
-    await waitFor(cloud, () => mariadb() === undefined);
+    await cloud.waitFor(() => mariadb() === undefined);
     await cloud.apply('MariaDB', 'mariadb');
-    await waitFor(cloud, () => isReady(mariadb()) && isReady(cloud.cr('Keystone', 'keystone')));
+    await cloud.waitFor(() => isReady(mariadb()) && isReady(cloud.cr('Keystone', 'keystone')));
     expect(dataOf(cloud)).toEqual(data);
   });
 
@@ -161,9 +156,9 @@ describe('a deletion that a referrer blocks', () => {
     const refs = { mariadbRef: 'c-mariadb', memcachedRef: 'c-memcached' };
     await cloud.apply('Keystone', 'second', refs, { finalizers: ['example.com/hold'] });
     await cloud.admin.delete(cloud.typeOf(controlPlane), { namespace, name: 'c' });
-    await waitFor(cloud, () => stalled()?.status === 'True');
+    await cloud.waitFor(() => stalled()?.status === 'True');
     expect(stalled()?.message).toEqual(mentioning('Keystone/second'));
     await cloud.admin.delete(cloud.typeOf('Keystone'), { namespace, name: 'second' });
-    await waitFor(cloud, () => stalled()?.status === 'False');
+    await cloud.waitFor(() => stalled()?.status === 'False');
   });
 });

@@ -11,10 +11,7 @@ beforeEach(async () => {
   cloud = await createReadyCluster([['Memcached', 'memcached']]);
   operator = await cloud.start();
 });
-afterEach(() => {
-  operator.kill();
-  cloud.world.stop();
-});
+afterEach(() => cloud.stop());
 
 const liveSpec = () => cloud.get(Builtin.Deployment, 'memcached')?.['spec'];
 const inPod = (spec: object) => ({ template: { spec } });

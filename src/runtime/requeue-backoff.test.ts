@@ -1,13 +1,12 @@
 import { expect, it } from 'vitest';
-import { isReady, namespace, createTestCluster, withClientOverrides } from '../../test/support/test-cluster.ts';
+import { isReady, createTestCluster, withClientOverrides } from '../../test/support/test-cluster.ts';
 import type { KubeClient } from '../kube/client.ts';
 import { ApiError } from '../kube/errors.ts';
 
 it('a spec change during a reconcile is processed without waiting for a long back-off', async () => {
   const cloud = await createTestCluster();
   const baseClient = cloud.world.client();
-  const edit = (replicas: number) =>
-    cloud.admin.mergePatch(cloud.typeOf('Memcached'), { namespace, name: 'memcached' }, { spec: { replicas } });
+  const edit = (replicas: number) => cloud.patch('Memcached', 'memcached', { spec: { replicas } });
   const apply: KubeClient['apply'] = (type, object, options) =>
     isApplyRejected
       ? Promise.reject(new ApiError('ServerError', 'a webhook is unavailable'))

@@ -12,15 +12,14 @@ const faults = everyNthInGate(3, documentedFaults);
 it('reconciles an idle resource once per resync period', async () => {
   const cloud = await createTestCluster();
   let reconciles = 0;
-  const operator = await cloud.start({ resyncPeriodMs: 60_000, hooks: { onReconcile: () => void reconciles++ } });
+  await cloud.start({ resyncPeriodMs: 60_000, hooks: { onReconcile: () => void reconciles++ } });
   await cloud.apply('Memcached', 'memcached');
   expect(await cloud.clock.advanceUntil(() => isReady(cloud.cr('Memcached', 'memcached')), 60_000)).toBe(true);
   await cloud.clock.advance(30_000);
   reconciles = 0;
   await cloud.clock.advance(180_000);
   expect(reconciles).toBe(3);
-  operator.kill();
-  cloud.world.stop();
+  cloud.stop();
 });
 
 /**
@@ -53,6 +52,5 @@ it.each(faults)('during and after the fault %s, each status matches the result o
   world.faults.clear(fault);
   expect(await clock.advanceUntil(areAllReady, 3_600_000)).toBe(true);
   for (const ms of [20_000, 900_000]) await expectSameStatusAfterRestart(ms);
-  operator.kill();
-  world.stop();
+  cloud.stop();
 });

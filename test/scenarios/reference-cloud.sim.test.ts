@@ -26,11 +26,8 @@ it('deploys the production sample with three gateways, and keeps the control pla
   const security = { 'pod-security.kubernetes.io/enforce': 'privileged' };
   await admin.mergePatch(Builtin.Namespace, { name: namespace }, { metadata: { labels: security } });
   await createCephKeySecrets(admin, namespace);
-  const operator = await cluster.start({ settings: { ...defaultOperatorConfig, allowPrivileged: true } });
-  onTestFinished(() => {
-    operator.kill();
-    world.stop();
-  });
+  await cluster.start({ settings: { ...defaultOperatorConfig, allowPrivileged: true } });
+  onTestFinished(cluster.stop);
   for (const document of parseAllDocuments(readFileSync('samples/controlplane-production.yaml', 'utf8'))) {
     const { kind, metadata, spec } = document.toJS();
     // The simulated cluster has no Gateway controller, and its own node addresses.

@@ -6,7 +6,7 @@ import { Annotation } from '../../src/machines/openstack/operator.ts';
 import { encryptKeyFile } from '../../src/sandbox/nodes/backup-behavior.ts';
 import type { PodBehavior } from '../../src/sandbox/nodes/behavior.ts';
 import { generateBackupKeyPair } from './backup-keys.ts';
-import { conditionOf, createReadyCluster, namespace } from './test-cluster.ts';
+import { createReadyCluster, namespace } from './test-cluster.ts';
 
 const keyPair = generateBackupKeyPair();
 const common = { controlPlaneRef: 'c', storage: { claimName: 'backups' } };
@@ -39,12 +39,9 @@ export async function startCloud(spec: object = {}) {
     delays: 'realistic',
     nodes,
   });
-  const { admin, world, clock, cr, typeOf } = cluster;
+  const { admin, world, cr, typeOf } = cluster;
   let operator = await cluster.start();
-  onTestFinished(() => {
-    operator.kill();
-    world.stop();
-  });
+  onTestFinished(cluster.stop);
   await createBackupObjects(admin);
   const controlPlane = () => cr('OpenStackControlPlane', 'c');
   return {
@@ -59,17 +56,11 @@ export async function startCloud(spec: object = {}) {
       });
       await confirmRestore(admin, typeOf('OpenStackRestore'), { namespace, name });
     },
-    patch: (kind: string, name: string, body: object) => admin.mergePatch(typeOf(kind), { namespace, name }, body),
     names: (type: string) => world.api.store.list(typeOf(type)).map(({ metadata }) => metadata.name),
     job: (name: string) => cluster.get(Builtin.Job, name),
     override: (component: string, behavior: PodBehavior) =>
       world.overridePodBehavior(({ metadata }) => metadata.labels?.[Label.component] === component, behavior),
-    until: async (condition: () => boolean) => {
-      if (await clock.advanceUntil(condition)) return;
-      const all = ['OpenStackControlPlane', 'OpenStackBackup', 'OpenStackRestore'].map(typeOf);
-      const messages = all.flatMap((type) => world.api.store.list(type).map((each) => conditionOf(each, 'Ready')));
-      throw new Error(`not reached: ${String(condition)}\n${JSON.stringify(messages, undefined, 1)}`);
-    },
+    until: cluster.waitFor,
     restartOperator: async (whileStopped: () => Promise<unknown>) => {
       operator.kill();
       await whileStopped();

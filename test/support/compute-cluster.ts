@@ -1,10 +1,9 @@
-import { expect } from 'vitest';
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
 import { Label } from '../../src/machines/engine/annotations.ts';
 import { getStoredRevision } from '../../src/machines/engine/revision.ts';
 import { recordAt } from '../../src/sandbox/json.ts';
 import { type DrainTool, startDrain } from './drain.ts';
-import { conditionOf, isReady, namespace, createReadyCluster } from './test-cluster.ts';
+import { isReady, namespace, createReadyCluster } from './test-cluster.ts';
 import { Annotation, defaultOperatorConfig } from '../../src/machines/openstack/operator.ts';
 
 export const computeNodeNames = ['n1', 'n2', 'n3', 'n4'];
@@ -38,15 +37,10 @@ export async function startComputeCluster(spec: object = {}, nodeNames = compute
     namespaceLabels: { 'pod-security.kubernetes.io/enforce': 'privileged' },
     settings,
   });
-  const { admin, clock, world } = cluster;
+  const { clock, patch, world } = cluster;
   let operator = await cluster.start({ settings });
   const controlPlane = () => cluster.cr('OpenStackControlPlane', 'c');
-  const waitFor = async (predicate: () => boolean): Promise<void> => {
-    const succeeded = await clock.advanceUntil(predicate, 1_800_000);
-    expect(succeeded, conditionOf(controlPlane(), 'Ready')?.message).toBe(true);
-  };
-  const patch = (kind: string, name: string, body: object) =>
-    admin.mergePatch(cluster.typeOf(kind), { namespace, name }, body);
+  const waitFor = (condition: () => boolean) => cluster.waitFor(condition, 1_800_000);
   const podsOf = (daemonSet: string): KubeObject[] =>
     world.api.store
       .list(Builtin.Pod, namespace)
@@ -56,7 +50,6 @@ export async function startComputeCluster(spec: object = {}, nodeNames = compute
     controlPlane,
     getView: () => operator.view,
     waitFor,
-    patch,
     podsOf,
     change: (changes: object) => patch('OpenStackControlPlane', 'c', { spec: changes }),
     /** Applies a change that the operator holds because of a lasting loss, and approves it. */
@@ -102,10 +95,6 @@ export async function startComputeCluster(spec: object = {}, nodeNames = compute
       operator.kill();
       await run();
       operator = await cluster.start({ settings });
-    },
-    stop: () => {
-      operator.kill();
-      world.stop();
     },
   };
 }

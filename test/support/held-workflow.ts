@@ -12,11 +12,8 @@ export async function startHeldWorkflow(
   [kind, name, workflow]: readonly [kind: string, name: string, workflow: string],
 ) {
   const cloud = await createReadyCluster(manifests);
-  const operator = await cloud.start();
-  onTestFinished(() => {
-    operator.kill();
-    cloud.world.stop();
-  });
+  await cloud.start();
+  onTestFinished(cloud.stop);
   await cloud.clock.advance(60_000);
   const state = () => cloud.cr(kind, name)?.status?.machine?.value[workflow];
   const list = (type: Parameters<typeof cloud.get>[0]) => cloud.world.api.store.list(type, namespace);
@@ -40,11 +37,7 @@ export async function startHeldWorkflow(
     cloud,
     /** Sets or removes an annotation, by default on the custom resource that has the workflow. */
     annotate: (annotation: keyof typeof Annotation, value: string | null, target = { kind, name }) =>
-      cloud.admin.mergePatch(
-        cloud.typeOf(target.kind),
-        { namespace, name: target.name },
-        { metadata: { annotations: { [Annotation[annotation]]: value } } },
-      ),
+      cloud.patch(target.kind, target.name, { metadata: { annotations: { [Annotation[annotation]]: value } } }),
     /**
      * Runs the cluster until the workflow is in `expected`. From then on, new Pods whose names match `blockedPods`
      * neither become ready nor finish. Expects the workflow to stay in that state for five minutes.

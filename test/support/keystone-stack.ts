@@ -62,9 +62,6 @@ export async function startKeystoneStack(
         .items.filter(({ metadata }) => metadata.labels?.['batch.kubernetes.io/job-name'] === undefined)
         .map(({ metadata }) => metadata.uid)
         .sort(),
-    end: () => {
-      operators.splice(0).forEach((operator) => operator.kill());
-      cluster.world.stop();
-    },
+    end: cluster.stop,
   };
 }

@@ -1,7 +1,7 @@
 import { expect, onTestFinished } from 'vitest';
 import { Builtin } from '../../src/kube/object.ts';
 import type { KindDefinition } from '../../src/machines/engine/kind.ts';
-import { conditionOf, createTestCluster, isReady } from './test-cluster.ts';
+import { createTestCluster, isReady } from './test-cluster.ts';
 
 const controlPlaneKind = 'OpenStackControlPlane';
 const coreKinds = ['Keystone', 'Glance', 'Placement', 'Neutron', 'Nova'];
@@ -13,16 +13,10 @@ const coreKinds = ['Keystone', 'Glance', 'Placement', 'Neutron', 'Nova'];
 export async function startControlPlaneFixture(kinds?: readonly KindDefinition[]) {
   const nodes = ['a', 'b', 'c'].map((name) => ({ name }));
   const cluster = await createTestCluster({ nodes, ...(kinds && { kinds }) });
-  const operator = await cluster.start();
-  onTestFinished(() => {
-    operator.kill();
-    cluster.world.stop();
-  });
+  await cluster.start();
+  onTestFinished(cluster.stop);
   const controlPlane = () => cluster.cr(controlPlaneKind, 'cloud');
-  const waitFor = async (condition: () => boolean): Promise<void> => {
-    const isMet = await cluster.clock.advanceUntil(condition, 3_600_000);
-    expect(isMet, conditionOf(controlPlane(), 'Ready')?.message).toBe(true);
-  };
+  const { waitFor } = cluster;
   return {
     cluster,
     controlPlane,

@@ -63,11 +63,8 @@ export async function startSite() {
     namespaceLabels: { 'pod-security.kubernetes.io/enforce': 'privileged' },
   });
   const { admin, clock, world } = cluster;
-  const operator = await cluster.start({ settings });
-  onTestFinished(() => {
-    operator.kill();
-    world.stop();
-  });
+  await cluster.start({ settings });
+  onTestFinished(cluster.stop);
   const controlPlane = () => cluster.cr(kind, 'c')!;
   const toPatch = (spec: object, annotations: Record<string, string>): KubeObject => {
     const { apiVersion } = controlPlane();

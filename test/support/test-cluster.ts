@@ -3,6 +3,7 @@ import type { KubeClient } from '../../src/kube/client.ts';
 import { Builtin, type KubeObject, type ResourceType } from '../../src/kube/object.ts';
 import { VirtualClock } from '../../src/kube/virtual-clock.ts';
 import { kinds as allKinds } from '../../src/machines/index.ts';
+import type { Operator } from '../../src/runtime/operator.ts';
 import { seededRandom } from '../../src/sandbox/test-fixtures.ts';
 import { startSimulatedCluster, type SimulatedClusterOptions } from '../../src/sandbox/cluster.ts';
 import type { OperatorConfig } from '../../src/machines/engine/operator-definition.ts';
@@ -15,23 +16,57 @@ import {
   namespace,
   silentLogger,
   wrapSandbox,
-  type TestCluster,
+  type TestCluster as BaseCluster,
   type TestClusterOptions,
 } from '../../src/testing/test-cluster.ts';
 import { compareWithUncached } from './cache-comparison.ts';
 
-export { cachedCrdFor, conditionOf, isReady, namespace, silentLogger, type TestCluster };
+export { cachedCrdFor, conditionOf, isReady, namespace, silentLogger };
 
 await loadX509();
 
-/** Creates a simulated cluster that has the OpenStack kinds by default. No operator is running in it: call `start`. */
-export async function createTestCluster(options: Partial<TestClusterOptions> = {}): Promise<TestCluster> {
-  return withCacheComparison(await createCluster({ kinds: allKinds, ...options }));
+/** A simulated cluster whose operators compare cached observations with uncached ones. */
+export interface TestCluster extends BaseCluster {
+  /** Sends a merge patch for a custom resource. */
+  readonly patch: (kind: string, name: string, body: object) => Promise<KubeObject>;
+  /**
+   * Advances virtual time until the condition is true. After `limitMs`, which defaults to one hour, it rejects with the
+   * messages of the custom resources that are not Ready.
+   */
+  readonly waitFor: (condition: () => boolean, limitMs?: number) => Promise<void>;
+  /** Kills all operators that `start` has started, and stops the cluster. */
+  readonly stop: () => void;
 }
 
-/** Starts operators that compare cached observations with uncached ones. */
-function withCacheComparison(cluster: TestCluster): TestCluster {
-  return { ...cluster, start: (options) => cluster.start({ observe: compareWithUncached(), ...options }) };
+/** Creates a simulated cluster that has the OpenStack kinds by default. No operator is running in it: call `start`. */
+export async function createTestCluster(options: Partial<TestClusterOptions> = {}): Promise<TestCluster> {
+  return withTestHelpers(await createCluster({ kinds: allKinds, ...options }), options.kinds);
+}
+
+function withTestHelpers(cluster: BaseCluster, kinds: TestClusterOptions['kinds'] = allKinds): TestCluster {
+  const { admin, clock, typeOf, world } = cluster;
+  const operators: Operator[] = [];
+  return {
+    ...cluster,
+    start: async (options) => {
+      const operator = await cluster.start({ observe: compareWithUncached(), ...options });
+      operators.push(operator);
+      return operator;
+    },
+    patch: (kind, name, body) => admin.mergePatch(typeOf(kind), { namespace, name }, body),
+    waitFor: async (condition, limitMs) => {
+      if (await clock.advanceUntil(condition, limitMs)) return;
+      const causes = kinds
+        .flatMap(({ type }) => world.api.store.list(type))
+        .filter((cr) => !isReady(cr))
+        .map((cr) => `${cr.kind}/${cr.metadata.name}: ${conditionOf(cr, 'Ready')?.message}`);
+      throw new Error([`timed out waiting for ${String(condition)}`, ...causes].join('\n'));
+    },
+    stop: () => {
+      for (const operator of operators) operator.kill();
+      world.stop();
+    },
+  };
 }
 
 /** A custom resource to apply. */
@@ -95,7 +130,7 @@ export async function createReadyCluster(
   const random = seededRandom(2);
   const world = startSimulatedCluster({ clock, random, ...options });
   world.restore(snapshot);
-  return withCacheComparison(wrapSandbox(world, clock, random, allKinds));
+  return withTestHelpers(wrapSandbox(world, clock, random, allKinds));
 }
 
 async function bringUp(resources: readonly ResourceManifest[], options: ReadyClusterOptions) {
@@ -108,7 +143,7 @@ async function bringUp(resources: readonly ResourceManifest[], options: ReadyClu
     await admin.mergePatch(Builtin.Namespace, { name: target }, { metadata: { labels: options.namespaceLabels } });
   for (const secret of options.secrets ?? [])
     await admin.create(Builtin.Secret, { ...secret, metadata: { ...secret.metadata, namespace: target } });
-  const operator = await cluster.start({ settings });
+  await cluster.start({ settings });
   for (const [kind, name, spec] of resources) await cluster.apply(kind, name, spec, { namespace: target });
   // A control plane is Ready before its monitor has started.
   const isDeployed = (cr: KubeObject | undefined) =>
@@ -116,8 +151,7 @@ async function bringUp(resources: readonly ResourceManifest[], options: ReadyClu
   const areReady = await clock.advanceUntil(() =>
     resources.every(([kind, name]) => isDeployed(world.api.find(cluster.typeOf(kind), { namespace: target, name }))),
   );
-  operator.kill();
-  world.stop();
+  cluster.stop();
   if (!areReady) throw new Error(`the resources did not become Ready: ${JSON.stringify(resources)}`);
   return { snapshot: world.snapshot(), now: clock.now() };
 }

@@ -7,7 +7,7 @@ import { systemClock } from '../../src/runtime/system.ts';
 import { createDryRunPatch, type RequestAuthenticator } from '../../src/web/access/access.ts';
 import { createPlan } from '../../src/plan/plan.ts';
 import { mountWebUiAndApi, type WebUiExtension } from '../../src/web/web.ts';
-import type { TestCluster } from './test-cluster.ts';
+import type { TestCluster } from '../../src/testing/test-cluster.ts';
 import { visibleText } from './messages.ts';
 
 /** An HTTP server that serves the web UI and its API for a simulated cluster. */

@@ -95,11 +95,8 @@ it.skipIf(isGate)(
     await createCephKeySecrets(admin, namespace);
     await createIdentitySecret(admin, namespace);
     await createBackupObjects(admin);
-    const operator = await cluster.start({ settings: { ...defaultOperatorConfig, allowPrivileged: true } });
-    onTestFinished(() => {
-      operator.kill();
-      world.stop();
-    });
+    await cluster.start({ settings: { ...defaultOperatorConfig, allowPrivileged: true } });
+    onTestFinished(cluster.stop);
     const digests = Object.fromEntries(names.map((name) => [name, digest]));
     for (const [kind, each] of Object.entries({
       OpenStackControlPlane: { ...spec, imagePins: [{ ...pin, digests }] },

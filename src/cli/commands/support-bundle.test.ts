@@ -12,7 +12,7 @@ const token = `gAAAAABo${'aB3-_'.repeat(30)}==`;
 
 it('prints the status and logs, and redacts Secret values in every encoding', async () => {
   const cloud = await createTestCluster();
-  const operator = await cloud.start();
+  await cloud.start();
   await cloud.clock.advance(1000);
   for (const name of ['leader', 'standby']) {
     const metadata = { namespace: 'operator', name, labels: { 'app.kubernetes.io/name': 'openstack-operator' } };
@@ -66,8 +66,7 @@ it('prints the status and logs, and redacts Secret values in every encoding', as
       expect(output.includes(Buffer.from(value).toString(encoding)), secretName).toBe(false);
   }
   expect(output).not.toContain('aB3-_');
-  operator.kill();
-  cloud.world.stop();
+  cloud.stop();
 });
 
 it('omits the compressed specs and runs, because their text cannot be redacted', async () => {

@@ -17,10 +17,7 @@ afterEach(() => cliTestCluster.world.stop());
 const controlPlane = 'OpenStackControlPlane';
 const fakeCloud = { release: '2025.2', ovnNetwork: {}, nova: { virtType: 'fake' } };
 const keystone = () => cliTestCluster.cr('Keystone', 'keystone');
-const patch = (kind: string, name: string, body: object) =>
-  cliTestCluster.admin.mergePatch(cliTestCluster.typeOf(kind), { namespace, name }, body);
-const waitFor = async (condition: () => boolean) =>
-  expect(await cliTestCluster.clock.advanceUntil(condition, 600_000)).toBe(true);
+const waitFor = (condition: () => boolean) => cliTestCluster.waitFor(condition, 600_000);
 
 async function why(resource: string): Promise<ResourceDiagnosis> {
   await runCliCommand('why', resource, '-o', 'json');
@@ -29,7 +26,7 @@ async function why(resource: string): Promise<ResourceDiagnosis> {
 
 it('reports that an upgrade needs a backup, and does not blame Keystone', async () => {
   await startCliFixture([[controlPlane, 'c', fakeCloud]]);
-  await patch(controlPlane, 'c', { spec: { release: '2026.1', backupBeforeUpgrade: {} } });
+  await cliTestCluster.patch(controlPlane, 'c', { spec: { release: '2026.1', backupBeforeUpgrade: {} } });
   await cliTestCluster.clock.advance(60_000);
   expect(await why('oscp/c')).toMatchObject({
     workflows: [{ name: 'Change', state: 'WaitingForBackup' }],
@@ -41,7 +38,7 @@ it('reports that an upgrade needs a backup, and does not blame Keystone', async 
 
 it('reports a crash that happens while an upgrade is refused', async () => {
   await startCliFixture([[controlPlane, 'c', fakeCloud]]);
-  await patch(controlPlane, 'c', { spec: { release: '2026.2' } });
+  await cliTestCluster.patch(controlPlane, 'c', { spec: { release: '2026.2' } });
   await cliTestCluster.clock.advance(10_000);
   cliTestCluster.world.faults.inject('pod-crash:c-keystone-api');
   await cliTestCluster.clock.advance(60_000);
@@ -61,7 +58,7 @@ it('shows the rollback option while an upgrade is blocked', async () => {
   await startCliFixture([[controlPlane, 'c', fakeCloud]]);
   expect((await why('oscp/c')).rollback).toBeUndefined();
   cliTestCluster.world.faults.inject('job-fail:c-keystone-db-sync');
-  await patch(controlPlane, 'c', { spec: { release: '2026.1' } });
+  await cliTestCluster.patch(controlPlane, 'c', { spec: { release: '2026.1' } });
   await waitFor(() => cliTestCluster.cr(controlPlane, 'c')?.status?.state === 'Degraded');
   await runCliCommand('why');
   expect(capturedStdout).toMatch(/Rollback: .*"2025\.2"/);
@@ -111,7 +108,9 @@ it.each([
   await waitFor(() => !isReady(keystone()));
   await waitFor(() => isReady(keystone()));
   await cliTestCluster.clock.advance(60_000);
-  await patch('Keystone', 'keystone', { metadata: { annotations: { [Annotation.paused]: 'true', ...annotations } } });
+  await cliTestCluster.patch('Keystone', 'keystone', {
+    metadata: { annotations: { [Annotation.paused]: 'true', ...annotations } },
+  });
   await waitFor(() => keystone()?.status?.state === 'Paused');
   const api = { namespace, name: 'keystone-api' };
   await cliTestCluster.admin.mergePatch(Builtin.Deployment, api, { spec: { replicas: 0 } });
@@ -131,7 +130,7 @@ it('does not report a rollout as Degraded because of an old evicted Pod', async 
   expect.soft(await fetchPodReport(admin, namespace, { kind: 'Deployment', name: 'keystone-api' })).toBeUndefined();
 
   world.overridePodBehavior(({ metadata }) => metadata.name.startsWith('keystone-api'), { readyAfterMs: 60_000 });
-  await patch('Keystone', 'keystone', { spec: { replicas: 2 } });
+  await cliTestCluster.patch('Keystone', 'keystone', { spec: { replicas: 2 } });
   await clock.advance(30_000);
   expect(await why('keystone/keystone')).toMatchObject({ activity: 'Progressing', root: { reason: 'RollingOut' } });
 });
@@ -139,10 +138,12 @@ it('does not report a rollout as Degraded because of an old evicted Pod', async 
 it('reports a rollout as Degraded only if its Pod stays unschedulable', async () => {
   await startCliFixture(keystoneStack);
   const { admin, clock, world } = cliTestCluster;
-  await patch('Keystone', 'keystone', { metadata: { annotations: { [Annotation.skipChecks]: 'scheduling' } } });
+  await cliTestCluster.patch('Keystone', 'keystone', {
+    metadata: { annotations: { [Annotation.skipChecks]: 'scheduling' } },
+  });
   for (const { metadata } of world.api.store.list(Builtin.Node))
     await admin.mergePatch(Builtin.Node, { name: metadata.name }, { spec: { unschedulable: true } });
-  await patch('Keystone', 'keystone', { spec: { podLabels: { team: 'a' } } });
+  await cliTestCluster.patch('Keystone', 'keystone', { spec: { podLabels: { team: 'a' } } });
   await waitFor(() => keystone()?.status?.cause?.reason === 'Unschedulable');
   await clock.advance(25_000);
   expect(keystone()?.status).toMatchObject({ state: 'Progressing' });

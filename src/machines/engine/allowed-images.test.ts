@@ -24,7 +24,7 @@ const stalledCause = (cr: KubeObject | undefined) => {
 describe('an image that is not allowed', () => {
   it('never runs: the resource is Stalled, lists the allowed images, and recovers with an allowed image', async () => {
     const cloud = await createTestCluster();
-    const operator = await cloud.start();
+    await cloud.start();
     for (const kind of ['MariaDB', 'Memcached']) await cloud.apply(kind, kind.toLowerCase());
     await cloud.apply('Keystone', 'keystone', { image: unlistedImage });
     const keystone = () => cloud.cr('Keystone', 'keystone');
@@ -45,8 +45,7 @@ describe('an image that is not allowed', () => {
     await cloud.apply('Keystone', 'keystone');
     expect(await cloud.clock.advanceUntil(() => isReady(keystone()))).toBe(true);
     expect(stalledCause(keystone())).toBeUndefined();
-    operator.kill();
-    cloud.world.stop();
+    cloud.stop();
   });
 
   it('does not affect running Pods, and reverting the change runs no Job', async () => {
@@ -69,7 +68,7 @@ describe('an image that is not allowed', () => {
 
   it('is not allowed by a forged checkpoint in the status', async () => {
     const cloud = await createTestCluster();
-    const operator = await cloud.start();
+    await cloud.start();
     await cloud.apply('RabbitMQ', 'rabbitmq', { image: unlistedImage });
     const broker = () => cloud.cr('RabbitMQ', 'rabbitmq');
     const isRejected = () => stalledCause(broker())?.reason === 'ImageNotAllowed';
@@ -80,8 +79,7 @@ describe('an image that is not allowed', () => {
     await cloud.clock.advance(120_000);
     expect(isRejected()).toBe(true);
     expect(workloadSpecsJson(cloud)).not.toContain(unlistedImage);
-    operator.kill();
-    cloud.world.stop();
+    cloud.stop();
   });
 
   it('is not allowed by the checkpoint on a manually adopted Secret', async () => {
@@ -103,14 +101,13 @@ describe('an image that is not allowed', () => {
     };
     const { metadata } = await cloud.admin.create(Builtin.Secret, secret);
     const annotations = { 'openstack.k8s.io/adopt': `Secret/rabbitmq-credentials=${metadata.uid}` };
-    const operator = await cloud.start();
+    await cloud.start();
     await cloud.apply('RabbitMQ', 'rabbitmq', { image: unlistedImage }, { annotations });
     const broker = () => cloud.cr('RabbitMQ', 'rabbitmq');
     await cloud.clock.advance(120_000);
     expect(stalledCause(broker())?.reason).toBe('ImageNotAllowed');
     expect(workloadSpecsJson(cloud)).not.toContain(unlistedImage);
-    operator.kill();
-    cloud.world.stop();
+    cloud.stop();
   });
 
   it('does not receive the MariaDB root password through the cleanup Job of a deleted service', async () => {
@@ -183,7 +180,7 @@ describe('a running image that is no longer allowed', () => {
     expect(await cloud.clock.advanceUntil(() => isReady(ovn()) && ovsDaemonSet() !== undefined)).toBe(true);
     const originalDaemonSet = ovsDaemonSet();
     permissiveOperator.kill();
-    const operator = await cloud.start({
+    await cloud.start({
       identity: 'stricter',
       settings: { ...defaultOperatorConfig, allowPrivileged: true },
     });
@@ -199,7 +196,6 @@ describe('a running image that is no longer allowed', () => {
     expect(ovsDaemonSet()).toBeUndefined();
     await cloud.apply('OVNNetwork', 'ovn');
     expect(await cloud.clock.advanceUntil(() => isReady(ovn()) && ovsDaemonSet() !== undefined)).toBe(true);
-    operator.kill();
-    cloud.world.stop();
+    cloud.stop();
   });
 });

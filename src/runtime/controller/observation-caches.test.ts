@@ -32,18 +32,15 @@ describe('the comparison with an uncached observation', () => {
     ['the time from elsewhere', 1, (_, clock) => clock.now()],
     ['a tracked object', 1, ({ checkpoint }) => checkpoint.completed],
   ])('of a status that contains %s reports %i errors', async (_, count, read) => {
-    const { world, clock, start, apply, cr } = await createTestCluster({ kinds: [memcached] });
+    const { clock, start, stop, apply, cr } = await createTestCluster({ kinds: [memcached] });
     const errors: Error[] = [];
     const compare = compareWithUncached((error) => void errors.push(error), 1);
     const status = (scope: RenderContext<unknown>) => ({ value: read(scope, clock) });
     const changedKind = { ...memcached, plan: { ...memcached.plan, status } };
-    const operator = await start({
+    await start({
       observe: (_kind, ...inputs) => ({ ...compare(changedKind, ...inputs), kindStatus: {} }),
     });
-    onTestFinished(() => {
-      operator.kill();
-      world.stop();
-    });
+    onTestFinished(stop);
     await apply('Memcached', 'cache');
     expect(await clock.advanceUntil(() => isReady(cr('Memcached', 'cache')))).toBe(true);
     for (const round of ['1', '2']) {

@@ -17,7 +17,7 @@ const podLabels = { team: 'a' };
 /** Starts a Ready MariaDB with 1 GiB on a node with 4 GiB. `getError` makes the operator's dry runs fail. */
 async function startDatabase(getError?: () => ApiError | undefined) {
   const cluster = await createReadyCluster([['MariaDB', 'db', memory('1Gi')]], { nodes: [{ name: 'a' }] });
-  const { admin, clock, cr, get, typeOf, world } = cluster;
+  const { admin, clock, cr, get, world } = cluster;
   onTestFinished(() => world.stop());
   await admin.mergePatch(
     Builtin.Node,
@@ -34,8 +34,7 @@ async function startDatabase(getError?: () => ApiError | undefined) {
   const operator = await start();
   const podUid = () => get(Builtin.Pod, 'db-0')?.metadata.uid;
   const first = podUid();
-  const edit = (spec: object, metadata = {}) =>
-    admin.mergePatch(typeOf('MariaDB'), { namespace, name: 'db' }, { metadata, spec });
+  const edit = (spec: object, metadata = {}) => cluster.patch('MariaDB', 'db', { metadata, spec });
   return {
     ...cluster,
     edit,

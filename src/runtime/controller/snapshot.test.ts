@@ -46,8 +46,7 @@ it('declares every Secret that a control plane Pod reads, so that its values can
     });
   }
   expect(referenceCount).toBeGreaterThan(20);
-  operator.kill();
-  cloud.world.stop();
+  cloud.stop();
 });
 
 it('parses a spec only once for all callers', () => {

@@ -21,8 +21,7 @@ import { buildWaterfall } from '../../web/waterfall.ts';
 let cloud: TestCluster;
 const controlPlane = () => cloud.cr('OpenStackControlPlane', 'cloud')!;
 const listResources = () => kinds.flatMap(({ type }) => cloud.world.api.store.list(type));
-const edit = (spec: object) =>
-  cloud.admin.mergePatch(cloud.typeOf('OpenStackControlPlane'), { namespace, name: 'cloud' }, { spec });
+const edit = (spec: object) => cloud.patch('OpenStackControlPlane', 'cloud', { spec });
 
 /** Returns the rows that `work` has added to the history, oldest first. */
 async function record(work: () => Promise<unknown>) {

@@ -10,10 +10,7 @@ async function startPlacement() {
     delays: 'realistic',
   });
   let operator = await cloud.start();
-  onTestFinished(() => {
-    operator.kill();
-    cloud.world.stop();
-  });
+  onTestFinished(cloud.stop);
   const placement = () => cloud.cr('Placement', 'placement');
   const runs = () =>
     listRuns(placement()!)
@@ -21,8 +18,7 @@ async function startPlacement() {
       .slice(1);
   const incidents = () => listRuns(placement()!).filter(isIncident);
   const outcomes = () => runs().map(({ type, outcome }) => `${type} ${outcome}`);
-  const patch = (body: object) =>
-    cloud.admin.mergePatch(cloud.typeOf('Placement'), { namespace, name: 'placement' }, body);
+  const patch = (body: object) => cloud.patch('Placement', 'placement', body);
   return {
     ...cloud,
     runs,

@@ -12,7 +12,7 @@ const resultLine = (step: string, ok: boolean, message: string): string =>
 
 it('prints each step result, and diagnostics for a failed step', async () => {
   const cloud = await createTestCluster();
-  const operator = await cloud.start({ settings: { ...defaultOperatorConfig, pullSecret: 'mirror' } });
+  await cloud.start({ settings: { ...defaultOperatorConfig, pullSecret: 'mirror' } });
   const scheduling = {
     nodeSelector: { 'kubernetes.io/os': 'linux' },
     tolerations: [{ key: 'openstack', operator: 'Exists' }],
@@ -93,6 +93,5 @@ it('prints each step result, and diagnostics for a failed step', async () => {
   expect(job).toMatchObject({
     spec: { template: { spec: { ...scheduling, imagePullSecrets: [{ name: 'mirror' }] } } },
   });
-  operator.kill();
-  cloud.world.stop();
+  cloud.stop();
 });

@@ -19,8 +19,7 @@ let versions: StoredResource[];
 const resource = (kind: string): StoredResource | undefined =>
   cloud.cr(kind, kind === 'OpenStackControlPlane' ? 'c' : `c-${kind.toLowerCase()}`);
 const statusOf = (kind: string) => resource(kind)?.status ?? {};
-const waitFor = async (condition: () => boolean) =>
-  expect(await cloud.clock.advanceUntil(condition, 1_800_000)).toBe(true);
+const waitFor = (condition: () => boolean) => cloud.waitFor(condition, 1_800_000);
 const waitForState = (kind: string, state: string) => waitFor(() => statusOf(kind).state === state);
 const apply = (spec: object) => cloud.apply('OpenStackControlPlane', 'c', spec);
 const statesOf = (kind?: string) =>
@@ -39,10 +38,7 @@ beforeEach(async () => {
   for (const { type } of kinds) cloud.world.api.store.subscribe(type, ({ object }) => void versions.push(object));
 });
 
-afterEach(() => {
-  operator.kill();
-  cloud.world.stop();
-});
+afterEach(() => cloud.stop());
 
 it('reports a release upgrade as Upgrading, with a step count that never decreases', async () => {
   await apply(specOf('2025.2'));

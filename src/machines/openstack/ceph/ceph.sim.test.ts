@@ -17,15 +17,11 @@ const newKey = 'AQAAAAAAAAAAABAAbmV3IGtleSAgICAgICAgIA==';
 async function startGlanceFixture() {
   const cluster = await createReadyCluster(keystoneStack);
   await createCephKeySecrets(cluster.admin, namespace);
-  const operator = await cluster.start();
-  onTestFinished(() => {
-    operator.kill();
-    cluster.world.stop();
-  });
+  await cluster.start();
+  onTestFinished(cluster.stop);
   const glance = () => cluster.cr('Glance', 'glance');
   const ready = () => conditionOf(glance(), 'Ready');
-  const waitFor = async (condition: () => boolean) =>
-    expect(await cluster.clock.advanceUntil(condition, 3_600_000), JSON.stringify(ready())).toBe(true);
+  const { waitFor } = cluster;
   const waitUntilReady = () =>
     waitFor(() => isReady(glance()) && ready()?.observedGeneration === glance()?.metadata.generation);
   const api = () => cluster.get(Builtin.Deployment, 'glance-api');

@@ -28,14 +28,10 @@ const isCheck = ({ metadata }: KubeObject) => metadata.labels?.[Label.component]
 async function startKeystone(initial: object = spec) {
   const stack = [...keystoneStack.slice(0, 2), ['Keystone', 'keystone', initial] as const];
   const cluster = await createReadyCluster(stack, { secrets: initial === spec ? [site] : [] });
-  const operator = await cluster.start();
-  onTestFinished(() => {
-    operator.kill();
-    cluster.world.stop();
-  });
+  await cluster.start();
+  onTestFinished(cluster.stop);
   const keystone = () => cluster.cr('Keystone', 'keystone');
-  const waitFor = async (condition: () => boolean) =>
-    expect(await cluster.clock.advanceUntil(condition, 900_000), conditionOf(keystone(), 'Ready')?.message).toBe(true);
+  const waitFor = (condition: () => boolean) => cluster.waitFor(condition, 900_000);
   const read = (name: string, key: string) => atob(cluster.get(Builtin.Secret, `keystone-${name}`)?.data?.[key] ?? '');
   const api = () => cluster.get(Builtin.Deployment, 'keystone-api');
   const snapshot = () => [read('config', 'keystone.conf'), read('ca-bundle', 'site.crt'), api()?.spec?.template];

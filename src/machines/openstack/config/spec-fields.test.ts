@@ -6,7 +6,7 @@ const GiB = 2 ** 30;
 
 it('treats numeric quantities like strings and does not reapply the workload for them', async () => {
   const cloud = await createTestCluster();
-  const operator = await cloud.start();
+  await cloud.start();
   const resources = { requests: { cpu: 2, memory: GiB }, limits: { cpu: '2.0005', memory: '2Gi' } };
   await cloud.apply('MariaDB', 'mariadb', { resources, storage: { size: 10 * GiB } });
   const isUp = (): boolean => isReady(cloud.cr('MariaDB', 'mariadb'));
@@ -28,6 +28,5 @@ it('treats numeric quantities like strings and does not reapply the workload for
     true,
   );
   expect(claim()).toMatchObject(expectedClaim);
-  operator.kill();
-  cloud.world.stop();
+  cloud.stop();
 });

@@ -15,7 +15,7 @@ it.each([
   'database, broker and OVN clients time out only in a cluster, and migrations never do: $availability',
   async ({ availability, expected }) => {
     const cloud = await createTestCluster();
-    const operator = await cloud.start();
+    await cloud.start();
     await cloud.apply('OpenStackControlPlane', 'c', {
       availability,
       mariadb: spread,
@@ -35,8 +35,7 @@ it.each([
     expect(JSON.stringify(cloud.get(Builtin.Deployment, 'c-keystone-api')).includes('tcp_keepalive')).toBe(
       availability === 'HA',
     );
-    operator.kill();
-    cloud.world.stop();
+    cloud.stop();
   },
 );
 

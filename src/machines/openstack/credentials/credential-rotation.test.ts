@@ -56,11 +56,8 @@ it.each([
   cloud.world.overridePodBehavior(({ metadata }) => metadata.name.includes('-grant-'), {
     terminationMessage: row.output,
   });
-  const operator = await cloud.start();
-  onTestFinished(() => {
-    operator.kill();
-    cloud.world.stop();
-  });
+  await cloud.start();
+  onTestFinished(cloud.stop);
   const revokeJob = () => cloud.get(Builtin.Job, 'placement-app-credential-revoke')?.metadata.uid;
   await cloud.apply('Placement', 'placement');
   expect(await cloud.clock.advanceUntil(() => isReady(cloud.cr('Placement', 'placement')))).toBe(true);

@@ -12,10 +12,7 @@ import { Annotation } from '../operator.ts';
 
 let cloud: TestCluster;
 let operator: Operator;
-afterEach(() => {
-  operator.kill();
-  cloud.world.stop();
-});
+afterEach(() => cloud.stop());
 
 const specWith = (overrides: object = {}) => ({
   ovnNetwork: {},
@@ -42,15 +39,11 @@ const novaPodUids = () =>
     .filter(({ metadata }) => metadata.name.startsWith('c-nova-') && metadata.ownerReferences?.[0]?.kind !== 'Job')
     .map(({ metadata }) => metadata.uid);
 const rotate = (target: string) =>
-  cloud.admin.mergePatch(
-    cloud.typeOf('Nova'),
-    { namespace, name: 'c-nova' },
-    { metadata: { annotations: { [Annotation.rotate]: `${target}=${cloud.clock.now()}` } } },
-  );
+  cloud.patch('Nova', 'c-nova', {
+    metadata: { annotations: { [Annotation.rotate]: `${target}=${cloud.clock.now()}` } },
+  });
 
-async function waitFor(predicate: () => boolean): Promise<void> {
-  expect(await cloud.clock.advanceUntil(predicate, 1_800_000), novaReadyMessage()).toBe(true);
-}
+const waitFor = (condition: () => boolean) => cloud.waitFor(condition, 1_800_000);
 const waitForReady = () => waitFor(() => isReady(controlPlane()) && isReady(cloud.cr('Nova', 'c-nova')));
 
 it('gives each service its own credentials, and keeps the shared passwords out of the configuration', async () => {

@@ -17,15 +17,12 @@ const settings = { ...defaultOperatorConfig, jobDeadlineSeconds: 900 };
 const migrationMs = 3 * settings.jobDeadlineSeconds * 1000;
 const resources = { requests: { memory: '1Gi' } };
 let cloud: TestCluster;
-let operator: { kill(): void };
 let podName: string;
 
 const keystone = () => cloud.cr('Keystone', 'keystone');
 const migrationPod = () => cloud.get(Builtin.Pod, podName);
-const patch = (change: object) =>
-  cloud.admin.mergePatch(cloud.typeOf('Keystone'), { namespace, name: 'keystone' }, change);
-const waitFor = async (condition: () => boolean) =>
-  expect(await cloud.clock.advanceUntil(condition, 2 * migrationMs)).toBe(true);
+const patch = (change: object) => cloud.patch('Keystone', 'keystone', change);
+const waitFor = (condition: () => boolean) => cloud.waitFor(condition, 2 * migrationMs);
 
 async function expectMigrationToSucceed(): Promise<void> {
   await waitFor(() => recordAt(migrationPod(), 'status')['phase'] !== 'Running');
@@ -35,7 +32,7 @@ async function expectMigrationToSucceed(): Promise<void> {
 
 beforeEach(async () => {
   cloud = await createReadyCluster(keystoneStack);
-  operator = await cloud.start({ settings });
+  await cloud.start({ settings });
   const oldJobUid = cloud.get(Builtin.Job, 'keystone-db-sync')?.metadata.uid;
   cloud.world.overridePodBehavior((pod) => pod.metadata.name.startsWith('keystone-db-sync'), { runMs: migrationMs });
   await patch({ spec: { release: '2026.2' } });
@@ -46,10 +43,7 @@ beforeEach(async () => {
   const pods = cloud.world.api.store.list(Builtin.Pod, namespace).map(({ metadata }) => metadata.name);
   podName = pods.find((name) => name.startsWith('keystone-db-sync')) ?? '';
 });
-afterEach(() => {
-  operator.kill();
-  cloud.world.stop();
-});
+afterEach(() => cloud.stop());
 
 describe('A running schema migration', () => {
   it('is reported as slow and then as stalled, but is not killed at the Job deadline', async () => {

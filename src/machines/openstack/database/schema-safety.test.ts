@@ -11,7 +11,6 @@ import { recordAt } from '../../../sandbox/json.ts';
 import { Annotation } from '../operator.ts';
 
 let cloud: TestCluster;
-let operator: { kill(): void };
 
 async function start(mariadb: object = {}): Promise<void> {
   const resources = [
@@ -21,20 +20,13 @@ async function start(mariadb: object = {}): Promise<void> {
     ['Keystone', 'keystone', { release: '2025.1' }],
   ] as const;
   cloud = await createReadyCluster(resources, { nodes: [{ name: 'a' }, { name: 'b' }, { name: 'c' }] });
-  operator = await cloud.start();
+  await cloud.start();
 }
-afterEach(() => {
-  operator.kill();
-  cloud.world.stop();
-});
+afterEach(() => cloud.stop());
 
 const keystone = () => cloud.cr('Keystone', 'keystone');
 const stalledReason = () => conditionOf(keystone(), 'Stalled')?.reason;
-const waitFor = async (condition: () => boolean) =>
-  expect(await cloud.clock.advanceUntil(condition, 3_600_000)).toBe(true);
-const patch = (kind: string, name: string, change: object) =>
-  cloud.admin.mergePatch(cloud.typeOf(kind), { namespace, name }, change);
-const setRelease = (release: string) => patch('Keystone', 'keystone', { spec: { release } });
+const setRelease = (release: string) => cloud.patch('Keystone', 'keystone', { spec: { release } });
 const specText = (object: KubeObject | undefined) => JSON.stringify(recordAt(object, 'spec'));
 const syncJob = () => cloud.get(Builtin.Job, 'keystone-db-sync');
 const isSyncPod = ({ metadata }: KubeObject) => metadata.name.startsWith('keystone-db-sync');
@@ -46,8 +38,8 @@ const isRunningRelease = (release: string) =>
 async function acceptData(name: string, mode: string): Promise<void> {
   const status = () => recordAt(cloud.cr('MariaDB', name), 'status');
   const value = `${String(status()['dataID'])}=${mode}`;
-  await patch('MariaDB', name, { metadata: { annotations: { [Annotation.acceptData]: value } } });
-  await waitFor(() => status()['acceptedData'] === value);
+  await cloud.patch('MariaDB', name, { metadata: { annotations: { [Annotation.acceptData]: value } } });
+  await cloud.waitFor(() => status()['acceptedData'] === value);
 }
 
 /**
@@ -57,44 +49,45 @@ async function acceptData(name: string, mode: string): Promise<void> {
 async function syncAfterAccepting(mode: string): Promise<string> {
   const before = syncJob()?.metadata.uid;
   await acceptData('mariadb', mode);
-  await waitFor(() => syncJob() !== undefined && syncJob()?.metadata.uid !== before);
+  await cloud.waitFor(() => syncJob() !== undefined && syncJob()?.metadata.uid !== before);
   return specText(syncJob());
 }
 
 describe('A Galera rollout', () => {
   const members = () => [0, 1, 2].map((ordinal) => cloud.get(Builtin.Pod, `mariadb-${ordinal}`)?.metadata.uid);
-  const changeResources = () => patch('MariaDB', 'mariadb', { spec: { resources: { requests: { memory: '1Gi' } } } });
+  const changeResources = () =>
+    cloud.patch('MariaDB', 'mariadb', { spec: { resources: { requests: { memory: '1Gi' } } } });
 
   it('waits for a migration Pod that is still pulling its image', async () => {
     await start({ galeraEnabled: true, replicas: 3 });
     cloud.world.overridePodBehavior(isSyncPod, { pullMs: 60_000, runMs: 600_000 });
     const before = members();
     await setRelease('2025.2');
-    await waitFor(() => recordAt(syncPod(), 'status')['phase'] === 'Pending');
+    await cloud.waitFor(() => recordAt(syncPod(), 'status')['phase'] === 'Pending');
     await changeResources();
-    await waitFor(() => members().join() !== before.join());
+    await cloud.waitFor(() => members().join() !== before.join());
     expect(syncPod()).toMatchObject({ status: { phase: 'Succeeded' } });
   });
 
   it('does not wait for a migration Pod that cannot start', async () => {
     await start({ galeraEnabled: true, replicas: 3 });
     const before = members();
-    await patch('Keystone', 'keystone', {
+    await cloud.patch('Keystone', 'keystone', {
       metadata: { annotations: { 'openstack.k8s.io/skip-checks': 'scheduling' } },
       spec: { release: '2025.2', nodeSelector: { missing: 'label' } },
     });
-    await waitFor(() => conditionOf(keystone(), 'DBSynced')?.reason === 'Unschedulable');
+    await cloud.waitFor(() => conditionOf(keystone(), 'DBSynced')?.reason === 'Unschedulable');
     await changeResources();
-    await waitFor(() => members().every((uid) => !before.includes(uid)));
+    await cloud.waitFor(() => members().every((uid) => !before.includes(uid)));
   });
 });
 
 describe('A service that is recreated with a reference to another MariaDB', () => {
   async function recreateOn(mariadbRef: string): Promise<void> {
     await cloud.admin.delete(cloud.typeOf('Keystone'), { namespace, name: 'keystone' });
-    await waitFor(() => keystone() === undefined && cloud.get(Builtin.Job, 'keystone-db-create') === undefined);
+    await cloud.waitFor(() => keystone() === undefined && cloud.get(Builtin.Job, 'keystone-db-create') === undefined);
     await cloud.apply('Keystone', 'keystone', { mariadbRef });
-    await waitFor(() => isReady(keystone()) || stalledReason() === 'DataReplaced');
+    await cloud.waitFor(() => isReady(keystone()) || stalledReason() === 'DataReplaced');
   }
 
   it('ignores an earlier accept-data of that MariaDB, and can return to its data', async () => {
@@ -112,7 +105,7 @@ describe('A service that is recreated with a reference to another MariaDB', () =
     await acceptData('other', 'restored');
     await recreateOn('other');
     await acceptData('other', 'restored:2');
-    await waitFor(() => isReady(keystone()));
+    await cloud.waitFor(() => isReady(keystone()));
   });
 });
 
@@ -124,15 +117,15 @@ describe('After accept-data', () => {
   ])('with $mode, db-sync includes the upgrade check: $hasCheck', async ({ mode, hasCheck }) => {
     await start();
     expect((await syncAfterAccepting(mode)).includes('keystone-status')).toBe(hasCheck);
-    await waitFor(() => isRunningRelease('2025.1'));
+    await cloud.waitFor(() => isRunningRelease('2025.1'));
   });
 
   it('only the first db-sync requires the restored database to contain tables', async () => {
     await start();
     expect(await syncAfterAccepting('restored')).toContain('"name":"IS_RESTORED"');
-    await waitFor(() => isRunningRelease('2025.1'));
+    await cloud.waitFor(() => isRunningRelease('2025.1'));
     await setRelease('2025.2');
-    await waitFor(() => isRunningRelease('2025.2'));
+    await cloud.waitFor(() => isRunningRelease('2025.2'));
     expect(specText(syncJob())).not.toContain('"name":"IS_RESTORED"');
     expect(await syncAfterAccepting('empty')).not.toContain('"name":"IS_RESTORED"');
   });
@@ -140,7 +133,7 @@ describe('After accept-data', () => {
   it('an unsupported upgrade stays rejected until the release of the backup is specified', async () => {
     await start();
     await setRelease('2026.2');
-    await waitFor(() => stalledReason() === 'IncompatibleRelease');
+    await cloud.waitFor(() => stalledReason() === 'IncompatibleRelease');
     for (const mode of ['restored', 'restored:2', 'restored:2025.2']) {
       await acceptData('mariadb', mode);
       await cloud.clock.advance(600_000);
@@ -148,18 +141,18 @@ describe('After accept-data', () => {
       expect(specText(syncJob())).not.toContain(':2026.2-');
     }
     expect(await syncAfterAccepting('restored:2026.1')).toContain('keystone-status');
-    await waitFor(() => isRunningRelease('2026.2'));
+    await cloud.waitFor(() => isRunningRelease('2026.2'));
   });
 
   it('a service can return to the release of an older backup', async () => {
     await start();
     for (const release of ['2026.1', '2026.2']) {
       await setRelease(release);
-      await waitFor(() => isRunningRelease(release));
+      await cloud.waitFor(() => isRunningRelease(release));
     }
     await setRelease('2025.1');
     await acceptData('mariadb', 'restored');
-    await waitFor(() => isRunningRelease('2025.1'));
+    await cloud.waitFor(() => isRunningRelease('2025.1'));
   });
 });
 
@@ -170,7 +163,7 @@ describe('After a failed migration', () => {
     await start();
     const endFault = cloud.world.overridePodBehavior(isSyncPod, { exitCode: 137 });
     await setRelease(release);
-    await waitFor(() => recordAt(syncJob(), 'status')['failed'] === 1);
+    await cloud.waitFor(() => recordAt(syncJob(), 'status')['failed'] === 1);
     endFault();
   }
 
@@ -180,16 +173,16 @@ describe('After a failed migration', () => {
   ])('a rollback reports the incomplete migration until $remedy', async ({ apply, release }) => {
     await failUpgrade('2025.2');
     await setRelease('2025.1');
-    await waitFor(() => isRunningRelease('2025.1'));
+    await cloud.waitFor(() => isRunningRelease('2025.1'));
     expect(warning()).toMatchObject({ status: 'False', reason: 'MigrationIncomplete' });
     await apply();
-    await waitFor(() => isRunningRelease(release) && warning() === undefined);
+    await cloud.waitFor(() => isRunningRelease(release) && warning() === undefined);
   });
 
   it('an upgrade to an intermediate release migrates the schema', async () => {
     await failUpgrade('2026.1');
     await setRelease('2025.2');
-    await waitFor(() => isRunningRelease('2025.2'));
+    await cloud.waitFor(() => isRunningRelease('2025.2'));
     expect(specText(syncJob())).toContain(':2025.2-');
   });
 });

@@ -233,12 +233,11 @@ it.each([
   const cloud = await createReadyCluster([
     ['OpenStackControlPlane', 'c', { ovnNetwork: {}, nova: { virtType: 'fake' } }],
   ]);
-  const operator = await cloud.start({ settings: { ...defaultOperatorConfig, allowedRoles } });
+  await cloud.start({ settings: { ...defaultOperatorConfig, allowedRoles } });
   const projects = [{ name: 'team', roleAssignments: [{ group: 'staff', role: 'Service' }] }];
   await cloud.apply(kind, 'c', { ...spec, projects, accounts: [{ ...account, roles: ['admin', 'member'] }] });
   await cloud.clock.advance(minute);
-  operator.kill();
-  cloud.world.stop();
+  cloud.stop();
   const { assignments } = JSON.parse(atob(cloud.get(Builtin.Secret, 'c-config')?.data?.['identity.json'] ?? ''));
   expect(assignments.map(({ role }: { role: string }) => role)).toEqual(expected);
   expect(conditionOf(cloud.cr(kind, 'c'), 'Ready')?.reason).toBe(reason);

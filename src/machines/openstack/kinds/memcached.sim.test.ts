@@ -19,11 +19,8 @@ async function start(manifests: readonly ResourceManifest[], downtimeMs = 0) {
     pods('').map(({ metadata }) => metadata.uid),
     read('keystone-config', 'memcached-tls.key'),
   ];
-  const operator = await cluster.start();
-  onTestFinished(() => {
-    operator.kill();
-    cluster.world.stop();
-  });
+  await cluster.start();
+  onTestFinished(cluster.stop);
   return {
     ...cluster,
     read,

@@ -89,14 +89,13 @@ describe('node agents', () => {
   it('keep running if the namespace loses its Pod Security label', async () => {
     const cloud = await createCloud([{ name: 'one', labels: networkAndComputeLabels }]);
     await setPodSecurityLevel(cloud, 'privileged');
-    const operator = await cloud.start({ settings });
+    await cloud.start({ settings });
     expect(await cloud.clock.advanceUntil(() => allReady(cloud))).toBe(true);
     await setPodSecurityLevel(cloud, null);
     await expectAgentsToStall(cloud, 'NamespaceNotPrivileged');
     await setPodSecurityLevel(cloud, 'privileged');
     expect(await cloud.clock.advanceUntil(() => allReady(cloud))).toBe(true);
-    operator.kill();
-    cloud.world.stop();
+    cloud.stop();
   });
 
   it('run on labeled nodes in a privileged namespace, have no database credentials, and each compute is mapped', async () => {
@@ -139,19 +138,18 @@ describe('node agents', () => {
   it('are disabled without --allow-privileged, and all resources are Ready and report why', async () => {
     const cloud = await createCloud([{ name: 'one', labels: networkAndComputeLabels }]);
     await setPodSecurityLevel(cloud, 'privileged');
-    const operator = await cloud.start();
+    await cloud.start();
     expect(await cloud.clock.advanceUntil(() => allReady(cloud))).toBe(true);
     expect(existingDaemonSets(cloud)).toEqual([]);
     for (const message of nodeConditionMessages(cloud)) {
       expect(message).toEqual(mentioning('--allow-privileged', 'clouds.allowPrivileged'));
     }
-    operator.kill();
-    cloud.world.stop();
+    cloud.stop();
   });
 
   it('follow the Pod Security label of the namespace and report the required node labels', async () => {
     const cloud = await createCloud([{ name: 'one' }]);
-    const operator = await cloud.start({ settings });
+    await cloud.start({ settings });
     expect(await cloud.clock.advanceUntil(() => allReady(cloud))).toBe(true);
     expect(existingDaemonSets(cloud)).toEqual([]);
     for (const message of nodeConditionMessages(cloud))
@@ -174,7 +172,6 @@ describe('node agents', () => {
     expect(
       await cloud.clock.advanceUntil(() => existingDaemonSets(cloud).length === 0 && isReadyAndReports('restricted')),
     ).toBe(true);
-    operator.kill();
-    cloud.world.stop();
+    cloud.stop();
   });
 });

@@ -16,11 +16,8 @@ const config = buildLiveObject(Builtin.Secret, 'a-config', { digests: {} });
 
 it('a public URL of Keystone reaches only www_authenticate_uri, and restarts no Pod', async () => {
   const cluster = await createReadyCluster([...keystoneStack, ['RabbitMQ', 'rabbitmq'], ['Heat', 'heat']]);
-  const operator = await cluster.start();
-  onTestFinished(() => {
-    operator.kill();
-    cluster.world.stop();
-  });
+  await cluster.start();
+  onTestFinished(cluster.stop);
   const publicEndpoint = 'https://keystone.example.org';
   const readLines = () => atob(cluster.get(Builtin.Secret, 'heat-config')?.data?.['heat.conf'] ?? '').split('\n');
   const listHeatPods = () =>
@@ -53,11 +50,8 @@ describe('catalog registration Job', () => {
 
   it('does not register the previous URL while the configuration cannot be updated', async () => {
     const cluster = await createReadyCluster([...keystoneStack, ['Placement', 'placement']]);
-    const operator = await cluster.start();
-    onTestFinished(() => {
-      operator.kill();
-      cluster.world.stop();
-    });
+    await cluster.start();
+    onTestFinished(cluster.stop);
     const publicEndpoint = 'https://placement.example.org';
     const registered: string[] = [];
     cluster.world.api.store.subscribe(undefined, ({ type, object }) => {

@@ -86,11 +86,8 @@ it('checks an edit that also adds the credentials of a proxy', async () => {
   const cluster = await createReadyCluster([...keystoneStack, ['Glance', 'glance', { release: '2025.2' }]], {
     secrets: [secret],
   });
-  const operator = await cluster.start();
-  onTestFinished(() => {
-    operator.kill();
-    cluster.world.stop();
-  });
+  await cluster.start();
+  onTestFinished(cluster.stop);
   const glance = () => cluster.cr('Glance', 'glance');
   const untilReady = async () =>
     expect(

@@ -19,10 +19,7 @@ const hasComponent = (id: string) => (pod: KubeObject) => pod.metadata.labels?.[
 async function start(resources: readonly ResourceManifest[], kind: string, name: string) {
   const cluster = await createReadyCluster(resources);
   let operator = await cluster.start();
-  onTestFinished(() => {
-    operator.kill();
-    cluster.world.stop();
-  });
+  onTestFinished(cluster.stop);
   const condition = () => conditionOf(cluster.cr(kind, name), housekeepingConditionType);
   const firstRun = (Math.floor(cluster.clock.now() / minute) + 4) * minute;
   return {

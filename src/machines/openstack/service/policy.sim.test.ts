@@ -20,14 +20,10 @@ const isCheckPod = ({ metadata }: KubeObject) => metadata.labels?.[Label.compone
 async function startKeystone() {
   const cluster = await createReadyCluster(keystoneStack);
   let operator = await cluster.start();
-  onTestFinished(() => {
-    operator.kill();
-    cluster.world.stop();
-  });
+  onTestFinished(cluster.stop);
   const keystone = () => cluster.cr('Keystone', 'keystone');
   const ready = () => conditionOf(keystone(), 'Ready');
-  const waitFor = async (condition: () => boolean) =>
-    expect(await cluster.clock.advanceUntil(condition, 3_600_000), JSON.stringify(ready())).toBe(true);
+  const { waitFor } = cluster;
   const isCurrent = () => ready()?.observedGeneration === keystone()?.metadata.generation;
   const change = async (spec: object, reason = 'Ready') => {
     await cluster.apply('Keystone', 'keystone', spec);

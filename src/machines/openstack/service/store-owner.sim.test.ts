@@ -42,17 +42,12 @@ function listClaims(pod: KubeObject): (string | undefined)[] {
 /** Deploys a resource. Its stores then reject the Pods of other installations, as the real programs do. */
 async function deploy([kind, name, spec]: ResourceManifest, settings = defaultOperatorConfig) {
   const cluster = await createReadyCluster([...keystoneStack, externalMariaDB], { secrets: [secret] });
-  const { admin, clock, world, typeOf } = cluster;
+  const { admin, clock, world, typeOf, waitFor: until } = cluster;
   await createCephKeySecrets(admin, namespace);
-  const operator = await cluster.start({ settings });
-  onTestFinished(() => {
-    operator.kill();
-    world.stop();
-  });
+  await cluster.start({ settings });
+  onTestFinished(cluster.stop);
   const live = () => cluster.cr(kind, name);
   const ready = () => conditionOf(live(), 'Ready');
-  const until = async (isDone: () => boolean) =>
-    expect(await clock.advanceUntil(isDone, 3_600_000), JSON.stringify(ready())).toBe(true);
   const untilReady = () => until(() => isReady(live()));
   const owner = (await cluster.apply(kind, name, spec)).metadata.uid;
   await untilReady();
@@ -77,12 +72,7 @@ async function deploy([kind, name, spec]: ResourceManifest, settings = defaultOp
       );
       await clock.advance(120_000);
     },
-    confirm: () =>
-      admin.mergePatch(
-        typeOf(kind),
-        { namespace, name },
-        { metadata: { annotations: { [Annotation.takeOverFrom]: owner } } },
-      ),
+    confirm: () => cluster.patch(kind, name, { metadata: { annotations: { [Annotation.takeOverFrom]: owner } } }),
     /** Deletes the resource with `Retain` and applies it again. For a copy, the Secrets come from a backup. */
     recreate: async ({ isCopy }: { isCopy: boolean }, changes: object = {}) => {
       await admin.delete(typeOf(kind), { namespace, name });
@@ -184,8 +174,7 @@ it.each([
 ])('a running service keeps its configuration if $change selects a foreign store', async ({ kind, spec, edit }) => {
   const service = await deploy([kind, 'service', spec]);
   const { admin, get, world, until } = service;
-  const annotate = (annotations: object) =>
-    admin.mergePatch(service.typeOf(kind), { namespace, name: 'service' }, { metadata: { annotations } });
+  const annotate = (annotations: object) => service.patch(kind, 'service', { metadata: { annotations } });
   const readConfig = () => readFiles(get(Builtin.Secret, 'service-config'));
   const readPolicy = () => get(Builtin.NetworkPolicy, 'service-egress')?.spec;
   const readUID = (job: string) => get(Builtin.Job, `service-${job}`)?.metadata.uid;

@@ -5,18 +5,17 @@ import { Builtin } from '../../../kube/object.ts';
 describe('TLS to MariaDB', () => {
   it('is required by a client that is configured before the server exists', async () => {
     const cloud = await createTestCluster();
-    const operator = await cloud.start();
+    await cloud.start();
     await cloud.apply('Keystone', 'keystone');
     const config = () => cloud.get(Builtin.Secret, 'keystone-config')?.['data'] as Record<string, string> | undefined;
     await cloud.clock.advanceUntil(() => config() !== undefined);
     expect(atob(config()?.['keystone.conf'] ?? '')).toMatch(/^connection = .*\?ssl_ca=/m);
-    operator.kill();
-    cloud.world.stop();
+    cloud.stop();
   });
 
   it('is used by clients, which receive the CA certificate but not the server key', async () => {
     const cloud = await createTestCluster();
-    const operator = await cloud.start();
+    await cloud.start();
     for (const kind of ['MariaDB', 'Memcached', 'Keystone']) await cloud.apply(kind, kind.toLowerCase());
     const keystone = () => cloud.cr('Keystone', 'keystone');
     expect(
@@ -30,7 +29,6 @@ describe('TLS to MariaDB', () => {
     expect(JSON.stringify(config)).not.toContain(dataOf('mariadb-tls')['tls.key']);
     const deployment = cloud.get(Builtin.Deployment, 'keystone-api');
     expect(JSON.stringify(deployment)).toContain('/etc/openstack/database.crt');
-    operator.kill();
-    cloud.world.stop();
+    cloud.stop();
   });
 });

@@ -6,16 +6,13 @@ import { Builtin, type KubeObject } from '../../../kube/object.ts';
 
 const previousRelease = '2026.2';
 let cloud: TestCluster;
-let operator: { kill(): void };
 let unregisterRelease: () => void;
 
 const keystone = () => cloud.cr('Keystone', 'keystone');
 const imageOf = (release: string): string => `quay.io/openstack.kolla/keystone:${release}-ubuntu-noble`;
 const specFor = (release: string) => ({ image: imageOf(release), replicas: 2 });
 const applyRelease = (release: string) => cloud.apply('Keystone', 'keystone', specFor(release));
-const waitFor = async (condition: () => boolean): Promise<void> => {
-  expect(await cloud.clock.advanceUntil(condition, 1_800_000)).toBe(true);
-};
+const waitFor = (condition: () => boolean) => cloud.waitFor(condition, 1_800_000);
 const specJson = (object: KubeObject | undefined): string => JSON.stringify(object?.['spec'] ?? {});
 const jobOf = (id: string) => cloud.get(Builtin.Job, `keystone-${id}`);
 /** Returns the release of each existing API Pod. */
@@ -42,12 +39,11 @@ beforeEach(async () => {
     ],
     { delays: 'realistic' },
   );
-  operator = await cloud.start();
+  await cloud.start();
   await waitForRelease(previousRelease);
 });
 afterEach(() => {
-  operator.kill();
-  cloud.world.stop();
+  cloud.stop();
   unregisterRelease();
 });
 

@@ -19,10 +19,7 @@ beforeEach(async () => {
   cloud = await createTestCluster();
   operator = await cloud.start();
 });
-afterEach(() => {
-  operator.kill();
-  cloud.world.stop();
-});
+afterEach(() => cloud.stop());
 
 const isResourceReady = (kind: string): boolean => isReady(cloud.cr(kind, 'a'));
 const stalledCondition = (kind: string) => conditionOf(cloud.cr(kind, 'a'), 'Stalled');

@@ -6,23 +6,18 @@ import type { StoredResource } from '../../engine/status/stored-status.ts';
 
 const [oldRelease, newRelease] = ['2025.2', '2026.1'];
 let cloud: TestCluster;
-let operator: { kill(): void };
 
-afterEach(() => {
-  operator.kill();
-  cloud.world.stop();
-});
+afterEach(() => cloud.stop());
 
 async function start(spec: object = {}): Promise<void> {
   const defaults = { release: oldRelease, ovnNetwork: {}, nova: { virtType: 'fake' } };
   cloud = await createReadyCluster([['OpenStackControlPlane', 'c', { ...defaults, ...spec }]], { delays: 'realistic' });
-  operator = await cloud.start();
+  await cloud.start();
 }
 
 const controlPlane = () => cloud.cr('OpenStackControlPlane', 'c');
 const stateOf = (kind: string, name: string) => cloud.cr(kind, name)?.status?.machine?.value['Upgrade'];
-const patch = (spec: object) =>
-  cloud.admin.mergePatch(cloud.typeOf('OpenStackControlPlane'), { namespace, name: 'c' }, { spec });
+const patch = (spec: object) => cloud.patch('OpenStackControlPlane', 'c', { spec });
 const hasRelease = (object: KubeObject, release: string) => JSON.stringify(object['spec']).includes(`:${release}-`);
 
 /** Returns the names of the workloads and Jobs whose names start with `prefix` and that use `release`, without the prefix. */

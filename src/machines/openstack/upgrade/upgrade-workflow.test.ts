@@ -29,8 +29,8 @@ const pair = defineKind(
 
 it('upgrades no workload in a rollback state', async () => {
   const cluster = await createTestCluster({ kinds: [pair] });
-  const operator = await cluster.start();
-  onTestFinished(() => (operator.kill(), cluster.world.stop()));
+  await cluster.start();
+  onTestFinished(cluster.stop);
   await cluster.apply('Pair', 'p', { a: '2025.2', b: '2026.1' });
   await cluster.clock.advanceUntil(() => isReady(cluster.cr('Pair', 'p')));
   const updated = new Set<string>();

@@ -83,7 +83,6 @@ describe.each([
     }
     expect(model.violations, history.join('\n')).toEqual([]);
     expect(isReady(cr()), [...history, conditionOf(cr(), 'Ready')?.message].join('\n')).toBe(true);
-    operator.kill();
-    cloud.world.stop();
+    cloud.stop();
   });
 });

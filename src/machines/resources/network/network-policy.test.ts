@@ -43,7 +43,7 @@ beforeAll(async () => {
   const cloud = await createTestCluster({ nodes: ['a', 'b', 'c'].map((name) => ({ name, labels })) });
   const enforce = { metadata: { labels: { 'pod-security.kubernetes.io/enforce': 'privileged' } } };
   await cloud.admin.mergePatch(Builtin.Namespace, { name: namespace }, enforce);
-  const operator = await cloud.start({ settings: { ...defaultOperatorConfig, allowPrivileged: true } });
+  await cloud.start({ settings: { ...defaultOperatorConfig, allowPrivileged: true } });
   await cloud.apply('OpenStackControlPlane', 'c', {
     ovnNetwork: {},
     availability: 'HA',
@@ -76,8 +76,7 @@ beforeAll(async () => {
   secrets = new Map(
     list(Builtin.Secret).map((secret) => [secret.metadata.name, secret['data'] as Record<string, string>]),
   );
-  operator.kill();
-  cloud.world.stop();
+  cloud.stop();
 });
 
 it('allows every connection that a Pod is configured for, and no connection that is unused', () => {

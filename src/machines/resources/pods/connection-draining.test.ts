@@ -7,7 +7,7 @@ import { Builtin } from '../../../kube/object.ts';
 
 it('drains the connections of API Pods without HA mode, but not the pooled connections of Memcached and HAProxy', async () => {
   const cloud = await createTestCluster();
-  const operator = await cloud.start();
+  await cloud.start();
   const mariadb = { galeraEnabled: true, replicas: 3, spread: 'Preferred' };
   await cloud.apply('MariaDB', 'galera', mariadb);
   await cloud.apply('OpenStackControlPlane', 'c', {
@@ -29,8 +29,7 @@ it('drains the connections of API Pods without HA mode, but not the pooled conne
     await cloud.clock.advanceUntil(() => resources.every(([kind, name]) => isReady(cloud.cr(kind, name))), 1_200_000),
   ).toBe(true);
   const { items } = await cloud.admin.list(Builtin.Deployment);
-  operator.kill();
-  cloud.world.stop();
+  cloud.stop();
 
   const withHook = (type: 'exec' | 'sleep'): string[] =>
     items

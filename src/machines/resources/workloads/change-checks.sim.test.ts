@@ -40,10 +40,8 @@ async function startCloud(getNodeError?: () => ApiError | undefined) {
   });
   const cloud = () => cluster.cr(kind, name);
   const message = () => conditionOf(cloud(), 'Ready')?.message ?? '';
-  const until = async (condition: () => boolean) =>
-    expect(await clock.advanceUntil(condition, 900_000), message()).toBe(true);
-  const patch = (spec: object, metadata = {}) =>
-    admin.mergePatch(cluster.typeOf(kind), { namespace, name }, { metadata, spec });
+  const until = (condition: () => boolean) => cluster.waitFor(condition, 900_000);
+  const patch = (spec: object, metadata = {}) => cluster.patch(kind, name, { metadata, spec });
   return {
     ...cluster,
     stopped,

@@ -5,14 +5,14 @@ import { recordAt } from '../../../../sandbox/json.ts';
 
 async function startBarbican() {
   const cloud = await createReadyCluster([...keystoneStack, ['Barbican', 'barbican']]);
-  const operator = await cloud.start();
+  await cloud.start();
   const isBarbicanReady = () => isReady(cloud.cr('Barbican', 'barbican'));
-  return { cloud, operator, isBarbicanReady };
+  return { cloud, isBarbicanReady };
 }
 
 describe('the Barbican key encryption key', () => {
   it('has 32 bytes in URL-safe base64 and is the only KEK in barbican.conf', async () => {
-    const { cloud, operator } = await startBarbican();
+    const { cloud } = await startBarbican();
     const readSecretKey = (name: string, key: string) =>
       Buffer.from(String(recordAt(cloud.get(Builtin.Secret, name), 'data')[key]), 'base64').toString();
     const conf = readSecretKey('barbican-config', 'barbican.conf');
@@ -21,12 +21,11 @@ describe('the Barbican key encryption key', () => {
     expect(Buffer.from(kek, 'base64url')).toHaveLength(32);
     expect(kek).toBe(readSecretKey('barbican-kek', 'kek'));
     expect(conf.match(/^kek = /gm)).toHaveLength(1);
-    operator.kill();
-    cloud.world.stop();
+    cloud.stop();
   });
 
   it('is not regenerated when lost: the resource reports SecretLost and the API keeps running', async () => {
-    const { cloud, operator } = await startBarbican();
+    const { cloud } = await startBarbican();
     await cloud.admin.delete(Builtin.Secret, { namespace: 'default', name: 'barbican-kek' });
     const isStalled = () => conditionOf(cloud.cr('Barbican', 'barbican'), 'Stalled')?.status === 'True';
     expect(await cloud.clock.advanceUntil(isStalled, 60_000)).toBe(true);
@@ -36,12 +35,11 @@ describe('the Barbican key encryption key', () => {
     });
     expect(cloud.get(Builtin.Secret, 'barbican-kek')).toBeUndefined();
     expect(cloud.get(Builtin.Deployment, 'barbican-api')).toBeDefined();
-    operator.kill();
-    cloud.world.stop();
+    cloud.stop();
   });
 
   it('is not rolled out after a replacement until an administrator allows its adoption', async () => {
-    const { cloud, operator, isBarbicanReady } = await startBarbican();
+    const { cloud, isBarbicanReady } = await startBarbican();
     const kekRef = { namespace: 'default', name: 'barbican-kek' };
     const kekData = () => cloud.get(Builtin.Secret, 'barbican-kek')?.['data'];
     const configVersion = () => cloud.get(Builtin.Secret, 'barbican-config')?.metadata.resourceVersion;
@@ -63,7 +61,6 @@ describe('the Barbican key encryption key', () => {
       await cloud.clock.advanceUntil(() => isBarbicanReady() && deploymentGeneration() !== before[1], 600_000),
     ).toBe(true);
     expect(configVersion()).not.toBe(before[0]);
-    operator.kill();
-    cloud.world.stop();
+    cloud.stop();
   });
 });

@@ -41,10 +41,7 @@ async function startBarbican() {
   };
   const advanceUntil = (holds: () => boolean, timeoutMs = 20 * minuteMs) =>
     cloud.clock.advanceUntil(() => (check(), holds()), timeoutMs);
-  onTestFinished(() => {
-    operator.kill();
-    cloud.world.stop();
-  });
+  onTestFinished(cloud.stop);
   check();
   return {
     cloud,

@@ -16,16 +16,10 @@ async function startCloud() {
   const nodes = ['n1', 'n2', 'n3'].map((name) => ({ name }));
   const cluster = await createReadyCluster([['OpenStackControlPlane', 'c', spec]], { nodes });
   let operator = await cluster.start();
-  onTestFinished(() => {
-    operator.kill();
-    cluster.world.stop();
-  });
+  onTestFinished(cluster.stop);
   const cloud = () => cluster.cr('OpenStackControlPlane', 'c')!;
   const get = (kind: string) => cluster.cr(kind, nameOf(kind))!;
-  const patch = (kind: string, name: string, body: object) =>
-    cluster.admin.mergePatch(cluster.typeOf(kind), { namespace, name }, body);
-  const waitFor = async (condition: () => boolean) =>
-    expect(await cluster.clock.advanceUntil(condition, 3_600_000), conditionOf(cloud(), 'Ready')?.message).toBe(true);
+  const { patch, waitFor } = cluster;
   return {
     cloud,
     get,

@@ -17,11 +17,8 @@ async function startCloud(overrides: object = {}) {
   const nodes = ['n1', 'n2', 'n3'].map((name) => ({ name }));
   const cluster = await createReadyCluster([[kind, 'c', spec]], { nodes, monitorChecksPods: true });
   const { admin, clock, world } = cluster;
-  const operator = await cluster.start();
-  onTestFinished(() => {
-    operator.kill();
-    world.stop();
-  });
+  await cluster.start();
+  onTestFinished(cluster.stop);
   const cloud = () => cluster.cr(kind, 'c')!;
   const statusOf = (type: string) => conditionOf(cloud(), type)?.status;
   const waitFor = async (condition: () => boolean, ms = 60 * minuteMs) =>

@@ -9,13 +9,9 @@ const kind = 'OpenStackControlPlane';
 
 async function startCloud() {
   const cluster = await createReadyCluster([[kind, 'c', { ovnNetwork: {}, nova: { virtType: 'fake' } }]]);
-  const operator = await cluster.start();
-  onTestFinished(() => {
-    operator.kill();
-    cluster.world.stop();
-  });
-  const waitFor = async (condition: () => boolean) =>
-    expect(await cluster.clock.advanceUntil(condition, 1_800_000)).toBe(true);
+  await cluster.start();
+  onTestFinished(cluster.stop);
+  const waitFor = (condition: () => boolean) => cluster.waitFor(condition, 1_800_000);
   const waitForChecks = () => waitFor(() => conditionOf(cluster.cr(kind, 'c'), 'ChecksPassing')?.status === 'True');
   await waitForChecks();
   const readSecret = (name: string, key: string) => atob(cluster.get(Builtin.Secret, name)?.data?.[key] ?? '');

@@ -34,15 +34,10 @@ const containersOf = ({ containers, initContainers = [] }: V1PodSpec) => [...con
 
 /** Starts an operator, and returns helpers for the custom resource `kind`/`name`. */
 async function run(cluster: TestCluster, kind: string, name: string, allowPrivileged = false) {
-  const { admin, clock, world } = cluster;
-  const operator = await cluster.start({ settings: { ...settings, allowPrivileged } });
-  onTestFinished(() => {
-    operator.kill();
-    world.stop();
-  });
+  const { admin, world, waitFor } = cluster;
+  await cluster.start({ settings: { ...settings, allowPrivileged } });
+  onTestFinished(cluster.stop);
   const condition = (type: string) => conditionOf(cluster.cr(kind, name), type);
-  const waitFor = async (predicate: () => boolean) =>
-    expect(await clock.advanceUntil(predicate), condition('Ready')?.message).toBe(true);
   const isObserved = () => {
     const { status, metadata } = cluster.cr(kind, name)!;
     return status?.observedGeneration === metadata.generation;

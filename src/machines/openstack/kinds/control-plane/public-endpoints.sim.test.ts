@@ -23,9 +23,7 @@ const applyExposure = (exposure?: object, overrides?: object) =>
     ...(exposure === undefined ? {} : { endpoints: { public: exposure } }),
   });
 const cr = () => cloud.cr('OpenStackControlPlane', 'c');
-const waitFor = async (isDone: () => boolean): Promise<void> => {
-  expect(await cloud.clock.advanceUntil(isDone, 1_200_000)).toBe(true);
-};
+const waitFor = (condition: () => boolean) => cloud.waitFor(condition, 1_200_000);
 const endpointsCondition = () => conditionOf(cr(), 'PublicEndpointsReady');
 const specOf = (object: KubeObject | undefined) => (object?.['spec'] ?? {}) as Record<string, unknown>;
 /** Returns the public catalog URL of each service, read from the spec of its custom resource. */

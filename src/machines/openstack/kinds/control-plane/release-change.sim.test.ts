@@ -9,23 +9,18 @@ import { readStatusCheckpoint, type StoredResource } from '../../../engine/statu
 
 const spec = { ovnNetwork: {}, nova: { virtType: 'fake' }, barbican: {} };
 let cloud: TestCluster;
-let operator: { kill(): void };
 
 const controlPlane = () => cloud.cr('OpenStackControlPlane', 'c');
 const service = (kind: string): StoredResource | undefined => cloud.cr(kind, `c-${kind.toLowerCase()}`);
-const waitFor = async (condition: () => boolean) =>
-  expect(await cloud.clock.advanceUntil(condition, 1_800_000)).toBe(true);
+const waitFor = (condition: () => boolean) => cloud.waitFor(condition, 1_800_000);
 const breakKeystone = () =>
   cloud.world.overridePodBehavior(({ metadata }) => metadata.name.startsWith('c-keystone-api'), { neverReady: true });
 
-afterEach(() => {
-  operator.kill();
-  cloud.world.stop();
-});
+afterEach(() => cloud.stop());
 
 it('creates no service before Keystone has been Ready, if the release changes during the first deployment', async () => {
   cloud = await createTestCluster({ delays: 'realistic' });
-  operator = await cloud.start();
+  await cloud.start();
   const recover = breakKeystone();
   await cloud.apply('OpenStackControlPlane', 'c', { ...spec, release: '2025.1' });
   await waitFor(() => {
@@ -44,7 +39,7 @@ it('creates no service before Keystone has been Ready, if the release changes du
 it('does not offer a rollback when Keystone fails after the first Nova Pod is upgraded', async () => {
   const status = () => controlPlane()?.['status'] as { rollback?: string; workflows?: readonly { state: string }[] };
   cloud = await createReadyCluster([['OpenStackControlPlane', 'c', { ...spec, release: '2025.1' }]]);
-  operator = await cloud.start();
+  await cloud.start();
   const resume = cloud.world.overridePodBehavior(
     ({ metadata }) => metadata.name.startsWith('c-nova-online-migrations'),
     { hang: true },

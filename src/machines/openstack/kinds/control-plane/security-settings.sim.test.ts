@@ -16,14 +16,10 @@ const ref = { namespace, name };
 
 async function startCloud(spec: object = {}) {
   const cluster = await createReadyCluster([[kind, name, { ...manifestSpec, ...spec }]]);
-  const operator = await cluster.start();
-  onTestFinished(() => {
-    operator.kill();
-    cluster.world.stop();
-  });
+  await cluster.start();
+  onTestFinished(cluster.stop);
   const controlPlane = () => cluster.cr(kind, name);
-  const waitFor = async (condition: () => boolean) =>
-    expect(await cluster.clock.advanceUntil(condition), conditionOf(controlPlane(), 'Ready')?.message).toBe(true);
+  const { waitFor } = cluster;
   return {
     ...cluster,
     controlPlane,

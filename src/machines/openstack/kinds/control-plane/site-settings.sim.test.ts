@@ -43,11 +43,8 @@ const deploymentEnv = (cluster: TestCluster, name: string) =>
   envOf(cluster.get(Builtin.Deployment, name)?.spec?.template.spec?.containers[0]);
 
 async function run(cluster: TestCluster) {
-  const operator = await cluster.start();
-  onTestFinished(() => {
-    operator.kill();
-    cluster.world.stop();
-  });
+  await cluster.start();
+  onTestFinished(cluster.stop);
   return async (condition: () => boolean) => expect(await cluster.clock.advanceUntil(condition)).toBe(true);
 }
 

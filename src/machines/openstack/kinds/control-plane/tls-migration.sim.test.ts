@@ -19,24 +19,19 @@ const minimalSpec = { ovnNetwork: {}, nova: { virtType: 'fake' } };
 const plainSpec = { ...minimalSpec, tls: { enabled: false } };
 
 let cloud: TestCluster;
-let stop: () => void;
 async function start(next: TestCluster): Promise<void> {
   cloud = next;
-  const operator = await cloud.start();
-  stop = () => {
-    operator.kill();
-    cloud.world.stop();
-  };
+  await cloud.start();
 }
 
 /** Replaces the current test cluster with a new one, in which a control plane with this spec is Ready. */
 async function startReady(spec: object): Promise<void> {
-  stop();
+  cloud.stop();
   await start(await createReadyCluster([['OpenStackControlPlane', 'c', { ...minimalSpec, ...spec }]]));
 }
 
 beforeEach(async () => start(await createTestCluster()));
-afterEach(() => stop());
+afterEach(() => cloud.stop());
 
 const api = (kind: string) => cloud.cr(kind, `c-${kind.toLowerCase()}`);
 const modeOf = (kind: string): string => (api(kind)?.['spec'] as TlsSpec | undefined)?.tls?.mode ?? 'none';
@@ -85,7 +80,7 @@ it('a running control plane enables and disables TLS one mode at a time', async 
 });
 
 it('keeps the HTTP ports open until the Pods that call them have exited', async () => {
-  stop();
+  cloud.stop();
   await start(
     await createReadyCluster([['OpenStackControlPlane', 'c', plainSpec]], { delays: { stop: [20_000, 20_000] } }),
   );
@@ -93,12 +88,12 @@ it('keeps the HTTP ports open until the Pods that call them have exited', async 
   cloud.world.overridePodBehavior(({ metadata }) => metadata.name.startsWith('c-nova-api-'), { readyAfterMs: 60_000 });
   const terminatingPods = () => pods().filter(({ metadata }) => metadata.deletionTimestamp !== undefined);
   await enableTls({});
-  await waitFor(() => apis.every((kind) => modeOf(kind) === 'Preferred' && isReady(api(kind))));
+  await cloud.waitFor(() => apis.every((kind) => modeOf(kind) === 'Preferred' && isReady(api(kind))));
   expect(terminatingPods()).not.toEqual([]);
-  await waitFor(() => apis.some((kind) => modeOf(kind) === 'Required') || terminatingPods().length === 0);
+  await cloud.waitFor(() => apis.some((kind) => modeOf(kind) === 'Required') || terminatingPods().length === 0);
   expect(terminatingPods()).toEqual([]);
   const exitedAt = cloud.clock.now();
-  await waitFor(() => apis.every((kind) => modeOf(kind) === 'Required'));
+  await cloud.waitFor(() => apis.every((kind) => modeOf(kind) === 'Required'));
   expect(cloud.clock.now() - exitedAt).toBeLessThan(5000);
 });
 
@@ -120,10 +115,6 @@ const pods = () =>
   cloud.world.api.store
     .list(Builtin.Pod, 'default')
     .filter(({ metadata }) => metadata.ownerReferences?.[0]?.kind !== 'Job');
-
-async function waitFor(predicate: () => boolean): Promise<void> {
-  expect(await cloud.clock.advanceUntil(predicate, 3_600_000), readyCondition()?.message).toBe(true);
-}
 
 /**
  * Waits until Keystone's Ready condition has this reason and its message contains every string in `data`. Then checks
@@ -154,7 +145,7 @@ const caSecretData = ({ certificate, key }: CertificateAuthority) => ({ 'tls.crt
 async function waitForCARollover({ certificate }: CertificateAuthority): Promise<void> {
   const podsByUid = new Map<string | undefined, { pod: string; trusts: string | undefined; issuerCA: string }>();
   const trustFailures = new Set<string>();
-  await waitFor(() => {
+  await cloud.waitFor(() => {
     const running = pods().flatMap(({ metadata: { name, uid, deletionTimestamp }, spec }) => {
       const [, resourceName, component = ''] =
         /^(c-(?:keystone|glance|placement|neutron|nova))-([a-z]+)/.exec(name) ?? [];
@@ -248,7 +239,7 @@ describe('a cert-manager issuer', () => {
     ca: CertificateAuthority,
     change = (texts: Texts): Texts | Promise<Texts> => texts,
   ): Promise<void> {
-    await waitFor(() => requests().length === apis.length);
+    await cloud.waitFor(() => requests().length === apis.length);
     for (const { metadata, spec } of requests()) {
       const { secretName, dnsNames } = spec as { secretName: string; dnsNames: string[] };
       await writeSecret(
@@ -278,7 +269,7 @@ describe('a cert-manager issuer', () => {
     await enableTls({ issuerRef, caSecretName: 'root' });
     await waitForCARollover(first);
 
-    await waitFor(() => pods().every(({ metadata }) => metadata.deletionTimestamp === undefined));
+    await cloud.waitFor(() => pods().every(({ metadata }) => metadata.deletionTimestamp === undefined));
     const old = pods().map(({ metadata }) => metadata.uid);
     // Issue certificates from a second CA and leave `ca.crt` empty. They must be rejected, because that CA has the same
     // subject as the first but a different key.

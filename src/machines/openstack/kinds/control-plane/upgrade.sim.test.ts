@@ -11,7 +11,6 @@ import { Builtin } from '../../../../kube/object.ts';
 
 const services = ['Keystone', 'Glance', 'Placement', 'Neutron', 'Nova'];
 let cloud: TestCluster;
-let operator: { kill(): void };
 
 const controlPlane = () => cloud.cr('OpenStackControlPlane', 'c');
 const service = (kind: string) => cloud.cr(kind, `c-${kind.toLowerCase()}`);
@@ -20,9 +19,7 @@ const releases = () => services.map(releaseOf);
 const specOf = (release: string, nova: object = { virtType: 'fake' }) => ({ release, ovnNetwork: {}, nova });
 const applyRelease = (release: string, nova?: object) =>
   cloud.apply('OpenStackControlPlane', 'c', specOf(release, nova));
-const waitFor = async (condition: () => boolean): Promise<void> => {
-  expect(await cloud.clock.advanceUntil(condition, 1_800_000)).toBe(true);
-};
+const waitFor = (condition: () => boolean) => cloud.waitFor(condition, 1_800_000);
 const waitForRelease = (release: string) => waitFor(() => isReady(controlPlane()) && releaseOf('Nova') === release);
 /** Returns the release in the image tag of each API Deployment. */
 const runningReleases = () =>
@@ -43,12 +40,9 @@ const schemaJobs = (): string[] =>
 
 beforeEach(async () => {
   cloud = await createReadyCluster([['OpenStackControlPlane', 'c', specOf('2025.1')]], { delays: 'realistic' });
-  operator = await cloud.start();
+  await cloud.start();
 });
-afterEach(() => {
-  operator.kill();
-  cloud.world.stop();
-});
+afterEach(() => cloud.stop());
 
 describe('A control plane upgrade', () => {
   it('upgrades one service at a time and waits for each to be Ready', async () => {

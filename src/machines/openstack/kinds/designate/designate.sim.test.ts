@@ -7,20 +7,15 @@ const spec = { release: '2026.1', ovnNetwork: {}, nova: { virtType: 'fake' }, ne
 
 async function startCloud() {
   const cloud = await createReadyCluster([['OpenStackControlPlane', 'c', spec]]);
-  const operator = await cloud.start();
-  onTestFinished(() => {
-    operator.kill();
-    cloud.world.stop();
-  });
+  await cloud.start();
+  onTestFinished(cloud.stop);
   const designate = () => cloud.cr('Designate', 'c-designate');
-  const until = async (condition: () => boolean) =>
-    expect(await cloud.clock.advanceUntil(condition, 3_600_000)).toBe(true);
+  const { waitFor: until } = cloud;
   const isSettled = () => {
     const controlPlane = cloud.cr('OpenStackControlPlane', 'c');
     return isReady(controlPlane) && controlPlane?.status?.observedGeneration === controlPlane?.metadata.generation;
   };
-  const patch = (fields: object) =>
-    cloud.admin.mergePatch(cloud.typeOf('OpenStackControlPlane'), { namespace, name: 'c' }, { spec: fields });
+  const patch = (fields: object) => cloud.patch('OpenStackControlPlane', 'c', { spec: fields });
   const readConfig = (service: string, file = `${service}.conf`) =>
     atob(cloud.get(Builtin.Secret, `c-${service}-config`)?.data?.[file] ?? '');
   const deployment = (name: string) => cloud.get(Builtin.Deployment, `c-designate-${name}`);

@@ -18,15 +18,11 @@ async function startFixture() {
   const cluster = await createReadyCluster(keystoneStack);
   const metadata = { namespace, name: 's3' };
   await cluster.admin.create(Builtin.Secret, { apiVersion: 'v1', kind: 'Secret', metadata, stringData });
-  const operator = await cluster.start();
-  onTestFinished(() => {
-    operator.kill();
-    cluster.world.stop();
-  });
+  await cluster.start();
+  onTestFinished(cluster.stop);
   const glance = () => cluster.cr('Glance', 'glance');
   const ready = () => conditionOf(glance(), 'Ready');
-  const waitFor = async (isDone: () => boolean) =>
-    expect(await cluster.clock.advanceUntil(isDone, 3_600_000), JSON.stringify(ready())).toBe(true);
+  const { waitFor } = cluster;
   const waitUntilReady = () =>
     waitFor(() => isReady(glance()) && ready()?.observedGeneration === glance()?.metadata.generation);
   const apply = (spec: object) => cluster.apply('Glance', 'glance', spec);

@@ -14,11 +14,8 @@ import { horizon } from './index.ts';
 
 async function startHorizon() {
   const cloud = await createReadyCluster([...keystoneStack, ['Horizon', 'horizon']]);
-  const operator = await cloud.start();
-  onTestFinished(() => {
-    operator.kill();
-    cloud.world.stop();
-  });
+  await cloud.start();
+  onTestFinished(cloud.stop);
   const secretData = (name: string) => recordAt(cloud.get(Builtin.Secret, name), 'data');
   const deployment = () => cloud.get(Builtin.Deployment, 'horizon-web');
   const resource = () => cloud.cr('Horizon', 'horizon');

@@ -24,15 +24,11 @@ const bothSources = { ldap: [testDirectory, lab], oidc: testProvider };
 async function startFixture(resources = keystoneStack) {
   const cluster = await createReadyCluster(resources);
   await createIdentitySecret(cluster.admin, namespace);
-  const operator = await cluster.start();
-  onTestFinished(() => {
-    operator.kill();
-    cluster.world.stop();
-  });
+  await cluster.start();
+  onTestFinished(cluster.stop);
   const keystone = () => cluster.cr('Keystone', 'keystone');
   const condition = (type: string) => conditionOf(keystone(), type);
-  const waitFor = async (isDone: () => boolean) =>
-    expect(await cluster.clock.advanceUntil(isDone, 3_600_000), JSON.stringify(keystone()?.status)).toBe(true);
+  const { waitFor } = cluster;
   const waitForReason = (type: string, reason: string) =>
     waitFor(
       () =>

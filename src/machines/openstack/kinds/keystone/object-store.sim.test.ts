@@ -17,15 +17,11 @@ const secretRef = { namespace, name: 'ceph-rgw' };
 
 async function startFixture() {
   const cluster = await createReadyCluster(keystoneStack);
-  const operator = await cluster.start();
-  onTestFinished(() => {
-    operator.kill();
-    cluster.world.stop();
-  });
+  await cluster.start();
+  onTestFinished(cluster.stop);
   const keystone = () => cluster.cr('Keystone', 'keystone');
   const condition = () => conditionOf(keystone(), 'ObjectStoreAvailable');
-  const waitFor = async (isDone: () => boolean) =>
-    expect(await cluster.clock.advanceUntil(isDone, 3_600_000), JSON.stringify(keystone()?.status)).toBe(true);
+  const { waitFor } = cluster;
   const waitForReason = (reason: string) => waitFor(() => condition()?.reason === reason);
   const apply = (spec: object) => cluster.apply('Keystone', 'keystone', spec);
   const createSecret = (password = 'rgw#secret') =>

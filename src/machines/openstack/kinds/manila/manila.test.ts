@@ -8,11 +8,8 @@ async function startCloud() {
   const cloud = await createReadyCluster([...keystoneStack, ['RabbitMQ', 'rabbitmq'], manila], {
     secrets: cephKeySecrets,
   });
-  const operator = await cloud.start();
-  onTestFinished(() => {
-    operator.kill();
-    cloud.world.stop();
-  });
+  await cloud.start();
+  onTestFinished(cloud.stop);
   const waitForReason = async (reason: string) => {
     const ready = () => conditionOf(cloud.cr('Manila', 'manila'), 'Ready');
     await cloud.clock.advanceUntil(() => ready()?.reason === reason);

@@ -33,17 +33,9 @@ const externalStack: readonly ResourceManifest[] = [['MariaDB', 'mariadb', { ext
 async function start(resources: readonly ResourceManifest[]) {
   const nodes = ['a', 'b', 'c'].map((name) => ({ name }));
   const cluster = await createReadyCluster(resources, { secrets: [secret], nodes });
-  const { admin, clock, cr, get, typeOf, world } = cluster;
-  const operator = await cluster.start();
-  onTestFinished(() => {
-    operator.kill();
-    world.stop();
-  });
-  const until = async (condition: () => boolean) =>
-    expect(
-      await clock.advanceUntil(condition, 3_600_000),
-      JSON.stringify(resources.map(([kind, name]) => conditionOf(cr(kind, name), 'Ready'))),
-    ).toBe(true);
+  const { admin, cr, get, typeOf, world, waitFor: until } = cluster;
+  await cluster.start();
+  onTestFinished(cluster.stop);
   const isCurrent = (live: KubeObject | undefined) =>
     isReady(live) && conditionOf(live, 'Ready')?.observedGeneration === live?.metadata.generation;
   const patch = (kind: string, name: string, body: object) => admin.mergePatch(typeOf(kind), { namespace, name }, body);

@@ -17,7 +17,7 @@ it('the console proxy runs only while consoles are enabled', async () => {
     ].filter(Boolean);
   expect(proxyObjects()).toEqual([]);
 
-  const operator = await cloud.start();
+  await cloud.start();
   for (const [consoles, count] of [
     [true, 2],
     [false, 0],
@@ -26,6 +26,5 @@ it('the console proxy runs only while consoles are enabled', async () => {
     const isDone = () => proxyObjects().length === count && isReady(cloud.cr('OpenStackControlPlane', 'cloud'));
     expect(await cloud.clock.advanceUntil(isDone, 600_000)).toBe(true);
   }
-  operator.kill();
-  cloud.world.stop();
+  cloud.stop();
 });

@@ -12,19 +12,14 @@ it('stores disks in RBD, and gives libvirt new Ceph keys without restarting it',
     'openstack.k8s.io/network': `${namespace}.c-ovn`,
   };
   const cluster = await createTestCluster({ nodes: [{ name: 'a', labels }] });
-  const { admin, clock, world } = cluster;
+  const { admin, clock, world, waitFor } = cluster;
   const privileged = { metadata: { labels: { 'pod-security.kubernetes.io/enforce': 'privileged' } } };
   await admin.mergePatch(Builtin.Namespace, { name: namespace }, privileged);
   await createCephKeySecrets(admin, namespace);
-  const operator = await cluster.start({ settings: { ...defaultOperatorConfig, allowPrivileged: true } });
-  onTestFinished(() => {
-    operator.kill();
-    world.stop();
-  });
+  await cluster.start({ settings: { ...defaultOperatorConfig, allowPrivileged: true } });
+  onTestFinished(cluster.stop);
   const cloud = () => cluster.cr('OpenStackControlPlane', 'c');
   const novaReason = () => conditionOf(cluster.cr('Nova', 'c-nova'), 'Ready')?.reason;
-  const waitFor = async (condition: () => boolean) =>
-    expect(await clock.advanceUntil(condition, 3_600_000), conditionOf(cloud(), 'Ready')?.message).toBe(true);
   const read = (name: string, key: string) => atob(cluster.get(Builtin.Secret, name)?.data?.[key] ?? '');
   const generationOf = (name: string) => cluster.get(Builtin.DaemonSet, name)?.metadata.generation;
   const spec = {

@@ -18,14 +18,7 @@ let cloud: TestCluster;
 let operator: { kill(): void };
 
 const nova = () => cloud.cr('Nova', 'c-nova');
-const waitFor = async (condition: () => boolean) =>
-  expect(await cloud.clock.advanceUntil(condition, 3_600_000)).toBe(true);
-const setRelease = (release: string) =>
-  cloud.admin.mergePatch(
-    cloud.typeOf('OpenStackControlPlane'),
-    { namespace, name: 'c' },
-    { spec: { nova: { release } } },
-  );
+const setRelease = (release: string) => cloud.patch('OpenStackControlPlane', 'c', { spec: { nova: { release } } });
 const hasRelease = (object: KubeObject | undefined, release: string) =>
   JSON.stringify(recordAt(object, 'spec')).includes(`:${release}-`);
 const isUpgraded = (release: string) =>
@@ -35,7 +28,7 @@ const isUpgraded = (release: string) =>
 async function recordUpgrade(release: string): Promise<string[]> {
   const events = new Map<string, string>();
   await setRelease(release);
-  await waitFor(() => {
+  await cloud.waitFor(() => {
     for (const pod of cloud.world.api.store.list(Builtin.Pod, namespace)) {
       const { uid, labels = {} } = pod.metadata;
       if (labels[Label.name] !== 'nova' || !hasRelease(pod, release)) continue;
@@ -67,10 +60,7 @@ beforeEach(async () => {
   cloud = await createReadyCluster([['OpenStackControlPlane', 'c', spec]], { delays: 'realistic' });
   operator = await cloud.start();
 });
-afterEach(() => {
-  operator.kill();
-  cloud.world.stop();
-});
+afterEach(() => cloud.stop());
 
 describe('A Nova upgrade', () => {
   it('replaces the APIs only after the conductor and the scheduler are ready', async () => {
@@ -106,7 +96,7 @@ describe('A Nova upgrade', () => {
   it('names an outdated compute node and does not migrate data until that node is upgraded', async () => {
     const endFault = reportOutdatedCompute();
     await setRelease('2026.1');
-    await waitFor(() => conditionOf(nova(), 'Stalled')?.status === 'True');
+    await cloud.waitFor(() => conditionOf(nova(), 'Stalled')?.status === 'True');
     expect(conditionOf(nova(), 'Stalled')).toMatchObject({
       reason: 'JobFailed',
       message: mentioning('Job/c-nova-compute-versions', 'node-3'),
@@ -114,20 +104,20 @@ describe('A Nova upgrade', () => {
     expect(conditionOf(nova(), 'Available')?.status).toBe('True');
     expect(hasRelease(cloud.get(Builtin.Job, 'c-nova-online-migrations'), '2026.1')).toBe(false);
     endFault();
-    await waitFor(() => isUpgraded('2026.1'));
+    await cloud.waitFor(() => isUpgraded('2026.1'));
   });
 
   it('does not start while the online data migrations of the previous upgrade are pending', async () => {
     const endFault = reportOutdatedCompute();
     await setRelease('2026.1');
-    await waitFor(() => hasRelease(cloud.get(Builtin.Deployment, 'c-nova-api'), '2026.1'));
+    await cloud.waitFor(() => hasRelease(cloud.get(Builtin.Deployment, 'c-nova-api'), '2026.1'));
     await setRelease('2026.2');
-    await waitFor(() => conditionOf(nova(), 'Stalled')?.reason === 'IncompatibleRelease');
+    await cloud.waitFor(() => conditionOf(nova(), 'Stalled')?.reason === 'IncompatibleRelease');
     expect(hasRelease(cloud.get(Builtin.Job, 'c-nova-db-sync'), '2026.1')).toBe(true);
     endFault();
     for (const release of ['2026.1', '2026.2']) {
       await setRelease(release);
-      await waitFor(() => isUpgraded(release));
+      await cloud.waitFor(() => isUpgraded(release));
     }
   });
 });
@@ -140,20 +130,20 @@ it.each([
   },
 ])('Nova still rejects a rollback $when if its Deployments are deleted', async ({ isReached }) => {
   await setRelease('2026.1');
-  await waitFor(isReached);
+  await cloud.waitFor(isReached);
   operator.kill();
   await setRelease('2025.2');
   await cloud.admin.mergePatch(cloud.typeOf('Nova'), { namespace, name: 'c-nova' }, { spec: { release: '2025.2' } });
   for (const id of controlServices) await cloud.admin.delete(Builtin.Deployment, { namespace, name: `c-nova-${id}` });
   operator = await cloud.start();
   const conductor = () => cloud.get(Builtin.Deployment, 'c-nova-conductor');
-  await waitFor(() => conditionOf(nova(), 'Stalled')?.reason === 'IncompatibleRelease');
+  await cloud.waitFor(() => conditionOf(nova(), 'Stalled')?.reason === 'IncompatibleRelease');
   // The operator can recreate the Deployment from the accepted revision, but never with the old release.
   await cloud.clock.advance(60_000);
   expect(podTemplateImages(conductor()).filter((image) => !image.includes(':2026.1'))).toEqual([]);
   expect(conditionOf(nova(), 'Stalled')?.reason).toBe('IncompatibleRelease');
   await setRelease('2026.1');
-  await waitFor(() => isUpgraded('2026.1'));
+  await cloud.waitFor(() => isUpgraded('2026.1'));
 });
 
 it('A new Nova does not check compute versions or restart its control services', () => {

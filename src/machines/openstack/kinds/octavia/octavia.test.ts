@@ -20,17 +20,13 @@ async function startOctavia() {
     ['Neutron', 'neutron'],
     ['Octavia', 'octavia'],
   ]);
-  const operator = await cloud.start();
-  onTestFinished(() => {
-    operator.kill();
-    cloud.world.stop();
-  });
+  await cloud.start();
+  onTestFinished(cloud.stop);
   const octavia = () => cloud.cr('Octavia', 'octavia');
   const syncJob = (service: string) => cloud.get(Builtin.Job, `${service}-ovn-sync`);
-  const until = async (condition: () => boolean) =>
-    expect(await cloud.clock.advanceUntil(condition, 900_000), conditionOf(octavia(), 'Ready')?.message).toBe(true);
+  const until = (condition: () => boolean) => cloud.waitFor(condition, 900_000);
   const annotate = (kind: string, annotations: Record<string, string>) =>
-    cloud.admin.mergePatch(cloud.typeOf(kind), { namespace, name: kind.toLowerCase() }, { metadata: { annotations } });
+    cloud.patch(kind, kind.toLowerCase(), { metadata: { annotations } });
   /** Makes a change, and waits until the load balancers were synchronized. Returns whether Neutron's sync came first. */
   const expectSync = async (change: () => Promise<unknown>): Promise<boolean> => {
     const before = syncJob('octavia')?.metadata.uid;

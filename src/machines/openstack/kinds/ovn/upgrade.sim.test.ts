@@ -16,12 +16,8 @@ import { defaultOperatorConfig } from '../../operator.ts';
 const cluster = { enableRaftClustering: true, northboundDBReplicas: 3, southboundDBReplicas: 3 };
 const components = ['ovs', 'controller', 'nb-db', 'sb-db', 'northd'];
 let cloud: TestCluster;
-let operator: { kill(): void };
 
-afterEach(() => {
-  operator.kill();
-  cloud.world.stop();
-});
+afterEach(() => cloud.stop());
 
 const releaseOf = (pod: KubeObject): string => /:(\d{4}\.\d)-/.exec(JSON.stringify(pod['spec']))?.[1] ?? '';
 /**
@@ -58,7 +54,7 @@ async function start(): Promise<void> {
   cloud = await createTestCluster({ nodes: ['a', 'b', 'c'].map((name) => ({ name, labels })), delays: 'realistic' });
   const metadata = { labels: { 'pod-security.kubernetes.io/enforce': 'privileged' } };
   await cloud.admin.mergePatch(Builtin.Namespace, { name: namespace }, { metadata });
-  operator = await cloud.start({ settings: { ...defaultOperatorConfig, allowPrivileged: true } });
+  await cloud.start({ settings: { ...defaultOperatorConfig, allowPrivileged: true } });
 }
 
 async function deploy(spec: object): Promise<void> {
@@ -176,7 +172,7 @@ describe('An OVN upgrade', () => {
 
   it.each(['RollingUpdate', 'OnDelete'])('does not wait for an unreachable node with %s', async (strategy) => {
     const withNodes = await startComputeCluster();
-    [cloud, operator] = [withNodes, { kill: withNodes.stop }];
+    cloud = withNodes;
     withNodes.loseNode('n4');
     await withNodes.change({ ovnNetwork: { release: '2026.2', openVSwitchUpdateStrategy: strategy } });
     await withNodes.waitFor(

@@ -19,13 +19,12 @@ const cluster = { clusterEnabled: true, replicas: 3, spread: 'Preferred' };
 const image = (tag: string) => ({ image: `quay.io/openstack.kolla/rabbitmq:${tag}` });
 const tagOf = (pod: KubeObject) => imageTag(ofType(Builtin.Pod, pod)?.spec?.containers[0]?.image ?? '').split('-')[0];
 let cloud: TestCluster;
-let operator: { kill(): void };
 /** The Pods that were created, such as `0@2026.1` for a member and `feature-flags@2026.1` for a Job. */
 let created: string[];
 
 async function start(spec: object, kind = 'RabbitMQ'): Promise<void> {
   cloud = await createReadyCluster([[kind, 'q', spec]]);
-  operator = await cloud.start();
+  await cloud.start();
   await cloud.clock.advance(60_000);
   created = [];
   cloud.world.api.store.subscribe(Builtin.Pod, ({ type, object }) => {
@@ -50,10 +49,7 @@ it('knows the server versions of every supported release', () => {
 });
 
 describe('a RabbitMQ upgrade', () => {
-  afterEach(() => {
-    operator.kill();
-    cloud.world.stop();
-  });
+  afterEach(() => cloud.stop());
 
   it('passes through 4.2, enables the flags of each version, and is recorded as one run', async () => {
     await start({ ...cluster, release: '2025.1' });
