@@ -1,6 +1,7 @@
 import { Builtin, type KubeObject, type ResourceType } from '../../src/kube/object.ts';
 import { revertCounterDiffIds } from './may-differ.ts';
 import type { UserAction, ScenarioContext, SimulationWorkload } from './workload.ts';
+import { applyAndWait } from './service-workloads.ts';
 
 /**
  * Test scenarios in which a third party writes to the operator's objects. The writer is a user, another controller or a
@@ -44,13 +45,7 @@ const patchAction = (type: ResourceType, name: string, patchOf: (object: KubeObj
   };
 };
 
-async function bringUp(ctx: ScenarioContext): Promise<void> {
-  for (const resource of resources) {
-    const [kind = '', name = ''] = resource.split('/');
-    await ctx.apply(kind, name);
-  }
-  await ctx.waitForReady(...resources);
-}
+const bringUp = (ctx: ScenarioContext) => applyAndWait(ctx, resources);
 
 const foreignWriters: SimulationWorkload = {
   name: 'keystone upgrade among foreign writers',

@@ -1,6 +1,7 @@
 import { Builtin, apiVersionOf, type KubeObject, type ResourceType } from '../../src/kube/object.ts';
 import { getPath } from './invariant-context.ts';
 import type { ScenarioContext, SimulationWorkload } from './workload.ts';
+import { applyAndWait } from './service-workloads.ts';
 
 /**
  * Test scenarios in which an unowned object occupies a name that the operator needs. The object has every label and
@@ -124,14 +125,6 @@ const cases: readonly ConflictCase[] = [
     ],
   },
 ];
-
-async function applyAndWait(ctx: ScenarioContext, resources: readonly string[]): Promise<void> {
-  for (const resource of resources) {
-    const [kind = '', name = ''] = resource.split('/');
-    await ctx.apply(kind, name);
-  }
-  if (resources.length > 0) await ctx.waitForReady(...resources);
-}
 
 /** Returns true if the resource is Stalled by a name conflict, and its message names one of the objects. */
 function hasNameConflict(ctx: ScenarioContext, resource: string, objects: ConflictCase['unownedObjects']): boolean {

@@ -61,17 +61,18 @@ const bringUp =
 
 /** Returns a setup function that deploys the prerequisites of a fixture, or undefined if it has none. */
 export const prerequisiteSetupFor = ({ prerequisites = [] }: KindFixture): SimulationWorkload['setup'] =>
-  prerequisites.length === 0 ? undefined : (ctx) => applyAndWait(ctx, prerequisites, () => ({}));
+  prerequisites.length === 0 ? undefined : (ctx) => applyAndWait(ctx, prerequisites);
 
 const deployResources =
   ({ resources, kind, name, spec: baseSpec }: KindFixture, spec: object = {}) =>
   (ctx: ScenarioContext): Promise<void> =>
     applyAndWait(ctx, resources, (resource) => ({ ...(resource === `${kind}/${name}` ? baseSpec : {}), ...spec }));
 
-async function applyAndWait(
+/** Applies the resources, which have the form `Kind/name`, and waits until they are Ready. */
+export async function applyAndWait(
   ctx: ScenarioContext,
   resources: readonly string[],
-  specOf: (resource: string) => object,
+  specOf: (resource: string) => object = () => ({}),
 ): Promise<void> {
   for (const resource of resources) {
     const [kind = '', name = ''] = resource.split('/');

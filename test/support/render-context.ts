@@ -182,3 +182,8 @@ export function readyMariaDbWithStatus(status: object, spec: object = {}): KubeO
     status: { conditions: [{ type: 'Ready', status: 'True', observedGeneration: 1 }], ...status },
   };
 }
+
+/** The namespace of `createRenderContext`, with the label that allows node agents. */
+export const privilegedNamespace = buildLiveObject(Builtin.Namespace, 'ns', {
+  metadata: { labels: { 'pod-security.kubernetes.io/enforce': 'privileged' } },
+});

@@ -2,7 +2,12 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import type { V1PodSpec, V1Probe } from '@kubernetes/client-node';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { digest, buildLiveObject, createRenderContext } from '../../../../test/support/render-context.ts';
+import {
+  digest,
+  buildLiveObject,
+  createRenderContext,
+  privilegedNamespace,
+} from '../../../../test/support/render-context.ts';
 import { ShellScriptRunner } from '../../../../test/support/shell.ts';
 import { Builtin } from '../../../kube/object.ts';
 import type { KindDefinition } from '../../engine/kind.ts';
@@ -11,9 +16,7 @@ import { ovnNetwork } from '../kinds/ovn/index.ts';
 
 const ownerReferences = [{ apiVersion: 'openstack.k8s.io/v1alpha1', kind: 'OVNNetwork', name: 'a', uid: 'uid-of-a' }];
 const objects = [
-  buildLiveObject(Builtin.Namespace, 'ns', {
-    metadata: { labels: { 'pod-security.kubernetes.io/enforce': 'privileged' } },
-  }),
+  privilegedNamespace,
   buildLiveObject(Builtin.Secret, 'a-metadata-secret', { digests: { secret: digest('s') } }),
   ...['a-nb-db-0', 'a-sb-db-0'].map((name) =>
     buildLiveObject(Builtin.Service, name, { metadata: { ownerReferences }, spec: { clusterIP: '10.96.0.7' } }),

@@ -16,13 +16,11 @@ async function startCloud(overrides: object = {}) {
   const spec = { release: '2026.1', ovnNetwork: {}, nova: { virtType: 'fake' }, ...overrides };
   const nodes = ['n1', 'n2', 'n3'].map((name) => ({ name }));
   const cluster = await createReadyCluster([[kind, 'c', spec]], { nodes, monitorChecksPods: true });
-  const { admin, clock, world } = cluster;
+  const { admin, clock, waitFor, world } = cluster;
   await cluster.start();
   onTestFinished(cluster.stop);
   const cloud = () => cluster.cr(kind, 'c')!;
   const statusOf = (type: string) => conditionOf(cloud(), type)?.status;
-  const waitFor = async (condition: () => boolean, ms = 60 * minuteMs) =>
-    expect(await clock.advanceUntil(condition, ms), conditionOf(cloud(), 'Ready')?.message).toBe(true);
   await waitFor(() => statusOf('ChecksPassing') === 'True');
   await clock.advance(5 * minuteMs);
   const patch = (body: object) => admin.mergePatch(cluster.typeOf(kind), { namespace, name: 'c' }, body);
@@ -30,7 +28,6 @@ async function startCloud(overrides: object = {}) {
     ...cluster,
     cloud,
     statusOf,
-    waitFor,
     patch,
     waitForReady: () => waitFor(() => !isResourceNotReady(cloud()) && cloud().status?.state === 'Ready'),
     listFaults: () =>

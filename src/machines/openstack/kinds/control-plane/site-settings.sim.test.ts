@@ -45,7 +45,7 @@ const deploymentEnv = (cluster: TestCluster, name: string) =>
 async function run(cluster: TestCluster) {
   await cluster.start();
   onTestFinished(cluster.stop);
-  return async (condition: () => boolean) => expect(await cluster.clock.advanceUntil(condition)).toBe(true);
+  return cluster.waitFor;
 }
 
 describe('componentReplicas', () => {

@@ -1,6 +1,11 @@
 import type { V1PodSpec } from '@kubernetes/client-node';
 import { describe, expect, it } from 'vitest';
-import { digest, buildLiveObject, createRenderContext } from '../../../../../test/support/render-context.ts';
+import {
+  digest,
+  buildLiveObject,
+  createRenderContext,
+  privilegedNamespace,
+} from '../../../../../test/support/render-context.ts';
 import { Builtin } from '../../../../kube/object.ts';
 import { neutron } from './index.ts';
 import { ovnClientCertificateFiles, ovnClientCertificatePaths, ovnConfigSection } from '../../nodes/ovn-client.ts';
@@ -11,9 +16,7 @@ const network = buildLiveObject(Builtin.Service, 'mariadb', {
   status: { northboundDBAddresses: 'ssl:10.96.0.6:6641', southboundDBAddresses: 'ssl:10.96.0.7:6642' },
 });
 const objects = [
-  buildLiveObject(Builtin.Namespace, 'ns', {
-    metadata: { labels: { 'pod-security.kubernetes.io/enforce': 'privileged' } },
-  }),
+  privilegedNamespace,
   buildLiveObject(Builtin.Secret, 'a-metadata-secret', { digests: { secret: digest('s') } }),
 ];
 

@@ -7,6 +7,7 @@ import {
   readyMariaDbWithStatus,
   ownershipAnnotationsFor,
   createRenderContext,
+  privilegedNamespace,
 } from '../../../../../test/support/render-context.ts';
 import { ShellScriptRunner } from '../../../../../test/support/shell.ts';
 import { Builtin, type KubeObject } from '../../../../kube/object.ts';
@@ -14,10 +15,6 @@ import type { Observation } from '../../../engine/managed-resource.ts';
 import type { SecretTemplate } from '../../../engine/secret-template.ts';
 import { nova } from './index.ts';
 import { prepareNodeScript } from './libvirt.ts';
-
-const namespace = buildLiveObject(Builtin.Namespace, 'ns', {
-  metadata: { labels: { 'pod-security.kubernetes.io/enforce': 'privileged' } },
-});
 
 function observeResource(
   id: string,
@@ -31,7 +28,7 @@ function observeResource(
     createRenderContext<unknown>({
       kind: 'Nova',
       spec: nova.declaration.spec.parse(spec),
-      objects: [namespace, ...objects],
+      objects: [privilegedNamespace, ...objects],
       checkpoint,
       dependencies: { database: readyMariaDbWithStatus({ dataID: 'd1' }), identity: readyMariaDbWithStatus({}) },
       settings: { allowPrivileged: true },

@@ -4,6 +4,7 @@ import {
   buildLiveObject,
   readyMariaDbWithStatus,
   createRenderContext,
+  privilegedNamespace,
 } from '../../../../../test/support/render-context.ts';
 import { Builtin, type KubeObject } from '../../../../kube/object.ts';
 import type { Observation } from '../../../engine/managed-resource.ts';
@@ -15,10 +16,6 @@ import {
 } from '../../../engine/checkpoint.ts';
 import { nova } from './index.ts';
 import { Annotation } from '../../operator.ts';
-
-const namespace = buildLiveObject(Builtin.Namespace, 'ns', {
-  metadata: { labels: { 'pod-security.kubernetes.io/enforce': 'privileged' } },
-});
 
 interface ComputeNodes {
   /** The nodes whose compute Pod is ready. `notReady` lists the nodes whose compute Pod exists but is not ready. */
@@ -49,7 +46,7 @@ class NovaHarness {
         createRenderContext<unknown>({
           kind: 'Nova',
           spec: nova.declaration.spec.parse({}),
-          objects: [namespace, ...objects],
+          objects: [privilegedNamespace, ...objects],
           checkpoint: this.checkpoint,
           dependencies: { database: readyMariaDbWithStatus({ dataID: 'd1' }), identity: readyMariaDbWithStatus({}) },
           settings: { allowPrivileged: true },

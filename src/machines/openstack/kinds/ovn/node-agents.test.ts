@@ -5,16 +5,18 @@ import { join } from 'node:path';
 import type { V1PodSpec } from '@kubernetes/client-node';
 import { describe, expect, it } from 'vitest';
 import { mentioning } from '../../../../../test/support/messages.ts';
-import { digest, buildLiveObject, createRenderContext } from '../../../../../test/support/render-context.ts';
+import {
+  digest,
+  buildLiveObject,
+  createRenderContext,
+  privilegedNamespace,
+} from '../../../../../test/support/render-context.ts';
 import { ShellScriptRunner } from '../../../../../test/support/shell.ts';
 import { Builtin, type KubeObject } from '../../../../kube/object.ts';
 import type { Observation } from '../../../engine/managed-resource.ts';
 import { ovnNetwork } from './index.ts';
 import { renderTemplate } from '../../../../../test/support/secret-template.ts';
 
-const namespace = buildLiveObject(Builtin.Namespace, 'ns', {
-  metadata: { labels: { 'pod-security.kubernetes.io/enforce': 'privileged' } },
-});
 const southbound = buildLiveObject(Builtin.Service, 'a-sb-db-0', {
   metadata: {
     ownerReferences: [{ apiVersion: 'openstack.k8s.io/v1alpha1', kind: 'OVNNetwork', name: 'a', uid: 'uid-of-a' }],
@@ -30,7 +32,7 @@ const certificates = ['a-transport', 'a-chassis'].map((name) =>
 function observeResource(
   id: string,
   spec: object = {},
-  objects: readonly KubeObject[] = [namespace, southbound, ...certificates],
+  objects: readonly KubeObject[] = [privilegedNamespace, southbound, ...certificates],
 ): Observation {
   const resource = ovnNetwork.managedResources.find((candidate) => candidate.id === id);
   if (resource === undefined) throw new Error(`no managed resource ${id}`);
@@ -170,7 +172,7 @@ describe('ovn-controller on a node', () => {
   });
 
   it('waits until the southbound database has an address', () => {
-    expect(observeResource('controller', {}, [namespace])).toMatchObject({
+    expect(observeResource('controller', {}, [privilegedNamespace])).toMatchObject({
       health: 'blocked',
       completed: false,
       reason: 'NoAddress',
