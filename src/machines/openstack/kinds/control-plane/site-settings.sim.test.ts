@@ -43,12 +43,9 @@ const deploymentEnv = (cluster: TestCluster, name: string) =>
   envOf(cluster.get(Builtin.Deployment, name)?.spec?.template.spec?.containers[0]);
 
 async function run(cluster: TestCluster) {
-  const operator = await cluster.start();
-  onTestFinished(() => {
-    operator.kill();
-    cluster.world.stop();
-  });
-  return async (condition: () => boolean) => expect(await cluster.clock.advanceUntil(condition)).toBe(true);
+  await cluster.start();
+  onTestFinished(cluster.stop);
+  return cluster.waitFor;
 }
 
 describe('componentReplicas', () => {
