@@ -63,3 +63,8 @@
 - reason: The test expects HTTP 403, but Manila 22.0.2 hides the share of another project with HTTP 404.
   tests:
     - ExportLocationsNegativeTest\.test_\w+_by_different_project_user
+
+- reason: The setup of the class takes a group snapshot, which the CephFS driver of Manila 22.0.2 cannot create.
+  tests:
+    - test_share_group_actions\.ShareGroupActionsTest\.
+    - test_share_groups_negative\.ShareGroupsNegativeTest\.
