@@ -65,7 +65,7 @@ spec:
           - statefulsets
       - apiGroups: ['']
         apiVersions: ['*']
-        operations: [CREATE, DELETE]
+        operations: [CREATE, UPDATE, DELETE]
         resources:
           - pods
       - apiGroups: ['batch']
@@ -214,6 +214,14 @@ spec:
         To allow a control plane to adopt it, annotate it with openstack.k8s.io/allow-adoption-by'
     - expression: "request.resource.resource != 'pods' || request.operation != 'CREATE' || request.dryRun"
       messageExpression: "variables.target + ': the operator may create Pods only in a dry run'"
+    - expression: >-
+        request.resource.resource != 'pods' || request.operation != 'UPDATE'
+        || (variables.isContentUnchanged && object.metadata.?labels == oldObject.metadata.?labels
+        && object.metadata.?annotations == oldObject.metadata.?annotations
+        && object.metadata.?finalizers == oldObject.metadata.?finalizers
+        && (object.metadata.?ownerReferences == oldObject.metadata.?ownerReferences
+        || (has(oldObject.metadata.deletionTimestamp) && object.metadata.?ownerReferences.orValue([]).size() == 0)))
+      messageExpression: "variables.target + ': the operator may change a Pod only to remove its owner while it is terminating'"
     - expression: "request.resource.resource != 'secrets' || request.operation != 'CREATE' || object.?type.orValue('Opaque') == 'Opaque'"
       messageExpression: "variables.target + ': Secrets that the operator creates must have the type Opaque, not ' + object.type"
     - expression: >-
@@ -391,7 +399,7 @@ spec:
           - statefulsets
       - apiGroups: ['']
         apiVersions: ['*']
-        operations: [CREATE, DELETE]
+        operations: [CREATE, UPDATE, DELETE]
         resources:
           - pods
       - apiGroups: ['batch']

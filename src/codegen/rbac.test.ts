@@ -40,10 +40,10 @@ describe('the RBAC rules', () => {
     ]);
   });
 
-  it('do not allow changing Pods or replacing objects that hold data', () => {
+  it('do not allow replacing Pods or objects that hold data', () => {
     const verbsOf = (name: string) => rules.find((rule) => rule.resources.includes(name))?.verbs;
-    // An admission policy limits `create` to dry runs.
-    expect(verbsOf('pods')).toEqual(['list', 'watch', 'create', 'delete']);
+    // An admission policy limits `create` to dry runs, and `patch` to the detachment of a terminating Pod.
+    expect(verbsOf('pods')).toEqual(['list', 'watch', 'create', 'patch', 'delete']);
     expect(verbsOf('persistentvolumeclaims')).not.toContain('update');
     expect(verbsOf('secrets')).not.toContain('update');
   });

@@ -58,6 +58,8 @@ export function buildRbacRules(kinds: readonly KindDefinition[]): RbacRules {
     }
     grant(managed.type, ...(managed.isForeign ? ['get', 'list', 'watch', 'patch'] : apiVerbsByEffect[managed.verb]));
     if (managed.type === Builtin.StatefulSet) grant(Builtin.Pod, 'delete');
+    // An admission policy limits this to the detachment of a terminating Pod.
+    if (managed.type === Builtin.Deployment) grant(Builtin.Pod, 'patch');
     if (managed.verb === 'claim') {
       grant(Builtin.StorageClass, 'list', 'watch');
       grant(PersistentVolume, 'get');

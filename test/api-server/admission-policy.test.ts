@@ -154,6 +154,24 @@ describe("the admission policy for the operator's ServiceAccount", () => {
     expect((JSON.parse(text) as { message: string }).message).toMatch(deniedBy('request.dryRun'));
   });
 
+  it('allows the operator to change a Pod only to detach it while it is terminating', async () => {
+    const uid = kubectl('get', 'secret', 'of-another', '-n', plain, '-o=jsonpath={.metadata.uid}');
+    const ownerReferences = [{ apiVersion: 'v1', kind: 'Secret', name: 'of-another', uid }];
+    const metadata = { name: 'stuck', ownerReferences, finalizers: ['example.org/keep'] };
+    kubectl('wait', '-n', plain, '--for=create', 'serviceaccount/default');
+    applyAll(object('Pod', { spec: { containers: [{ name: 'a', image: 'a' }] } }, metadata));
+    onTestFinished(
+      () => void kubectl('patch', 'pod', 'stuck', '-n', plain, '--type=merge', '-p={"metadata":{"finalizers":null}}'),
+    );
+    const patch = (body: object) => dryRun(operator, 'PATCH', `${collectionPath('Pod', plain)}/stuck`, body);
+    const [detachment, denied] = [{ metadata: { ownerReferences: null } }, deniedBy('deletionTimestamp')];
+    expect(await patch(detachment)).toMatch(denied);
+    kubectl('delete', 'pod', 'stuck', '-n', plain, '--wait=false');
+    expect(await patch(detachment)).toBe('allowed');
+    expect(await patch({ ...detachment, spec: { activeDeadlineSeconds: 1 } })).toMatch(denied);
+    expect(await patch({ metadata: { finalizers: null } })).toMatch(denied);
+  });
+
   it.each([
     ['a Deployment', workload('Deployment')],
     ['a Secret', object('Secret', { type: 'Opaque' })],

@@ -47,6 +47,8 @@ export interface CachedPod extends KubeObject {
   nodeName?: string;
   /** For a DaemonSet Pod that is not scheduled yet: the node that it is meant for. */
   targetNodeName?: string;
+  /** Set if the Pod is terminating and has no owner, so that no rollout waits for it. */
+  isDetached?: true;
   /**
    * The cached fields of the Pod's status. In each container status, `image` comes from the Pod spec, not from the
    * container runtime. `hostIP` is cached only for host-network Pods, and is normalized to its canonical text form.

@@ -116,6 +116,7 @@ describe('cacheTransform', () => {
     expect(cached).toEqual({
       apiVersion: 'v1',
       kind: 'Pod',
+      isDetached: true,
       metadata: {
         name: 'p',
         namespace: 'default',

@@ -374,6 +374,7 @@ function trimPod(operator: OperatorDefinition, pod: KubeObject & Pick<Pod, 'spec
     kind: 'Pod',
     metadata: metadata as unknown as KubeObject['metadata'],
     ...podPlacement(spec),
+    ...(deletionTimestamp !== undefined && getControllerRef(pod) === undefined && { isDetached: true }),
     status: {
       ...(status.phase === undefined ? {} : { phase: status.phase }),
       ...(status.reason === undefined ? {} : { reason: status.reason }),

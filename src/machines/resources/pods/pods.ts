@@ -469,6 +469,7 @@ export function podFingerprint(pod: CachedPod): string {
     nodesWithReadyPods(pods),
     findUnreadyPod(pods),
     pod.status?.hostIP,
+    pod.isDetached,
     // An init container can report a fact about its node.
     pod.status?.initContainerStatuses?.flatMap(({ state }) => state?.terminated?.message ?? []) ?? [],
   ]);

@@ -1,11 +1,12 @@
 import { createHash } from 'node:crypto';
 import { expect, it, onTestFinished } from 'vitest';
-import { createCephKeySecrets, testCeph } from '../../../../test/support/ceph.ts';
-import { computeNodeNames, startComputeCluster } from '../../../../test/support/compute-cluster.ts';
+import { cephKeySecrets, testCeph } from '../../../../test/support/ceph.ts';
+import { computeNodeNames, nodeOf, startComputeCluster } from '../../../../test/support/compute-cluster.ts';
 import {
   conditionOf,
   createReadyCluster,
   isReady,
+  keystoneStack,
   minimalControlPlane,
   namespace,
   withClientOverrides,
@@ -379,32 +380,87 @@ it('stores a revision before it acts on it', async () => {
   expect(stored[0]).toContain('"team"');
 });
 
-it('keeps the replacement of a lost cinder-volume Pod until the lost node returns', async () => {
-  const cluster = await createReadyCluster([minimalControlPlane], { nodes: [{ name: 'a' }] });
-  const { admin, clock, cr, typeOf, world } = cluster;
-  await cluster.start();
-  const patch = (spec: object) => admin.mergePatch(typeOf(kind), { namespace, name }, { spec });
+/** Runs cinder-volume on the node b, and then loses that node. `getPatchError` makes the patches of Pods fail. */
+async function loseVolumeNode(getPatchError?: () => ApiError) {
+  const cinder = { ceph: testCeph, nodeSelector: { role: 'storage' } };
+  const cluster = await createReadyCluster([...keystoneStack, ['RabbitMQ', 'rabbitmq']], {
+    nodes: [{ name: 'a' }],
+    secrets: cephKeySecrets,
+  });
+  const { admin, clock, world } = cluster;
+  const client = world.client({ manager: MANAGED_BY });
+  const mergePatch: typeof client.mergePatch = (type, ...rest) =>
+    getPatchError && type.kind === 'Pod' ? Promise.reject(getPatchError()) : client.mergePatch(type, ...rest);
+  const operator = await cluster.start({ client: withClientOverrides(client, { mergePatch }) });
+  onTestFinished(() => operator.kill());
   const listPods = () =>
-    world.api.store.list(Builtin.Pod).filter(({ metadata }) => metadata.name.startsWith('cloud-cinder-volume-'));
-  const setLabel = (node: string, role: string) =>
-    admin.mergePatch(Builtin.Node, { name: node }, { metadata: { labels: { role } } });
-  await createCephKeySecrets(admin, namespace);
-  await admin.create(Builtin.Node, { apiVersion: 'v1', kind: 'Node', metadata: { name: 'b' } });
-  await setLabel('b', 'storage');
-  await patch({ ceph: testCeph, cinder: { nodeSelector: { role: 'storage' } } });
-  expect(await clock.advanceUntil(() => isReady(cr('Cinder', 'cloud-cinder')))).toBe(true);
-  await setLabel('a', 'storage');
+    world.api.store.list(Builtin.Pod).filter(({ metadata }) => metadata.name.startsWith('cinder-volume-rbd-'));
+  const metadata = { labels: cinder.nodeSelector };
+  await admin.create(Builtin.Node, { apiVersion: 'v1', kind: 'Node', metadata: { ...metadata, name: 'b' } });
+  await cluster.apply('Cinder', 'cinder', cinder);
+  expect(await clock.advanceUntil(() => isReady(cluster.cr('Cinder', 'cinder')))).toBe(true);
+  await admin.mergePatch(Builtin.Node, { name: 'a' }, { metadata });
   world.faults.inject('node-lost:b');
+  expect(await clock.advanceUntil(() => !listPods().some(isReady))).toBe(true);
+  const isUpdated = () => listPods().some((pod) => isReady(pod) && pod.metadata.labels?.['team'] === 'a');
+  return {
+    ...cluster,
+    listPods,
+    restart: (metadata = {}) => cluster.apply('Cinder', 'cinder', { ...cinder, podLabels: { team: 'a' } }, metadata),
+    untilRestarted: async () =>
+      expect(await clock.advanceUntil(isUpdated, 900_000), cluster.cr('Cinder', 'cinder')?.status?.waitingFor).toBe(
+        true,
+      ),
+  };
+}
+
+it.each([
+  ['before', 0],
+  ['after', 600_000],
+])('restarts cinder-volume without an overlap %s the eviction of its Pod from a lost node', async (_, delayMs) => {
+  const { clock, world, listPods, restart, untilRestarted } = await loseVolumeNode();
+  const countOn = (node: string) => listPods().filter((pod) => nodeOf(pod) === node).length;
+  let mostPods = 0;
+  world.api.store.subscribe(Builtin.Pod, () => void (mostPods = Math.max(mostPods, countOn('a'))));
+  await clock.advance(delayMs);
+  await restart();
+  await untilRestarted();
+  // A restore must still find the lost Pod.
+  expect([mostPods, countOn('b')]).toEqual([1, 1]);
+  world.faults.clear('node-lost:b');
+  expect(await clock.advanceUntil(() => listPods().length === 1)).toBe(true);
+});
+
+it('finishes a change of the Cinder services while a cinder-volume Pod stays on a lost node', async () => {
+  const { admin, clock, cr, typeOf } = await loseVolumeNode();
+  await clock.advance(600_000);
+  await admin.mergePatch(typeOf('Cinder'), { namespace, name: 'cinder' }, { spec: { backup: {} } });
+  const isDone = () => isReady(cr('Cinder', 'cinder')) && cr('Cinder', 'cinder')?.status?.observedGeneration === 2;
+  expect(await clock.advanceUntil(isDone, 900_000)).toBe(true);
+});
+
+it('does not hold the revert of a cinder-volume rollout that waits for a lost node', async () => {
+  const { admin, clock, typeOf, listPods, restart } = await loseVolumeNode();
+  await restart({ annotations: { [Annotation.skipChecks]: 'scheduling' } });
+  await clock.advance(600_000);
+  expect(listPods().map(nodeOf)).toEqual(['b']);
+  const revert = { metadata: { annotations: { [Annotation.skipChecks]: null } }, spec: { podLabels: null } };
+  await admin.mergePatch(typeOf('Cinder'), { namespace, name: 'cinder' }, revert);
+  expect(await clock.advanceUntil(() => listPods().some(isReady), 900_000)).toBe(true);
+});
+
+it('keeps the replacement of a lost cinder-volume Pod while the lost Pod cannot be detached', async () => {
+  const { clock, world, cr, listPods, restart, untilRestarted } = await loseVolumeNode(
+    () => new ApiError('Forbidden', 'pods is forbidden'),
+  );
   await clock.advance(600_000);
   const working = listPods().filter(isReady);
-
-  await patch({ cinder: { podLabels: { team: 'a' } } });
+  await restart();
   await clock.advance(300_000);
   expect([working.length, listPods().filter(isReady)]).toEqual([1, working]);
-  expect(conditionOf(cr(kind, name), 'Stalled')?.message).toContain('Node/b');
+  expect(conditionOf(cr('Cinder', 'cinder'), 'Stalled')?.message).toContain('Node/b');
   world.faults.clear('node-lost:b');
-  const isUpdated = () => listPods().some((pod) => isReady(pod) && pod.metadata.labels?.['team'] === 'a');
-  expect(await clock.advanceUntil(isUpdated)).toBe(true);
+  await untilRestarted();
 });
 
 it('keeps holding an image if the database restarts while the Job of the check is replaced', async () => {

@@ -15,7 +15,7 @@ import { isProvisioned } from '../../engine/checkpoint.ts';
 import type { HoldReport, ObjectQuery, Observation } from '../../engine/managed-resource.ts';
 import { getControllerRef } from '../../engine/ownership.ts';
 import type { skippableChecks } from '../../engine/request-annotations.ts';
-import type { CachedPod, RenderContext } from '../../engine/render-context.ts';
+import { hasPassed, type CachedPod, type RenderContext } from '../../engine/render-context.ts';
 import { wasSpecHeld } from '../../engine/revision.ts';
 import { hasPodFinished, isNodeUnreachable, isPodReady, isPodTerminating } from '../pods/pods.ts';
 import { specReplicas } from './rollout.ts';
@@ -98,7 +98,7 @@ export function checkWorkloadChange(
   const [before, after] = [live.spec?.template, desired.spec?.template];
   const isHealthy = current > 0 && ready >= current;
   const isRestarted = findFirstDifference(after, before) !== undefined;
-  const changeHold = isRestarted && ready > 0 ? holdForLostPod(scope, desired, pods) : undefined;
+  const changeHold = isRestarted ? holdForLostPod(scope, desired, pods) : undefined;
   if (changeHold !== undefined) return { changeHold };
   const scheduling = checkScheduling(scope, (misfitOf) => {
     // A change that lets some Pods run may repair an unhealthy workload. One that fits no node repairs nothing.
@@ -217,17 +217,24 @@ function checkReplacement(
   return { pendingDiagnosis, changeHold: findHold() };
 }
 
-function isRecreated(desired: WithPodTemplate): boolean {
+export function isRecreated(desired: WithPodTemplate): boolean {
   return ofType(Builtin.Deployment, desired as KubeObject)?.spec?.strategy?.type === 'Recreate';
 }
 
-/** The strategy `Recreate` stops the working Pod, and starts no new one until a Pod on a lost node has terminated. */
+/**
+ * The strategy `Recreate` starts no new Pod until a Pod on a lost node has terminated. A restart therefore waits until
+ * Kubernetes has replaced that Pod, and `planDetachment` has detached it.
+ */
 function holdForLostPod(scope: Scope, desired: WithPodTemplate, pods: readonly CachedPod[]): HoldReport | undefined {
-  const lost = isRecreated(desired) ? pods.find(isNodeUnreachable) : undefined;
-  if (lost === undefined || isCheckSkipped(scope, 'scheduling')) return undefined;
+  if (!isRecreated(desired) || isCheckSkipped(scope, 'scheduling')) return undefined;
+  const lost = pods.find((pod) => isNodeUnreachable(pod) && pod.isDetached !== true);
+  if (lost === undefined) return undefined;
+  // Without a replacement, a rollout is already stuck, and a revert of its change repairs it.
+  if (pods.every(isPodTerminating) && hasPassed(scope, Date.parse(lost.metadata.deletionTimestamp ?? '')))
+    return undefined;
   return reportHold(
     scope,
-    `A restart is held, because no new Pod could start while Pod/${lost.metadata.name} exists on the unreachable Node/${lost.nodeName}. ` +
-      `Bring the node back online. If it is permanently lost, run 'kubectl delete node ${lost.nodeName}'`,
+    `A restart is held until Pod/${lost.metadata.name} on the unreachable Node/${lost.nodeName} has been replaced. ` +
+      `If the hold persists, bring the node back online. If it is permanently lost, run 'kubectl delete node ${lost.nodeName}'`,
   );
 }

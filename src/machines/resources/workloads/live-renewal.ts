@@ -9,8 +9,14 @@ import { hasPassed, type CachedPod, type RenderContext } from '../../engine/rend
 import { getFallbackTime } from '../../engine/renewal.ts';
 import { certificatesOfPod, mountedCertificatesAnnotation } from '../pods/pod-certificates.ts';
 import { listSecretMounts } from '../pods/pod-spec.ts';
-import { isNodeUnreachable, isPodReady, isPodTerminating, listWorkloadPods } from '../pods/pods.ts';
-import { checkWorkloadChange, stopsPodFirst } from './change-checks.ts';
+import {
+  findStuckTerminatingPod,
+  isNodeUnreachable,
+  isPodReady,
+  isPodTerminating,
+  listWorkloadPods,
+} from '../pods/pods.ts';
+import { checkWorkloadChange, isRecreated, stopsPodFirst } from './change-checks.ts';
 
 type Scope = RenderContext<unknown>;
 
@@ -31,7 +37,10 @@ export function observeWorkloadCertificates<Spec>(
   const live = asWorkload(scope.lookup.get(type, { namespace: scope.namespace, name: name(scope) }));
   if (live === undefined || getControllerRef(live)?.uid !== scope.cr.metadata.uid) return {};
   const pods = listWorkloadPods(scope, id, live);
-  return { expiries: listExpiries(scope, live, pods), ...planRestart(scope, live, pods) };
+  return {
+    expiries: listExpiries(scope, live, pods),
+    ...(planDetachment(scope, live, pods) ?? planRestart(scope, live, pods)),
+  };
 }
 
 /** Omits the certificates that a Pod reloads or that have no successor yet, because their Secrets report them. */
@@ -52,6 +61,23 @@ function listExpiries(scope: Scope, live: Workload, pods: readonly CachedPod[]):
         isIdle: !isPodReady(pod),
       })),
   );
+}
+
+/**
+ * Removes the owner of a Pod that is stuck terminating, because a `Recreate` rollout waits for every Pod of the old
+ * ReplicaSets. It requires that Kubernetes has already created a replacement, so it permits no new overlap of Pods. The
+ * Pod keeps its labels, so a restore and a key rotation still wait for it.
+ */
+function planDetachment(scope: Scope, live: Workload, pods: readonly CachedPod[]): CertificateState | undefined {
+  const attached = pods.filter((pod) => isPodTerminating(pod) && pod.isDetached !== true);
+  if (!isRecreated(live) || attached.length === 0 || pods.every(isPodTerminating)) return undefined;
+  const stuck = findStuckTerminatingPod(attached, scope.now);
+  if (typeof stuck === 'number') return { requeueAt: stuck };
+  const pod = attached.find(({ metadata }) => metadata.name === stuck?.involvedObject.name);
+  if (pod === undefined) return undefined;
+  const patch = { metadata: { uid: pod.metadata.uid, ownerReferences: null } };
+  const why = 'detaching the Pod from its ReplicaSet, because it is stuck terminating and would block the next restart';
+  return { action: { verb: 'patch', type: Builtin.Pod, ref: refOf(pod), patch, why } };
 }
 
 /** Changes only the annotation that lists the certificates, as `kubectl rollout restart` changes its own. */

@@ -13,6 +13,7 @@ import { findUnsettled } from '../../../resources/unsettled.ts';
 import { jobResource } from '../../../resources/jobs/job.ts';
 import type { ContainerOptions } from '../../../resources/pods/pod-spec.ts';
 import { hasTerminalPhase, isPodTerminating } from '../../../resources/pods/pods.ts';
+import { isPodNodeDown } from '../../../resources/workloads/daemon-set.ts';
 import { backendSection, cinderConfigPath, cinderHost } from './config.ts';
 import type { CinderSpec } from './spec.ts';
 
@@ -58,7 +59,7 @@ export function volumeTypesJob(container: BaseContainer): ManagedResource<Cinder
 /**
  * Returns the Job that runs the online data migrations and deletes the database records of removed Cinder services. It
  * runs whenever the image or the set of services changes. It first waits for the old Pods of `workloads` to terminate,
- * because a running service would recreate its record.
+ * because a running service would recreate its record. It skips Pods on unreachable nodes, which can last indefinitely.
  */
 export function cleanUpJob(
   container: BaseContainer,
@@ -80,7 +81,7 @@ export function cleanUpJob(
     findUnsettled(scope, expandInstances(workloads, scope)) !== undefined ||
     scope.lookup
       .pods(scope.namespace, { [Label.name]: 'cinder', [Label.instance]: scope.name })
-      .some((pod) => isPodTerminating(pod) && !hasTerminalPhase(pod));
+      .some((pod) => isPodTerminating(pod) && !hasTerminalPhase(pod) && !isPodNodeDown(scope, pod));
   return withHold(
     job,
     waitingFor(({ scope }) => (hasOldPods(scope) ? 'the rollout of the Cinder Pods' : undefined)),
