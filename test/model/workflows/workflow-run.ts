@@ -24,7 +24,7 @@ import { shortTransitionName } from './graph.ts';
 import { InvariantMonitor, type RecordedChange } from './invariants.ts';
 import type { ScenarioAction, ScenarioCluster, ScenarioSetup, WorkflowScenario } from './scenario.ts';
 import { createCephKeySecrets } from '../../support/ceph.ts';
-import { checkOutput, createBackupObjects } from '../../support/backup-cloud.ts';
+import { checkOutput, createBackupObjects, services } from '../../support/backup-cloud.ts';
 import { defaultOperatorConfig } from '../../../src/machines/openstack/operator.ts';
 import { compareWithUncached } from '../../support/cache-comparison.ts';
 import { nextWorkflowState } from '../../../src/machines/engine/machine/next-state.ts';
@@ -86,9 +86,15 @@ const delays = Object.fromEntries(
 ) as SimulationDelays;
 
 /** The dump, which is an init container, and the import last long enough for other work to start. */
-const backupPods: readonly (readonly [RegExp, PodBehavior])[] = [
+const backupPods = ({ specs }: RunOptions): readonly (readonly [RegExp, PodBehavior])[] => [
   [/-upload-/, { pullMs: 90_000 }],
-  [/^r-check-/, checkOutput()],
+  [
+    /^r-check-/,
+    checkOutput(undefined, [
+      ...services,
+      ...['cinder', 'manila'].filter((name) => name in (specs?.['OpenStackControlPlane'] ?? {})),
+    ]),
+  ],
   [/-import-/, { runMs: 90_000 }],
 ];
 
@@ -147,7 +153,7 @@ export class WorkflowRun implements ScenarioCluster {
     for (const fault of snapshot?.podFaults ?? []) this.#injectPodFault(fault);
     for (const fault of snapshot?.faults ?? []) this.#startFault(fault);
     if (options.hasBackups)
-      for (const [names, behavior] of backupPods)
+      for (const [names, behavior] of backupPods(options))
         world.overridePodBehavior(({ metadata }) => names.test(metadata.name), behavior);
     world.api.store.subscribe(undefined, (event) => {
       // The operator retries failed Jobs.

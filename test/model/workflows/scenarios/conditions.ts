@@ -6,10 +6,12 @@ import { rejectionExitCode } from '../../../../src/machines/openstack/service/ch
 import { getPath } from '../../../simulation/invariant-context.ts';
 import { backupSpec, confirmRestore, restoreSpec } from '../../../support/backup-cloud.ts';
 import { sampledInterval } from '../../../support/cache-comparison.ts';
+import { testCeph } from '../../../support/ceph.ts';
 import { computeNodeTaint, withNovaTolerations, networkNodeLabel, nodeOf } from '../../../support/compute-cluster.ts';
 import { startDrain } from '../../../support/drain.ts';
 import { inventorySpec } from '../../../support/inventory.ts';
 import { isReady, namespace } from '../../../support/test-cluster.ts';
+import { isGate } from '../../../support/tier.ts';
 import { getKindByName } from '../../suite.ts';
 import type { LastingCondition, Outcome, RequestedOperation } from '../conditions.ts';
 import type { WorkflowScenario } from '../scenario.ts';
@@ -23,14 +25,18 @@ const [controlPlane, inventory] = ['OpenStackControlPlane', 'OpenStackInventory'
 const [oldRelease, newRelease] = ['2025.2', '2026.1'];
 const labels = { [networkNodeLabel]: `${namespace}.c-ovn`, 'openstack.k8s.io/compute': `${namespace}.c-nova` };
 const onControlNodes = { nodeSelector: { role: 'control' } };
+const onStorageNodes = { nodeSelector: { role: 'storage' } };
+const backends = ['hdd', 'ssd'].map((name) => ({ name, pool: name }));
+const storageServices = { ceph: testCeph, cinder: { backends, backup: {} }, manila: {} };
 
-/** Returns a cloud with three control nodes and three compute nodes. */
+/** Returns a cloud with three control nodes and three compute nodes. Outside the gate, it has Cinder and Manila. */
 export function cloudWith(availability: Availability): WorkflowScenario {
   const sections = {
     ovnNetwork: onControlNodes,
     neutron: onControlNodes,
     nova: { ...onControlNodes, virtType: 'kvm' },
     ...withNovaTolerations(),
+    ...(!isGate && storageServices),
   };
   return {
     kind: controlPlane,
@@ -97,6 +103,28 @@ function withOutdatedService({ start, blocker }: LastingCondition): LastingCondi
     },
   };
 }
+
+const addStorageNode = ({ admin }: WorkflowRun, name: string) =>
+  admin.create(Builtin.Node, {
+    apiVersion: 'v1',
+    kind: 'Node',
+    metadata: { name, labels: onStorageNodes.nodeSelector },
+  });
+
+/** All Pods of Cinder and Manila run on the lost node, and Kubernetes replaces them on a second one. */
+const lostStorageNode: LastingCondition = {
+  prepare: async (run) => {
+    await addStorageNode(run, 's1');
+    await run.act(() => edit(run, { cinder: onStorageNodes, manila: onStorageNodes }));
+    await run.finish();
+  },
+  start: async (run) => {
+    await addStorageNode(run, 's2');
+    run.world.faults.inject('node-lost:s1');
+    return () => run.world.faults.clear('node-lost:s1');
+  },
+  blocker: /Pod\/c-(cinder|manila)/,
+};
 
 const typo = { nodeSelector: { role: 'contrl' } };
 const unrelatedGroup = (name: string) => ({
@@ -172,6 +200,9 @@ export const conditions = {
   },
   // A restore stops this service, unlike MariaDB.
   'a held Barbican image': missingImage('barbican', `barbican-api:${oldRelease}-missing`, oldRelease),
+  'a held Cinder selector': badEdit({ cinder: typo }, { cinder: { nodeSelector: null } }, /role=contrl/),
+  'a held Manila selector': badEdit({ manila: typo }, { manila: { nodeSelector: null } }, /role=contrl/),
+  'a lost storage node': lostStorageNode,
 } satisfies Record<string, LastingCondition>;
 
 const hasSucceeded = (run: WorkflowRun, kind: string) => () => run.cr(kind).status?.state === 'Succeeded';
@@ -361,6 +392,10 @@ const stalls: Readonly<Record<ConditionName, readonly OperationName[]>> = {
   'a crashing Barbican': [...serviceChanges, 'key rotation', 'restore', 'database CA rollover'],
   'a rolled-back migration': [],
   'a broken network agent': [],
+  'a held Cinder selector': serviceChanges,
+  'a held Manila selector': serviceChanges,
+  // A Pod on the lost node could still write.
+  'a lost storage node': ['restore'],
 };
 
 /** The stalls of a highly available cloud that has lost a control node. */
