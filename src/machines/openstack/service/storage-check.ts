@@ -4,7 +4,7 @@ import { Builtin } from '../../../kube/object.ts';
 import { isProvisioned, isSameInputValue } from '../../engine/checkpoint.ts';
 import { unkeyedHash } from '../../engine/digest.ts';
 import { waitingFor, withHold } from '../../engine/holds.ts';
-import type { FileTemplates, ManagedResource, Observation } from '../../engine/managed-resource.ts';
+import type { FileTemplates, Hold, ManagedResource, Observation } from '../../engine/managed-resource.ts';
 import { ownedObjectExists } from '../../engine/ownership.ts';
 import { cachedPerContext, managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { asset, withPythonModules } from '../../engine/asset.ts';
@@ -68,7 +68,7 @@ export interface StorageClient<Spec> {
   };
   /**
    * Wraps `resource` so that it is not created or updated until the check has passed once with the current settings
-   * and keys. A later outage of the storage does not delay updates.
+   * and keys. A later outage of the storage does not delay updates. It is not deleted while `configBlocker` applies.
    */
   readonly holdUntilChecked: <S extends Spec>(resource: ManagedResource<S>) => ManagedResource<S>;
   /**
@@ -121,6 +121,15 @@ export function defineStorageCheck<Spec extends PodScheduling>(options: StorageC
     const digests = { ...patch?.digests, [id]: passed, [ownerKey]: owner, ...address };
     return { ...observation, checkpointPatch: { ...patch, digests } };
   };
+  const untilChecked = waitingFor<Spec>(({ scope }) =>
+    hasPassed(scope) ? undefined : `Deployment/${deployment.name(scope)} to verify the ${options.system} settings`,
+  );
+  // The workload of a removed or renamed backend still serves the data in the old location.
+  const untilConfirmed: Hold<Spec> = ({ scope, managed, action }) => {
+    if (action.verb !== 'delete' || action.type !== managed.type || !options.configBlocker(scope)) return undefined;
+    const message = `${managed.type.kind}/${managed.name(scope)} keeps running until the storage change is confirmed`;
+    return { health: 'progressing', reason: 'Waiting', message };
+  };
   return {
     secrets: options.secrets,
     check: { ...deployment, observe },
@@ -128,14 +137,7 @@ export function defineStorageCheck<Spec extends PodScheduling>(options: StorageC
     hasPassed,
     holdUntilChecked: (resource) =>
       wrapWithInstances(resource, (each) =>
-        withHold(
-          each,
-          waitingFor(({ scope }) =>
-            hasPassed(scope)
-              ? undefined
-              : `Deployment/${deployment.name(scope)} to verify the ${options.system} settings`,
-          ),
-        ),
+        withHold(each, (pending) => untilChecked(pending) ?? untilConfirmed(pending)),
       ),
   };
 }

@@ -62,6 +62,22 @@ it('deletes the Deployment of a removed backend', async () => {
   expect(get(Builtin.Deployment, 'cinder-volume-rbd-ssd')).toBeUndefined();
 });
 
+it.each([
+  ['renamed', [hdd, { name: 'fast', pool: 'ssd' }]],
+  ['removed', [hdd]],
+])('does not stop a %s backend before the change is confirmed', async (_, backends) => {
+  const { apply, cinder, clock, listPods, startOperator, waitFor } = await createCloud();
+  await startOperator();
+  const listNames = () => listPods('volume-rbd-ssd').map(({ metadata }) => metadata.name);
+  const before = listNames();
+  await apply('Cinder', 'cinder', { ...spec, backends });
+  await clock.advance(400_000);
+  expect([conditionOf(cinder(), 'Ready')?.reason, listNames()]).toEqual(['StorageChangeUnconfirmed', before]);
+
+  await apply('Cinder', 'cinder', { ...spec, backends }, { annotations: { [Annotation.acceptStorageChange]: '2' } });
+  await waitFor(() => listNames().length === 0 && isReady(cinder()));
+});
+
 it('starts no backend until a Pod that runs all backends has terminated', async () => {
   const { admin, clock, cinder, get, listPods, startOperator, waitFor } = await createCloud();
   const { metadata, spec: deploymentSpec } = get(Builtin.Deployment, 'cinder-volume-rbd-hdd')!;
