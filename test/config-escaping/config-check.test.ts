@@ -77,6 +77,11 @@ describe.each(Object.keys(supportedReleases))('OpenStack %s', (release) => {
     expect(message).toMatch(/^unknown 127 /);
   });
 
+  it('does not recognize an option of a backend that the spec lacks', async () => {
+    const entries = [{ section: 'rbd-sdd', key: 'rbd_max_clone_depth', values: ['3'], lacksBackend: true }];
+    expect((await check('cinder', entries)).message).toMatch(/^unknown 1 0/);
+  });
+
   it('does not approve the entries of another edit', async () => {
     expect((await check('placement', [], 'other')).code).toBe(1);
   });

@@ -34,6 +34,7 @@ export const configCheckScript = asset(import.meta.url, 'scripts/check_config.py
 interface ExtraConfigSpec {
   readonly extraConfig: readonly ExtraConfigEntry[];
   readonly nodeGroups?: readonly { readonly extraConfig?: readonly ExtraConfigEntry[] }[];
+  readonly backends?: readonly { readonly name: string }[];
   readonly ldap?: readonly { readonly options?: readonly { readonly key: string; readonly value: string }[] }[];
 }
 
@@ -42,8 +43,18 @@ type Scope = RenderContext<ExtraConfigSpec>;
 const file = 'extra-config.json';
 const directory = `/etc/${id}`;
 
-/** `file` names the file that has the value of an entry with a Secret. */
-type CheckedEntry = Pick<ExtraConfigEntry, 'section' | 'key' | 'values'> & { readonly file?: string };
+interface CheckedEntry extends Pick<ExtraConfigEntry, 'section' | 'key' | 'values'> {
+  /** The file that has the value of an entry with a Secret. */
+  readonly file?: string;
+  /** Set if the section is named after a storage backend that the spec does not have. */
+  readonly lacksBackend?: true;
+}
+
+function markMissingBackend(entry: CheckedEntry, { backends }: ExtraConfigSpec): CheckedEntry {
+  const [, backend] = /^rbd-(.*)/.exec(entry.section.toLowerCase()) ?? [];
+  const isMissing = backend !== undefined && backends?.some(({ name }) => name === backend) === false;
+  return isMissing ? { ...entry, lacksBackend: true } : entry;
+}
 
 function listEntries({ cr: { spec } }: Scope) {
   const ldapOptions = (spec.ldap ?? []).flatMap(({ options = [] }) => options);
@@ -54,6 +65,7 @@ function listEntries({ cr: { spec } }: Scope) {
         ? { section, key, values }
         : { section, key, file: copyKey({ section, key, secretName }) },
     )
+    .map((entry) => markMissingBackend(entry, spec))
     .concat(ldapOptions.map(({ key, value }) => ({ section: 'ldap', key, values: [value] })));
 }
 
@@ -149,7 +161,8 @@ function warnAboutUnknownOptions(scope: Scope, observation: Observation): Observ
   const names = reported.map((item) => {
     const [index, section, key] = item.split(/[=/]/);
     const entry = entries[Number(index)];
-    const hint = key === undefined ? '' : ` (the closest option is [${section}] ${key})`;
+    const closest = key === undefined ? '' : ` (the closest option is [${section}] ${key})`;
+    const hint = entry?.lacksBackend ? ' (spec.backends has no such backend)' : closest;
     return `[${entry?.section}] ${entry?.key}${hint}`;
   });
   const omitted = Number(total) - names.length;

@@ -10,6 +10,7 @@ import {
 import { Builtin, type KubeObject } from '../../../../kube/object.ts';
 import { Label } from '../../../engine/annotations.ts';
 import { Annotation } from '../../operator.ts';
+import { extraConfigConditionType } from '../../service/config-check.ts';
 
 const [hdd, ssd] = ['hdd', 'ssd'].map((name) => ({ name, pool: name }));
 const spec = { ceph: testCeph, backends: [hdd, ssd] };
@@ -76,6 +77,22 @@ it.each([
 
   await apply('Cinder', 'cinder', { ...spec, backends }, { annotations: { [Annotation.acceptStorageChange]: '2' } });
   await waitFor(() => listNames().length === 0 && isReady(cinder()));
+});
+
+it('warns about an option in the section of a backend that does not exist', async () => {
+  const { world, apply, cinder, get, startOperator, waitFor } = await createCloud();
+  await startOperator();
+  world.overridePodBehavior((pod) => componentOf(pod) === 'config-check', { terminationMessage: 'unknown 1 1' });
+  const option = { file: 'cinder.conf', key: 'rbd_max_clone_depth', value: '3' };
+  const extraConfig = ['rbd-ssd', 'rbd-sdd'].map((section) => ({ ...option, section }));
+  await apply('Cinder', 'cinder', { ...spec, extraConfig });
+  await waitFor(() => conditionOf(cinder(), extraConfigConditionType) !== undefined);
+  const { entries } = JSON.parse(atob(get(Builtin.Secret, 'cinder-extra-config')?.data?.['extra-config.json'] ?? ''));
+  expect(entries).toEqual([
+    expect.not.objectContaining({ lacksBackend: true }),
+    expect.objectContaining({ lacksBackend: true }),
+  ]);
+  expect(conditionOf(cinder(), extraConfigConditionType)?.message).toMatch(/rbd-sdd.*spec\.backends/);
 });
 
 it('starts no backend until a Pod that runs all backends has terminated', async () => {

@@ -138,7 +138,7 @@ def main(service: str, path: str, digest: str) -> None:
     for index, entry in enumerate(request["entries"]):
         section, key = resolve_section(service, entry["section"]), entry["key"]
         label = f"option '{key}' in section [{entry['section']}]"
-        options = definitions.get((section, key))
+        options = None if entry.get("lacksBackend") else definitions.get((section, key))
         if not options:
             closest = "/".join(suggest(section, key, definitions) or ())
             print(f"{label} is unknown" + (f". The closest option is {closest}" if closest else ""))
