@@ -32,12 +32,13 @@ it.each([
 /**
  * Replaces openstacksdk with a cloud that has one instance for each status in `$STATUSES`. As in Nova, an evacuation needs
  * one of three statuses, and boots a failed instance. It fails with `$FAULT` if it overlaps another one, or if `$ALWAYS`
- * is set. Each accepted action is printed.
+ * is set. All instances have the power state `$POWER`. Each accepted action is printed.
  */
 const fakeGroup = `import os, sys
 from types import SimpleNamespace as Object
 HOST, TASK = "OS-EXT-SRV-ATTR:host", "OS-EXT-STS:task_state"
-cloud = [{"id": str(id), "name": "a", HOST: "old", TASK: None, "status": status}
+cloud = [{"id": str(id), "name": "a", HOST: "old", TASK: None, "status": status,
+    "OS-EXT-STS:power_state": int(os.environ.get("POWER", "1"))}
     for id, status in enumerate(os.environ["STATUSES"].split())]
 def finish_evacuations():
     running = [each for each in cloud if each[TASK]]
@@ -70,6 +71,20 @@ it.each([
     actions: ['evacuate 0', 'evacuate 1', 'evacuate 0', 'os-stop 0', 'evacuate 1'],
     code: 0,
     output: 'Evacuated 2 of 2',
+  },
+  {
+    behavior: 'does not leave a stopped instance running after an earlier run has failed',
+    env: { STATUSES: 'ERROR', POWER: '4' },
+    actions: ['evacuate 0', 'os-stop 0'],
+    code: 0,
+    output: 'was stopped before',
+  },
+  {
+    behavior: 'leaves an instance running that ran before an earlier run failed',
+    env: { STATUSES: 'ERROR' },
+    actions: ['evacuate 0'],
+    code: 0,
+    output: 'is ACTIVE on new',
   },
   {
     behavior: 'gives up after three retries',

@@ -23,6 +23,8 @@ HOST_UPDATE_SECONDS = 60
 # with this message, and does not reschedule them. See GroupAffinityViolation in nova/exception.py.
 GROUP_CONFLICT = "instance group policy was violated"
 MAX_RETRIES = 3
+# See nova/compute/power_state.py.
+POWERED_OFF = 4
 
 host = os.environ["HOST"]
 compute = openstack.connect(app_name="kubectl-openstack", api_timeout=60).compute
@@ -67,6 +69,13 @@ def describe(server: Any) -> str:
     return f"Instance {server['id']} ({server['name']!r})"
 
 
+def is_stopped(server: Any) -> bool:
+    """A failed evacuation sets the status ERROR, and keeps the power state."""
+    if server["status"] == "ERROR":
+        return bool(server.get("OS-EXT-STS:power_state") == POWERED_OFF)
+    return bool(server["status"] == "SHUTOFF")
+
+
 def send_action(server: Any, action: str, body: Any) -> Optional[str]:
     """Returns Nova's response if it rejects the action."""
     reply = request("POST", f"/servers/{server['id']}/action", {action: body})
@@ -104,7 +113,7 @@ def wait_for_rebuild(server: Any) -> Optional[str]:
         return str(current.get("fault", {}).get("message", status))
     print(f"{describe(server)} is {status} on {new_host}")
     # Nova always boots a failed instance, so a retry starts an instance that was stopped.
-    if (server["status"], status) == ("SHUTOFF", "ACTIVE"):
+    if status == "ACTIVE" and is_stopped(server):
         print(f"{describe(server)} was stopped before:", send_action(server, "os-stop", None) or "stopping it again")
     return None
 
