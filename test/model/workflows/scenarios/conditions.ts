@@ -108,7 +108,7 @@ const addStorageNode = ({ admin }: WorkflowRun, name: string) =>
   admin.create(Builtin.Node, {
     apiVersion: 'v1',
     kind: 'Node',
-    metadata: { name, labels: onStorageNodes.nodeSelector },
+    metadata: { name, labels: { ...onStorageNodes.nodeSelector, 'kubernetes.io/hostname': name } },
   });
 
 /** All Pods of Cinder and Manila run on the lost node, and Kubernetes replaces them on a second one. */
