@@ -67,4 +67,4 @@
 - reason: The setup of the class takes a group snapshot, which the CephFS driver of Manila 22.0.2 cannot create.
   tests:
     - test_share_group_actions\.ShareGroupActionsTest\.
-    - test_share_groups_negative\.ShareGroupsNegativeTest\.
+    - api\.test_share_groups_negative\.ShareGroupsNegativeTest\.

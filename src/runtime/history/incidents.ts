@@ -78,7 +78,8 @@ function continuePeriod(last: Disruption, current: Disruption, isReported: boole
   if (isExplained(current)) {
     if (!isExplained(last)) return current;
     if (last.origin !== current.origin) return undefined;
-    return current.origin === undefined ? current : kept;
+    // Only a failed attempt has the error of a Job.
+    return current.origin === undefined && current.cause.reason !== 'JobRetrying' ? current : kept;
   }
   // The details of a Pod arrive late. A message about the progress of the repair must not replace them.
   const isMoreDetailed = current.cause.kind === 'Pod' || last.cause.kind !== 'Pod';
