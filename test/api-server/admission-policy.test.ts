@@ -159,7 +159,8 @@ describe("the admission policy for the operator's ServiceAccount", () => {
     const ownerReferences = [{ apiVersion: 'v1', kind: 'Secret', name: 'of-another', uid }];
     const metadata = { name: 'stuck', ownerReferences, finalizers: ['example.org/keep'] };
     kubectl('wait', '-n', plain, '--for=create', 'serviceaccount/default');
-    applyAll(object('Pod', { spec: { containers: [{ name: 'a', image: 'a' }] } }, metadata));
+    // A simulated node would remove the finalizer, so the Pod stays unscheduled.
+    applyAll(object('Pod', { spec: { schedulerName: 'none', containers: [{ name: 'a', image: 'a' }] } }, metadata));
     onTestFinished(
       () => void kubectl('patch', 'pod', 'stuck', '-n', plain, '--type=merge', '-p={"metadata":{"finalizers":null}}'),
     );
