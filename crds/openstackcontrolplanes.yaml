@@ -4606,7 +4606,7 @@ spec:
                           - rpc-requeue
                           - uwsgi-signals
                           - neutron-hash-ring
-                          - neutron-ipv6-checksums
+                          - neutron-metadata-checksums
                           - neutron-migrated-port
                           - neutron-ovn-sync
                           - neutron-ovsdb-reconnect

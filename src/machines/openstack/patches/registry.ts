@@ -315,7 +315,7 @@ const patches = {
     onFailure: 'skip',
     source: asset(import.meta.url, 'scripts/reload_hash_ring.py'),
   },
-  'neutron-ipv6-checksums': {
+  'neutron-metadata-checksums': {
     kinds: ['Neutron'],
     images: ['neutron-metadata-agent'],
     releases: ['2025.1', reviewed],

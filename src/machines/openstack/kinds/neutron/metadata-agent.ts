@@ -66,7 +66,7 @@ export function metadataAgentConfigFiles<Spec extends MetadataAgentSpec>(scope: 
       oslo_concurrency: { lock_path: '/tmp/locks' },
     }),
     ...ovnClientCertificateFiles(getOvnConnectionInfo(scope), 'chassis'),
-    [siteModule]: [...sitePatchFiles[siteModule], patchScript(['neutron-ipv6-checksums'])],
+    [siteModule]: [...sitePatchFiles[siteModule], patchScript(['neutron-metadata-checksums'])],
   };
 }
 
