@@ -2,8 +2,8 @@ apiVersion: v2
 name: openstack-operator
 description: A Kubernetes operator that deploys and manages OpenStack.
 type: application
-version: 0.2.0
-appVersion: 0.2.0
+version: 0.3.0
+appVersion: 0.3.0
 kubeVersion: '>=1.31.0-0'
 keywords: [openstack, operator, cloud]
 dependencies:
