@@ -236,7 +236,7 @@ export interface Observation {
    * the spec. If the spec is not the cause, it withholds the related changes, such as a rotated password.
    */
   readonly changeHold?: HoldReport | undefined;
-  /** True if the spec requests an image or a version that must not run. The engine then does not accept the spec. */
+  /** True if the spec must not be applied, such as one with a forbidden image. The engine then does not accept the spec. */
   readonly refusesSpec?: boolean;
   /** Objects to watch for this observation, in addition to `ManagedResource.watches`. */
   readonly watches?: readonly ExternalWatch[];

@@ -44,7 +44,8 @@ function findUnconfirmed<Spec>(scope: RenderContext<Spec>, locations: StorageLoc
 
 /**
  * Returns an error that blocks configuration updates if the spec drops a storage location that can still hold data.
- * Returns undefined if it drops none, or if a user has confirmed the change.
+ * The service then keeps its accepted revision. Returns undefined if the spec drops none, or if a user has confirmed
+ * the change.
  */
 export function checkStorageChange<Spec>(
   scope: RenderContext<Spec>,
@@ -57,7 +58,7 @@ export function checkStorageChange<Spec>(
     `The spec no longer uses the storage location ${dropped.join(', ')}, so any ${locations.contents} there would become unusable. The operator keeps the previous configuration. ` +
     `Revert the spec, or move the ${locations.contents} and then annotate ${kind}/${name} with ${Annotation.acceptStorageChange}=${cr.metadata.generation}`;
   const involvedObject = { kind, name };
-  return { unknown: { reason: 'StorageChangeUnconfirmed', message, involvedObject, stalled: true } };
+  return { unknown: { reason: 'StorageChangeUnconfirmed', message, involvedObject, stalled: true, refusesSpec: true } };
 }
 
 /**

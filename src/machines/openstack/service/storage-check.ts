@@ -68,7 +68,8 @@ export interface StorageClient<Spec> {
   };
   /**
    * Wraps `resource` so that it is not created or updated until the check has passed once with the current settings
-   * and keys. A later outage of the storage does not delay updates. It is not deleted while `configBlocker` applies.
+   * and keys. A later outage of the storage does not delay updates. A deleted object is recreated if only the keys
+   * are unchecked. The object is not deleted while `configBlocker` applies.
    */
   readonly holdUntilChecked: <S extends Spec>(resource: ManagedResource<S>) => ManagedResource<S>;
   /**
@@ -121,9 +122,15 @@ export function defineStorageCheck<Spec extends PodScheduling>(options: StorageC
     const digests = { ...patch?.digests, [id]: passed, [ownerKey]: owner, ...address };
     return { ...observation, checkpointPatch: { ...patch, digests } };
   };
-  const untilChecked = waitingFor<Spec>(({ scope }) =>
-    hasPassed(scope) ? undefined : `Deployment/${deployment.name(scope)} to verify the ${options.system} settings`,
-  );
+  const isClaimed = (scope: RenderContext<Spec>): boolean =>
+    scope.checkpoint.digests[ownerKey] === getInstallationID(scope) &&
+    scope.checkpoint.digests[addressKey] === hashAddress(scope, options);
+  const untilChecked = waitingFor<Spec>(({ scope, action }) => {
+    // A rejected key must not prevent the repair of a workload, which may use another key.
+    const isRepair = action.verb === 'create' && action.isRecreation === true && isClaimed(scope);
+    if (isRepair || hasPassed(scope)) return undefined;
+    return `Deployment/${deployment.name(scope)} to verify the ${options.system} settings`;
+  });
   // The workload of a removed or renamed backend still serves the data in the old location.
   const untilConfirmed: Hold<Spec> = ({ scope, managed, action }) => {
     if (action.verb !== 'delete' || action.type !== managed.type || !options.configBlocker(scope)) return undefined;

@@ -79,6 +79,40 @@ it.each([
   await waitFor(() => listNames().length === 0 && isReady(cinder()));
 });
 
+it.each([
+  ['a renamed backend', [hdd, { name: 'fast', pool: 'ssd' }]],
+  ['a removed backend', [hdd]],
+  ['another pool', [hdd, { name: 'ssd', pool: 'nvme' }]],
+])('recreates deleted Deployments while %s waits for its confirmation', async (_, backends) => {
+  const { admin, apply, cinder, clock, listPods, startOperator, waitFor } = await createCloud();
+  await startOperator();
+  await apply('Cinder', 'cinder', { ...spec, backends });
+  await waitFor(() => conditionOf(cinder(), 'Ready')?.reason === 'StorageChangeUnconfirmed');
+  const components = ['scheduler', 'volume-rbd-hdd', 'volume-rbd-ssd'];
+  for (const name of components) await admin.delete(Builtin.Deployment, { namespace, name: `cinder-${name}` });
+  await clock.advance(400_000);
+  expect(components.filter((name) => listPods(name).some(isReady))).toEqual(components);
+  expect([conditionOf(cinder(), 'Ready')?.reason, listPods('volume-rbd-fast')]).toEqual([
+    'StorageChangeUnconfirmed',
+    [],
+  ]);
+});
+
+it('recreates a deleted Deployment while Ceph rejects a new key', async () => {
+  const { world, admin, cinder, clock, listPods, startOperator, waitFor } = await createCloud();
+  await startOperator();
+  world.faults.inject('ceph-fail:wrong-key');
+  const stringData = { userKey: 'AQAAAAAAAAAAABAAbmV3IGtleSAgICAgICAgIA==' };
+  await admin.mergePatch(Builtin.Secret, { namespace, name: 'ceph-cinder' }, { stringData });
+  await waitFor(() => conditionOf(cinder(), 'Ready')?.reason === 'CephKeyRejected');
+  await admin.delete(Builtin.Deployment, { namespace, name: 'cinder-scheduler' });
+  await clock.advance(400_000);
+  expect([listPods('scheduler').some(isReady), conditionOf(cinder(), 'Ready')?.reason]).toEqual([
+    true,
+    'CephKeyRejected',
+  ]);
+});
+
 it('warns about an option in the section of a backend that does not exist', async () => {
   const { world, apply, cinder, get, startOperator, waitFor } = await createCloud();
   await startOperator();
