@@ -392,6 +392,16 @@ it('prunes only after a verified backup, and only the backups of the same series
   expect(readdirSync(path('storage')).toSorted()).toEqual(['manual', 'other-cloud', 'second', 'third']);
 });
 
+it('writes, prunes and reads backups while the manifest of another one cannot be read', async () => {
+  await createBackup('first');
+  for (const file of ['manifest.json', 'unverified.json']) mkdirSync(path('storage/other', file), { recursive: true });
+  await createBackup('second');
+  expect(await runArchive('prune', { id: 'second', keep: 1 })).toMatchObject(succeeded);
+  expect(readdirSync(path('storage')).toSorted()).toEqual(['other', 'second']);
+  expect(await runArchive('check', { id: 'second' })).toMatchObject(succeeded);
+  expect(await runArchive('check', { id: 'other' })).toMatchObject(failedWith(/other\/manifest\.json/));
+});
+
 it('does not delete the last copy of a key whose Secret was recreated', async () => {
   await createBackup('without-heat', { secretUIDs: { kek: 'lost' } });
   await createBackup('real-key', { secretUIDs: { kek: 'lost', heat: 'same' } });

@@ -240,6 +240,11 @@ def read_manifests(names: set[str], file: str) -> list[Any]:
                 found.append((manifest["createdAt"], name, manifest))
         except (ValueError, KeyError, TypeError, FileNotFoundError):
             continue
+        except Exception as error:
+            if name == f"{backup.get('id')}/{file}":
+                raise
+            # A damaged backup must not prevent new backups, or the restore of another one.
+            print(f"Skipping {name}, because it cannot be read: {error}")
     return [manifest for *_, manifest in sorted(found)]
 
 
