@@ -443,7 +443,7 @@ describe('The reference cloud', () => {
 
 // A difference stays in the status until the next audit, so this test follows the restores.
 describe('The audit', () => {
-  it.skipIf(isGate)('finds missing, orphaned and resized shares, and access without a rule', () =>
+  it.skipIf(isGate)('finds missing, orphaned and resized shares, and rules that differ from the access', () =>
     expectAuditedShares(cloud),
   );
 });

@@ -42,6 +42,17 @@ async function callManila<T = OpenStackResource>(client: PublicClient, method: s
 const createShare = (member: PublicClient) =>
   callManila(member, 'POST', 'shares', { share: { size: 1, share_proto: 'CEPHFS' } });
 
+/** Returns the Ceph key of the user when the rule is active. `share` is the path of the share in Manila's API. */
+async function grantAccess(member: PublicClient, share: string, user: string, level = 'rw'): Promise<string> {
+  const access = { access_type: 'cephx', access_to: user, access_level: level };
+  const { id } = await callManila(member, 'POST', `${share}/action`, { allow_access: access });
+  const findKey = async () => {
+    const rule = await callManila(member, 'GET', `share-access-rules/${id}`);
+    return rule['state'] === 'active' && ((rule['access_key'] as string | null) ?? false);
+  };
+  return waitFor('the key of the access rule', 60, findKey, 1000);
+}
+
 const listSubvolumes = ({ ceph }: ReferenceCloud): string => ceph.run('ceph', 'fs', 'subvolume', 'ls', 'cephfs');
 
 export async function expectWorkingShare(cloud: ReferenceCloud): Promise<void> {
@@ -53,16 +64,7 @@ export async function expectWorkingShare(cloud: ReferenceCloud): Promise<void> {
     /^(.*):(\/volumes\/_nogroup\/([^/]+).*)$/.exec(location?.path ?? '') ?? [];
   const grant = async (level: string) => {
     const user = `${level}-${randomUUID().slice(0, 8)}`;
-    const access = { access_type: 'cephx', access_to: user, access_level: level };
-    const { id } = await callManila(member, 'POST', `${share}/action`, { allow_access: access });
-    const findKey = async () =>
-      (await callManila(member, 'GET', `share-access-rules/${id}`))['access_key'] as string | null;
-    return {
-      monitors,
-      path,
-      user,
-      key: await waitFor('the key of the access rule', 60, async () => (await findKey()) ?? false, 1000),
-    };
+    return { monitors, path, user, key: await grantAccess(member, share, user, level) };
   };
   const [writer, reader, text] = [await grant('rw'), await grant('ro'), randomUUID()];
   runClient({ ...writer, text });
@@ -118,9 +120,8 @@ export async function expectAuditedShares({ ceph, member }: ReferenceCloud): Pro
     return { id, name: location?.path.split('/').at(-2) ?? '' };
   };
   const [intact, missing, changed, orphan] = [await create(), await create(), await create(), randomUUID()];
-  await callManila(member, 'POST', `shares/${intact.id}/action`, {
-    allow_access: { access_type: 'cephx', access_to: 'known' },
-  });
+  for (const user of ['known', 'revoked']) await grantAccess(member, `shares/${intact.id}`, user);
+  subvolume('deauthorize', intact.name, 'revoked');
   subvolume('rm', missing.name);
   subvolume('resize', changed.name, String(2 ** 31));
   subvolume('authorize', changed.name, 'unknown');
@@ -135,6 +136,7 @@ export async function expectAuditedShares({ ceph, member }: ReferenceCloud): Pro
   expect(stdout, stderr).not.toBe('');
   const { items } = JSON.parse(stdout) as { items: { difference: string; type: string; id: string }[] };
   expect(items.map(({ difference, type, id }) => `${difference} ${type} ${id}`).toSorted()).toEqual([
+    `missing rule ${intact.id}/revoked`,
     `missing share ${missing.id}`,
     `orphaned rule ${changed.id}/unknown`,
     `orphaned share ${orphan}`,

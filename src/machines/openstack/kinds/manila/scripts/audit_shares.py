@@ -20,7 +20,10 @@ SHARES = """SELECT shares.id, shares.size, shares.share_group_id, instances.stat
   LEFT JOIN drivers_private_data AS imported
     ON imported.entity_uuid = instances.id AND imported.`key` = 'subvolume_name' AND imported.deleted = 0
   WHERE instances.deleted = 'False'"""
-RULES = "SELECT share_id, access_to FROM share_access_map WHERE deleted = 'False'"
+RULES = """SELECT rules.id, rules.share_id, rules.access_to, applied.state
+  FROM share_access_map AS rules
+  LEFT JOIN share_instance_access_map AS applied ON applied.access_id = rules.id AND applied.deleted = 'False'
+  WHERE rules.deleted = 'False'"""
 
 
 def call(cluster: rados.Rados, prefix: str, group: Optional[str] = None, **arguments: str) -> Any:
@@ -39,7 +42,7 @@ def list_names(cluster: rados.Rados, prefix: str, group: Optional[str] = None) -
     return [each["name"] for each in call(cluster, prefix, group) or [] if re.fullmatch("[-0-9a-f]{36}", each["name"])]
 
 
-def compare_share(cluster: rados.Rados, share: Any, rules: set[tuple[str, str]]) -> Iterator[Difference]:
+def compare_share(cluster: rados.Rados, share: Any, rules: list[Any]) -> Iterator[Difference]:
     group = share.share_group_id
     info = call(cluster, "subvolume info", group, sub_name=share.subvolume) if share.status == "available" else {}
     if info is None:
@@ -56,19 +59,29 @@ def compare_share(cluster: rados.Rados, share: Any, rules: set[tuple[str, str]])
             remedy = f"Run `openstack share resize {share.id} SIZE` with a size that holds its data."
             detail = f"It has a quota of {quota} bytes, but is recorded with {share.size} GiB."
             yield Difference("share", share.id, "resized", detail, remedy)
-        for entry in call(cluster, "subvolume authorized_list", group, sub_name=share.subvolume) or []:
-            for user in (user for user in entry if (share.id, user) not in rules):
-                arguments = f"{settings['fileSystem']} {share.subvolume} {user} {group or ''}".strip()
-                remedy = f"Create the access rule again, or run `ceph fs subvolume deauthorize {arguments}`."
-                detail = f"The Ceph user {user} has access to the share without an access rule."
-                yield Difference("rule", f"{share.id}/{user}", "orphaned", detail, remedy)
+        yield from compare_rules(cluster, share, [rule for rule in rules if rule.share_id == share.id])
+
+
+def compare_rules(cluster: rados.Rados, share: Any, rules: list[Any]) -> Iterator[Difference]:
+    entries = call(cluster, "subvolume authorized_list", share.share_group_id, sub_name=share.subvolume) or []
+    users = {user for entry in entries for user in entry}
+    for user in users - {rule.access_to for rule in rules}:
+        arguments = f"{settings['fileSystem']} {share.subvolume} {user} {share.share_group_id or ''}".strip()
+        remedy = f"Create the access rule again, or run `ceph fs subvolume deauthorize {arguments}`."
+        detail = f"The Ceph user {user} has access to the share without an access rule."
+        yield Difference("rule", f"{share.id}/{user}", "orphaned", detail, remedy)
+    for rule in rules:
+        if rule.state == "active" and rule.access_to not in users:
+            remedy = f"Run `openstack share access delete {share.id} {rule.id}`."
+            detail = f"The Ceph user {rule.access_to} has an access rule, but no access to the share."
+            yield Difference("rule", f"{share.id}/{rule.access_to}", "missing", detail, remedy)
 
 
 def find_differences() -> Iterator[Difference]:
     with rados.Rados(rados_id=settings["user"], conffile=rados.Rados.DEFAULT_CONF_FILES, conf=CEPH_TIMEOUTS) as cluster:
         groups = [None, *list_names(cluster, "subvolumegroup ls")]
         subvolumes = {name: group for group in groups for name in list_names(cluster, "subvolume ls", group)}
-        shares, rules = query(SHARES), {(rule.share_id, rule.access_to) for rule in query(RULES)}
+        shares, rules = query(SHARES), query(RULES)
         for share in shares:
             yield from compare_share(cluster, share, rules)
     for name in subvolumes.keys() - {share.subvolume for share in shares}:
