@@ -69,6 +69,15 @@ describe.runIf(process.platform === 'linux')('a second run in a log directory', 
     });
   });
 
+  it('lists the steps if a name selects none, and starts no run', () => {
+    const env = { ...process.env, CI_LOG_DIR: logs, TMPDIR: logs, TEST_TIER: 'nightly', TEST_SEED: '1' };
+    expect(spawnSync('bash', ['.ci/nightly', 'ha-sim', 'ha-e2'], { env, encoding: 'utf8' })).toMatchObject({
+      status: 2,
+      stdout: '',
+      stderr: expect.stringMatching(/matches 'ha-e2'[^]*\nha-e2e-ha-ovn\n/),
+    });
+  });
+
   it('runs every step of the gate again', () => {
     runSteps('step a 5 true', { start: 'start_run' });
     expect(runSteps('step a 5 false', { start: 'start_run' }).stdout).toMatch(/\n0 passed, 1 failed\n$/);
