@@ -1,7 +1,7 @@
-// @module-tag nightly
 import { readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { everyNthInGate } from '../support/tier.ts';
 import { MariaDBTestServer } from './mariadb-server.ts';
 import { oldestAndNewestRelease, pythonPathForRelease } from './package-options.ts';
 import { runSubprocess } from './subprocess.ts';
@@ -11,7 +11,7 @@ beforeAll(async () => void (server = await MariaDBTestServer.start('root')));
 afterAll(() => server.stop());
 
 // detects-mutation: cell-duplicated
-it.each(oldestAndNewestRelease)(
+it.each(everyNthInGate(2, oldestAndNewestRelease, 1))(
   'Nova %s creates its cell only once, and reports the UUID on every run',
   async (release) => {
     const database = `nova_api${release.replace('.', '')}`;

@@ -23,7 +23,7 @@ export const operatorMutations: readonly Mutation[] = [
   {
     id: 'mariadb-replicas-without-galera',
     description: 'Validation accepts several MariaDB replicas without Galera. Each replica has its own data.',
-    edits: [{ before: '|| !has(self.replicas) ||', code: 'self.replicas <= 1', replacement: 'true' }],
+    edits: [{ before: '|| !has(self.replicas) ||', after: 'self.replicas <= 1', replacement: ' true ||' }],
   },
   {
     id: 'ovn-replicas-without-raft',
@@ -84,7 +84,7 @@ export const operatorMutations: readonly Mutation[] = [
   {
     id: 'database-password-not-updated',
     description: 'CREATE USER IF NOT EXISTS runs without ALTER USER, so a rotated password is never applied.',
-    edits: [{ code: "`';\\nALTER USER ${$ACCOUNT} IDENTIFIED BY '`, $$$," }],
+    edits: [{ code: "`';\\nALTER USER ${$ACCOUNT} `, ...($$$),", replacement: `"'",` }],
   },
   {
     id: 'job-not-rerun',
@@ -138,7 +138,7 @@ export const operatorMutations: readonly Mutation[] = [
       {
         before: '$FOUND =',
         code: 'self.$FIND($$$)',
-        after: 'if $FOUND is None: $$$ self.$REQUEST("POST"',
+        after: 'if $FOUND is None: print($$$) return self.$REQUEST("POST"',
         replacement: 'None',
       },
       { before: 'if', code: 'not $EXISTING', after: ': self.$REQUEST("POST", "/endpoints"', replacement: 'True' },
@@ -161,10 +161,10 @@ export const operatorMutations: readonly Mutation[] = [
     description: 'A service user has no role on the service project, so the service cannot validate tokens.',
     edits: [
       {
-        code: '$KEYSTONE.$REQUEST("PUT", f"{$SCOPE}/users/{$USER[\'id\']}/roles/{$ROLE[\'id\']}")',
+        code: 'self.$REQUEST("PUT", f"{$SCOPE}/users/{$USER[\'id\']}/roles/{$ROLE[\'id\']}")',
         replacement: 'pass',
       },
-      { before: 'def ensure_password($$$) -> None: try:', code: 'authenticate($SESSION)', replacement: 'pass' },
+      { before: 'try:', code: 'authenticate($SESSION)', after: 'except exceptions.Unauthorized:', replacement: 'pass' },
     ],
   },
   {
@@ -240,7 +240,7 @@ export const operatorMutations: readonly Mutation[] = [
     description: 'The nova-compute configuration contains the database password.',
     edits: [
       { before: 'api_database: $$$, database:', code: '$$$SECTION', after: ',', replacement: '$$$SECTION' },
-      { before: '...computeConfigFiles(scope.cr.spec, {', replacement: 'database: $$$SECTION,' },
+      { after: 'DEFAULT: { $$$, compute_driver:', replacement: 'database: $$$SECTION,' },
     ],
   },
   {

@@ -62,11 +62,11 @@ describe('A release with a contract migration', () => {
     expect(specJson(jobOf('db-sync'))).toContain('"--expand"');
     expect(specJson(jobOf('db-contract'))).toContain('"--contract"');
     await applyRelease(previousRelease);
-    await waitFor(() => conditionOf(keystone(), 'Stalled')?.reason === 'IncompatibleRelease');
-    expect(conditionOf(keystone(), 'Stalled')?.message).toEqual(
-      mentioning('spec.release', fakeReleaseName, imageOf(previousRelease)),
-    );
     await cloud.clock.advance(600_000);
+    expect(conditionOf(keystone(), 'Stalled')).toMatchObject({
+      reason: 'IncompatibleRelease',
+      message: mentioning('spec.release', fakeReleaseName, imageOf(previousRelease)),
+    });
     expect(runningReleases()).toEqual([fakeReleaseName, fakeReleaseName]);
   });
 

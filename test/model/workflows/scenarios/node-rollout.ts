@@ -8,7 +8,7 @@ const selecting = (...values: string[]) => ({
 });
 
 /** Returns the setup for the agents of a kind. The scenario of `NodeMaintenance` needs the node `compute`. */
-function withNodes(kind: string) {
+export function withNodes(kind: string) {
   const labels =
     kind === 'Nova'
       ? { 'openstack.k8s.io/compute': `${namespace}.nova` }

@@ -3,6 +3,7 @@ import { getPath } from '../../../simulation/invariant-context.ts';
 import { createTestCa } from '../../../support/certificates.ts';
 import { namespace } from '../../../support/test-cluster.ts';
 import type { ScenarioAction, ScenarioCluster, WorkflowScenario } from '../scenario.ts';
+import { withNodes } from './node-rollout.ts';
 import { rotate, whilePaused } from './rotation.ts';
 
 const kind = 'OpenStackControlPlane';
@@ -101,7 +102,8 @@ export const tlsScenarios: readonly WorkflowScenario[] = [
   dedicatedCAScenario('Memcached', 'CARollover', 'tls-ca'),
   dedicatedCAScenario('Memcached', 'IdentityCARollover', 'identity-tls-ca', { Keystone: {} }),
   dedicatedCAScenario('OVNNetwork', 'CARollover', 'transport-ca'),
-  dedicatedCAScenario('OVNNetwork', 'ChassisCARollover', 'chassis-ca'),
+  // Only node agents use the chassis certificate.
+  { ...dedicatedCAScenario('OVNNetwork', 'ChassisCARollover', 'chassis-ca'), ...withNodes('OVNNetwork') },
   dedicatedCAScenario('Nova', 'ConsoleCARollover', 'transport-ca', {
     Nova: { virtType: 'kvm', consoleEndpoint: 'https://console.example.org' },
   }),
