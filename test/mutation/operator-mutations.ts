@@ -23,7 +23,7 @@ export const operatorMutations: readonly Mutation[] = [
   {
     id: 'mariadb-replicas-without-galera',
     description: 'Validation accepts several MariaDB replicas without Galera. Each replica has its own data.',
-    edits: [{ before: '|| !has(self.replicas) ||', after: 'self.replicas <= 1', replacement: ' true ||' }],
+    edits: [{ before: '|| !has(self.replicas) || self.replicas <= 1', replacement: ' || true' }],
   },
   {
     id: 'ovn-replicas-without-raft',
@@ -239,8 +239,11 @@ export const operatorMutations: readonly Mutation[] = [
     id: 'compute-has-database-access',
     description: 'The nova-compute configuration contains the database password.',
     edits: [
-      { before: 'api_database: $$$, database:', code: '$$$SECTION', after: ',', replacement: '$$$SECTION' },
-      { after: 'DEFAULT: { $$$, compute_driver:', replacement: 'database: $$$SECTION,' },
+      { before: 'api_database: $SECTION(' },
+      {
+        after: 'DEFAULT: { $$$, compute_driver:',
+        replacement: "database: $SECTION(getServiceDatabase(scope), 'nova'),",
+      },
     ],
   },
   {
