@@ -9,6 +9,7 @@ import type { OpenStackResource, PublicClient } from '../support/gateway.ts';
 import { kubectl, readClusterInfo, waitFor } from '../support/kubectl.ts';
 import { controlPlaneNamespace as namespace } from '../support/minimal-control-plane.ts';
 import type { ReferenceCloud } from '../support/reference-cloud.ts';
+import { expectPassingChecks } from './monitor.ts';
 
 /** Mounts `path` with libcephfs, writes `text` if it is set, and prints the file. The key comes from standard input. */
 const clientScript = `import atexit, cephfs, json, sys
@@ -108,6 +109,9 @@ export async function expectNoStuckShareAfterRollout({ member }: ReferenceCloud)
   await waitForStableReady(300);
   const statuses = await settleAndDelete();
   expect(statuses).toEqual(Array(Math.min(requests, 45)).fill('available'));
+  // The monitor can report the restart of manila-share after the rollout has finished.
+  await expectPassingChecks();
+  await waitForStableReady(300);
 }
 
 /** Changes the file system without Manila. A restore of an older database leaves the same differences. */
