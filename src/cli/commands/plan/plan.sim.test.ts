@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
@@ -163,6 +163,13 @@ describe('kubectl openstack plan', () => {
     expect((await plan(await createReadyCluster([minimalControlPlane]), [cloud])).irreversible[0]?.message).toMatch(
       message,
     );
+  });
+
+  it('prints the summary that the README shows for an upgrade', async () => {
+    const [summary] = /(?<=^Plan for the namespace openstack)[^…]+/m.exec(readFileSync('README.md', 'utf8')) ?? [];
+    const upgrade = `${readFileSync('samples/controlplane-minimal.yaml', 'utf8')}  release: "2026.2"\n`;
+    expect(summary).toContain('Workloads:');
+    expect((await run(await createReadyCluster([minimalControlPlane]), [upgrade])).output).toContain(summary);
   });
 
   it.each([
