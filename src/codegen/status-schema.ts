@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { memoizeByIdentity } from '../kube/memoize.ts';
 import { blockerCategories } from '../machines/engine/status/blocker-category.ts';
 import { AcceptedRevision } from '../machines/engine/status/accepted-revision.ts';
 import { RecorderState, Run } from '../machines/engine/status/run.ts';
@@ -18,10 +19,10 @@ const text = (maxLength: number, description: string): Schema => ({ ...string(ma
 const integer = (description: string, format = 'int32'): Schema => ({ type: 'integer', format, description });
 const map = (values: Schema): Schema => ({ type: 'object', maxProperties: 256, additionalProperties: values });
 const object = (properties: Properties): Schema => ({ type: 'object', properties });
-/** Converts a Zod schema without unions or defaults. */
-const fromZod = (schema: z.ZodObject): Schema => ({
+/** Converts a Zod schema without unions or defaults. All CRDs share the result. */
+const fromZod = memoizeByIdentity((schema: z.ZodObject): Schema => ({
   ...z.toJSONSchema(schema, { target: 'openapi-3.0', io: 'input' }),
-});
+}));
 const internal = (schema: Schema, description: string): Schema => ({
   ...schema,
   description: `Internal. ${description}`,

@@ -101,6 +101,7 @@ export class ResourceTypeRegistry {
     this.#byType = new WeakMap();
     const type = resourceTypeFromCrd(definition);
     const version = recordsAt(definition, 'spec', 'versions')[0];
+    const schema = recordAt(version, 'schema', 'openAPIV3Schema');
     const existing = this.#served.get(qualifiedResourceName(type));
     this.#served.set(qualifiedResourceName(type), {
       type,
@@ -110,7 +111,9 @@ export class ResourceTypeRegistry {
       requiresResourceVersion: true,
       isCreatedByPut: false,
       emptyObject: {},
-      topology: cachedMergeTopology(recordAt(version, 'schema', 'openAPIV3Schema')),
+      get topology() {
+        return cachedMergeTopology(schema);
+      },
       names: crdTypeNames(definition),
       definition,
       registeredAtVersion: existing?.registeredAtVersion ?? Number(definition.metadata.resourceVersion ?? 0),
