@@ -100,8 +100,13 @@ describe('loadKubeConfig', () => {
     await expect(loadKubeConfig({ clock, podRootDir: dir })).rejects.toThrow(join(serviceAccountDir, 'namespace'));
   });
 
+  it('ignores a missing file if KUBECONFIG names another one', async () => {
+    vi.stubEnv('KUBECONFIG', [join(dir, 'missing'), await write('config', kubeconfig)].join(delimiter));
+    expect(await loadKubeConfig({ clock })).toMatchObject({ context: 'one' });
+  });
+
   it.each([
-    { name: 'a missing file', content: undefined, problem: 'ENOENT' },
+    { name: 'a missing file', content: undefined, problem: 'Set KUBECONFIG' },
     { name: 'invalid YAML', content: 'users: [{token: s3cret', problem: /^(?!.*s3cret)cannot read/s },
     { name: 'an empty file', content: '', problem: 'current-context' },
   ])('reports $name without quoting the content', async ({ content, problem }) => {

@@ -1,5 +1,5 @@
 /** Adapts `KubeConfig` of @kubernetes/client-node (ADR 5). */
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import type { RequestOptions } from 'node:https';
 import { homedir } from 'node:os';
 import { delimiter, dirname, join, resolve } from 'node:path';
@@ -16,7 +16,14 @@ export async function loadKubeConfig(options: KubeConfigOptions): Promise<KubeCo
   const { KUBECONFIG, KUBERNETES_SERVICE_HOST, KUBERNETES_SERVICE_PORT } = process.env;
   const files = (options.kubeconfig ?? KUBECONFIG ?? '').split(delimiter).filter((file) => file !== '');
   if (files.length === 0 && KUBERNETES_SERVICE_HOST && KUBERNETES_SERVICE_PORT) return loadServiceAccount(options);
-  return loadKubeConfigFiles(files.length > 0 ? files : [join(homedir(), '.kube', 'config')], options);
+  if (files.length === 0) files.push(join(homedir(), '.kube', 'config'));
+  // As in kubectl, a list can name files that do not exist.
+  const existing = files.filter((file) => existsSync(file));
+  if (existing.length === 0)
+    throw new Error(
+      `no kubeconfig found at ${files.join(delimiter)}. Set KUBECONFIG to the kubeconfig of your cluster`,
+    );
+  return loadKubeConfigFiles(existing, options);
 }
 
 export interface KubeConfigOptions {
@@ -107,7 +114,9 @@ async function loadKubeConfigFiles(
     configs.map(get).find(Boolean) ??
     fail(`the ${contextClusterOrUser} entry named ${name} is missing from the kubeconfig or is incomplete`);
   const current =
-    options.context ?? configs.map((each) => each.currentContext).find(Boolean) ?? fail('current-context is not set');
+    options.context ??
+    configs.map((each) => each.currentContext).find(Boolean) ??
+    fail('current-context is not set. Select a context with kubectl config use-context');
   const context = find('context', current, (each) => each.getContextObject(current));
   const cluster = find('cluster', context.cluster, (each) => each.getCluster(context.cluster));
   const user: KubeConfigUser = context.user
