@@ -105,6 +105,12 @@ describe('loadKubeConfig', () => {
     expect(await loadKubeConfig({ clock })).toMatchObject({ context: 'one' });
   });
 
+  it('does not fall back to another cluster if a file in KUBECONFIG is inaccessible', async () => {
+    const file = await write('config', kubeconfig);
+    vi.stubEnv('KUBECONFIG', [join(file, 'config'), file].join(delimiter));
+    await expect(loadKubeConfig({ clock })).rejects.toThrow('ENOTDIR');
+  });
+
   it.each([
     { name: 'a missing file', content: undefined, problem: 'Set KUBECONFIG' },
     { name: 'invalid YAML', content: 'users: [{token: s3cret', problem: /^(?!.*s3cret)cannot read/s },

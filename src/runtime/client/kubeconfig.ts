@@ -1,5 +1,5 @@
 /** Adapts `KubeConfig` of @kubernetes/client-node (ADR 5). */
-import { existsSync, readFileSync } from 'node:fs';
+import { accessSync, readFileSync } from 'node:fs';
 import type { RequestOptions } from 'node:https';
 import { homedir } from 'node:os';
 import { delimiter, dirname, join, resolve } from 'node:path';
@@ -18,12 +18,22 @@ export async function loadKubeConfig(options: KubeConfigOptions): Promise<KubeCo
   if (files.length === 0 && KUBERNETES_SERVICE_HOST && KUBERNETES_SERVICE_PORT) return loadServiceAccount(options);
   if (files.length === 0) files.push(join(homedir(), '.kube', 'config'));
   // As in kubectl, a list can name files that do not exist.
-  const existing = files.filter((file) => existsSync(file));
+  const existing = files.filter((file) => !isMissing(file));
   if (existing.length === 0)
     throw new Error(
       `no kubeconfig found at ${files.join(delimiter)}. Set KUBECONFIG to the kubeconfig of your cluster`,
     );
   return loadKubeConfigFiles(existing, options);
+}
+
+/** Unlike `existsSync`, distinguishes a missing file from a file in a directory that cannot be read. */
+function isMissing(file: string): boolean {
+  try {
+    accessSync(file);
+    return false;
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === 'ENOENT';
+  }
 }
 
 export interface KubeConfigOptions {
