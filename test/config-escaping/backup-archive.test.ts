@@ -400,6 +400,11 @@ it('writes, prunes and reads backups while the manifest of another one cannot be
   expect(readdirSync(path('storage')).toSorted()).toEqual(['other', 'second']);
   expect(await runArchive('check', { id: 'second' })).toMatchObject(succeeded);
   expect(await runArchive('check', { id: 'other' })).toMatchObject(failedWith(/other\/manifest\.json/));
+  const lines = (await runArchive('list')).stdout.trim().split('\n');
+  expect(lines.map((line) => JSON.parse(line) as unknown)).toMatchObject([
+    { warning: expect.stringContaining('other/manifest.json') },
+    { id: 'second' },
+  ]);
 });
 
 it('does not delete the last copy of a key whose Secret was recreated', async () => {

@@ -149,6 +149,22 @@ describe('kubectl openstack backup', () => {
       [],
     );
   });
+
+  it('does not report an unreadable backup as missing', async () => {
+    await addSchedule();
+    const warning = { warning: 'Skipping new/manifest.json, because it cannot be read: AccessDenied' };
+    const old = { id: 'old', createdAt: '2026-01-02T03:04:05.678Z' };
+    for (const [args, log, expected] of [
+      ['list', [warning], /AccessDenied/],
+      ['list', [warning, old], /AccessDenied.*\nold /s],
+      ['delete --yes new', [warning, old], /AccessDenied/],
+    ] as const) {
+      const readLog = fakeLogReader(() => log.map((each) => JSON.stringify(each)).join('\n'));
+      const { code, output } = await run(`backup ${args}`, { readLog });
+      expect([code, output]).toEqual([1, expect.stringMatching(expected)]);
+      expect(output).not.toContain('no verified backup');
+    }
+  });
 });
 
 describe('kubectl openstack restore', () => {

@@ -60,6 +60,17 @@ interface Manifest {
   readonly hmacSHA256?: string;
 }
 
+/** Describes a manifest that the Job could not read. */
+interface Warning {
+  readonly warning: string;
+}
+
+const incompleteListError = () =>
+  new CommandError(
+    'The list of backups is incomplete. Check the storage and its read permissions, and try again.',
+    ExitCode.incomplete,
+  );
+
 export const backupCommand: CommandDefinition<Flags> = {
   name: 'backup',
   summary: 'Create, list or delete backups',
@@ -120,10 +131,14 @@ function openStorage(context: CommandContext, all: readonly ResourceEntry[], { f
   const run = async (command: 'list' | 'delete', id?: string) => {
     const request = { command, controlPlane: controlPlaneRef, id };
     const job = await client.create(Builtin.Job, await buildStorageJob(context, request, storage, find, timeout));
-    const results = readJobResults<Manifest>(context, job.metadata.name, cli.clock.monotonic() + timeout);
+    const results = readJobResults<Manifest | Warning>(context, job.metadata.name, cli.clock.monotonic() + timeout);
     await Promise.allSettled([results]);
     await client.delete(Builtin.Job, refOf(job), { propagationPolicy: 'Background' });
-    return { items: await results, startedAt: job.metadata.creationTimestamp };
+    const lines = await results;
+    const warnings = lines.flatMap((line) => ('id' in line ? [] : line.warning));
+    for (const warning of warnings) cli.printError(`${warning}\n`);
+    const items = lines.filter((line) => 'id' in line);
+    return { items, isComplete: warnings.length === 0, startedAt: job.metadata.creationTimestamp };
   };
   const own = find('OpenStackControlPlane', controlPlaneRef)?.metadata.uid;
   return { controlPlaneRef, own, mariadb: find('MariaDB', `${controlPlaneRef}-mariadb`), run };
@@ -144,8 +159,9 @@ function findDeletionRisk(backup: Manifest, items: readonly Manifest[], own: str
 async function deleteBackup(context: CommandContext, all: readonly ResourceEntry[], flags: Flags, id: string) {
   const { cli, client } = context;
   const { own, mariadb, run } = openStorage(context, all, flags);
-  const { items, startedAt } = await run('list');
+  const { items, isComplete, startedAt } = await run('list');
   const backup = items.find((each) => each.id === id);
+  if (backup === undefined && !isComplete) throw incompleteListError();
   if (backup === undefined)
     throw new UsageError(`The storage has no verified backup ${id}. Run: kubectl openstack backup list`);
   const risk = findDeletionRisk(backup, items, own);
@@ -184,9 +200,14 @@ function isUsedByRestore(id: string, resource: StoredResource): boolean {
 async function listBackups(context: CommandContext, all: readonly ResourceEntry[], flags: Flags) {
   const [{ cli }, { output }] = [context, flags];
   const { controlPlaneRef, own, run } = openStorage(context, all, flags);
-  const { items } = await run('list');
-  if (output === 'json') return cli.print(toJson({ items }));
-  if (items.length === 0) return cli.print(`The storage has no verified backup of ${controlPlaneRef}.\n`);
+  const { items, isComplete } = await run('list');
+  if (output === 'json') cli.print(toJson({ items }));
+  else if (items.length > 0) cli.print(formatBackups(items, own));
+  else if (isComplete) cli.print(`The storage has no verified backup of ${controlPlaneRef}.\n`);
+  if (!isComplete) throw incompleteListError();
+}
+
+function formatBackups(items: readonly Manifest[], own: string | undefined): string {
   const rows = items.map(({ id, createdAt, releases = {}, dumpBytes, writer, keysOnly, hmacSHA256 }) => [
     id,
     `${createdAt.slice(0, 19)}Z`,
@@ -195,7 +216,7 @@ async function listBackups(context: CommandContext, all: readonly ResourceEntry[
     writer === own ? 'this installation' : `another installation (${writer})`,
     [keysOnly && 'keys only', !hmacSHA256 && 'not authenticated'].filter(Boolean).join(', '),
   ]);
-  cli.print(formatTable([['ID', 'CREATED', 'RELEASE', 'SIZE', 'WRITTEN BY', 'NOTES'], ...rows]));
+  return formatTable([['ID', 'CREATED', 'RELEASE', 'SIZE', 'WRITTEN BY', 'NOTES'], ...rows]);
 }
 
 /** The Job runs in the image of the Glance API, which has the S3 client. It mounts no encryption key. */

@@ -17,7 +17,7 @@ import os
 import shutil
 import sys
 import zlib
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import closing, suppress
 from datetime import datetime, timedelta
 from pathlib import Path
@@ -230,7 +230,7 @@ def read_json(name: str) -> Any:
         return json.load(source)
 
 
-def read_manifests(names: set[str], file: str) -> list[Any]:
+def read_manifests(names: set[str], file: str, warn: Callable[[str], None] = print) -> list[Any]:
     """Returns the readable manifests of this control plane, oldest first. Other objects in the storage are ignored."""
     found = []
     for name in names:
@@ -244,7 +244,7 @@ def read_manifests(names: set[str], file: str) -> list[Any]:
             if name == f"{backup.get('id')}/{file}":
                 raise
             # A damaged backup must not prevent new backups, or the restore of another one.
-            print(f"Skipping {name}, because it cannot be read: {error}")
+            warn(f"Skipping {name}, because it cannot be read: {error}")
     return [manifest for *_, manifest in sorted(found)]
 
 
@@ -452,8 +452,8 @@ def delete() -> None:
 
 
 def list_backups() -> None:
-    """Prints the manifest of each verified backup as one line of JSON, oldest first."""
-    for manifest in read_manifests(storage.list(), MANIFEST):
+    """Prints one line of JSON for each unreadable manifest, and then for each verified backup, oldest first."""
+    for manifest in read_manifests(storage.list(), MANIFEST, lambda warning: print(json.dumps({"warning": warning}))):
         print(json.dumps(manifest))
 
 
