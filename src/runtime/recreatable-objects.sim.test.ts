@@ -154,8 +154,8 @@ describe.each(profiles)('a control plane with $profile', ({ spec }) => {
   ])('keeps TLS to MariaDB and RabbitMQ and changes nothing else when $damage', async ({ requests }) => {
     operator?.kill();
     expect(await changesAfter(() => Promise.all(requests()).then(startOperator))).toEqual([]);
-    const data = cloud.get(Builtin.Secret, 'c-neutron-config')?.['data'] as Record<string, string>;
-    expect(atob(data['neutron.conf'] ?? '')).toMatch(/^connection = .*\?ssl_ca=/m);
-    expect(atob(data['neutron.conf'] ?? '')).toMatch(/^transport_url = .*:5671/m);
+    const config = cloud.readSecret('c-neutron-config', 'neutron.conf');
+    expect(config).toMatch(/^connection = .*\?ssl_ca=/m);
+    expect(config).toMatch(/^transport_url = .*:5671/m);
   });
 });

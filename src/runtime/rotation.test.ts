@@ -47,7 +47,7 @@ it('regenerates deleted Fernet token keys and records a Warning Event', async ()
 });
 
 it('rotates the root password of MariaDB, and updates the server and the login file of Jobs', async () => {
-  const password = () => atob(dataOf('mariadb-root-password')['password'] ?? '');
+  const password = () => harness.cluster.readSecret('mariadb-root-password', 'password');
   const server = () => harness.cluster.get(Builtin.Pod, 'mariadb-0')?.metadata.uid;
   const [oldPassword, oldServer] = [password(), server()];
   await rotate('MariaDB', 'root-password=1');
@@ -69,7 +69,7 @@ it('rotates the token cache key of a service without changing its password', asy
   const { password, 'cache-key': key = '' } = dataOf('placement-service-password');
   expect(password).toBe(before['password']);
   expect(key).not.toBe(before['cache-key']);
-  expect(atob(dataOf('placement-config')['placement.conf'] ?? '')).toContain(atob(key));
+  expect(harness.cluster.readSecret('placement-config', 'placement.conf')).toContain(atob(key));
   expect(isReady(harness.cluster.cr('Placement', 'placement'))).toBe(true);
 });
 

@@ -29,6 +29,11 @@ export interface TestCluster {
   readonly start: (options?: Partial<OperatorOptions>) => Promise<Operator>;
   readonly apply: (kind: string, name: string, spec?: object, metadata?: object) => Promise<KubeObject>;
   readonly get: <T extends KubeObject>(type: ResourceType<T>, name: string) => T | undefined;
+  /**
+   * Returns the value of a key of a Secret in the namespace `default`, decoded as UTF-8. Returns an empty string if the
+   * Secret or the key is missing.
+   */
+  readonly readSecret: (name: string, key: string) => string;
   readonly cr: (kind: string, name: string) => StoredResource | undefined;
   readonly typeOf: (kind: string) => ResourceType;
 }
@@ -113,6 +118,8 @@ export function wrapSandbox(
         spec,
       }),
     get: (type, name) => readFromStore(world, type, name),
+    readSecret: (name, key) =>
+      Buffer.from(readFromStore(world, Builtin.Secret, name)?.data?.[key] ?? '', 'base64').toString(),
     cr: (kind, name) => readFromStore(world, typeOf(kind), name),
     typeOf,
   };

@@ -152,11 +152,7 @@ describe('the HTTP API', () => {
 
   it('returns the Events of a resource and its owned objects unredacted, and truncates long messages', async () => {
     await startReadyKeystone();
-    const { data } = cloud.world.api.get(Builtin.Secret, {
-      namespace: 'default',
-      name: 'keystone-admin-password',
-    }) as KubeObject & { data?: Record<string, string> };
-    const password = Buffer.from(data?.['password'] ?? '', 'base64').toString();
+    const password = cloud.readSecret('keystone-admin-password', 'password');
     expect(password).not.toBe('');
     const createEvent = (
       { apiVersion, kind, metadata: { name, uid } }: KubeObject,

@@ -63,6 +63,5 @@ export async function startHeldWorkflow(
         `${workflow} finishes`,
         () => state() === 'Idle' && manifests.every((manifest) => isReady(cloud.cr(manifest[0], manifest[1]))),
       ),
-    readSecret: (secret: string, key: string): string => atob(cloud.get(Builtin.Secret, secret)?.data?.[key] ?? ''),
   };
 }

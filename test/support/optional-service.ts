@@ -31,8 +31,6 @@ export async function startControlPlaneFixture(kinds?: readonly KindDefinition[]
         return status?.observedGeneration === metadata.generation && isReady(controlPlane());
       });
     },
-    readSecretKey: (name: string, key: string): string =>
-      atob((cluster.get(Builtin.Secret, name)?.['data'] as Record<string, string> | undefined)?.[key] ?? ''),
   };
 }
 
@@ -41,7 +39,7 @@ export async function startControlPlaneFixture(kinds?: readonly KindDefinition[]
  * release 2025.1 and enable that service, HA, TLS, network policies and least privilege.
  */
 export async function expectControlPlaneFeatures(
-  { cluster, component, deploy, readSecretKey }: Awaited<ReturnType<typeof startControlPlaneFixture>>,
+  { cluster, component, deploy }: Awaited<ReturnType<typeof startControlPlaneFixture>>,
   { kind, tlsPort, spec }: { kind: string; tlsPort: number; spec: object },
 ): Promise<void> {
   const service = kind.toLowerCase();
@@ -53,13 +51,13 @@ export async function expectControlPlaneFeatures(
   expect(cluster.get(Builtin.PodDisruptionBudget, `${name}-api`)).toBeDefined();
 
   expect(component(kind)?.['status']).toMatchObject({ apiEndpoint: `https://${name}-api.default.svc:${tlsPort}` });
-  expect(readSecretKey(`${name}-config`, 'uwsgi.ini')).toContain(`https = 0.0.0.0:${tlsPort},`);
-  expect(readSecretKey(`${name}-config`, 'uwsgi.ini')).not.toContain('http-socket');
+  expect(cluster.readSecret(`${name}-config`, 'uwsgi.ini')).toContain(`https = 0.0.0.0:${tlsPort},`);
+  expect(cluster.readSecret(`${name}-config`, 'uwsgi.ini')).not.toContain('http-socket');
 
   expect(JSON.stringify(cluster.get(Builtin.NetworkPolicy, name)?.['spec'])).toContain(`"port":${tlsPort}`);
   expect(JSON.stringify(cluster.get(Builtin.NetworkPolicy, 'cloud-mariadb')?.['spec'])).toContain(`"${service}"`);
 
-  expect(readSecretKey(`${name}-config`, `${service}.conf`)).toContain('auth_type = v3applicationcredential');
+  expect(cluster.readSecret(`${name}-config`, `${service}.conf`)).toContain('auth_type = v3applicationcredential');
 
   const upgraded: string[] = [];
   await deploy({ ...spec, release: '2026.1' }, () => {
@@ -73,7 +71,7 @@ export async function expectControlPlaneFeatures(
   expect(JSON.stringify(cluster.get(Builtin.Deployment, `${name}-api`)?.['spec'])).toContain(`${service}-api:2026.1-`);
 
   await deploy({ ...spec, release: '2026.1', endpoints });
-  expect(JSON.parse(readSecretKey(`${name}-config`, 'catalog.json'))).toMatchObject({
+  expect(JSON.parse(cluster.readSecret(`${name}-config`, 'catalog.json'))).toMatchObject({
     public: expect.stringContaining(`//${service}.example.org:`),
   });
 }

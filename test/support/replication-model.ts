@@ -69,9 +69,7 @@ export class ReplicationModel {
       .list(Builtin.Pod, namespace)
       .filter((pod) => this.#isMember(pod) && isRunning(pod));
     for (const pod of started) this.#checkVersion(pod);
-    const data = this.#cluster.get(Builtin.Secret, `${this.#statefulSet}-members`)?.['data'] as
-      { count: string } | undefined;
-    const count = Number(atob(data?.count ?? ''));
+    const count = Number(this.#cluster.readSecret(`${this.#statefulSet}-members`, 'count'));
     const running = started.filter(
       ({ metadata: { name } }) => Number(name.at(-1)) < count && !this.#stopped.includes(name),
     );

@@ -64,8 +64,7 @@ describe('kubectl openstack clouds-yaml', () => {
 
     await cloud.clock.advanceUntil(() => isReady(cloud.cr('Keystone', 'cloud-keystone')), 600_000);
     await cloud.clock.advance(60_000);
-    const { data } = cloud.get(Builtin.Secret, 'cloud-keystone-admin-password') as { data?: Record<string, string> };
-    const password = Buffer.from(data?.['password'] ?? '', 'base64').toString();
+    const password = cloud.readSecret('cloud-keystone-admin-password', 'password');
     expect(password).toHaveLength(32);
     const auth_url = `https://cloud-keystone-api.${namespace}.svc:13000/v3`;
     for (const args of [[], ['cloud'], ['oscp/cloud'], ['cloud-keystone'], ['keystone/cloud-keystone']]) {

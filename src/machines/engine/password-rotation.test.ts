@@ -45,18 +45,17 @@ it.each([
   { requests: ['1', '2:force'], locksOut: true },
 ])('locks a running Pod out of the database only if the rotation is forced: $requests', async (row) => {
   const { cloud, annotate } = await start();
-  const read = (id: string, key: string) => atob(cloud.get(Builtin.Secret, `keystone-${id}`)?.data?.[key] ?? '');
   const passwordByPod = new Map<string | undefined, string>();
   const jobs = new Set<string | undefined>();
   let [appliedSql, locksOut] = ['', false];
   const record = () => {
     const job = cloud.get(Builtin.Job, 'keystone-db-create')?.metadata.uid;
-    if (job !== undefined && !jobs.has(job)) appliedSql = read('config', 'database.sql');
+    if (job !== undefined && !jobs.has(job)) appliedSql = cloud.readSecret('keystone-config', 'database.sql');
     jobs.add(job);
     for (const pod of cloud.world.api.list(Builtin.Pod).items) {
       const { metadata } = pod;
       if (!metadata.name.startsWith('keystone-api-') || getPath(pod, 'status', 'phase') !== 'Running') continue;
-      const password = passwordByPod.get(metadata.uid) ?? read('db-password', 'password');
+      const password = passwordByPod.get(metadata.uid) ?? cloud.readSecret('keystone-db-password', 'password');
       passwordByPod.set(metadata.uid, password);
       locksOut ||= !appliedSql.includes(password);
     }
@@ -70,12 +69,15 @@ it.each([
   };
   record();
   for (const request of row.requests) {
-    const before = read('db-password', 'password');
+    const before = cloud.readSecret('keystone-db-password', 'password');
     await annotate('rotate', `db-password=${request}`);
-    await runUntil(() => read('db-password', 'password') !== before && !isReady(cloud.cr('Keystone', 'keystone')));
+    await runUntil(
+      () =>
+        cloud.readSecret('keystone-db-password', 'password') !== before && !isReady(cloud.cr('Keystone', 'keystone')),
+    );
   }
   await runUntil(() => isReady(cloud.cr('Keystone', 'keystone')));
   expect(locksOut).toBe(row.locksOut);
   const valid = [...new Set(passwordByPod.values())].filter((password) => appliedSql.includes(password));
-  expect(valid).toEqual([read('db-password', 'password')]);
+  expect(valid).toEqual([cloud.readSecret('keystone-db-password', 'password')]);
 });

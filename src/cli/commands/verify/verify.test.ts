@@ -85,10 +85,7 @@ it('prints each step result, and diagnostics for a failed step', async () => {
   const job = cloud.world.api.store
     .list(Builtin.Job, 'default')
     .find(({ metadata }) => metadata.name.startsWith('openstack-verify-'));
-  const { data = {} } = cloud.world.api.store
-    .list(Builtin.Secret, 'default')
-    .find(({ metadata }) => metadata.name === 'keystone-admin-password') as { data?: Record<string, string> };
-  expect(JSON.stringify(job)).not.toContain(Buffer.from(data['password'] ?? '', 'base64').toString());
+  expect(JSON.stringify(job)).not.toContain(cloud.readSecret('keystone-admin-password', 'password'));
   // The Job has the same pull Secrets and scheduling constraints as the Keystone Pods.
   expect(job).toMatchObject({
     spec: { template: { spec: { ...scheduling, imagePullSecrets: [{ name: 'mirror' }] } } },

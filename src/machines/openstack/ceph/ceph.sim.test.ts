@@ -39,7 +39,7 @@ async function startGlanceFixture() {
       await waitUntilReady();
     },
     waitForReason: (reason: string) => waitFor(() => ready()?.reason === reason),
-    readFile: (key: string) => atob(cluster.get(Builtin.Secret, 'glance-config')?.data?.[key] ?? ''),
+    readFile: (key: string) => cluster.readSecret('glance-config', key),
     setKey: (userKey: string) =>
       cluster.admin.mergePatch(Builtin.Secret, { namespace, name: 'ceph-glance' }, { stringData: { userKey } }),
     confirm: () => {

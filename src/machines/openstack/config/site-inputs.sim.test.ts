@@ -32,14 +32,16 @@ async function startKeystone(initial: object = spec) {
   onTestFinished(cluster.stop);
   const keystone = () => cluster.cr('Keystone', 'keystone');
   const waitFor = (condition: () => boolean) => cluster.waitFor(condition, 900_000);
-  const read = (name: string, key: string) => atob(cluster.get(Builtin.Secret, `keystone-${name}`)?.data?.[key] ?? '');
   const api = () => cluster.get(Builtin.Deployment, 'keystone-api');
-  const snapshot = () => [read('config', 'keystone.conf'), read('ca-bundle', 'site.crt'), api()?.spec?.template];
+  const snapshot = () => [
+    cluster.readSecret('keystone-config', 'keystone.conf'),
+    cluster.readSecret('keystone-ca-bundle', 'site.crt'),
+    api()?.spec?.template,
+  ];
   return {
     ...cluster,
     keystone,
     waitFor,
-    read,
     api,
     snapshot,
     setSecret: (stringData: object) => cluster.admin.mergePatch(Builtin.Secret, site.metadata, { stringData }),
@@ -61,11 +63,13 @@ describe('a Secret in use', () => {
     [{ api_key: 'hunter3' }, 'config', 'keystone.conf', '[plugin]\napi_key = hunter3\n'],
     [{ 'ca.crt': otherCA.certificate }, 'ca-bundle', 'site.crt', otherCA.certificate],
   ])('restarts the Pods once for a new value (%#)', async (data, name, key, expected) => {
-    const { read, api, setSecret, waitFor, keystone, world, clock } = await startKeystone();
-    expect(read('config', 'keystone.conf')).toMatch(/^log_options = false$.*^api_key = hunter2 \$\$admin_token$/ms);
+    const { readSecret, api, setSecret, waitFor, keystone, world, clock } = await startKeystone();
+    expect(readSecret('keystone-config', 'keystone.conf')).toMatch(
+      /^log_options = false$.*^api_key = hunter2 \$\$admin_token$/ms,
+    );
     const generation = api()?.metadata.generation ?? 0;
     await setSecret(data);
-    await waitFor(() => read(name, key).includes(expected) && isReady(keystone()));
+    await waitFor(() => readSecret(`keystone-${name}`, key).includes(expected) && isReady(keystone()));
     await clock.advance(300_000);
     expect(api()?.metadata.generation).toBe(generation + 1);
     const { ConfigMap, Event, Job, Pod, Deployment } = Builtin;
@@ -87,19 +91,22 @@ describe('a Secret in use', () => {
   });
 
   it('is reported as missing, and delays no repair or edit', async () => {
-    const { admin, apply, api, snapshot, expectRepairsDuring, waitFor, keystone, read } = await startKeystone();
+    const { admin, apply, api, snapshot, expectRepairsDuring, waitFor, keystone, readSecret } = await startKeystone();
     const before = snapshot();
     await admin.delete(Builtin.Secret, site.metadata);
     await expectRepairsDuring('SecretNotFound', before);
     const debug = { file: option.file, section: 'DEFAULT', key: 'debug', value: 'true' };
     await apply('Keystone', 'keystone', { ...spec, extraConfig: [debug, option], replicas: 2 });
-    await waitFor(() => api()?.status?.readyReplicas === 2 && read('config', 'keystone.conf').includes('debug = true'));
+    await waitFor(
+      () =>
+        api()?.status?.readyReplicas === 2 && readSecret('keystone-config', 'keystone.conf').includes('debug = true'),
+    );
     await admin.create(Builtin.Secret, site);
     await waitFor(() => isReady(keystone()));
   });
 
   it('does not reach the Pods with a value that the check rejects, and delays no repair', async () => {
-    const { setSecret, snapshot, expectRepairsDuring, world, waitFor, read, keystone } = await startKeystone();
+    const { setSecret, snapshot, expectRepairsDuring, world, waitFor, readSecret, keystone } = await startKeystone();
     const before = snapshot();
     const log = "option 'api_key' in section [plugin] must be a valid integer value";
     const reset = world.overridePodBehavior(isCheck, { exitCode: rejectionExitCode, log });
@@ -107,7 +114,7 @@ describe('a Secret in use', () => {
     await expectRepairsDuring('ExtraConfigInvalid', before);
     reset();
     await setSecret({ api_key: '7' });
-    await waitFor(() => read('config', 'keystone.conf').includes('api_key = 7') && isReady(keystone()));
+    await waitFor(() => readSecret('keystone-config', 'keystone.conf').includes('api_key = 7') && isReady(keystone()));
   });
 
   it('leaves no copy after its fields are removed', async () => {
@@ -145,7 +152,7 @@ it('quotes the message of a JSON record when a Pod crashes', async () => {
 });
 
 it('a control plane adds all settings in one edit with the external servers that need them', async () => {
-  const { admin, change, waitFor, controlPlane, world, get, clock, stop } = await startComputeCluster();
+  const { admin, change, waitFor, controlPlane, world, get, readSecret, clock, stop } = await startComputeCluster();
   onTestFinished(stop);
   await admin.create(Builtin.Secret, site);
   await admin.create(Builtin.Secret, secret('broker', { transport_url: 'rabbit://a:b@broker.example.org:5671/nova' }));
@@ -160,7 +167,6 @@ it('a control plane adds all settings in one edit with the external servers that
   await waitFor(() => isReady(controlPlane()));
   await clock.advance(60_000);
 
-  const read = (name: string, key: string) => atob(get(Builtin.Secret, name)?.data?.[key] ?? '');
   const workloads = [Builtin.Deployment, Builtin.StatefulSet, Builtin.DaemonSet].flatMap((type) =>
     world.api.store.list(type, namespace).flatMap((each) => asWorkload(each) ?? []),
   );
@@ -180,10 +186,10 @@ it('a control plane adds all settings in one edit with the external servers that
   );
   const claim = JSON.stringify(get(Builtin.Job, 'c-nova-broker-claim'));
   expect([claim.includes('join_ca_bundle'), claim.includes('c-nova-ca-bundle')]).toEqual([true, false]);
-  const compute = read('c-nova-node-config', 'nova-compute.conf');
+  const compute = readSecret('c-nova-node-config', 'nova-compute.conf');
   for (const line of ['use_json = true', 'ssl_ca_file = /etc/ca-bundle/site.crt', 'api_key = hunter2'])
     expect(compute).toContain(line);
-  expect(read('c-nova-config', 'nova.conf')).not.toContain('hunter2');
-  expect(read('c-neutron-config', 'neutron.conf')).toContain('ssl_ca_file = /etc/openstack/messaging.crt');
-  expect(read('c-neutron-node-config', 'neutron_ovn_metadata_agent.ini')).toContain('use_json = true');
+  expect(readSecret('c-nova-config', 'nova.conf')).not.toContain('hunter2');
+  expect(readSecret('c-neutron-config', 'neutron.conf')).toContain('ssl_ca_file = /etc/openstack/messaging.crt');
+  expect(readSecret('c-neutron-node-config', 'neutron_ovn_metadata_agent.ini')).toContain('use_json = true');
 });

@@ -30,10 +30,8 @@ const controlPlane = () => cloud.cr('OpenStackControlPlane', 'c');
 const novaReadyMessage = () => conditionOf(cloud.cr('Nova', 'c-nova'), 'Ready')?.message ?? '';
 const listObjects = (type: ResourceType) => cloud.world.api.store.list(type, namespace);
 const jobUid = (id: string) => cloud.get(Builtin.Job, `c-nova-${id}`)?.metadata.uid;
-const readSecretKey = (secret: string, key: string): string =>
-  atob((cloud.get(Builtin.Secret, secret)?.['data'] as Record<string, string> | undefined)?.[key] ?? '');
 const readTransportUrl = (secret: string, file: string) =>
-  new URL(/^transport_url = (.*)$/m.exec(readSecretKey(secret, file))?.[1] ?? '');
+  new URL(/^transport_url = (.*)$/m.exec(cloud.readSecret(secret, file))?.[1] ?? '');
 const novaPodUids = () =>
   listObjects(Builtin.Pod)
     .filter(({ metadata }) => metadata.name.startsWith('c-nova-') && metadata.ownerReferences?.[0]?.kind !== 'Job')
@@ -51,7 +49,7 @@ it('gives each service its own credentials, and keeps the shared passwords out o
   const sharedPasswordUsage = (): boolean[] =>
     ['c-rabbitmq-credentials', 'c-nova-service-password'].flatMap((secret) =>
       ['nova.conf', 'nova-compute.conf'].map((file) =>
-        readSecretKey('c-nova-config', file).includes(readSecretKey(secret, 'password')),
+        cloud.readSecret('c-nova-config', file).includes(cloud.readSecret(secret, 'password')),
       ),
     );
   expect(sharedPasswordUsage()).not.toContain(true);

@@ -44,7 +44,6 @@ async function startInventory(cloudSpec?: object) {
       cloud.job('c-images')?.spec?.template.spec?.containers[0]?.env?.find(({ name }) => name === 'IS_ROUTINE')?.value,
     edit: (fields: object) => cloud.patch(kind, 'c', { spec: fields }),
     annotate: (key: string, value: string) => cloud.patch(kind, 'c', { metadata: { annotations: { [key]: value } } }),
-    read: (secret: string, key: string) => atob(cloud.get(Builtin.Secret, secret)?.data?.[key] ?? ''),
   };
 }
 
@@ -85,7 +84,7 @@ it.each([
   await cloud.clock.advance(10 * minute);
   expect(conditionOf(cloud.inventory(), 'ImagesApplied')).toMatchObject({ status: 'False', reason, message });
   expect([...cloud.reasons]).toEqual([reason]);
-  expect(cloud.read('c-config', 'identity.json')).toContain('"accounts":[]');
+  expect(cloud.readSecret('c-config', 'identity.json')).toContain('"accounts":[]');
   expect(conditionOf(cloud.inventory(), 'IdentityApplied')?.status).toBe('True');
   expect(cloud.takeRuns().filter((name) => name === 'c-images')).toHaveLength(1 + attempts);
   expect(isReady(cloud.controlPlane())).toBe(true);
@@ -107,9 +106,9 @@ it('reports an entry that fails in a repetition, and recovers in the next one', 
 });
 
 it('applies the other entries while a volume quota lacks Cinder, and that quota once Cinder runs', async () => {
-  const { admin, edit, patch, clock, inventory, read, takeRuns, settle, cr } = await startInventory();
+  const { admin, edit, patch, clock, inventory, readSecret, takeRuns, settle, cr } = await startInventory();
   const listServices = () =>
-    JSON.parse(read('c-config', 'resources.json')).quotas.map(({ service }: { service: string }) => service);
+    JSON.parse(readSecret('c-config', 'resources.json')).quotas.map(({ service }: { service: string }) => service);
   takeRuns();
   await edit({ projects: [{ name: 'team', quotas: { vcpus: 4, volumes: 2 } }] });
   await clock.advance(minute);
@@ -139,7 +138,7 @@ it('retries a rejected network as soon as the control plane has its provider net
 });
 
 it('gives an account with the interface public no Secret until the APIs are exposed', async () => {
-  const { edit, patch, clock, inventory, read, settle, takeRuns } = await startInventory();
+  const { edit, patch, clock, inventory, readSecret, settle, takeRuns } = await startInventory();
   takeRuns();
   await edit({ accounts: [{ ...account, name: 'laptop', interface: 'public' }] });
   await clock.advance(minute);
@@ -147,19 +146,19 @@ it('gives an account with the interface public no Secret until the APIs are expo
     reason: 'EntryRejected',
     message: expect.stringContaining('spec.accounts[laptop]'),
   });
-  expect([takeRuns(), read('c-account-laptop', 'clouds.yaml')]).toEqual([['c-identity'], '']);
+  expect([takeRuns(), readSecret('c-account-laptop', 'clouds.yaml')]).toEqual([['c-identity'], '']);
 
   const ingress = { waitForAddress: false, waitForCertificate: false };
   await patch('OpenStackControlPlane', 'c', { spec: { endpoints: { public: { domains: ['example.org'], ingress } } } });
   await settle();
-  expect(JSON.parse(read('c-account-laptop', 'clouds.yaml')).clouds.laptop).toMatchObject({
+  expect(JSON.parse(readSecret('c-account-laptop', 'clouds.yaml')).clouds.laptop).toMatchObject({
     interface: 'public',
     auth: { auth_url: 'https://keystone.example.org/v3' },
   });
 });
 
 it('keeps the Secret of an account valid for Keystone while the CA is replaced', async () => {
-  const { admin, patch, world, until, read, controlPlane } = await startInventory();
+  const { admin, patch, world, until, readSecret, controlPlane } = await startInventory();
   const { certificate, key } = await createTestCa();
   const data = { 'tls.crt': btoa(certificate), 'tls.key': btoa(key) };
   await admin.create(Builtin.Secret, { apiVersion: 'v1', kind: 'Secret', metadata: { namespace, name: 'ca' }, data });
@@ -168,13 +167,13 @@ it('keeps the Secret of an account valid for Keystone while the CA is replaced',
   world.api.store.subscribe(Builtin.Pod, ({ object }) => {
     if (!object.metadata.name.startsWith('c-keystone-api')) return;
     for (const { pem } of world.kubelet.loadedCertificates(object))
-      if (!trusts.has(pem)) trusts.set(pem, read('c-account-ci', 'ca.crt'));
+      if (!trusts.has(pem)) trusts.set(pem, readSecret('c-account-ci', 'ca.crt'));
   });
-  await until(() => read('c-account-ci', 'cacert').trim() === certificate.trim() && isReady(controlPlane()));
+  await until(() => readSecret('c-account-ci', 'cacert').trim() === certificate.trim() && isReady(controlPlane()));
   const served = [...trusts].filter(([pem]) => new X509Certificate(pem).checkHost(`c-keystone-api.${namespace}.svc`));
   expect(new Set(served.map(([pem]) => new X509Certificate(pem).issuer)).size).toBe(2);
   for (const [pem, bundle] of served) expect(isSignedByBundle(pem, bundle)).toBe(true);
-  expect(JSON.parse(read('c-account-ci', 'clouds.yaml')).clouds.ci).toMatchObject({ endpoint_type: 'internal' });
+  expect(JSON.parse(readSecret('c-account-ci', 'clouds.yaml')).clouds.ci).toMatchObject({ endpoint_type: 'internal' });
 });
 
 it('revokes an account while a download is running and Nova is down', async () => {
@@ -204,11 +203,12 @@ it('revokes an account while Keystone has a fault and still serves requests', as
 });
 
 it('changes the password of an account only for a rotation, or if the account was removed', async () => {
-  const { edit, annotate, settle, read, takeRuns, clock } = await startInventory();
-  const password = (name = 'ci') => JSON.parse(read(`c-account-${name}`, 'clouds.yaml')).clouds[name].auth.password;
+  const { edit, annotate, settle, readSecret, takeRuns, clock } = await startInventory();
+  const password = (name = 'ci') =>
+    JSON.parse(readSecret(`c-account-${name}`, 'clouds.yaml')).clouds[name].auth.password;
   const first = password();
-  expect(first).toBe(read('c-passwords', 'ci'));
-  expect(read('c-account-ci', 'ca.crt')).toContain('BEGIN CERTIFICATE');
+  expect(first).toBe(readSecret('c-passwords', 'ci'));
+  expect(readSecret('c-account-ci', 'ca.crt')).toContain('BEGIN CERTIFICATE');
   await edit({ accounts: [account, { ...account, name: 'constructor' }] });
   await settle();
   expect([password(), password('constructor')]).toEqual([first, expect.not.stringContaining(first)]);
@@ -238,26 +238,26 @@ it.each([
   await cloud.apply(kind, 'c', { ...spec, projects, accounts: [{ ...account, roles: ['admin', 'member'] }] });
   await cloud.clock.advance(minute);
   cloud.stop();
-  const { assignments } = JSON.parse(atob(cloud.get(Builtin.Secret, 'c-config')?.data?.['identity.json'] ?? ''));
+  const { assignments } = JSON.parse(cloud.readSecret('c-config', 'identity.json'));
   expect(assignments.map(({ role }: { role: string }) => role)).toEqual(expected);
   expect(conditionOf(cloud.cr(kind, 'c'), 'Ready')?.reason).toBe(reason);
   expect(conditionOf(cloud.cr(kind, 'c'), 'ImagesApplied')?.status).toBe('True');
 });
 
 it('neither overwrites nor mounts the Secrets of others', async () => {
-  const { admin, apply, edit, clock, cr, inventory, read, job, takeRuns } = await startInventory();
+  const { admin, apply, edit, clock, cr, inventory, readSecret, job, takeRuns } = await startInventory();
   const data = { ci: btoa('chosen') };
   for (const name of ['c-account-other', 'b-passwords'])
     await admin.create(Builtin.Secret, { apiVersion: 'v1', kind: 'Secret', metadata: { namespace, name }, data });
-  const keystoneConfig = read('c-keystone-config', 'keystone.conf');
+  const keystoneConfig = readSecret('c-keystone-config', 'keystone.conf');
   takeRuns();
   await edit({ accounts: [{ ...account, name: 'other' }] });
   for (const name of ['b', 'c-keystone']) await apply(kind, name, spec);
   await clock.advance(5 * minute);
   for (const each of [inventory(), cr(kind, 'b'), cr(kind, 'c-keystone')])
     expect(conditionOf(each, 'Ready')?.reason).toBe('NameConflict');
-  expect([read('c-account-other', 'ci'), read('b-passwords', 'ci')]).toEqual(['chosen', 'chosen']);
-  expect(read('c-keystone-config', 'keystone.conf')).toBe(keystoneConfig);
+  expect([readSecret('c-account-other', 'ci'), readSecret('b-passwords', 'ci')]).toEqual(['chosen', 'chosen']);
+  expect(readSecret('c-keystone-config', 'keystone.conf')).toBe(keystoneConfig);
   expect([job('b-identity'), takeRuns()]).toEqual([undefined, ['c-identity']]);
 });
 

@@ -14,16 +14,14 @@ async function start(manifests: readonly ResourceManifest[], downtimeMs = 0) {
   await cluster.clock.advance(downtimeMs);
   const pods = (name: string) =>
     cluster.world.api.store.list(Builtin.Pod, namespace).filter(({ metadata }) => metadata.name.startsWith(name));
-  const read = (secret: string, key: string) => atob(cluster.get(Builtin.Secret, secret)?.data?.[key] ?? '');
   const [initialPods, initialKey] = [
     pods('').map(({ metadata }) => metadata.uid),
-    read('keystone-config', 'memcached-tls.key'),
+    cluster.readSecret('keystone-config', 'memcached-tls.key'),
   ];
   await cluster.start();
   onTestFinished(cluster.stop);
   return {
     ...cluster,
-    read,
     initialKey,
     isReplaced: (name: string) => pods(name).every(({ metadata }) => !initialPods.includes(metadata.uid)),
     /** Returns the ports of the Memcached Pods, such as `11212 11213`. */
@@ -45,12 +43,12 @@ const stack: ResourceManifest[] = [
 ];
 
 it("copies the key of Keystone's cache only to Keystone, and the other key only to the other services", async () => {
-  const { world, read } = await start(stack);
+  const { world, readSecret } = await start(stack);
   const holdersOf = (secret: string) =>
     world.api.store
       .list(Builtin.Secret, namespace)
       .filter(({ data }) =>
-        Object.values(data ?? {}).some((value) => atob(value).trim() === read(secret, 'tls.key').trim()),
+        Object.values(data ?? {}).some((value) => atob(value).trim() === readSecret(secret, 'tls.key').trim()),
       )
       .map(({ metadata }) => metadata.name)
       .toSorted();
@@ -70,23 +68,26 @@ it('replaces only the clients when the certificates are renewed', async () => {
   const cloud = await start(stack, 61 * dayMs);
   await cloud.waitFor(() => ['keystone-api', 'placement-api'].every(cloud.isReplaced) && cloud.areReady());
   expect(cloud.isReplaced('memcached')).toBe(false);
-  expect(cloud.read('keystone-config', 'memcached-tls.key')).not.toBe(cloud.initialKey);
+  expect(cloud.readSecret('keystone-config', 'memcached-tls.key')).not.toBe(cloud.initialKey);
   expect(cloud.ports()).toBe('11212 11213');
 });
 
 it('keeps the cache and its client settings during an upgrade from 2025.1', async () => {
   const cloud = await start(stack);
-  const config = cloud.read('keystone-config', 'keystone.conf');
+  const config = cloud.readSecret('keystone-config', 'keystone.conf');
   await cloud.apply('Keystone', 'keystone', { release: '2025.2' });
   await cloud.waitFor(() => cloud.isReplaced('keystone-api') && cloud.areReady());
-  expect([cloud.isReplaced('memcached'), cloud.read('keystone-config', 'keystone.conf')]).toEqual([false, config]);
+  expect([cloud.isReplaced('memcached'), cloud.readSecret('keystone-config', 'keystone.conf')]).toEqual([
+    false,
+    config,
+  ]);
 });
 
 it('keeps the certificate of a client until a deleted one is reissued', async () => {
   const cloud = await start(stack);
   await cloud.admin.delete(Builtin.Secret, { namespace, name: 'memcached-identity-tls' });
   await cloud.waitFor(() => {
-    expect(cloud.read('keystone-config', 'memcached-tls.crt')).toContain('BEGIN CERTIFICATE');
+    expect(cloud.readSecret('keystone-config', 'memcached-tls.crt')).toContain('BEGIN CERTIFICATE');
     return cloud.isReplaced('keystone-api') && cloud.areReady();
   });
 });

@@ -60,9 +60,8 @@ const discoverHostsInputs = (cloud: TestCluster): string =>
 function mountedSecretFiles(cloud: TestCluster, name: string): string[] {
   const daemonSet = cloud.get(Builtin.DaemonSet, name);
   return recordsAt(daemonSet, 'spec', 'template', 'spec', 'volumes').flatMap((volume) => {
-    const data = recordAt(cloud.get(Builtin.Secret, String(recordAt(volume, 'secret')['secretName'])), 'data');
-    const keys = recordsAt(volume, 'secret', 'items').map(({ key }) => String(key));
-    return keys.map((key) => Buffer.from(String(data[key]), 'base64').toString());
+    const secretName = String(recordAt(volume, 'secret')['secretName']);
+    return recordsAt(volume, 'secret', 'items').map(({ key }) => cloud.readSecret(secretName, String(key)));
   });
 }
 

@@ -36,7 +36,7 @@ function waitForPlacement(placement: Record<string, string>): Promise<void> {
 function computeConfigOf(daemonSet: string): string {
   const items = specOf(cloud.podsOf(daemonSet)[0]).volumes?.flatMap(({ secret }) => secret?.items ?? []);
   const key = items?.find(({ path }) => path === 'nova-compute.conf')?.key ?? '';
-  return Buffer.from(String(recordAt(cloud.get(Builtin.Secret, 'c-nova-config'), 'data')[key]), 'base64').toString();
+  return cloud.readSecret('c-nova-config', key);
 }
 
 it('adds and removes a group of gateways without restarting Open vSwitch', async () => {

@@ -74,7 +74,7 @@ describe('an unreachable node does not block', () => {
       daemonSets: [compute, agent],
       change: () => cloud.admin.delete(Builtin.Secret, { namespace, name: 'c-authority' }),
       isDone: () => {
-        const ca = atob(String(recordAt(cloud.get(Builtin.Secret, 'c-authority'), 'data')['tls.crt'] ?? ''));
+        const ca = cloud.readSecret('c-authority', 'tls.crt');
         return String(recordAt(nova(), 'spec', 'tls')['caBundle']).trim() === ca.trim();
       },
     },

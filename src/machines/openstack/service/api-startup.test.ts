@@ -6,7 +6,7 @@ import { Builtin } from '../../../kube/object.ts';
 import { patchScript, serverPatches } from '../patches/load.ts';
 import { kollaVenvPath } from './service-container.ts';
 
-async function createCloudWithAllApis() {
+function createCloudWithAllApis() {
   const spec = {
     ovnNetwork: {},
     nova: { virtType: 'fake' },
@@ -15,25 +15,21 @@ async function createCloudWithAllApis() {
     cinder: { backup: {} },
     heat: {},
   };
-  const cluster = await createReadyCluster([['OpenStackControlPlane', 'cloud', spec]], { secrets: cephKeySecrets });
-  return {
-    cluster,
-    readSecretKey: (name: string, key: string) => atob(cluster.get(Builtin.Secret, name)?.data?.[key] ?? ''),
-  };
+  return createReadyCluster([['OpenStackControlPlane', 'cloud', spec]], { secrets: cephKeySecrets });
 }
 
 // Glance and Placement register their policy while the application loads.
 it.each(['keystone', 'neutron', 'nova', 'barbican'])(
   'the %s API loads its policy before concurrent requests can see it half-loaded',
   async (service) => {
-    const { readSecretKey } = await createCloudWithAllApis();
-    const settings = readSecretKey(`cloud-${service}-config`, 'ready.json');
+    const cluster = await createCloudWithAllApis();
+    const settings = cluster.readSecret(`cloud-${service}-config`, 'ready.json');
     expect(JSON.parse(settings)).toMatchObject({ preload: expect.stringContaining(`from ${service}`) as unknown });
   },
 );
 
 it('every Python server loads the patches for OpenSSL and oslo.messaging', async () => {
-  const { cluster, readSecretKey } = await createCloudWithAllApis();
+  const cluster = await createCloudWithAllApis();
   const items = [
     ...(await cluster.admin.list(Builtin.Deployment)).items,
     ...(await cluster.admin.list(Builtin.StatefulSet)).items,
@@ -49,7 +45,7 @@ it('every Python server loads the patches for OpenSSL and oslo.messaging', async
       ? command[command.indexOf('--import') + 1]
       : `${pythonPath}/sitecustomize.py`;
     const key = volumeMounts.find(({ mountPath }) => mountPath === startupPath)?.subPath;
-    const source = key && readSecretKey(`cloud-${metadata.name.split('-')[1]}-config`, key);
+    const source = key && cluster.readSecret(`cloud-${metadata.name.split('-')[1]}-config`, key);
     return [{ name: metadata.name, isPatched: source?.includes(patchScript(serverPatches)) === true }];
   });
   expect(servers.map(({ name }) => name)).toEqual(

@@ -19,7 +19,7 @@ it('a public URL of Keystone reaches only www_authenticate_uri, and restarts no 
   await cluster.start();
   onTestFinished(cluster.stop);
   const publicEndpoint = 'https://keystone.example.org';
-  const readLines = () => atob(cluster.get(Builtin.Secret, 'heat-config')?.data?.['heat.conf'] ?? '').split('\n');
+  const readLines = () => cluster.readSecret('heat-config', 'heat.conf').split('\n');
   const listHeatPods = () =>
     cluster.world.api.store
       .list(Builtin.Pod)
@@ -56,7 +56,7 @@ describe('catalog registration Job', () => {
     const registered: string[] = [];
     cluster.world.api.store.subscribe(undefined, ({ type, object }) => {
       if (type === 'ADDED' && object.metadata.name === 'placement-endpoint-create')
-        registered.push(atob(cluster.get(Builtin.Secret, 'placement-config')?.data?.['catalog.json'] ?? ''));
+        registered.push(cluster.readSecret('placement-config', 'catalog.json'));
     });
     await cluster.apply('Placement', 'placement', { publicEndpoint, database: { secretName: 'missing' } });
     await cluster.clock.advance(60_000);

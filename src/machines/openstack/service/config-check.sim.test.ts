@@ -66,11 +66,11 @@ it.each([
 });
 
 it('applies an unknown option, and warns until its name is corrected', async () => {
-  const { world, controlPlane, rollOut, get } = await startCloud();
+  const { world, controlPlane, rollOut, readSecret } = await startCloud();
   const warning = () => conditionOf(controlPlane(), extraConfigConditionType);
   const reset = world.overridePodBehavior(isCheck, { terminationMessage: 'unknown 1 0=DEFAULT/cpu_allocation_ratio' });
   await rollOut({ nova: option('cpu_alocation_ratio', '4') });
-  expect(atob(get(Builtin.Secret, 'c-nova-config')?.data?.['nova.conf'] ?? '')).toContain('cpu_alocation_ratio = 4');
+  expect(readSecret('c-nova-config', 'nova.conf')).toContain('cpu_alocation_ratio = 4');
   expect(warning()?.message).toMatch(/c-nova.*cpu_alocation_ratio.*cpu_allocation_ratio/);
   expect(world.api.store.list(Builtin.Event, namespace)).toContainEqual(
     expect.objectContaining({ type: 'Warning', reason: 'UnknownOptions' }),

@@ -42,7 +42,7 @@ async function startKeystone() {
     },
     job: (id = 'policy-check') => cluster.get(Builtin.Job, `keystone-${id}`),
     template: () => cluster.get(Builtin.Deployment, 'keystone-api')?.spec?.template,
-    policyFile: () => atob(secret()?.data?.['policy.yaml'] ?? ''),
+    policyFile: () => cluster.readSecret('keystone-policy', 'policy.yaml'),
     failChecks: (exitCode = rejectionExitCode) =>
       cluster.world.overridePodBehavior(isCheckPod, {
         exitCode,
@@ -151,7 +151,7 @@ it('restarts only the components that read a changed option or rule', async () =
   const mountedConfig = (name: string) => {
     const [container] = cloud.get(Builtin.Deployment, name)?.spec?.template.spec?.containers ?? [];
     const key = container?.volumeMounts?.find(({ mountPath }) => mountPath.endsWith('.conf'))?.subPath ?? '';
-    return atob(cloud.get(Builtin.Secret, `c-${name.split('-')[1]}-config`)?.data?.[key] ?? '');
+    return cloud.readSecret(`c-${name.split('-')[1]}-config`, key);
   };
   const extraConfig: object[] = [];
   const addNovaOption = (section: string, key: string, rest = {}) => {

@@ -7,7 +7,8 @@ import { mergePemBundles } from './ca-bundle.ts';
 const start = () => startHeldWorkflow(keystoneStack, ['MariaDB', 'mariadb', 'CARollover']);
 
 it('distributes a new CA, then replaces the certificate, and then removes the old CA', async () => {
-  const { annotate, holdIn, finish, readSecret } = await start();
+  const { cloud, annotate, holdIn, finish } = await start();
+  const { readSecret } = cloud;
   const [oldCA, oldCertificate] = [readSecret('mariadb-tls-ca', 'tls.crt'), readSecret('mariadb-tls', 'tls.crt')];
   const trustedByKeystone = () => readSecret('keystone-config', 'database.crt');
   await annotate('rotate', 'tls-ca=1');

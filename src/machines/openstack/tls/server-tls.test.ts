@@ -7,9 +7,8 @@ describe('TLS to MariaDB', () => {
     const cloud = await createTestCluster();
     await cloud.start();
     await cloud.apply('Keystone', 'keystone');
-    const config = () => cloud.get(Builtin.Secret, 'keystone-config')?.['data'] as Record<string, string> | undefined;
-    await cloud.clock.advanceUntil(() => config() !== undefined);
-    expect(atob(config()?.['keystone.conf'] ?? '')).toMatch(/^connection = .*\?ssl_ca=/m);
+    await cloud.clock.advanceUntil(() => cloud.get(Builtin.Secret, 'keystone-config')?.data !== undefined);
+    expect(cloud.readSecret('keystone-config', 'keystone.conf')).toMatch(/^connection = .*\?ssl_ca=/m);
     cloud.stop();
   });
 
@@ -24,7 +23,9 @@ describe('TLS to MariaDB', () => {
     ).toBe(true);
     const dataOf = (name: string) => cloud.get(Builtin.Secret, name)?.['data'] as Record<string, string>;
     const config = dataOf('keystone-config');
-    expect(atob(config['keystone.conf'] ?? '')).toContain('/keystone?ssl_ca=/etc/openstack/database.crt\n');
+    expect(cloud.readSecret('keystone-config', 'keystone.conf')).toContain(
+      '/keystone?ssl_ca=/etc/openstack/database.crt\n',
+    );
     expect(config['database.crt']).toBe(dataOf('mariadb-tls')['ca.crt']);
     expect(JSON.stringify(config)).not.toContain(dataOf('mariadb-tls')['tls.key']);
     const deployment = cloud.get(Builtin.Deployment, 'keystone-api');

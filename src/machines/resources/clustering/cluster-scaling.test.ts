@@ -37,8 +37,7 @@ describe.each(subjects)('A $kind cluster', (subject) => {
   const scale = (members: number) => cluster.apply(kind, 'c', specFor(members));
   const replicas = () =>
     (cluster.get(Builtin.StatefulSet, statefulSet)?.['spec'] as { replicas: number } | undefined)?.replicas;
-  const memberCount = () =>
-    atob((cluster.get(Builtin.Secret, `${statefulSet}-members`)!['data'] as { count: string }).count);
+  const memberCount = () => cluster.readSecret(`${statefulSet}-members`, 'count');
   const dataID = () => (cr()!['status'] as { dataID?: string }).dataID;
   const deleteClaim = (ordinal: number) =>
     cluster.admin.delete(Builtin.PersistentVolumeClaim, { namespace, name: `data-${statefulSet}-${ordinal}` });

@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { conditionOf, isReady, keystoneStack, createReadyCluster } from '../../../../../test/support/test-cluster.ts';
 import { Builtin } from '../../../../kube/object.ts';
-import { recordAt } from '../../../../sandbox/json.ts';
 
 async function startBarbican() {
   const cloud = await createReadyCluster([...keystoneStack, ['Barbican', 'barbican']]);
@@ -13,13 +12,11 @@ async function startBarbican() {
 describe('the Barbican key encryption key', () => {
   it('has 32 bytes in URL-safe base64 and is the only KEK in barbican.conf', async () => {
     const { cloud } = await startBarbican();
-    const readSecretKey = (name: string, key: string) =>
-      Buffer.from(String(recordAt(cloud.get(Builtin.Secret, name), 'data')[key]), 'base64').toString();
-    const conf = readSecretKey('barbican-config', 'barbican.conf');
+    const conf = cloud.readSecret('barbican-config', 'barbican.conf');
     const [, kek = '', ...others] = /^\[simple_crypto_plugin\]\nkek = (.+)$/m.exec(conf) ?? [];
     expect(others).toEqual([]);
     expect(Buffer.from(kek, 'base64url')).toHaveLength(32);
-    expect(kek).toBe(readSecretKey('barbican-kek', 'kek'));
+    expect(kek).toBe(cloud.readSecret('barbican-kek', 'kek'));
     expect(conf.match(/^kek = /gm)).toHaveLength(1);
     cloud.stop();
   });

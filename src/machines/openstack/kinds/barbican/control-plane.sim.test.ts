@@ -29,7 +29,7 @@ async function start() {
     });
     return { wasDropped };
   };
-  return { ...fixture, waitForRemoval, readKek: () => fixture.readSecretKey('cloud-barbican-kek', 'kek') };
+  return { ...fixture, waitForRemoval, readKek: () => fixture.cluster.readSecret('cloud-barbican-kek', 'kek') };
 }
 
 describe('Barbican in a control plane', () => {

@@ -10,12 +10,12 @@ const minuteMs = 60_000;
 async function startBarbican() {
   const cloud = await createReadyCluster([...keystoneStack, ['Barbican', 'barbican', { replicas: 2 }]]);
   let operator = await cloud.start();
-  const readSecret = (name: string): Record<string, string> =>
+  const keys = (): Record<string, string> =>
     Object.fromEntries(
-      Object.entries(cloud.get(Builtin.Secret, name)?.data ?? {}).map(([key, value]) => [key, atob(value)]),
+      Object.entries(cloud.get(Builtin.Secret, 'barbican-kek')?.data ?? {}).map(([key, value]) => [key, atob(value)]),
     );
   const configuredKeys = () =>
-    Array.from(readSecret('barbican-config')['barbican.conf']?.matchAll(/^kek = (.+)$/gm) ?? [], ([, key = '']) => key);
+    Array.from(cloud.readSecret('barbican-config', 'barbican.conf').matchAll(/^kek = (.+)$/gm), ([, key = '']) => key);
   const barbican = () => cloud.cr('Barbican', 'barbican');
   const keysByPod = new Map<string, readonly string[]>();
   // The keys that protect a project key in the database. Any running Pod can add its first key.
@@ -31,7 +31,7 @@ async function startBarbican() {
         !succeededJobPods.has(metadata.name);
       if (!isNewSuccess) continue;
       succeededJobPods.add(metadata.name);
-      storedUnder = new Set([readSecret('barbican-kek')['kek'] ?? '']);
+      storedUnder = new Set([cloud.readSecret('barbican-kek', 'kek')]);
     }
     const names = pods.map(({ metadata }) => metadata.name).filter((name) => name.startsWith('barbican-api-'));
     for (const name of names) keysByPod.set(name, keysByPod.get(name) ?? configuredKeys());
@@ -50,9 +50,8 @@ async function startBarbican() {
     succeededJobPods,
     configuredKeys,
     advanceUntil,
-    keys: () => readSecret('barbican-kek'),
-    hasFinished: () =>
-      'retired-kek' in readSecret('barbican-kek') && configuredKeys().length === 1 && isReady(barbican()),
+    keys,
+    hasFinished: () => 'retired-kek' in keys() && configuredKeys().length === 1 && isReady(barbican()),
     request: (id: string) =>
       cloud.admin.mergePatch(
         cloud.typeOf('Barbican'),

@@ -114,14 +114,14 @@ it('recreates a deleted Deployment while Ceph rejects a new key', async () => {
 });
 
 it('warns about an option in the section of a backend that does not exist', async () => {
-  const { world, apply, cinder, get, startOperator, waitFor } = await createCloud();
+  const { world, apply, cinder, readSecret, startOperator, waitFor } = await createCloud();
   await startOperator();
   world.overridePodBehavior((pod) => componentOf(pod) === 'config-check', { terminationMessage: 'unknown 1 1' });
   const option = { file: 'cinder.conf', key: 'rbd_max_clone_depth', value: '3' };
   const extraConfig = ['rbd-ssd', 'rbd-sdd'].map((section) => ({ ...option, section }));
   await apply('Cinder', 'cinder', { ...spec, extraConfig });
   await waitFor(() => conditionOf(cinder(), extraConfigConditionType) !== undefined);
-  const { entries } = JSON.parse(atob(get(Builtin.Secret, 'cinder-extra-config')?.data?.['extra-config.json'] ?? ''));
+  const { entries } = JSON.parse(readSecret('cinder-extra-config', 'extra-config.json'));
   expect(entries).toEqual([
     expect.not.objectContaining({ lacksBackend: true }),
     expect.objectContaining({ lacksBackend: true }),

@@ -25,14 +25,16 @@ async function startFixture() {
 }
 
 it('can be added to a running control plane and removed again', async () => {
-  const { component, deploy, readSecretKey, waitFor } = await startFixture();
+  const { cluster, component, deploy, waitFor } = await startFixture();
   await deploy(minimal);
   await deploy(withCinder({}));
   expect(component('Nova')?.spec).toMatchObject({ cinderRef: 'cloud-cinder' });
-  expect(readSecretKey('cloud-nova-config', 'nova-compute.conf')).toContain('cloud-cinder-api.default.svc:13776/v3');
+  expect(cluster.readSecret('cloud-nova-config', 'nova-compute.conf')).toContain(
+    'cloud-cinder-api.default.svc:13776/v3',
+  );
   await deploy(minimal);
   await waitFor(() => component('Cinder') === undefined);
-  expect(readSecretKey('cloud-nova-config', 'nova-compute.conf')).toContain('cinder-is-not-deployed');
+  expect(cluster.readSecret('cloud-nova-config', 'nova-compute.conf')).toContain('cinder-is-not-deployed');
 });
 
 it('upgrades without the backup service, and gives each Pod only the keyrings that it needs', async () => {

@@ -14,12 +14,10 @@ async function startCloud() {
   const waitFor = (condition: () => boolean) => cluster.waitFor(condition, 1_800_000);
   const waitForChecks = () => waitFor(() => conditionOf(cluster.cr(kind, 'c'), 'ChecksPassing')?.status === 'True');
   await waitForChecks();
-  const readSecret = (name: string, key: string) => atob(cluster.get(Builtin.Secret, name)?.data?.[key] ?? '');
   return {
     ...cluster,
     waitFor,
     waitForChecks,
-    readSecret,
     patch: (body: object) => cluster.admin.mergePatch(cluster.typeOf(kind), { namespace, name: 'c' }, body),
     listPodIDs: () =>
       cluster.world.api.store

@@ -204,14 +204,13 @@ describe('the overrides of a control plane', () => {
       { targets: ['mariadb/server/mariadb'], resources: { limits: { memory: '2Gi' } } },
       { targets: Object.values(apis), resources: { limits: { cpu: 8, memory: '768Mi' }, requests: { cpu: '50m' } } },
     ]);
-    const read = (name: string, key: string) => atob(cloud.get(Builtin.Secret, name)?.data?.[key] ?? '');
-    expect(read('cloud-mariadb-config', 'my.cnf')).toMatch(/innodb_buffer_pool_size ?= ?768M/);
+    expect(cloud.readSecret('cloud-mariadb-config', 'my.cnf')).toMatch(/innodb_buffer_pool_size ?= ?768M/);
     const workers = [...Object.keys(apis), 'nova-api'].map((name) => {
       const command = podOf(cloud.get(Builtin.Deployment, `cloud-${name}`)).containers[0]?.command ?? [];
       return Number(command[command.indexOf('--processes') + 1]);
     });
     expect(workers).toEqual([3, 4, 1]);
-    expect(read('cloud-neutron-config', 'neutron.conf')).toContain('api_workers = 4\n');
+    expect(cloud.readSecret('cloud-neutron-config', 'neutron.conf')).toContain('api_workers = 4\n');
   });
 });
 

@@ -242,8 +242,7 @@ describe('Public endpoints without a Gateway', () => {
   });
 
   it('expose consoles on request, and QEMU accepts only the proxy as a VNC client', async () => {
-    const file = (name: string): string =>
-      atob((cloud.get(Builtin.Secret, 'c-nova-config')?.['data'] as Record<string, string> | undefined)?.[name] ?? '');
+    const file = (name: string) => cloud.readSecret('c-nova-config', name);
     await applyExposure({ domains: ['example.org'], ingress: unchecked, consoles: true });
     await waitFor(() => isReady(cr()));
     expect(file('nova-compute.conf')).toContain('novncproxy_base_url = https://novnc.example.org/vnc_lite.html\n');

@@ -61,7 +61,7 @@ it.skipIf(isGate)('keeps an Ingress on an open port while its backend TLS is dis
     const secret = metadata.annotations?.['nginx.ingress.kubernetes.io/proxy-ssl-secret']?.split('/')[1];
     expect(open).toContain(port);
     const ca = port === 13000 ? getCertificateStatus(cloud.component('Keystone'))?.caBundle : undefined;
-    expect(secret && atob(cloud.get(Builtin.Secret, secret)?.data?.['ca.crt'] ?? '')).toBe(ca);
+    expect(secret && cloud.readSecret(secret, 'ca.crt')).toBe(ca);
     return { port, open };
   };
   expect(observe()).toEqual({ port: 13000, open: [13000] });

@@ -31,8 +31,6 @@ const spec = {
 const secrets = [secret('proxy', { username: 'cloud', password: 'p@ss word' })];
 const createSite = () => createReadyCluster([['OpenStackControlPlane', 'c', spec]], { secrets });
 
-const read = (cluster: TestCluster, name: string, key: string) =>
-  atob(cluster.get(Builtin.Secret, name)?.data?.[key] ?? '');
 const option = (file: string, name: string) =>
   Array.from(file.matchAll(new RegExp(`^${name} = (.*)$`, 'gm')), ([, value]) => value);
 const envOf = (container: Pick<V1Container, 'env'> | undefined) =>
@@ -80,11 +78,11 @@ describe('several Memcached servers', () => {
       ['nova', 'nova.conf'],
       ['glance', 'glance-api.conf'],
     ] as const) {
-      const config = read(cluster, `c-${service}-config`, file);
+      const config = cluster.readSecret(`c-${service}-config`, file);
       expect(option(config, 'memcached_servers')).toEqual([`${first}:11212,${second}:11212`]);
       expect(option(config, 'memcache_servers')).toEqual([`${first}:11212`]);
     }
-    const keystone = read(cluster, 'c-keystone-config', 'keystone.conf');
+    const keystone = cluster.readSecret('c-keystone-config', 'keystone.conf');
     expect(option(keystone, 'memcache_(?:servers|pool_flush_on_reconnect)')).toEqual([`${first}:11213`, 'true']);
     expect(cluster.cr('Memcached', 'c-memcached')?.status).toMatchObject({ replicas: 2 });
   });
@@ -101,9 +99,7 @@ describe('several Memcached servers', () => {
     const jobs = () => cluster.world.api.store.list(Builtin.Job, namespace).map(({ metadata }) => metadata.uid);
     const generation = () => cluster.get(Builtin.Deployment, 'placement-api')?.metadata.generation ?? 0;
     const servers = () =>
-      option(read(cluster, 'placement-config', 'placement.conf'), 'memcached_servers')
-        .join()
-        .split(',');
+      option(cluster.readSecret('placement-config', 'placement.conf'), 'memcached_servers').join().split(',');
     const [jobsBefore, generationBefore] = [jobs(), generation()];
     const waitFor = await run(cluster);
     for (const [index, replicas] of [3, 1].entries()) {
@@ -134,7 +130,7 @@ describe('httpProxy', () => {
         https_proxy: source,
         no_proxy: 'localhost,127.0.0.1,.svc,.cluster.local,.example.org',
       });
-      expect(read(cluster, source, 'url')).toBe('http://cloud:p%40ss%20word@192.0.2.1:3128');
+      expect(cluster.readSecret(source, 'url')).toBe('http://cloud:p%40ss%20word@192.0.2.1:3128');
     }
     expect(cluster.get(Builtin.NetworkPolicy, 'c-heat-egress')?.['spec']).toMatchObject({
       egress: expect.arrayContaining([
@@ -173,7 +169,7 @@ describe('httpProxy', () => {
     const before = env();
     await cluster.admin.mergePatch(Builtin.Secret, metadata, { data: { password: btoa('new') } });
     await waitFor(() => env() !== before);
-    expect(read(cluster, 'keystone-http-proxy', 'url')).toContain(':new@');
+    expect(cluster.readSecret('keystone-http-proxy', 'url')).toContain(':new@');
   });
 });
 
@@ -189,23 +185,25 @@ describe('notifications', () => {
       heat: 'heat.conf',
     };
     for (const [service, file] of Object.entries(files)) {
-      const config = section(read(cluster, `c-${service}-config`, file));
-      const password = read(cluster, 'c-rabbitmq-notifications', `${service}-publisher`);
+      const config = section(cluster.readSecret(`c-${service}-config`, file));
+      const password = cluster.readSecret('c-rabbitmq-notifications', `${service}-publisher`);
       expect(config).toContain(
         `//notifications_publisher_${service}:${password}@c-rabbitmq.default.svc:5671/notifications?`,
       );
       expect(option(config, 'driver')).toEqual([...(service === 'keystone' ? ['log'] : []), 'messagingv2']);
-      expect(read(cluster, `c-${service}-config`, 'notifications.crt')).toBe(read(cluster, 'c-rabbitmq-tls', 'ca.crt'));
+      expect(cluster.readSecret(`c-${service}-config`, 'notifications.crt')).toBe(
+        cluster.readSecret('c-rabbitmq-tls', 'ca.crt'),
+      );
       expect(JSON.stringify(cluster.get(Builtin.NetworkPolicy, 'c-rabbitmq')?.['spec'])).toContain(`"${service}"`);
     }
-    expect(option(read(cluster, 'c-placement-config', 'placement.conf'), 'driver')).toEqual(['noop']);
+    expect(option(cluster.readSecret('c-placement-config', 'placement.conf'), 'driver')).toEqual(['noop']);
   });
 
   it('adds the user of a new publisher, and keeps the other passwords and the broker Pod', async () => {
     const broker = (...exchanges: string[]) => ({ notifications: { exchanges } });
     const cluster = await createReadyCluster([['RabbitMQ', 'rabbitmq', broker('nova')]]);
     const state = () => [
-      read(cluster, 'rabbitmq-notifications', 'nova-publisher'),
+      cluster.readSecret('rabbitmq-notifications', 'nova-publisher'),
       cluster.get(Builtin.Pod, 'rabbitmq-0')?.metadata.uid,
     ];
     const users = () =>
@@ -225,7 +223,7 @@ describe('notifications', () => {
     const waitFor = await run(cluster);
     const apply = (external: object) => cluster.apply('Keystone', 'keystone', { notifications: { external } });
     const message = () => conditionOf(cluster.cr('Keystone', 'keystone'), 'Ready')?.message ?? '';
-    const urls = () => option(read(cluster, 'keystone-config', 'keystone.conf'), 'transport_url');
+    const urls = () => option(cluster.readSecret('keystone-config', 'keystone.conf'), 'transport_url');
     await apply({ secretName: 'plain' });
     await waitFor(() => /spec\.notifications\.external\.secretName.*ca\.crt/.test(message()));
     await apply({ secretName: 'query', tls: false });

@@ -36,8 +36,6 @@ afterEach(() => cloud.stop());
 const api = (kind: string) => cloud.cr(kind, `c-${kind.toLowerCase()}`);
 const modeOf = (kind: string): string => (api(kind)?.['spec'] as TlsSpec | undefined)?.tls?.mode ?? 'none';
 const endpointOf = (kind: string) => (api(kind)?.['status'] as { apiEndpoint?: string } | undefined)?.apiEndpoint;
-const readSecretKey = (secret: string, key: string): string =>
-  atob((cloud.get(Builtin.Secret, secret)?.['data'] as Record<string, string> | undefined)?.[key] ?? '');
 
 /**
  * Waits until all APIs are Ready in the TLS mode `targetMode`. Returns the modes that all APIs shared along the way, in
@@ -59,14 +57,14 @@ async function waitForMode(targetMode: string, initialMode = 'none'): Promise<st
 it('a new control plane serves only HTTPS, with certificates that all services trust', async () => {
   await startReady({});
   expect(endpointOf('Keystone')).toBe('https://c-keystone-api.default.svc:13000/v3');
-  expect(readSecretKey('c-keystone-config', 'uwsgi.ini')).toMatch(/^https = 0\.0\.0\.0:13000,/m);
-  expect(readSecretKey('c-keystone-config', 'uwsgi.ini')).not.toContain('http-socket');
-  const nova = readSecretKey('c-nova-config', 'nova.conf');
+  expect(cloud.readSecret('c-keystone-config', 'uwsgi.ini')).toMatch(/^https = 0\.0\.0\.0:13000,/m);
+  expect(cloud.readSecret('c-keystone-config', 'uwsgi.ini')).not.toContain('http-socket');
+  const nova = cloud.readSecret('c-nova-config', 'nova.conf');
   expect(nova).not.toContain('http://c-');
   expect(nova).toMatch(/^\[placement\]\n(.+\n)*cafile = \/etc\/openstack\/apis\.crt$/m);
-  expect(readSecretKey('c-nova-config', 'apis.crt')).toBe(readSecretKey('c-authority', 'tls.crt'));
+  expect(cloud.readSecret('c-nova-config', 'apis.crt')).toBe(cloud.readSecret('c-authority', 'tls.crt'));
   expect(JSON.stringify(cloud.get(Builtin.Secret, 'c-nova-config'))).not.toContain(
-    btoa(readSecretKey('c-authority', 'tls.key')),
+    btoa(cloud.readSecret('c-authority', 'tls.key')),
   );
 });
 
@@ -110,7 +108,7 @@ const dayMs = 86_400_000;
 const enableTls = (tls: object) =>
   cloud.apply('OpenStackControlPlane', 'c', { ...minimalSpec, tls: { enabled: true, ...tls } });
 const readyCondition = () => conditionOf(cloud.cr('OpenStackControlPlane', 'c'), 'Ready');
-const servedFiles = (key: string) => apis.map((kind) => readSecretKey(`c-${kind.toLowerCase()}-internal-tls`, key));
+const servedFiles = (key: string) => apis.map((kind) => cloud.readSecret(`c-${kind.toLowerCase()}-internal-tls`, key));
 const pods = () =>
   cloud.world.api.store
     .list(Builtin.Pod, 'default')
@@ -151,12 +149,12 @@ async function waitForCARollover({ certificate }: CertificateAuthority): Promise
         /^(c-(?:keystone|glance|placement|neutron|nova))-([a-z]+)/.exec(name) ?? [];
       if (resourceName === undefined || deletionTimestamp !== undefined) return [];
       const issuerCA = ['api', 'server', 'metadata'].includes(component)
-        ? readSecretKey(`${resourceName}-internal-tls`, 'ca.crt')
+        ? cloud.readSecret(`${resourceName}-internal-tls`, 'ca.crt')
         : '';
       if (!podsByUid.has(uid)) {
         const isClient = resourceName !== 'c-keystone';
         expect(JSON.stringify(spec).includes('apis.crt'), `${name} mounts the CA bundle`).toBe(isClient);
-        const trusts = isClient ? readSecretKey(`${resourceName}-config`, 'apis.crt') : undefined;
+        const trusts = isClient ? cloud.readSecret(`${resourceName}-config`, 'apis.crt') : undefined;
         podsByUid.set(uid, { pod: name, trusts, issuerCA });
       }
       return podsByUid.get(uid) ?? [];
@@ -280,7 +278,7 @@ describe('a cert-manager issuer', () => {
     await issue(first);
     await enableTls({ issuerRef });
     await cloud.clock.advance(600_000);
-    expect(servedFiles('tls.crt')[0]).toBe(readSecretKey('c-keystone-issued-tls', 'tls.crt'));
+    expect(servedFiles('tls.crt')[0]).toBe(cloud.readSecret('c-keystone-issued-tls', 'tls.crt'));
     const replaced = pods().filter(({ metadata }) => !old.includes(metadata.uid));
     expect(replaced.map(({ metadata }) => metadata.name.split('-').slice(1, 3).join(' ')).sort()).toEqual([
       'glance api',

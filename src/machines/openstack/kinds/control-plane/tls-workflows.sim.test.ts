@@ -36,13 +36,13 @@ async function start(workflow: string, enabled: boolean) {
     modes: () => services().map((service) => getTlsSpec(service).tls?.mode),
     changes: () => tlsChangesEntry.read(readStatusCheckpoint(held.cloud.cr(kind, 'c')!)),
     readAll: (suffix: string, key: string) =>
-      apis.map((api) => held.readSecret(`c-${api.toLowerCase()}-${suffix}`, key)),
+      apis.map((api) => held.cloud.readSecret(`c-${api.toLowerCase()}-${suffix}`, key)),
   };
 }
 
 it('enables TLS one state at a time, and not before all services are Ready', async () => {
-  const { cloud, setTls, modes, changes, readSecret, holdIn, finish } = await start('TLSMigration', false);
-  const tokenCacheKey = () => /^memcache_secret_key = (.+)$/m.exec(readSecret('c-nova-config', 'nova.conf'))?.[1];
+  const { cloud, setTls, modes, changes, holdIn, finish } = await start('TLSMigration', false);
+  const tokenCacheKey = () => /^memcache_secret_key = (.+)$/m.exec(cloud.readSecret('c-nova-config', 'nova.conf'))?.[1];
   const repair = cloud.world.overridePodBehavior(({ metadata }) => metadata.name.startsWith('c-glance-api-'), {
     neverReady: true,
   });
@@ -55,7 +55,9 @@ it('enables TLS one state at a time, and not before all services are Ready', asy
   // One unfinished catalog Job must keep all clients from restarting.
   expect(workloadsIn(await holdIn('AdvertisingTLS', /^c-glance-endpoint-create-/))).toEqual([]);
   expect(modes()).toEqual(forAll('Advertised'));
-  expect(readSecret('c-glance-config', 'catalog.json')).toContain('"url":"https://c-glance-api.default.svc:13292"');
+  expect(cloud.readSecret('c-glance-config', 'catalog.json')).toContain(
+    '"url":"https://c-glance-api.default.svc:13292"',
+  );
   const keyOfHttpCatalog = tokenCacheKey();
   expect(workloadsIn(await holdIn('MovingClientsToTLS'))).toEqual(clientWorkloads);
   expect(modes()).toEqual(forAll('Preferred'));
@@ -97,12 +99,12 @@ it('lists HTTPS in the catalog before the clients restart, if TLS is enabled aga
 });
 
 it('replaces the CA of the APIs one state at a time', async () => {
-  const { annotate, readSecret, readAll, changes, holdIn, finish } = await start('CARollover', true);
-  const oldCA = readSecret('c-authority', 'tls.crt');
+  const { cloud, annotate, readAll, changes, holdIn, finish } = await start('CARollover', true);
+  const oldCA = cloud.readSecret('c-authority', 'tls.crt');
   const trustedAndServed = () => [readAll('config', 'apis.crt'), readAll('internal-tls', 'ca.crt')];
   await annotate('rotate', 'authority=1');
   expect(workloadsIn(await holdIn('DistributingCA'))).toEqual(clientWorkloads);
-  const newCA = readSecret('c-authority', 'tls.crt');
+  const newCA = cloud.readSecret('c-authority', 'tls.crt');
   expect(trustedAndServed()).toEqual([forAll(mergePemBundles(oldCA, newCA)), forAll(oldCA)]);
   expect(workloadsIn(await holdIn('ReplacingCertificates'))).toEqual(apiWorkloads);
   expect(trustedAndServed()).toEqual([forAll(mergePemBundles(oldCA, newCA)), forAll(newCA)]);

@@ -16,8 +16,7 @@ async function startCloud() {
     return isReady(controlPlane) && controlPlane?.status?.observedGeneration === controlPlane?.metadata.generation;
   };
   const patch = (fields: object) => cloud.patch('OpenStackControlPlane', 'c', { spec: fields });
-  const readConfig = (service: string, file = `${service}.conf`) =>
-    atob(cloud.get(Builtin.Secret, `c-${service}-config`)?.data?.[file] ?? '');
+  const readConfig = (service: string, file = `${service}.conf`) => cloud.readSecret(`c-${service}-config`, file);
   const deployment = (name: string) => cloud.get(Builtin.Deployment, `c-designate-${name}`);
   return { cloud, designate, until, isSettled, patch, readConfig, deployment };
 }

@@ -38,7 +38,7 @@ async function startFixture() {
     waitForReason: (reason: string) => waitFor(() => ready()?.reason === reason),
     // The first four rules are the same for all services.
     storeRules: () => cluster.get(Builtin.NetworkPolicy, 'glance-egress')?.spec?.egress?.slice(4),
-    readConfig: () => atob(cluster.get(Builtin.Secret, 'glance-config')?.data?.['glance-api.conf'] ?? ''),
+    readConfig: () => cluster.readSecret('glance-config', 'glance-api.conf'),
     apiVariable: (name: string) =>
       api()?.spec?.template.spec?.containers[0]?.env?.find((each) => each.name === name)?.value,
     failCheck: (exitCode: number) =>

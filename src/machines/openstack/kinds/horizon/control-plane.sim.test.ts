@@ -9,7 +9,7 @@ const base = { ovnNetwork: {}, nova: { virtType: 'fake' }, horizon: {} };
 const exposedAs = (method: object) => ({ public: { domains: ['example.org'], ...method } });
 
 it('gives Horizon HA, TLS and a network policy, and upgrades it after Nova', async () => {
-  const { cluster, component, deploy, readSecretKey } = await startControlPlaneFixture();
+  const { cluster, component, deploy } = await startControlPlaneFixture();
   const features = { availability: 'HA', networkPolicy: {} };
   const spec = { ...base, ...features, release: '2025.1' };
   await deploy(spec);
@@ -19,8 +19,8 @@ it('gives Horizon HA, TLS and a network policy, and upgrades it after Nova', asy
   expect(component('Horizon')?.['status']).toMatchObject({
     apiEndpoint: 'https://cloud-horizon-web.default.svc:13080',
   });
-  expect(readSecretKey('cloud-horizon-config', 'uwsgi.ini')).not.toContain('http-socket');
-  expect(JSON.parse(readSecretKey('cloud-horizon-config', 'settings.json')).settings).toMatchObject({
+  expect(cluster.readSecret('cloud-horizon-config', 'uwsgi.ini')).not.toContain('http-socket');
+  expect(JSON.parse(cluster.readSecret('cloud-horizon-config', 'settings.json')).settings).toMatchObject({
     OPENSTACK_KEYSTONE_URL: 'https://cloud-keystone-api.default.svc:13000/v3',
     OPENSTACK_SSL_CACERT: '/etc/openstack/apis.crt',
   });
@@ -51,11 +51,11 @@ it('removes the old public endpoint of Horizon, although no catalog entry confir
 });
 
 it('passes three images of the maximum size to Horizon', async () => {
-  const { deploy, readSecretKey } = await startControlPlaneFixture();
+  const { cluster, deploy } = await startControlPlaneFixture();
   const [logo, favicon] = ['svg+xml;base64,AAAA', 'x-icon;base64,AAAB'].map(
     (start) => `data:image/${start}${'A'.repeat(32_736)}`,
   );
   await deploy({ ...base, horizon: { branding: { logo, signInLogo: logo, favicon } } });
-  const { settings } = JSON.parse(readSecretKey('cloud-horizon-config', 'settings.json'));
+  const { settings } = JSON.parse(cluster.readSecret('cloud-horizon-config', 'settings.json'));
   expect(Object.values(settings.BRANDING_IMAGES)).toEqual([logo, logo, favicon]);
 });

@@ -26,7 +26,7 @@ async function startHorizon() {
     const isRolledOut = () => deployment()?.metadata.generation !== before && isReady(resource());
     expect(await cloud.clock.advanceUntil(isRolledOut, 600_000)).toBe(true);
   };
-  const inputs = (): unknown => JSON.parse(atob(String(secretData('horizon-config')['settings.json'])));
+  const inputs = (): unknown => JSON.parse(cloud.readSecret('horizon-config', 'settings.json'));
   const settings = () => recordAt(inputs(), 'settings');
   return { cloud, secretData, deployment, resource, expectRollout, inputs, settings };
 }

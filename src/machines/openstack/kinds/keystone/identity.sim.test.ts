@@ -47,8 +47,7 @@ async function startFixture(resources = keystoneStack) {
       await waitFor(() => isReady(keystone()));
     },
     deployment: (id: string) => cluster.get(Builtin.Deployment, `keystone-${id}`),
-    readFile: (key: string, name = 'keystone') =>
-      atob(cluster.get(Builtin.Secret, `${name}-config`)?.data?.[key] ?? ''),
+    readFile: (key: string, name = 'keystone') => cluster.readSecret(`${name}-config`, key),
     setSecret: (stringData: object) =>
       cluster.admin.mergePatch(Builtin.Secret, { namespace, name: 'identity' }, { stringData }),
     overridePods: (id: string, behavior: PodBehavior) =>

@@ -64,9 +64,7 @@ describe('the object store', () => {
     const generation = () => cluster.get(Builtin.Deployment, 'keystone-api')?.metadata.generation;
     const before = generation();
     await deploy();
-    expect(
-      JSON.parse(atob(cluster.get(Builtin.Secret, 'keystone-config')?.data?.['catalog.json'] ?? '')),
-    ).toMatchObject({
+    expect(JSON.parse(cluster.readSecret('keystone-config', 'catalog.json'))).toMatchObject({
       type: 'object-store',
       url: 'http://rgw.ceph.svc:8080/swift/v1/AUTH_%(project_id)s',
       public: 'https://rgw.example.org/swift/v1/AUTH_%(project_id)s',

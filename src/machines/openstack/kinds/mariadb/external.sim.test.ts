@@ -48,7 +48,7 @@ async function start(resources: readonly ResourceManifest[]) {
       await until(() => conditionOf(cr(kind, name), 'Ready')?.reason === reason);
       return conditionOf(cr(kind, name), 'Ready')?.message;
     },
-    readFile: (key: string, name = 'keystone') => atob(get(Builtin.Secret, `${name}-config`)?.data?.[key] ?? ''),
+    readFile: (key: string, name = 'keystone') => cluster.readSecret(`${name}-config`, key),
     /** Returns the arguments of `external_server.sh` in a Job. */
     jobArguments: (name: string) =>
       launchedCommand(get(Builtin.Job, name)?.spec?.template.spec?.containers[0]).slice(4),

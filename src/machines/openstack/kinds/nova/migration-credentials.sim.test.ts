@@ -14,12 +14,11 @@ let cloud: ComputeCluster;
 const ids = ['libvirt-tls', 'qemu-tls'];
 
 const nova = () => cloud.cr('Nova', 'c-nova');
-const read = (id: string, key: string) =>
-  atob(String(recordAt(cloud.get(Builtin.Secret, `c-nova-${id}`), 'data')[key]));
-const leaf = (id: string) => new X509Certificate(read(id, 'tls.crt'));
+const leaf = (id: string) => new X509Certificate(cloud.readSecret(`c-nova-${id}`, 'tls.crt'));
 const serials = () => ids.map((id) => leaf(id).serialNumber);
 const trustedCAs = (id: string) =>
-  read(id, 'ca.crt')
+  cloud
+    .readSecret(`c-nova-${id}`, 'ca.crt')
     .split(/(?=-----BEGIN)/)
     .map((pem) => new X509Certificate(pem).subject);
 

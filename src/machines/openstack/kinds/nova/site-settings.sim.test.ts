@@ -5,7 +5,6 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { nodeOf, startComputeCluster, type ComputeCluster } from '../../../../../test/support/compute-cluster.ts';
 import { conditionOf, isReady, namespace } from '../../../../../test/support/test-cluster.ts';
 import { Builtin } from '../../../../kube/object.ts';
-import { recordAt } from '../../../../sandbox/json.ts';
 
 let cloud: ComputeCluster;
 beforeEach(async () => {
@@ -13,9 +12,6 @@ beforeEach(async () => {
   await cloud.clock.advance(10_000);
 });
 afterEach(() => cloud.stop());
-
-const readSecret = (id: string, key: string) =>
-  atob(String(recordAt(cloud.get(Builtin.Secret, `c-nova-${id}`), 'data')[key]));
 
 /** Changes the control plane, and returns the names of the workloads that changed and of the Jobs that ran. */
 async function listEffectsOf(change: object): Promise<string[]> {
@@ -46,7 +42,8 @@ describe('a migration network', () => {
     expect(await listEffectsOf({ nodeGroups })).toEqual(['c-nova-compute']);
     await exitInitContainer('n1', 0, 'migration-address 2001:db8:0:0::1\n');
     await exitInitContainer('n2', 0, 'migration-address 1.2.3\n');
-    const leaves = () => ['libvirt-tls', 'qemu-tls'].map((id) => new X509Certificate(readSecret(id, 'tls.crt')));
+    const leaves = () =>
+      ['libvirt-tls', 'qemu-tls'].map((id) => new X509Certificate(cloud.readSecret(`c-nova-${id}`, 'tls.crt')));
     await cloud.waitFor(() => leaves().every((leaf) => leaf.checkIP('2001:db8::1') !== undefined));
     expect(leaves().map(({ subjectAltName }) => subjectAltName?.split(', ').length)).toEqual([2, 2]);
     const serials = leaves().map(({ serialNumber }) => serialNumber);
@@ -79,10 +76,12 @@ describe('vendor data', () => {
     for (const vendorData of [{ 'cloud-init': '#cloud-config\n' }, { 'cloud-init': '"$x" \\' }]) {
       expect(await listEffectsOf({ nova: { vendorData } })).toEqual(readers);
       for (const id of ['config', 'node-config'])
-        expect(JSON.parse(readSecret(id, 'vendor_data.json'))).toEqual(vendorData);
+        expect(JSON.parse(cloud.readSecret(`c-nova-${id}`, 'vendor_data.json'))).toEqual(vendorData);
     }
     expect(await listEffectsOf({ nova: { vendorData: null } })).toEqual(readers);
     const pod = cloud.podsOf('c-nova-compute')[0]?.['spec'] as V1PodSpec;
-    expect(JSON.stringify(pod) + readSecret('node-config', 'nova-compute.json')).not.toContain('vendor');
+    const kollaConfig = cloud.readSecret('c-nova-node-config', 'nova-compute.json');
+    expect(kollaConfig).not.toBe('');
+    expect(JSON.stringify(pod) + kollaConfig).not.toContain('vendor');
   });
 });

@@ -20,7 +20,6 @@ it('stores disks in RBD, and gives libvirt new Ceph keys without restarting it',
   onTestFinished(cluster.stop);
   const cloud = () => cluster.cr('OpenStackControlPlane', 'c');
   const novaReason = () => conditionOf(cluster.cr('Nova', 'c-nova'), 'Ready')?.reason;
-  const read = (name: string, key: string) => atob(cluster.get(Builtin.Secret, name)?.data?.[key] ?? '');
   const generationOf = (name: string) => cluster.get(Builtin.DaemonSet, name)?.metadata.generation;
   const spec = {
     ovnNetwork: {},
@@ -36,14 +35,14 @@ it('stores disks in RBD, and gives libvirt new Ceph keys without restarting it',
   // Glance stores its images on a volume.
   expect(conditionOf(cloud(), 'DirectSnapshotsConfigured')?.reason).toBe('SnapshotsSuspendInstances');
 
-  const config = read('c-nova-config', 'nova-compute.conf');
+  const config = cluster.readSecret('c-nova-config', 'nova-compute.conf');
   expect(config).toContain('images_type = rbd\nimages_rbd_pool = vms\n');
-  expect(read('c-nova-config', 'nova-compute.json')).toContain('/etc/ceph/ceph.client.nova.keyring');
-  const secretUuids = [config, read('c-cinder-config', 'cinder.conf')].map(
+  expect(cluster.readSecret('c-nova-config', 'nova-compute.json')).toContain('/etc/ceph/ceph.client.nova.keyring');
+  const secretUuids = [config, cluster.readSecret('c-cinder-config', 'cinder.conf')].map(
     (text) => /^rbd_secret_uuid = (.*)$/m.exec(text)?.[1],
   );
-  const libvirtKeys = () => secretUuids.map((uuid) => read('c-nova-libvirt-secrets', `${uuid}.key`));
-  const oldKeys = [read('ceph-nova', 'userKey'), read('ceph-cinder', 'userKey')];
+  const libvirtKeys = () => secretUuids.map((uuid) => cluster.readSecret('c-nova-libvirt-secrets', `${uuid}.key`));
+  const oldKeys = [cluster.readSecret('ceph-nova', 'userKey'), cluster.readSecret('ceph-cinder', 'userKey')];
   expect(libvirtKeys()).toEqual(oldKeys);
 
   const [libvirt, compute = 0] = ['c-nova-libvirt', 'c-nova-compute'].map(generationOf);
@@ -51,10 +50,13 @@ it('stores disks in RBD, and gives libvirt new Ceph keys without restarting it',
     admin.mergePatch(Builtin.Secret, { namespace, name }, { stringData: { userKey: newKey } });
   world.faults.inject('ceph-fail:wrong-key');
   await setKey('ceph-nova');
-  await waitFor(() => novaReason() === 'CephKeyRejected' && read('c-nova-config', 'ceph-rbd.keyring').includes(newKey));
+  await waitFor(
+    () =>
+      novaReason() === 'CephKeyRejected' && cluster.readSecret('c-nova-config', 'ceph-rbd.keyring').includes(newKey),
+  );
   expect([libvirtKeys(), generationOf('c-nova-compute')]).toEqual([oldKeys, compute]);
   await setKey('ceph-cinder');
-  await waitFor(() => read('c-cinder-config', 'ceph-rbd.keyring').includes(newKey));
+  await waitFor(() => cluster.readSecret('c-cinder-config', 'ceph-rbd.keyring').includes(newKey));
   await clock.advanceUntil(() => false, 60_000);
   expect(libvirtKeys()).not.toContain(newKey);
   world.faults.clear();
@@ -64,5 +66,5 @@ it('stores disks in RBD, and gives libvirt new Ceph keys without restarting it',
 
   await cluster.apply('OpenStackControlPlane', 'c', { ...spec, nova: { virtType: 'qemu' } });
   await waitFor(() => novaReason() === 'StorageChangeUnconfirmed');
-  expect(read('c-nova-config', 'nova-compute.conf')).toContain('images_type = rbd\n');
+  expect(cluster.readSecret('c-nova-config', 'nova-compute.conf')).toContain('images_type = rbd\n');
 });
