@@ -2,9 +2,8 @@
 import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { listStartedJobNames, listManagedResources, waitForCondition, readSecretData } from '../support/cluster.ts';
-import { runKubectlPlugin } from '../../support/plugin.ts';
 import { useDeploymentFixture } from '../support/fixture.ts';
-import { readClusterInfo, getObject, kubectl, listObjects, waitFor, kubectlTimeoutFlag } from '../support/kubectl.ts';
+import { getObject, kubectl, listObjects, waitFor, kubectlTimeoutFlag, runPluginIn } from '../support/kubectl.ts';
 import {
   expectRecoveryFrom,
   findChangedJobs,
@@ -30,7 +29,7 @@ useDeploymentFixture([controlPlaneNamespace], deployControlPlaneWithTraffic);
 describe('Control plane data', () => {
   it('stalls when the MariaDB volume is replaced, and has the same data after the backup is restored', async () => {
     const before = await readPersistentState();
-    const backup = await runKubectlPlugin(readClusterInfo().kubeconfig, 'dump', '-n', controlPlaneNamespace);
+    const backup = await runPluginIn(controlPlaneNamespace, 'dump');
     const lostAt = Date.now();
     await kubectl([
       'delete',

@@ -1,11 +1,10 @@
 // @module-tag data-safety
 import { expect, it } from 'vitest';
 import { listOutages } from '../../support/runs.ts';
-import { runKubectlPlugin } from '../../support/plugin.ts';
 import { waitForCondition, getRunningContainerId } from '../support/cluster.ts';
 import { createNetwork, showOvnNorthbound } from '../support/control-plane.ts';
 import { useDeploymentFixture } from '../support/fixture.ts';
-import { readClusterInfo, getObject, kubectl, waitFor } from '../support/kubectl.ts';
+import { getObject, kubectl, waitFor, runPluginIn } from '../support/kubectl.ts';
 import {
   expectRecoveryFrom,
   killComponentPods,
@@ -34,9 +33,7 @@ it('keeps all Service endpoints while the database is frozen for 29 seconds, and
     await waitForCondition(controlPlaneNamespace, `keystone/${controlPlaneName}-keystone`, 'Ready=false', 30);
     await waitFor('the end of the outage', 40, () => Promise.resolve(Date.now() > thawAt));
     expect(await countReadyEndpoints(controlPlaneNamespace)).toEqual(before);
-    expect(await runKubectlPlugin(readClusterInfo().kubeconfig, 'why', '-n', controlPlaneNamespace)).toContain(
-      `Pod/${controlPlaneName}-mariadb-0`,
-    );
+    expect(await runPluginIn(controlPlaneNamespace, 'why')).toContain(`Pod/${controlPlaneName}-mariadb-0`);
   } finally {
     thawContainer(database);
   }
@@ -136,15 +133,6 @@ it('restores the networks in OVN after the northbound database loses its volume'
 });
 
 async function expectOutageInHistory(resource: string, object: string, since = '5m'): Promise<void> {
-  const history = await runKubectlPlugin(
-    readClusterInfo().kubeconfig,
-    'history',
-    '-o',
-    'wide',
-    '--since',
-    since,
-    '-n',
-    controlPlaneNamespace,
-  );
+  const history = await runPluginIn(controlPlaneNamespace, 'history', '-o', 'wide', '--since', since);
   expect(history).toMatch(new RegExp(`${resource} +\\d+ Outage .*${object}`, 'i'));
 }

@@ -4,9 +4,8 @@ import { X509Certificate } from 'node:crypto';
 import { createInterface } from 'node:readline';
 import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { isInNightlySample } from '../../support/tier.ts';
-import { runKubectlPlugin } from '../../support/plugin.ts';
 import { dumpClusterState } from '../support/dump.ts';
-import { getObject, kubectl, kubectlTimeoutFlag, listObjects, readClusterInfo, waitFor } from '../support/kubectl.ts';
+import { getObject, kubectl, kubectlTimeoutFlag, listObjects, waitFor, runPluginIn } from '../support/kubectl.ts';
 import { listUnreadyResources } from '../support/readiness.ts';
 import { additionalTestedReleases } from '../support/releases.ts';
 import {
@@ -54,7 +53,6 @@ const liveMigration = { 'os-migrateLive': { host: null, block_migration: 'auto' 
 const getServer = async ({ id }: Guest) => (await api<{ server: Server }>('compute', 'GET', `/servers/${id}`)).server;
 const hostOf = async (guest: Guest) => (await getServer(guest))['OS-EXT-SRV-ATTR:host'];
 const otherNode = (node: string): string => computeNodes.find((other) => other !== node) ?? '';
-const plugin = (...args: string[]) => runKubectlPlugin(readClusterInfo().kubeconfig, ...args, '-n', namespace);
 const readNova = (path: string) => kubectl(['get', '-n', namespace, nova, '-o', `jsonpath={${path}}`]);
 const waitForMaintenanceState = (state: string) =>
   waitFor(state, 180, async () => (await readNova('.status.machine.value.NodeMaintenance')) === state, 1000);
@@ -354,7 +352,7 @@ describe('Instances on two compute nodes', () => {
         Promise.all(names.map((pod) => runInLibvirtPod(pod, `cat /run/nova-migration/current/${file}`)));
       for (const name of certificateNames) {
         const before = await readSecret(`${name}-tls-ca`, 'tls.crt');
-        await plugin('rotate', nova, `${name}-tls-ca`);
+        await runPluginIn(namespace, 'rotate', nova, `${name}-tls-ca`);
         await waitFor(
           `a new ${name} CA`,
           60,
@@ -366,7 +364,7 @@ describe('Instances on two compute nodes', () => {
       // SSH keys, that takes two rotations.
       for (const rotation of [1, 2]) {
         const before = await readOnNodes('ssh/known_hosts');
-        await plugin('rotate', nova, 'migration-keys');
+        await runPluginIn(namespace, 'rotate', nova, 'migration-keys');
         const isLoaded = async () => (await readOnNodes('ssh/known_hosts')).every((text) => !before.includes(text));
         await waitFor(`rotation ${rotation} of the SSH keys`, 180, isLoaded, 2000);
         await liveMigrate(first);
@@ -391,7 +389,7 @@ describe('Instances on two compute nodes', () => {
     const extraConfig = [{ file: 'nova.conf', section: 'DEFAULT', key: 'sync_power_state_interval', value }];
     await expectNoReboot([first, second], async () => {
       await rollOut('compute-node', () => patchSpec({ nova: { extraConfig } }));
-      await rollOut('compute-node', () => plugin('rotate', nova, 'node-user'));
+      await rollOut('compute-node', () => runPluginIn(namespace, 'rotate', nova, 'node-user'));
     });
     expect(await listPodRuns('libvirt')).toEqual(pods);
   });
@@ -435,10 +433,10 @@ describe('Instances on two compute nodes', () => {
 
   it('are evacuated from a node that stays off, and lose their disk', async () => {
     const node = await hostOf(first);
-    await expect(plugin('evacuate', node, '--powered-off')).rejects.toThrow();
+    await expect(runPluginIn(namespace, 'evacuate', node, '--powered-off')).rejects.toThrow();
     powerOff(node);
     await kubectl(['wait', `node/${node}`, '--for=condition=Ready=Unknown', kubectlTimeoutFlag(120)]);
-    const output = await plugin('evacuate', node, '--powered-off').finally(() => powerOn(node));
+    const output = await runPluginIn(namespace, 'evacuate', node, '--powered-off').finally(() => powerOn(node));
     expect(output).toContain(`${first.id} ('migration-1') is ACTIVE on ${otherNode(node)}`);
     expect(await run(first, 'cat /disk/file')).toContain('No such file');
     await waitUntilSettled();

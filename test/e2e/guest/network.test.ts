@@ -3,11 +3,10 @@ import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import type { Condition } from '../../../src/kube/object.ts';
-import { runKubectlPlugin } from '../../support/plugin.ts';
 import { isReady } from '../../support/test-cluster.ts';
 import { waitForCondition } from '../support/cluster.ts';
 import { dumpClusterState } from '../support/dump.ts';
-import { getObject, listObjects, readClusterInfo, waitFor } from '../support/kubectl.ts';
+import { getObject, listObjects, waitFor, runPluginIn } from '../support/kubectl.ts';
 import {
   addFloatingIP,
   api,
@@ -156,7 +155,7 @@ describe('defaults', () => {
   });
 
   it('passes the gateway check of the verify command', async () => {
-    const result = await runKubectlPlugin(readClusterInfo().kubeconfig, 'verify', '-n', namespace);
+    const result = await runPluginIn(namespace, 'verify');
     expect(JSON.stringify(result)).toMatch(/gateway +ok .* public has its gateway on node[234]/);
   });
 });

@@ -1,8 +1,7 @@
 /** Compares the downtime in the history with the requests of the traffic generator. */
 import { expect } from 'vitest';
 import type { Run } from '../../../src/machines/engine/status/run.ts';
-import { runKubectlPlugin } from '../../support/plugin.ts';
-import { readClusterInfo } from '../support/kubectl.ts';
+import { runPluginIn } from '../support/kubectl.ts';
 import { controlPlaneNamespace, controlPlaneRef } from '../support/minimal-control-plane.ts';
 import { readApiCheckResults, type ApiCheckName } from '../support/requests.ts';
 import { addReportRow, formatElapsedSeconds } from './harness.ts';
@@ -33,8 +32,8 @@ async function listFailedPeriods(since: number, ignored: readonly ApiCheckName[]
 }
 
 async function listRecordedPeriods(since: number): Promise<Period[]> {
-  const args = ['history', '-n', controlPlaneNamespace, controlPlaneRef, '-o', 'json'];
-  const { items } = JSON.parse(await runKubectlPlugin(readClusterInfo().kubeconfig, ...args)) as { items: Run[] };
+  const history = await runPluginIn(controlPlaneNamespace, 'history', controlPlaneRef, '-o', 'json');
+  const { items } = JSON.parse(history) as { items: Run[] };
   return items
     .flatMap(({ disruptions }) => disruptions)
     .filter(({ available }) => !available)

@@ -4,7 +4,6 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
 import { everyNthInNightly, isOnDemand } from '../../support/tier.ts';
 import type { KubeObject } from '../../../src/kube/object.ts';
-import { runKubectlPlugin } from '../../support/plugin.ts';
 import {
   crashOperatorPod,
   getResourceVersions,
@@ -15,7 +14,7 @@ import {
 } from '../support/cluster.ts';
 import { createNetwork } from '../support/control-plane.ts';
 import { dumpClusterState } from '../support/dump.ts';
-import { getObject, kubectl, listObjects, readClusterInfo, waitFor, kubectlTimeoutFlag } from '../support/kubectl.ts';
+import { getObject, kubectl, listObjects, waitFor, kubectlTimeoutFlag, runPluginIn } from '../support/kubectl.ts';
 import {
   crashPodContainer,
   persistentDataQuery,
@@ -215,12 +214,12 @@ it('recovers automatically after all nodes lose power simultaneously', async () 
 });
 
 it('imports a backup once if the operator crashes during the restore, and records the downtime', async () => {
-  const runPlugin = (...args: string[]) =>
-    runKubectlPlugin(readClusterInfo().kubeconfig, ...args, '-n', controlPlaneNamespace);
   const listImports = async () =>
     (await listStartedJobNames(controlPlaneNamespace)).filter((job) => job.endsWith('-import'));
   await applyBackupSchedule(controlPlaneNamespace);
-  const { backupID } = JSON.parse(await runPlugin('backup', '-o', 'json')) as { backupID: string };
+  const { backupID } = JSON.parse(await runPluginIn(controlPlaneNamespace, 'backup', '-o', 'json')) as {
+    backupID: string;
+  };
   const later = await createNetwork('later');
   await waitForAllChecksToPass(Date.now());
 
@@ -229,7 +228,7 @@ it('imports a backup once if the operator crashes during the restore, and record
     await waitFor('the import to start', 600, async () => (await listImports()).length > 0, 1000);
     await crashOperatorPod(await waitForLeaderPod());
   };
-  await Promise.all([runPlugin('restore', '--yes', '--no-backup', backupID), crashOperator()]);
+  await Promise.all([runPluginIn(controlPlaneNamespace, 'restore', '--yes', '--no-backup', backupID), crashOperator()]);
   addReportRow(`restore: Ready again after ${formatElapsedSeconds(start, await waitForStableReady(600))} s`);
   await waitForCondition(controlPlaneNamespace, controlPlaneRef, 'ChecksPassing', 300);
   // This check validates a token from before the restore, which stays invalid.

@@ -2,12 +2,11 @@
 import { randomUUID } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { allowedUpgradeTargets, defaultRelease } from '../../../src/machines/openstack/upgrade/releases.ts';
-import { runKubectlPlugin } from '../../support/plugin.ts';
 import { outside } from '../guest/cloud.ts';
 import { patchControlPlaneSpec } from '../support/control-plane.ts';
 import { waitForStableReady } from '../support/disruption.ts';
 import { beforeFirstTest } from '../support/fixture.ts';
-import { kubectl, readClusterInfo, waitFor } from '../support/kubectl.ts';
+import { kubectl, waitFor, runPluginIn } from '../support/kubectl.ts';
 import {
   controlPlaneName,
   controlPlaneNamespace as namespace,
@@ -32,7 +31,6 @@ const isServed = async ({ hostname, address }: WebSite) =>
   (await resolve(hostname)) === address && (await fetchPage(address)) === page;
 const waitUntilServed = (site: WebSite) => waitFor(`${site.hostname} to be served`, 60, () => isServed(site), 2000);
 
-const runPlugin = (...args: string[]) => runKubectlPlugin(readClusterInfo().kubeconfig, ...args, '-n', namespace);
 const readField = (object: string, path: string) =>
   kubectl(['get', '-n', namespace, object, '-o', `jsonpath={${path}}`]);
 
@@ -85,9 +83,9 @@ export function describeLifecycle(getCloud: () => SiteCloud): void {
 
     it('is served after a restore, unlike a site that is newer than the backup', { timeout: 3_600_000 }, async () => {
       const { admin, member } = getCloud();
-      const { backupID } = JSON.parse(await runPlugin('backup', '-o', 'json')) as { backupID: string };
+      const { backupID } = JSON.parse(await runPluginIn(namespace, 'backup', '-o', 'json')) as { backupID: string };
       const later = await publish('later');
-      expect(await runPlugin('restore', '--yes', '--timeout=45m', backupID)).toContain('Restored backup');
+      expect(await runPluginIn(namespace, 'restore', '--yes', '--timeout=45m', backupID)).toContain('Restored backup');
       await Promise.all([admin.logInAgain(), member.logInAgain()]);
       await waitForStableReady(300);
       await waitUntilServed(site);

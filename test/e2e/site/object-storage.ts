@@ -6,10 +6,9 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import type { StoredResource } from '../../../src/machines/engine/status/stored-status.ts';
-import { runKubectlPlugin } from '../../support/plugin.ts';
 import { waitForCondition } from '../support/cluster.ts';
 import { gatewayAddress, gatewayCaFile } from '../support/gateway.ts';
-import { applyObject, getObject, kubectl, kubectlTimeoutFlag, readClusterInfo, waitFor } from '../support/kubectl.ts';
+import { applyObject, getObject, kubectl, kubectlTimeoutFlag, waitFor, runPluginIn } from '../support/kubectl.ts';
 import {
   controlPlaneNamespace as namespace,
   controlPlaneRef,
@@ -29,7 +28,7 @@ function setNewPassword(): Promise<string> {
 
 /** Restarts RGW with exactly the settings that the plugin prints. */
 async function startGateway(): Promise<void> {
-  const input = await runKubectlPlugin(readClusterInfo().kubeconfig, 'rgw-config', '-n', namespace, '--show-password');
+  const input = await runPluginIn(namespace, 'rgw-config', '--show-password');
   const env = { GATEWAY_CA: gatewayCaFile, GATEWAY_HOSTS: `${gatewayAddress} keystone.${referenceDomain}` };
   execFileSync('bash', ['cluster/ceph.sh', 'gateway'], { input, env: { ...process.env, ...env } });
 }

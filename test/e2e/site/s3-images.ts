@@ -3,10 +3,9 @@ import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { basename } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { runKubectlPlugin } from '../../support/plugin.ts';
 import { waitForReadyReason } from '../support/ceph.ts';
 import { waitForCondition } from '../support/cluster.ts';
-import { applyObject, readClusterInfo } from '../support/kubectl.ts';
+import { applyObject, runPluginIn } from '../support/kubectl.ts';
 import { runClusterScript } from '../support/node.ts';
 import { createImage, listApiPods, logInAsNewMember, send, sendJson } from './pod-client.ts';
 
@@ -55,7 +54,7 @@ export function describeS3Images(namespace: string): void {
       const [kept, lost] = [await createImage(token, url, 'raw'), await createImage(token, url, 'raw')];
       for (const path of [kept, lost]) await sendJson(token, 'PUT', `${url}${path}/file`, randomBytes(1024));
       callBucket('DELETE', basename(lost));
-      const report = await runKubectlPlugin(readClusterInfo().kubeconfig, 'audit', '-n', namespace);
+      const report = await runPluginIn(namespace, 'audit');
       expect(report).toContain(basename(lost));
       for (const text of [basename(kept), key.secretAccessKey]) expect(report).not.toContain(text);
       for (const path of [kept, lost]) await sendJson(token, 'DELETE', `${url}${path}`);

@@ -4,14 +4,13 @@ import { describe, expect, it } from 'vitest';
 import { createImage, send, sendJson } from '../site/pod-client.ts';
 import { isOnDemand } from '../../support/tier.ts';
 import { allowedUpgradeTargets, defaultRelease } from '../../../src/machines/openstack/upgrade/releases.ts';
-import { runKubectlPlugin } from '../../support/plugin.ts';
 import type { RealCeph } from '../../support/real-ceph.ts';
 import { confirmStorageChange, startCeph, storeCephKey, waitForReadyReason } from '../support/ceph.ts';
 import { createRestrictedNamespace, runContainerdCli } from '../support/cluster.ts';
 import { deployControlPlane, patchControlPlaneSpec } from '../support/control-plane.ts';
 import { deriveImage } from '../support/derived-image.ts';
 import { useDeploymentFixture } from '../support/fixture.ts';
-import { kubectl, listObjects, readClusterInfo, waitFor } from '../support/kubectl.ts';
+import { kubectl, listObjects, waitFor, runPluginIn } from '../support/kubectl.ts';
 import {
   controlPlaneNamespace as namespace,
   controlPlaneRef,
@@ -40,7 +39,6 @@ useDeploymentFixture([namespace], async () => {
 });
 
 const waitUntilReady = (seconds = 400) => waitForReadyReason(namespace, controlPlaneRef, 'Ready', seconds);
-const plugin = (...args: string[]) => runKubectlPlugin(readClusterInfo().kubeconfig, ...args, '-n', namespace);
 
 /** Returns a client that stores random images in Glance and compares their downloads. It never retries a request. */
 async function createImageClient() {
@@ -128,7 +126,7 @@ describe('A control plane on Ceph', () => {
     await inject();
     await waitForReadyReason(namespace, glance, reason);
     // A failed claim Job reports its cause between its attempts.
-    const isExplained = async () => (await plugin('why', '-o', 'json')).includes(reason);
+    const isExplained = async () => (await runPluginIn(namespace, 'why', '-o', 'json')).includes(reason);
     await waitFor(`the plugin to show ${reason}`, 180, isExplained, 2000);
     await repair();
     await waitForReadyReason(namespace, glance, 'Ready');

@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { KubeObject } from '../../../src/kube/object.ts';
+import { runKubectlPlugin } from '../../support/plugin.ts';
 import { toolCacheDir } from '../../support/tools.ts';
 
 interface ClusterInfo {
@@ -105,4 +106,9 @@ export async function waitFor<T>(
     if (Date.now() > deadline) throw new Error(`timed out after ${limitSeconds} s waiting for ${description}`);
     await pause(intervalMs);
   }
+}
+
+/** Runs `kubectl openstack` in a namespace of the test cluster. Returns and throws like `runKubectlPlugin`. */
+export function runPluginIn(namespace: string, ...args: readonly string[]): Promise<string> {
+  return runKubectlPlugin(readClusterInfo().kubeconfig, ...args, '-n', namespace);
 }

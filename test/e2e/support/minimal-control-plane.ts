@@ -1,7 +1,6 @@
 import type { KubeObject } from '../../../src/kube/object.ts';
-import { runKubectlPlugin } from '../../support/plugin.ts';
 import { getSecondsToEachState } from './cluster.ts';
-import { applyObject, readClusterInfo, getObject, kubectl, listObjects } from './kubectl.ts';
+import { applyObject, getObject, kubectl, listObjects, runPluginIn } from './kubectl.ts';
 import { runOpenStackScript, runPodToCompletion, type PodRunResult } from './openstack.ts';
 
 /** The namespace of the control plane under test. */
@@ -78,7 +77,7 @@ export const expectedVerifyResultsWithCinder = expectedVerifyResults.toSpliced(-
 
 /** Runs `kubectl openstack verify` and returns `STEP ok` or `STEP failed: MESSAGE` for each step. */
 export async function runVerifyCommand(namespace = controlPlaneNamespace): Promise<string[]> {
-  const output = await runKubectlPlugin(readClusterInfo().kubeconfig, 'verify', '-n', namespace, '-o', 'json');
+  const output = await runPluginIn(namespace, 'verify', '-o', 'json');
   return parseVerifySteps(output).map(({ step, ok, message }) => `${step} ${ok ? 'ok' : `failed: ${message}`}`);
 }
 

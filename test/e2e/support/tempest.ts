@@ -4,11 +4,10 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parse } from 'yaml';
-import { runKubectlPlugin } from '../../support/plugin.ts';
 import { firstSeed, isOnDemand } from '../../support/tier.ts';
 import { toolCacheDir } from '../../support/tools.ts';
 import { gatewayCaFile } from './gateway.ts';
-import { kubectl, readClusterInfo } from './kubectl.ts';
+import { kubectl, runPluginIn } from './kubectl.ts';
 
 /**
  * The `spec.keystone` for long Tempest runs, which create thousands of users and tokens. With the default of 12 rounds,
@@ -34,7 +33,7 @@ export type TempestResults = Readonly<
 export async function runTempest(namespace: string, ...args: readonly string[]): Promise<TempestResults> {
   const directory = mkdtempSync(join(tmpdir(), 'tempest-'));
   const path = (name: string): string => join(directory, name);
-  const cloudsYaml = await runKubectlPlugin(readClusterInfo().kubeconfig, 'clouds-yaml', '-n', namespace);
+  const cloudsYaml = await runPluginIn(namespace, 'clouds-yaml');
   const { clouds } = parse(cloudsYaml) as { clouds: Record<string, { interface: string }> };
   const [cloud, config] = Object.entries(clouds)[0]!;
   const isPublic = config.interface === 'public';
