@@ -12,8 +12,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { waitForCondition, installOperator, createRestrictedNamespace } from '../test/e2e/support/cluster.ts';
-import { applyObject, readClusterInfo, kubectl, listObjects, waitFor } from '../test/e2e/support/kubectl.ts';
+import { applyObject, readClusterInfo, listObjects, waitFor } from '../test/e2e/support/kubectl.ts';
 import { getContainerMemoryUsage } from '../test/e2e/support/containers.ts';
+import { patchControlPlaneSpec } from '../test/e2e/support/control-plane.ts';
 import { buildOperatorImage, startNode, stopNode } from '../test/e2e/support/node.ts';
 import {
   applyControlPlane,
@@ -140,15 +141,7 @@ async function createCaSecret(name: string): Promise<string> {
 
 /** Patches the control plane. Waits until each API satisfies `isUpdated` and every resource is Ready with its new spec. */
 async function changeSpec(spec: object, isUpdated: (api: ObservedResource) => boolean = () => true): Promise<void> {
-  await kubectl([
-    'patch',
-    '-n',
-    controlPlaneNamespace,
-    controlPlaneRef,
-    '--type=merge',
-    '-p',
-    JSON.stringify({ spec }),
-  ]);
+  await patchControlPlaneSpec(spec);
   const apis = controlPlaneServices.slice(controlPlaneServices.findIndex(([type]) => type === 'keystones'));
   const types = ['openstackcontrolplanes', ...apis.map(([type]) => type)].join(',');
   const isReady = ({ metadata, status }: ObservedResource): boolean =>
