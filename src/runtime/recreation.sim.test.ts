@@ -7,6 +7,7 @@ import {
   createReadyCluster,
   type TestCluster,
 } from '../../test/support/test-cluster.ts';
+import { componentKindNames as children } from '../../test/simulation/control-plane-workloads.ts';
 import { mentioning } from '../../test/support/messages.ts';
 import { Builtin, type KubeObject, type ResourceType } from '../kube/object.ts';
 import { getControllerRef } from '../machines/engine/ownership.ts';
@@ -15,17 +16,6 @@ import { specRelease } from '../machines/openstack/upgrade/releases.ts';
 const controlPlane = 'OpenStackControlPlane';
 const basic = { ovnNetwork: {}, nova: { virtType: 'fake' }, deletionPolicy: 'Delete' };
 const highlyAvailable = { ...basic, availability: 'HA' };
-const children = [
-  'MariaDB',
-  'RabbitMQ',
-  'Memcached',
-  'OVNNetwork',
-  'Keystone',
-  'Glance',
-  'Placement',
-  'Neutron',
-  'Nova',
-];
 const nameOf = (kind: string): string => (kind === 'OVNNetwork' ? 'c-ovn' : `c-${kind.toLowerCase()}`);
 
 const list = (cloud: TestCluster, ...types: ResourceType[]): KubeObject[] =>
