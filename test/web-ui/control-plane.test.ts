@@ -2,6 +2,7 @@ import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import {
   findAccessibilityViolations,
+  findOverflowingPages,
   extractIntegers,
   openBrowser,
   openMonitoredPage,
@@ -54,16 +55,8 @@ it.each([
   ['320 pixels', { viewport: { width: 320, height: 640 } }],
   ['200 %', { viewport: { width: 640, height: 450 }, deviceScaleFactor: 2 }],
 ])('needs no horizontal scrolling at %s', async (_, options) => {
-  const { page, context } = await openMonitoredPage(browser, options);
-  for (const each of ['/', '/workbench', path, `${path}/summary`, `${path}/resources`]) {
-    await page.goto(harness.url + each);
-    const { contentWidth, viewportWidth } = await page.evaluate(() => ({
-      contentWidth: document.documentElement.scrollWidth,
-      viewportWidth: innerWidth,
-    }));
-    expect(contentWidth, each).toBeLessThanOrEqual(viewportWidth);
-  }
-  await context.close();
+  const urls = ['/', '/workbench', path, `${path}/summary`, `${path}/resources`].map((each) => harness.url + each);
+  expect(await findOverflowingPages(browser, options, urls)).toEqual([]);
 });
 
 it('links to the root cause and updates to Ready after the fault is fixed', async () => {

@@ -90,6 +90,23 @@ export async function findAccessibilityViolations(page: Page): Promise<string[]>
   });
 }
 
+/** Opens each URL in a narrow or zoomed window, and returns one string per page that needs horizontal scrolling. */
+export async function findOverflowingPages(
+  browser: Browser,
+  options: Parameters<Browser['newContext']>[0],
+  urls: readonly string[],
+): Promise<string[]> {
+  const { page, context } = await openMonitoredPage(browser, options);
+  const overflowing: string[] = [];
+  for (const url of urls) {
+    await page.goto(url);
+    const excess = await page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
+    if (excess > 0) overflowing.push(`${url} is ${excess} pixels too wide`);
+  }
+  await context.close();
+  return overflowing;
+}
+
 /** Runs the real operator and its web UI against a simulated cluster, in this process. */
 export class WebUiHarness {
   readonly world: SimulatedCluster;

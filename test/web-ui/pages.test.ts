@@ -6,6 +6,7 @@ import { everyNthInGate } from '../support/tier.ts';
 import { loadMermaidBundle } from './mermaid.ts';
 import {
   findAccessibilityViolations,
+  findOverflowingPages,
   fakeViewWithMemcacheds,
   extractIntegers,
   openBrowser,
@@ -359,16 +360,8 @@ it.each([
   ['320 pixels', { viewport: { width: 320, height: 640 } }],
   ['200 %', { viewport: { width: 640, height: 450 }, deviceScaleFactor: 2 }],
 ])('needs no horizontal scrolling on any page at %s', async (_, options) => {
-  const { page, context } = await openMonitoredPage(browser, options);
-  for (const path of paths) {
-    await page.goto(harness.url + path);
-    const { contentWidth, viewportWidth } = await page.evaluate(() => ({
-      contentWidth: document.documentElement.scrollWidth,
-      viewportWidth: innerWidth,
-    }));
-    expect(contentWidth, path).toBeLessThanOrEqual(viewportWidth);
-  }
-  await context.close();
+  const urls = paths.map((path) => harness.url + path);
+  expect(await findOverflowingPages(browser, options, urls)).toEqual([]);
 });
 
 it('keeps every page small with 10,000 resources', async () => {
