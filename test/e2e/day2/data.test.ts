@@ -125,7 +125,8 @@ describe('Control plane data', () => {
     console.log(`applied again after Retain: Ready after ${formatSeconds(appliedAt, readyAt)} s`);
     const after = await readPersistentState();
     expect(after.data).toBe(before.data);
-    expect(after.jobs).toEqual({});
+    // The control plane records its idempotent Job only in its status.
+    expect(Object.keys(after.jobs)).toEqual([`${controlPlaneName}-monitor-account`]);
     expect(await hashGeneratedSecrets()).toEqual(secrets);
   });
 
