@@ -38,9 +38,13 @@ describe('Barbican', () => {
     await rotateAndWait('barbican', 'kek');
     await runSql(backup);
     const ready = await waitForReadyCondition('barbican', ({ reason }) => reason === 'CrashLoopBackOff');
-    const { projects } = await api<{ projects: { id: string }[] }>('identity', 'GET', '/projects?name=admin');
+    // The project of the monitor also has a key. The message names the first project.
+    const project = await runSql('SELECT MIN(p.external_id) FROM projects p JOIN kek_data k ON k.project_id = p.id');
     console.log(ready.message);
-    expect(ready).toMatchObject({ status: 'False', message: expect.stringMatching(`${projects[0]?.id}.*old-kek`) });
+    expect(ready).toMatchObject({
+      status: 'False',
+      message: expect.stringMatching(`project ${project.trim()}\\..*old-kek`),
+    });
 
     const { 'retired-kek': retired } = await readSecretData(namespace, kekSecret);
     await patchKekSecret({ stringData: { 'old-kek': retired } });

@@ -5,6 +5,7 @@ import { api, cloudName, namespace } from '../guest/cloud.ts';
 import { patchCloud } from '../services/cloud.ts';
 import { runSqlAsRoot } from '../support/cluster.ts';
 import { getObject, waitFor } from '../support/kubectl.ts';
+import { listUnreadyResources } from '../support/readiness.ts';
 
 const services = ['keystone', 'glance', 'cinder', 'nova', 'heat'];
 
@@ -26,7 +27,10 @@ describe('housekeeping', () => {
     }
     await queryCinder("UPDATE volume_types SET deleted_at = deleted_at - INTERVAL 31 DAY WHERE name = 'purge-old'");
 
-    onTestFinished(async () => void (await patchCloud({ housekeeping: null })));
+    onTestFinished(async () => {
+      await patchCloud({ housekeeping: null });
+      await waitFor('the edit to finish', 240, async () => (await listUnreadyResources(namespace)).length === 0, 2000);
+    });
     // The services receive the schedule one at a time, so a service can miss its first run.
     await patchCloud({ housekeeping: { schedule: '*/3 * * * *' } });
     for (const service of services)

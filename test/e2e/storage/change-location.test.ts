@@ -46,35 +46,34 @@ it('moves a volume to another pool', async () => {
     { name: 'new', pool: 'vms' },
   ];
   ceph.setCapabilities('cinder', 'profile rbd pool=volumes, profile rbd pool=vms, profile rbd-read-only pool=images');
-  const waitForVolume = (type: string) => {
-    const show = async () => (await runAdminScript('openstack volume show moved -f value -c status -c type')).join();
-    return waitFor(
-      `an available volume of type ${type}`,
-      120,
-      async () => (await show()) === `available,${type}`,
-      2000,
-    );
+  // The monitor has the second volume.
+  const waitForVolumes = (type: string) => {
+    const list = () => runAdminScript('openstack volume list --all-projects --long -f value -c Status -c Type');
+    const areAvailable = async () => (await list()).join() === `available ${type},available ${type}`;
+    return waitFor(`two available volumes of type ${type}`, 120, areAvailable, 2000);
   };
   await patchControlPlaneSpec({ ceph: ceph.spec, cinder: { backends: [oldBackend] } });
   await waitForReadyReason(namespace, controlPlaneRef, 'Ready', 400);
   const [id] = await runAdminScript('openstack volume create --size 1 --type old moved -f value -c id');
-  await waitForVolume('old');
+  await waitForVolumes('old');
   // Write data to the volume, as an instance would.
   ceph.run('rbd', 'bench', '--io-type=write', '--io-total=1M', `volumes/volume-${id}`);
   const checksum = ceph.checksumOf('volumes', `volume-${id}`);
 
   await patchControlPlaneSpec({ cinder: { backends: [oldBackend, newBackend] } });
   await waitForReadyReason(namespace, controlPlaneRef, 'Ready');
-  await runAdminScript('openstack volume set --type new --migration-policy on-demand moved');
-  await waitForVolume('new');
-  expect(ceph.listImages('vms').map((image) => ceph.checksumOf('vms', image))).toEqual([checksum]);
-  await waitFor('the old copy to be deleted', 60, async () => ceph.listImages('volumes').length === 0, 2000);
+  await runAdminScript(
+    'openstack volume list --all-projects -f value -c ID | xargs -n 1 openstack volume set --type new --migration-policy on-demand',
+  );
+  await waitForVolumes('new');
+  expect(ceph.listImages('vms').map((image) => ceph.checksumOf('vms', image))).toContain(checksum);
+  await waitFor('the old copies to be deleted', 60, async () => ceph.listImages('volumes').length === 0, 2000);
 
   await patchControlPlaneSpec({ cinder: { backends: [newBackend] } });
   await confirmStorageChange(namespace, 'cinder/cloud-cinder');
   await waitForReadyReason(namespace, controlPlaneRef, 'Ready');
   await runAdminScript('openstack volume type delete old; openstack volume delete moved');
-  await waitFor('the volume to be deleted', 60, async () => ceph.listImages('vms').length === 0, 2000);
+  await waitFor('the volume to be deleted', 60, async () => ceph.listImages('vms').length === 1, 2000);
 });
 
 it('keeps the images and volumes in Ceph when the control plane is deleted with deletionPolicy Delete', async () => {
@@ -91,10 +90,11 @@ it('keeps the images and volumes in Ceph when the control plane is deleted with 
     `head -c 1048576 /dev/urandom | openstack image create --disk-format raw survivor
      openstack volume create --size 1 --type new survivor`,
   );
-  await waitFor('the volume to be stored', 60, async () => ceph.listImages('vms').length === 1, 2000);
+  await waitFor('the volume and that of the monitor', 60, async () => ceph.listImages('vms').length === 2, 2000);
   const listContents = () => ['images', 'vms'].map((pool) => ceph.listImages(pool));
   const contents = listContents();
-  expect(contents).toEqual([expect.arrayContaining([expect.any(String)]), [expect.stringMatching(/^volume-/)]]);
+  const volume: unknown = expect.stringMatching(/^volume-/);
+  expect(contents).toEqual([expect.arrayContaining([expect.any(String)]), [volume, volume]]);
   await patchControlPlaneSpec({ deletionPolicy: 'Delete' });
   await waitForReadyReason(namespace, controlPlaneRef, 'Ready');
   await kubectl(['delete', '-n', namespace, controlPlaneRef, kubectlTimeoutFlag(300)]);
