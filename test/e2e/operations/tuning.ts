@@ -45,10 +45,9 @@ describe('Tuning and placement', () => {
   it('adds a label to all Services and removes it', async () => {
     const isEmpty = (selector: string) => async () =>
       (await listObjects(namespace, 'services', '-l', `${managed},${selector}`)).length === 0;
-    // An edit reaches one component at a time, and the monitor repeats its checks after each.
     await patchCloud({ serviceLabels: { team: 'cloud' } });
-    await waitFor('all Services to have the label', 200, isEmpty('!team'));
+    await waitFor('all Services to have the label', 60, isEmpty('!team'));
     await patchCloud({ serviceLabels: null });
-    await waitFor('the label to be removed', 200, isEmpty('team'));
+    await waitFor('the label to be removed', 60, isEmpty('team'));
   });
 });
