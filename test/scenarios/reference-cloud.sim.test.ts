@@ -5,6 +5,7 @@ import { parseAllDocuments } from 'yaml';
 import { Builtin } from '../../src/kube/object.ts';
 import { defaultOperatorConfig } from '../../src/machines/openstack/operator.ts';
 import { createCephKeySecrets } from '../support/ceph.ts';
+import { installGateway } from '../support/simulated-gateway.ts';
 import { conditionOf, createTestCluster, isReady, namespace } from '../support/test-cluster.ts';
 
 /** The e2e tests deploy the sample without high availability. */
@@ -15,7 +16,7 @@ it('deploys the production sample with three gateways, and keeps the control pla
   const cluster = await createTestCluster({
     nodes: [...['a', 'b', 'c'].map((name) => ({ name, labels: control })), { name: 'compute', labels: compute }],
   });
-  const { admin, world, clock, cr } = cluster;
+  const { admin, world, cr } = cluster;
   const onComputeNode = new Set<string | undefined>();
   world.api.store.subscribe(Builtin.Pod, ({ object }) => {
     const { nodeName } = object['spec'] as { nodeName?: string };
@@ -26,16 +27,17 @@ it('deploys the production sample with three gateways, and keeps the control pla
   const security = { 'pod-security.kubernetes.io/enforce': 'privileged' };
   await admin.mergePatch(Builtin.Namespace, { name: namespace }, { metadata: { labels: security } });
   await createCephKeySecrets(admin, namespace);
+  const runGatewayUntil = await installGateway(cluster);
   await cluster.start({ settings: { ...defaultOperatorConfig, allowPrivileged: true } });
   onTestFinished(cluster.stop);
   for (const document of parseAllDocuments(readFileSync('samples/controlplane-production.yaml', 'utf8'))) {
     const { kind, metadata, spec } = document.toJS();
-    // The simulated cluster has no Gateway controller, and its own node addresses.
-    const { endpoints: _, networkPolicy: __, ...supported } = spec;
+    // The simulated cluster has its own node addresses.
+    const { networkPolicy: _, ...supported } = spec;
     await cluster.apply(kind, metadata.name, supported);
   }
   const cloud = () => cr('OpenStackControlPlane', 'cloud');
-  const isDeployed = await clock.advanceUntil(() => isReady(cloud()) && isReady(cr('OpenStackInventory', 'site')));
+  const isDeployed = await runGatewayUntil(() => isReady(cloud()) && isReady(cr('OpenStackInventory', 'site')));
   expect(isDeployed, conditionOf(cloud(), 'Ready')?.message).toBe(true);
   expect(conditionOf(cloud(), 'GatewayAvailable')?.message).toContain('3 of 3');
   expect([...onComputeNode]).toEqual(['drain-guard-compute']);

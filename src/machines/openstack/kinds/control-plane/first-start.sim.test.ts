@@ -1,68 +1,31 @@
 // @module-tag nightly
 import { expect, it } from 'vitest';
 import { createCephKeySecrets, testCeph } from '../../../../../test/support/ceph.ts';
-import { installStubCrd } from '../../../../../test/support/install-crd.ts';
 import { startControlPlaneFixture } from '../../../../../test/support/optional-service.ts';
+import { gateway, installGateway } from '../../../../../test/support/simulated-gateway.ts';
 import { conditionOf, isReady, namespace } from '../../../../../test/support/test-cluster.ts';
-import {
-  BackendTLSPolicy,
-  Builtin,
-  HTTPRoute,
-  ofType,
-  refOf,
-  type KubeObject,
-  type ResourceType,
-} from '../../../../kube/object.ts';
+import { Builtin, type KubeObject, type ResourceType } from '../../../../kube/object.ts';
 import { getTlsSpec } from './service-tls.ts';
 
-const gateway = { name: 'public', namespace: 'gateways' };
 const exposure = { domains: ['example.org'], gateway, consoles: true };
 const core = { endpoints: { public: exposure }, ovnNetwork: {}, nova: { virtType: 'fake' } };
 const features = { networkPolicy: {}, ceph: testCeph, glance: { rbd: {} } };
 const optionalServices = { cinder: { backup: {} }, barbican: {}, designate: {}, heat: {}, horizon: {} };
 
-/** Starts an operator and a Gateway controller that resolves a route only when its Service has the port. */
+/** Starts an operator and a Gateway controller. */
 async function setUp({ supportsBackendTls }: { supportsBackendTls: boolean }) {
   const fixture = await startControlPlaneFixture();
   const { cluster, controlPlane } = fixture;
   await createCephKeySecrets(cluster.admin, namespace);
-  for (const type of [HTTPRoute, BackendTLSPolicy]) await installStubCrd(cluster, type);
+  const runGatewayUntil = await installGateway(cluster, { supportsBackendTls });
   const list = (type: ResourceType) => cluster.world.api.store.list(type, namespace);
-  const accepted = { type: 'Accepted', status: 'True' };
-
-  async function runGatewayController(): Promise<void> {
-    for (const route of list(HTTPRoute)) {
-      const backend: { name?: string; port?: number } =
-        ofType(HTTPRoute, route)?.spec?.rules?.[0]?.backendRefs?.[0] ?? {};
-      const ports = cluster.get(Builtin.Service, backend.name ?? '')?.spec?.ports ?? [];
-      const resolved = {
-        type: 'ResolvedRefs',
-        status: ports.some(({ port }) => port === backend.port) ? 'True' : 'False',
-      };
-      const conditions = [accepted, resolved].map((each) => ({
-        ...each,
-        observedGeneration: route.metadata.generation,
-      }));
-      const status = { parents: [{ parentRef: gateway, conditions }] };
-      await cluster.admin.mergePatch(HTTPRoute, refOf(route), { status }, { subresource: 'status' });
-    }
-    for (const policy of supportsBackendTls ? list(BackendTLSPolicy) : []) {
-      const status = { ancestors: [{ conditions: [accepted] }] };
-      await cluster.admin.mergePatch(BackendTLSPolicy, refOf(policy), { status }, { subresource: 'status' });
-    }
-  }
 
   return {
     ...fixture,
     workloads: () => [Builtin.Deployment, Builtin.StatefulSet].flatMap(list).map(({ metadata }) => metadata),
     applyUntil: async (spec: object, isDone = () => isReady(controlPlane())): Promise<void> => {
       await cluster.apply('OpenStackControlPlane', 'cloud', spec);
-      for (let round = 0; round < 100; round++) {
-        await runGatewayController();
-        await cluster.clock.advance(20_000);
-        if (isDone()) return;
-      }
-      expect.fail(conditionOf(controlPlane(), 'Ready')?.message);
+      expect(await runGatewayUntil(isDone), conditionOf(controlPlane(), 'Ready')?.message).toBe(true);
     },
   };
 }
