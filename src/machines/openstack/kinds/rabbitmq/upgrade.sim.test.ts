@@ -156,8 +156,11 @@ describe('a RabbitMQ upgrade', () => {
     await start({ release: '2025.1', ovnNetwork: {}, nova: { virtType: 'fake' } }, kind);
     const isNew = (pod: KubeObject) => JSON.stringify(pod['spec']).includes(':2026.2');
     const repair = cloud.world.overridePodBehavior(isNew, { imageMissing: true });
-    await request('2026.2');
+    // In a single edit, OVN would wait for RabbitMQ.
+    await change({ ovnNetwork: { release: '2026.2' } }, kind);
     expect(conditionOf(cloud.cr('OVNNetwork', 'q-ovn'), 'Ready')?.message).toContain('spec.ovnNetwork.release');
+    await request('2026.2');
+    expect(conditionOf(cloud.cr('RabbitMQ', 'q-rabbitmq'), 'Ready')?.reason).toBe('ChangeHeld');
     await request(null);
     repair();
     await change({}, kind);
