@@ -21,8 +21,9 @@ import { haRolloutName } from './ha-rollout.ts';
 /**
  * A change of one of these fields never waits for its turn, even if other fields do. The HA, TLS and CA
  * workflows and the public endpoints have their own order. An outdated `deletionPolicy` could delete data that the user wants to retain.
+ * `serviceLabels` restarts no Pod, and the schema rejects the label that would turn off kube-proxy for a Service.
  */
-const unorderedFields = /^(availability|tls|\w+Endpoint|deletionPolicy)$/;
+const unorderedFields = /^(availability|tls|\w+Endpoint|deletionPolicy|serviceLabels)$/;
 
 /**
  * The edits of a component whose rollout is still in progress. The generations are those of the

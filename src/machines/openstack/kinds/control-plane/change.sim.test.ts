@@ -245,12 +245,13 @@ it.each([{ release: '2026.2' }, { availability: 'HA' }, { tls: { enabled: false 
   },
 );
 
-it('passes only the deletion policy to the later components while the rollout is stopped', async () => {
+it('passes only the deletion policy and the labels of Services on while the rollout is stopped', async () => {
   const { change, get, labeled, breakPods, settle, waitForReady } = await startCloud();
   breakPods('MariaDB', 'a');
-  await change({ ...label('a'), deletionPolicy: 'Delete' });
+  await change({ ...label('a'), deletionPolicy: 'Delete', serviceLabels: { team: 'a' } });
   await settle();
   expect(labeled('a')).toEqual(['MariaDB']);
+  expect(order.filter((kind) => recordAt(get(kind), 'spec', 'serviceLabels')['team'] === 'a')).toEqual(order);
   expect(order.filter((kind) => get(kind).spec?.deletionPolicy === 'Delete')).toEqual(order);
   await change({ ...label(null), deletionPolicy: 'Retain' });
   await waitForReady();
