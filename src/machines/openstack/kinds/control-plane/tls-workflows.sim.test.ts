@@ -11,6 +11,7 @@ const kind = 'OpenStackControlPlane';
 const apis = ['Neutron', 'Nova', 'Placement', 'Glance', 'Keystone'];
 const apiWorkloads = ['glance-api', 'keystone-api', 'neutron-server', 'nova-api', 'nova-metadata', 'placement-api'];
 const workerWorkloads = [
+  'monitor',
   'neutron-ovn-maintenance-worker',
   'neutron-periodic-workers',
   'nova-compute',
