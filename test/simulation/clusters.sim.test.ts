@@ -6,8 +6,12 @@ import { randomTrials } from './trials.ts';
 
 describeCampaign('clusters');
 
-// With this seed, the operator observes a broker that has started but is not ready yet.
-it('removes the list of unconfirmed PVCs from the checkpoint after all members are ready', () => {
-  const workloads = simulationCampaigns.clusters.workloads.filter(({ name }) => name === 'rabbitmq volume lost');
-  return assertTrialsPass(randomTrials('clusters', { seed: 29120024, runs: 1 }, workloads));
+it.each([
+  // The operator observes a broker that has started but is not ready yet.
+  { workload: 'rabbitmq volume lost', seed: 29120024 },
+  // The last event of OVN is that a member becomes ready.
+  { workload: 'control plane HA from the start', seed: 210155 },
+])('removes the list of unconfirmed PVCs after all members are ready: $workload', ({ workload, seed }) => {
+  const workloads = simulationCampaigns.clusters.workloads.filter(({ name }) => name === workload);
+  return assertTrialsPass(randomTrials('clusters', { seed, runs: 1 }, workloads));
 });

@@ -20,7 +20,7 @@ import {
   nextMemberToReplace,
   type QuorumClusterState,
 } from './cluster-members.ts';
-import { hasAnyPodStarted, listComponentPods } from '../pods/pods.ts';
+import { hasAnyPodStarted, isPodReady, listComponentPods } from '../pods/pods.ts';
 import { listStatefulSetClaims } from '../data/volume.ts';
 import { defineEntryPerResource, type EntryUpdates } from '../../engine/checkpoint-entry.ts';
 
@@ -225,8 +225,14 @@ export function recordUnconfirmedCopies<Spec>(
   id: string,
   cluster: QuorumClusterState,
 ): EntryUpdates {
-  const uids = Array.from({ length: currentClusterSize(cluster) }, (_, ordinal) => cluster.unconfirmedCopy(ordinal));
-  const [entry, copies] = [unconfirmedCopiesEntry(id), uids.filter((uid) => uid !== undefined)];
+  const ordinals = Array.from({ length: currentClusterSize(cluster) }, (_, ordinal) => ordinal);
+  // `replicatedVolumes` confirms the copy of a ready member in the same reconcile, which can be the last one.
+  const isBeingConfirmed = (pod: CachedPod | undefined) =>
+    pod !== undefined && isPodReady(pod) && ordinals.some(cluster.holdsData);
+  const copies = ordinals
+    .filter((ordinal) => !isBeingConfirmed(memberAt(cluster.pods, ordinal)))
+    .flatMap((ordinal) => cluster.unconfirmedCopy(ordinal) ?? []);
+  const entry = unconfirmedCopiesEntry(id);
   if (copies.join() === (entry.read(checkpoint) ?? []).join()) return {};
   return entry.write(copies.length === 0 ? undefined : copies);
 }
