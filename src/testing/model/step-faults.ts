@@ -50,8 +50,12 @@ export function listStepFaultTargets(kind: KindDefinition, kinds: readonly KindD
   const scope = emptyRenderContext(kind, buildCustomResource(kind, 'default', 'probe'));
   // Returns true if the step waits for this managed resource under the default spec. If a resource is already complete
   // in an empty cluster, it is unnecessary or disabled.
-  const isRequired = (resource: ManagedResource<unknown>) =>
-    resource.verb === 'require' || (resource.isForeign !== true && !resource.observe(scope).completed);
+  const isRequired = (resource: ManagedResource<unknown>) => {
+    if (resource.verb === 'require') return true;
+    if (resource.isForeign === true) return false;
+    const { completed, nonBlocking } = resource.observe(scope);
+    return !completed && nonBlocking !== true;
+  };
   // A rotation workflow orders its own Jobs around the workloads. The workflow tests inject their faults.
   const rotated = (kind.plan.workflows ?? [])
     .filter(({ runType }) => runType === 'Rotation')

@@ -226,7 +226,7 @@ export function recordUnconfirmedCopies<Spec>(
   cluster: QuorumClusterState,
 ): EntryUpdates {
   const ordinals = Array.from({ length: currentClusterSize(cluster) }, (_, ordinal) => ordinal);
-  // `replicatedVolumes` confirms the copy of a ready member in the same reconcile, which can be the last one.
+  // The declaration of the PVCs confirms the copy of a ready member in the same reconcile, which can be the last one.
   const isBeingConfirmed = (pod: CachedPod | undefined) =>
     pod !== undefined && isPodReady(pod) && ordinals.some(cluster.holdsData);
   const copies = ordinals
