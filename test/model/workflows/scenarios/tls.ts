@@ -75,6 +75,16 @@ export const tlsScenarios: readonly WorkflowScenario[] = [
   {
     kind,
     workflow: 'TLSMigration',
+    title: 'disabling TLS while a service is not Ready',
+    specs: withTls,
+    start: (cluster) => {
+      cluster.failPods(/-glance-api-/, { neverReady: true });
+      cluster.later(disable, 60_000);
+    },
+  },
+  {
+    kind,
+    workflow: 'TLSMigration',
     title: 'enabling TLS with a CA that does not exist',
     specs: withoutTls,
     start: (cluster) => {
