@@ -44,10 +44,8 @@ describe.each(Object.keys(supportedReleases))('OpenStack %s', (release) => {
   it('logs neither with the patches, and its records can be condensed and selected', async () => {
     const log = await run(patchScript(['log-options', 'log-context']));
     expect(log).not.toContain('hunter');
-    // In 2025.1, the traceback is a list, so only the summary of the error is kept.
-    const traceback = release === '2025.1' ? '' : 'Traceback.*\n';
     expect(condenseJsonLog(log)).toMatch(
-      new RegExp(`\nERROR Cannot load "plugin"\nCRITICAL Unhandled error\n${traceback}ValueError: no driver\n$`, 's'),
+      /\nERROR Cannot load "plugin"\nCRITICAL Unhandled error\nTraceback.*\nValueError: no driver\n$/s,
     );
     const cutInTraceback = log.slice(log.lastIndexOf('most recent call'));
     expect(condenseJsonLog(cutInTraceback)).toBe('ValueError: no driver\n');

@@ -33,8 +33,13 @@ export function jobLoggingEnv(scope: RenderContext<unknown>): Record<string, str
   return hasJsonLogs(scope) ? { OS_DEFAULT__USE_JSON: 'false' } : {};
 }
 
-/** A complete string field of a record from `oslo_log.formatters.JSONFormatter`. */
-const stringField = /"(message|levelname|traceback|error_summary)": ("(?:[^"\\]|\\.)*")/g;
+const jsonString = /"(?:[^"\\]|\\.)*"/g;
+
+/** A complete text field of a record from the `JSONFormatter` of oslo.log. Version 7 writes a traceback as a list. */
+const textField = new RegExp(
+  `"(message|levelname|traceback|error_summary)": (${jsonString.source}|\\[(?:${jsonString.source}(?:, )?)+\\])`,
+  'g',
+);
 
 /**
  * Replaces each JSON record in the tail of a log with its level, its message and its traceback. The other fields would
@@ -44,7 +49,10 @@ export function condenseJsonLog(log: string): string {
   const lines = log.split('\n').flatMap((line) => {
     if (!line.endsWith('}') || !line.includes('"extra": {')) return line;
     // The first occurrence wins, because the context and the arguments can have the same keys.
-    const matches = Array.from(line.matchAll(stringField), ([, name, text = '']) => [name, parseString(text)]);
+    const matches = Array.from(line.matchAll(textField), ([, name, value = '']) => [
+      name,
+      value.match(jsonString)?.map(parseString).join('\n'),
+    ]);
     const { levelname, message, traceback, error_summary: error } = Object.fromEntries(matches.toReversed());
     return [message && `${levelname} ${message}`, traceback ?? error].filter(Boolean);
   });
