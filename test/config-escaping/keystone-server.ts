@@ -1,11 +1,11 @@
 /** Runs the rendered containers of a Keystone on this host, with a real MariaDB and behind nginx. */
 import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
-import { once } from 'node:events';
 import { chmodSync, closeSync, globSync, mkdirSync, openSync, readFileSync, symlinkSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { expect, vi } from 'vitest';
 import { keystone } from '../../src/machines/openstack/kinds/keystone/index.ts';
 import { kollaVenvPath } from '../../src/machines/openstack/service/service-container.ts';
+import { killPidNamespace } from './container-process.ts';
 import { MariaDBTestServer } from './mariadb-server.ts';
 import { pythonPathForRelease } from './package-options.ts';
 import { renderJobContainer, type ResourceFixture } from './render.ts';
@@ -67,7 +67,7 @@ export async function prepareKeystone(release: string) {
     closeSync(log);
   };
   const stopPod = async (): Promise<void> => {
-    for (const child of children.splice(0)) if (child.kill('SIGKILL')) await once(child, 'exit');
+    for (const child of children.splice(0)) await killPidNamespace(child);
   };
   const readLog = () => readFileSync(logFile, 'utf8');
   const run = (container: Awaited<ReturnType<typeof render>>) =>

@@ -3,7 +3,6 @@
 /** Runs the programs that prepare a broker against a real RabbitMQ on loopback. */
 import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
-import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -18,6 +17,7 @@ import { createTestCa, issueTestTlsSecretData } from '../support/certificates.ts
 import { launchedCommand } from '../support/launched-command.ts';
 import { createReadyCluster, keystoneStack } from '../support/test-cluster.ts';
 import { toolPath } from '../support/tools.ts';
+import { killPidNamespace } from './container-process.ts';
 import { pythonPathForRelease } from './package-options.ts';
 import { renderConfigFiles } from './render.ts';
 import { reservePort } from './reserve-port.ts';
@@ -73,14 +73,12 @@ ${rabbitmqTuningLines({}).join('\n')}
     env,
     stdio: ['ignore', 'ignore', 'inherit'],
   });
-  const exit = once(server, 'exit');
   await vi.waitFor(
     async () => expect((await callApi('GET', `health/checks/port-listener/${amqps}`)).ok).toBe(true),
     waiting,
   );
   return async () => {
-    server.kill('SIGKILL');
-    await exit;
+    await killPidNamespace(server);
     rmSync(folder, { recursive: true, maxRetries: 5 });
   };
 });
