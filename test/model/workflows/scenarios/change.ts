@@ -32,6 +32,7 @@ export const changeScenarios: readonly WorkflowScenario[] = [
     specs: { [kind]: { ...optionalServices, ceph: testCeph } },
     start: edit({ podLabels: { team: 'a' } }),
     actions: { revert: edit({ podLabels: null }) },
+    statusOnlyMutants: { 'Idle → Checking without its guard': 'Without an edit, no update is queued.' },
   },
   {
     kind,
@@ -50,6 +51,7 @@ export const changeScenarios: readonly WorkflowScenario[] = [
       { placement: { podLabels: { team: 'a' } }, availability: 'HA' },
       edit({ availability: 'Single' }),
     ),
+    statusOnlyMutants: { 'Checking → Held removed': 'The components keep their specs in both states.' },
   },
   {
     kind,
@@ -57,7 +59,8 @@ export const changeScenarios: readonly WorkflowScenario[] = [
     title: 'edit that breaks a check of the monitor',
     start: (cluster) => {
       cluster.failPods(/placement-api/, { readyAfterMs: 120_000 });
-      cluster.injectFault('service-errors:placement');
+      // A check that is already failing does not pause an edit.
+      cluster.later((later) => later.injectFault('service-errors:placement'), 10_000);
       return edit({ placement: { podLabels: { team: 'a' } }, nova: { podLabels: { team: 'a' } } })(cluster);
     },
   },
@@ -67,5 +70,11 @@ export const changeScenarios: readonly WorkflowScenario[] = [
     title: 'edit that passes a check',
     start: edit({ availability: 'HA' }),
     unreachable: { Checking: 'The check ends with the next status update, which a stopped workflow may still write.' },
+  },
+  {
+    kind,
+    workflow,
+    title: 'edit of all components that waits for a check',
+    start: edit({ podLabels: { team: 'a' }, availability: 'HA' }),
   },
 ];
