@@ -1,7 +1,7 @@
 // @module-tag data-safety
 import { execFileSync } from 'node:child_process';
 import { setTimeout as pause } from 'node:timers/promises';
-import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
+import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest';
 import { everyNthInNightly, isOnDemand } from '../../support/tier.ts';
 import type { KubeObject } from '../../../src/kube/object.ts';
 import {
@@ -104,6 +104,10 @@ it.runIf(sampledFaults.includes('partition'))(
       await applyControlPlane({ ...haTestBaseSpec, availability: 'HA', ...apis });
       await waitForAllChecksToPass(await waitForStableReady(600));
     };
+    // With three replicas, the default requests fill the nodes, and a node can lack the room for its replica.
+    const smallRequests = ['-f', 'test/e2e/support/small-requests.yaml'];
+    await kubectl(['apply', ...smallRequests]);
+    onTestFinished(async () => void (await kubectl(['delete', ...smallRequests])));
     await scale(3);
     for (const api of ['keystone api', 'placement api', 'neutron server', 'nova api']) await spreadOverNodes(api);
     await expectFaultsTolerated([
