@@ -10,7 +10,7 @@ node="kubelet kube-proxy coredns"
 version=$(awk '$1 == "require" {sub(/^require /, "")} $1 == "k8s.io/kubernetes" {print $2; exit}' "$here/go/kubernetes/go.mod")
 minor=${version#v1.}; minor=${minor%%.*}
 oldest_minor=34   # fault injection needs MutatingAdmissionPolicy, which is beta since Kubernetes 1.34
-go_version=1.26.8
+go_version=1.27.5
 
 # Sets the module directory, package and linker flags for a binary.
 set_build_options() {
@@ -62,16 +62,16 @@ select_minor() {
   echo "$minor"
 }
 
-# Ensures that Go 1.26 or later is available. The toolchain is a Go module, so an older Go can download it.
+# Ensures that Go 1.27 or later is available. The toolchain is a Go module, so an older Go can download it.
 ensure_go() {
   local installed dir
   command -v go >/dev/null || "$here/deps.sh" go
   installed=$(go env GOVERSION); installed=${installed#go}
-  [ "$(printf '%s\n' "$installed" 1.26 | sort -V | head -1)" = 1.26 ] && return
+  [ "$(printf '%s\n' "$installed" 1.27 | sort -V | head -1)" = 1.27 ] && return
   echo "go $installed is too old: fetching $go_version"
   dir=$(cd / && GOTOOLCHAIN=local GOFLAGS='' go mod download -json "golang.org/toolchain@v0.0.1-go$go_version.linux-$(go env GOARCH)" \
     | sed -n 's/.*"Dir": "\(.*\)".*/\1/p') || die "could not fetch go $go_version"
-  mkdir -p "$oso_home/go-$go_version"; cp -r --no-preserve=mode "$dir/." "$oso_home/go-$go_version/"
+  mkdir -p "$oso_home/go-$go_version"; cp -R --no-preserve=mode "$dir/." "$oso_home/go-$go_version/"
   chmod +x "$oso_home/go-$go_version"/bin/* "$oso_home/go-$go_version"/pkg/tool/*/*
   export PATH=$oso_home/go-$go_version/bin:$PATH GOROOT=$oso_home/go-$go_version
 }

@@ -1,6 +1,6 @@
 module openstack-operator.dev/kube-router-tools
 
-go 1.26.0
+go 1.27.0
 
 tool github.com/cloudnativelabs/kube-router/v2/cmd/kube-router
 

@@ -1,6 +1,6 @@
 module openstack-operator.dev/scan-tools
 
-go 1.24
+go 1.27.0
 
 tool github.com/zegl/kube-score/cmd/kube-score
 
