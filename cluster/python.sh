@@ -4,7 +4,13 @@
 # Defaults to the libraries that OpenStack uses to parse its configuration.
 . "$(dirname "$0")/env.sh"
 requirements=${1:-$here/../test/config-escaping/requirements.txt}
-venv=$oso_home/python/$(sha256sum "$requirements" | cut -c 1-16)
+# OpenStack services do not support the latest Python, and load Debian's python-ldap. They therefore use Debian's Python.
+# Tools use the version in .python-version, which uv finds in PATH or downloads.
+case $requirements in
+  *config-escaping/* | *images/releases/*) python=/usr/bin/python3;;
+  *) python=$(<"$here/../.python-version");;
+esac
+venv=$oso_home/python/$({ echo "$python"; cat "$requirements"; } | sha256sum | cut -c 1-16)
 uv=$("$here/uv.sh")
 
 exec 9>"$oso_home/python/lock"
@@ -12,7 +18,7 @@ flock 9
 if [ ! -f "$venv/complete" ]; then
   log_step "creating $venv" >&2
   rm -rf "$venv"
-  "$uv" venv --quiet --no-project --python /usr/bin/python3 "$venv" >&2
+  "$uv" venv --quiet --no-project --python "$python" "$venv" >&2
   # Builds use the pinned setuptools, because some source packages import pkg_resources, which newer versions lack.
   # python-ldap is omitted, because it needs a compiler and the OpenLDAP headers. Only the images use it.
   grep -v '^python-ldap==' "$requirements" >"$venv/requirements.txt"

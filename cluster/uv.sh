@@ -2,7 +2,7 @@
 # Usage: uv.sh
 # Prints the path of the Python package installer uv. Installs it from PyPI if it is missing.
 . "$(dirname "$0")/env.sh"
-tools=$oso_home/python/uv-0.13.15
+tools=$oso_home/python/uv-0.14.1
 mkdir -p "$oso_home/python"
 exec 9>"$tools.lock"
 flock 9
