@@ -141,7 +141,7 @@ create_osd() {
   # Cinder and Nova read the capacity from the manager's statistics. Debian's manager never reports HEALTH_OK.
   has_statistics() { ceph df --format json | jq -e '.pools | any(.name == "vms")'; }
   wait_for 240 "Ceph manager" mgr has_statistics
-  has_active_mds() { ceph mds stat | grep -q up:active; }
+  has_active_mds() { ceph mds stat | grep up:active >/dev/null; }
   wait_for 240 "Ceph MDS" mds has_active_mds
   touch "$dir/created"
 } >&2

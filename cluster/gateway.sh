@@ -53,7 +53,7 @@ END
   # Disable Traefik's default read timeout of one minute, because image uploads can take longer.
   spawn gateway "$traefik" --providers.kubernetesgateway --entrypoints.https.address=$address:443 \
     --entrypoints.https.transport.respondingtimeouts.readtimeout=0 --global.checknewversion=false --log.level=INFO
-  is_programmed() { kubectl get gateway public -n gateways -o jsonpath='{.status.conditions[?(@.type=="Programmed")].status}' | grep -qx True; }
+  is_programmed() { kubectl get gateway public -n gateways -o jsonpath='{.status.conditions[?(@.type=="Programmed")].status}' | grep -x True >/dev/null; }
   wait_for 60 "Gateway public" gateway is_programmed
 } >&2
 echo "$dir/gateway/ca.crt"

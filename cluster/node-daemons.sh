@@ -107,7 +107,7 @@ spawn kubelet "$bin/kubelet" --config "$node_home/kubelet.yaml" --kubeconfig "$k
 spawn kube-proxy "$bin/kube-proxy" --kubeconfig "$proxy" --proxy-mode iptables --hostname-override "$node_name" --cluster-cidr "$pods_cidr" \
   --conntrack-max-per-core 0 --healthz-bind-address 127.0.0.1:10256 --metrics-bind-address 127.0.0.1:10249
 wait_for 60 "kubelet ready" kubelet curl -fs --max-time 2 http://127.0.0.1:10248/healthz
-is_node_ready() { kubectl get node "$node_name" -o jsonpath='{.status.conditions[?(@.type=="Ready")].status}' | grep -qx True; }
+is_node_ready() { kubectl get node "$node_name" -o jsonpath='{.status.conditions[?(@.type=="Ready")].status}' | grep -x True >/dev/null; }
 wait_for 90 "node $node_name Ready" kubelet is_node_ready
 wait_for 30 "DNS ready" coredns timeout 2 bash -c "exec 3<>/dev/tcp/$node_ip/53"
 wait_for 30 "kube-proxy ready" kube-proxy curl -fs --max-time 2 http://127.0.0.1:10256/healthz

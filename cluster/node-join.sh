@@ -56,7 +56,7 @@ for number in "$@"; do
   ip route replace "10.88.$((number - 1)).0/24" via "10.89.0.$number"
 done
 for number in "$@"; do
-  is_node_ready() { kubectl get node "node$number" -o jsonpath='{.status.conditions[?(@.type=="Ready")].status}' | grep -qx True; }
+  is_node_ready() { kubectl get node "node$number" -o jsonpath='{.status.conditions[?(@.type=="Ready")].status}' | grep -x True >/dev/null; }
   wait_for 180 "node$number Ready" "node$number" is_node_ready
   NODE_NUMBER=$number "$here/volumes.sh" 8
 done

@@ -20,7 +20,7 @@ ip netns delete oso-outside 2>/dev/null || true   # created by physical-network.
 rm -rf /etc/netns/oso-external
 stop_daemons 15 cert-manager gateway policies kubelet kube-proxy coredns
 # Remove the firewall rules from policies.sh. Otherwise, they would block new Pods that reuse the same IP addresses.
-if iptables -S FORWARD 2>/dev/null | grep -q KUBE-ROUTER; then
+if iptables -S FORWARD 2>/dev/null | grep KUBE-ROUTER >/dev/null; then
   iptables-save -t filter | grep -vE 'KUBE-(ROUTER|POD-FW|NWPLCY)-' | iptables-restore -T filter
   for set in $(ipset list -n | grep -E '^(inet6:)?KUBE-(SRC|DST)-'); do ipset destroy "$set"; done
 fi

@@ -23,7 +23,7 @@ exec 9>"$clusters/.lock"; flock 9      # prevents concurrent runs from choosing 
 trap '[ $? = 0 ] || "$here/stop.sh" --name "$name" >&2' EXIT
 
 # --- Reserve ten consecutive ports that are free and not assigned to another cluster. Restarts reuse them. ---
-is_port_range_in_use() { ss -Hltn "sport >= :$1 and sport < :$(($1 + 10))" | grep -q .; }
+is_port_range_in_use() { ss -Hltn "sport >= :$1 and sport < :$(($1 + 10))" | grep . >/dev/null; }
 if ! is_running "$dir/run/kube-apiserver.pid" && { [ ! -f "$dir/ports" ] || is_port_range_in_use "$(cat "$dir/ports")"; }; then
   rm -f "$dir/ports"
   for ((base = 16440; base < 20000; base += 10)); do
@@ -116,7 +116,7 @@ wait_for 60 "kube-scheduler ready" kube-scheduler is_healthy "https://127.0.0.1:
 wait_for 30 "namespace default ready" kube-controller-manager kubectl -n default get serviceaccount default
 if [ "$kwok_nodes" -gt 0 ]; then   # a new admission policy takes effect after a delay, so probe it in an unused namespace
   kubectl annotate --overwrite namespace kube-public sim/probe=on >/dev/null
-  is_fault_policy_active() { kubectl -n kube-public run probe --image=none --dry-run=server -o yaml | grep -q sim/probe; }
+  is_fault_policy_active() { kubectl -n kube-public run probe --image=none --dry-run=server -o yaml | grep sim/probe >/dev/null; }
   wait_for 30 "fault injection policy active" kube-apiserver is_fault_policy_active
 fi
 

@@ -109,7 +109,7 @@ done
 
 (
   set +e -o pipefail
-  until ctl cluster/status "$DB_NAME" 2>/dev/null | grep -q 'Status: cluster member'; do sleep 1; done
+  until ctl cluster/status "$DB_NAME" 2>/dev/null | grep 'Status: cluster member' >/dev/null; do sleep 1; done
   until convert_schema; kick_stale_servers; adjust_election_timer; can_leave; do wait_for_next_round; done
   until ctl cluster/leave "$DB_NAME"; ovsdb-client --timeout=60 wait "unix:$run.sock" "$DB_NAME" removed; do sleep 1; done
   # Delete the data, because a server that has left cannot rejoin with it.
