@@ -1,8 +1,8 @@
-# The operator image: a single bundle on Node.js 24. It runs as a non-root user and supports a read-only root file system.
+# The operator image: a single bundle on Node.js 26. It runs as a non-root user and supports a read-only root file system.
 # To use another base image, such as a mirror, pass --build-arg NODE_IMAGE=IMAGE.
 ARG NODE_IMAGE=pinned
 # Dependabot updates only images that a FROM line names directly.
-FROM docker.io/library/node:24-trixie-slim@sha256:50c3b2f6988dfc307b86e5301d69611af31f4789bdf232863b07d3b02fe55ae0 AS pinned
+FROM docker.io/library/node:26-trixie-slim@sha256:5adad64f9a1fca2d51972caa65983634c8a774eb300d72b20f7f2a0f60368072 AS pinned
 
 FROM ${NODE_IMAGE} AS build
 WORKDIR /src

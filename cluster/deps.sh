@@ -30,7 +30,7 @@ missing=()
 [ $# -gt 0 ] || set -- cluster
 for target in "$@"; do
   for package in $(list_packages "$target"); do
-    dpkg-query -W -f='${db:Status-Status}\n' "$package" 2>/dev/null | grep -qx installed || missing+=("$package")
+    dpkg-query -W -f='${db:Status-Status}\n' "$package" 2>/dev/null | grep -x installed >/dev/null || missing+=("$package")
   done
 done
 [ ${#missing[@]} -gt 0 ] || exit 0

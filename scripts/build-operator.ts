@@ -12,7 +12,7 @@ export async function buildOperator(outdir: string): Promise<Metafile> {
     ...bundleOptions,
     entryPoints: { bundle: 'src/main.ts' },
     outdir,
-    target: 'node24',
+    target: 'node26',
     banner: { js: '(function (require, __dirname) {' },
     footer: { js: '})' },
     define: { ...bundleOptions.define, 'import.meta.dirname': '__dirname' },
@@ -24,7 +24,7 @@ export async function buildOperator(outdir: string): Promise<Metafile> {
     ...bundleOptions,
     entryPoints: ['src/plan-main.ts'],
     outdir,
-    target: 'node24',
+    target: 'node26',
     banner: { js: "var require = process.getBuiltinModule('node:module').createRequire(process.execPath);" },
   });
   await build({ entryPoints: { operator: 'scripts/launch-operator.ts' }, outdir });

@@ -16,7 +16,7 @@ export async function buildKubectlPlugin(file: string, entryPoint = 'src/cli/mai
   const { outputFiles } = await build({
     ...bundleOptions,
     entryPoints: [entryPoint],
-    target: 'node22',
+    target: 'node26',
     // The plugin prints no stack traces.
     minifyIdentifiers: true,
     banner: { js: '(function (require) {' },
@@ -29,7 +29,7 @@ export async function buildKubectlPlugin(file: string, entryPoint = 'src/cli/mai
     outfile: file,
     bundle: true,
     platform: 'node',
-    target: 'node22',
+    target: 'node26',
     // Emit an IIFE, which is valid both as an ES module and as CommonJS. Node.js can load the file as either, depending
     // on any package.json above the install directory.
     format: 'iife',

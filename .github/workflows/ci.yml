@@ -19,7 +19,7 @@ jobs:
     timeout-minutes: 90
     # The scripts need root on Debian. The e2e tests run a kubelet and containerd inside this container.
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --privileged --cgroupns=host
     env:
       CI_LOG_DIR: /tmp/ci-logs

@@ -33,7 +33,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 340
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --privileged --cgroupns=host
     env:
       CI_LOG_DIR: /tmp/ci-logs

@@ -3,7 +3,7 @@
 # Builds the base layer of the operator image from extracted Debian packages. It has no shell or package manager.
 set -eu
 step=$1 root=$2
-packages=base-files,libc6,libgcc-s1,libstdc++6,ca-certificates,tzdata
+packages=base-files,libatomic1,libc6,libgcc-s1,libstdc++6,ca-certificates,tzdata
 
 if [ "$step" = make ]; then
   exec mmdebstrap --quiet --variant=extract --mode=root --include="$packages" --aptopt='APT::Install-Recommends "false"' --aptopt='Acquire::Retries "3"' \

@@ -16,7 +16,7 @@ case $(uname -m) in x86_64) arch=x64;; aarch64) arch=arm64;; *) die "unsupported
 node=$here/../node_modules/node-linux-$arch/bin/node
 [ -x "$node" ] || node=$(node -p process.execPath)
 node=$(realpath "$node")
-case $("$node" --version) in v24.*) ;; *) echo "note: $node is $("$node" --version), but the image should use v24" >&2;; esac
+case $("$node" --version) in v26.*) ;; *) echo "note: $node is $("$node" --version), but the image should use v26" >&2;; esac
 
 work=$(mktemp -d); trap 'rm -rf "$work"' EXIT
 pack_layer() { tar -C "$work/$1" --sort=name --owner=0 --group=0 --numeric-owner --mtime=@0 -cf "$2.new" . && mv "$2.new" "$2"; }
@@ -41,7 +41,7 @@ key=$({ echo "$entrypoint $labels"; cat "$0" "$images/mkimage.py"; echo "$base $
 image=$image_home/operator-$key.tar
 if [ ! -f "$image" ]; then
   mkdir -p "$work/app/app"
-  cp -rL "$bundle/." "$work/app/app/"; chmod -R u=rwX,go=rX "$work/app"
+  cp -RL "$bundle/." "$work/app/app/"; chmod -R u=rwX,go=rX "$work/app"
   pack_layer app "$work/app.tar"
   jq -n --argjson entrypoint "$entrypoint" --argjson labels "$labels" --arg base "$base" --arg node "$runtime" --arg app "$work/app.tar" \
     '[{names: ["docker.io/library/openstack-operator:dev"], layers: [$base, $node, $app],

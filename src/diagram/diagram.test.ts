@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createMachine } from 'xstate';
 import { listTransitions } from '../testing/model/graph.ts';
@@ -141,7 +141,7 @@ describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))('the
   });
 });
 
-it('lays out any workflow readably', () => {
+it('lays out any workflow readably', async () => {
   const [kind] = kinds;
   const word = fc.stringMatching(/^[a-z]{2,14}$/);
   const state = fc.record({
@@ -149,7 +149,7 @@ it('lays out any workflow readably', () => {
     skips: fc.uniqueArray(fc.constantFrom(1, 1, 1, 2, 3, 7, 12), { maxLength: 3 }),
     guard: fc.array(word, { minLength: 1, maxLength: 5 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uniqueArray(state, { minLength: 2, maxLength: 20, selector: ({ name }) => name }), (declared) => {
       const entries = declared.map(({ name, skips, guard }, index) => {
         const targets = skips.flatMap((skip) => declared[index + skip]?.name ?? []);

@@ -68,7 +68,7 @@ function openAgeFile(file: Buffer, key: KeyObject, [header, wrappedKey = '']: Re
  * @throws TerminalError if the private key is invalid or has a passphrase.
  */
 export function derivePublicKey(privateKeyPem: string): string {
-  return createPublicKey(parsePrivateKey(privateKeyPem)).export({ type: 'spki', format: 'pem' }).toString();
+  return createPublicKey(parsePrivateKey(privateKeyPem)).export({ type: 'spki', format: 'pem' });
 }
 
 /**

@@ -1,4 +1,4 @@
-// Load node:tls first to work around a bug in Node 24. An earlier call to `X509Certificate.toLegacyObject` would leave
+// Load node:tls first to work around a bug in Node 26. An earlier call to `X509Certificate.toLegacyObject` would leave
 // node:tls incomplete for the whole process.
 import 'node:tls';
 import { execFileSync } from 'node:child_process';

@@ -27,7 +27,7 @@ export function loadX509(): Promise<X509> {
 
 /** Generates a private key in PEM (PKCS #8). RSA keys use the system's random source, all others use `random`. */
 export function generatePrivateKeyPem(random: Random, type: PrivateKeyType = 'Ed25519'): string {
-  return generatePrivateKey(random, type).export({ type: 'pkcs8', format: 'pem' }).toString();
+  return generatePrivateKey(random, type).export({ type: 'pkcs8', format: 'pem' });
 }
 
 function generatePrivateKey(random: Random, type: PrivateKeyType): KeyObject {
@@ -146,7 +146,8 @@ function usageExtensions(x509: X509, { usage }: CertificateRequest, publicKey: K
       new x509.KeyUsagesExtension(keyCertSign | cRLSign, true),
     ];
   const { serverAuth, clientAuth } = x509.ExtendedKeyUsage;
-  const flags = digitalSignature | (publicKey.asymmetricKeyType === 'rsa' ? keyEncipherment : 0);
+  let flags = digitalSignature;
+  if (publicKey.asymmetricKeyType === 'rsa') flags |= keyEncipherment;
   return [
     new x509.BasicConstraintsExtension(false, undefined, true),
     // Mark the key usage as critical, except for hypervisors. Their older versions reject a critical key usage that

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../sandbox/test-fixtures.ts';
 import { generateSecretData, buildSecretRotationPatch } from './secret-generators.ts';
@@ -83,7 +83,7 @@ describe('Fernet keys', () => {
 
   it('stay within the configured count, keep the newest keys and keep the previous primary key', async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.integer({ min: 2, max: 8 }),
         fc.integer({ min: 1, max: 20 }),
         fc.nat(),

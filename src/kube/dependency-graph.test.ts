@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
 import { computedCell, DependencyGraph } from './dependency-graph.ts';
 import { memoizeByIdentity } from './memoize.ts';
@@ -36,8 +36,8 @@ describe('DependencyGraph', () => {
     ['a copy, in the order of its keys', ({ nested }) => ({ ...nested })],
     ['a serialization', (source) => JSON.stringify(source)],
     ['a function that is memoized by identity', memoizeByIdentity(({ a = -1 }: Source) => a)],
-  ])('keeps %s current after any sequence of changes', (_, compute) => {
-    fc.assert(
+  ])('keeps %s current after any sequence of changes', async (_, compute) => {
+    await fc.assert(
       fc.property(fc.array(anySource, { maxLength: 100, size: 'max' }), (sources) => {
         const evaluate = track(compute);
         expect(sources.map((each) => JSON.stringify(evaluate(each)))).toEqual(

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { findFirstDifference } from './difference.ts';
 
@@ -104,8 +104,8 @@ describe('findFirstDifference', () => {
     expect(findFirstDifference(desired, live)).toMatchObject({ path, actual });
   });
 
-  it('finds no difference between equal values, even if the live value has extra fields', () => {
-    fc.assert(
+  it('finds no difference between equal values, even if the live value has extra fields', async () => {
+    await fc.assert(
       fc.property(json, json, (desired, extra) => {
         expect(findFirstDifference(desired, desired)).toBeUndefined();
         expect(findFirstDifference({ a: desired }, { a: desired, added: extra })).toBeUndefined();
@@ -113,8 +113,8 @@ describe('findFirstDifference', () => {
     );
   });
 
-  it('finds any changed value', () => {
-    fc.assert(
+  it('finds any changed value', async () => {
+    await fc.assert(
       fc.property(record, fc.constantFrom('a', 'b', 'spec'), (desired, key) => {
         const difference = findFirstDifference({ ...desired, [key]: 'wanted' }, { ...desired, [key]: 'other' });
         expect(difference).toEqual({ path: key, desired: 'wanted', actual: 'other' });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { mentioning } from '../../test/support/messages.ts';
 import { findForeignFields, type FieldPolicy } from './foreign-fields.ts';
@@ -91,13 +91,13 @@ describe('findForeignFields', () => {
     });
   });
 
-  it('removes all foreign fields and restores all desired fields with one patch', () => {
+  it('removes all foreign fields and restores all desired fields with one patch', async () => {
     const leaf = fc.constantFrom('x', 'y', 1, true);
     const tree = (depth: number): fc.Arbitrary<object> =>
       fc.dictionary(fc.constantFrom('a', 'b', 'c', 'd'), depth === 0 ? leaf : fc.oneof(leaf, tree(depth - 1)), {
         minKeys: 1,
       });
-    fc.assert(
+    await fc.assert(
       fc.property(tree(3), tree(3), (desired, live) => {
         const foreignFields = findForeignFields(desired, live, { isAtomic: true });
         if (foreignFields === undefined) return;

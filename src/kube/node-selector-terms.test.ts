@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { matchesLabelSelector } from '../sandbox/store/selector.ts';
 import { negateSelectors, toTerm } from './node-selector-terms.ts';
@@ -25,13 +25,13 @@ const select = (selectors: readonly object[]) =>
 const selectByTerms = (terms: readonly object[] = []) =>
   select(terms.map((matchExpressions) => ({ matchExpressions })));
 
-it('matches the selected nodes with the terms, and all other nodes with their negation', () => {
+it('matches the selected nodes with the terms, and all other nodes with their negation', async () => {
   const property = fc.property(fc.array(selector, { maxLength: 5 }), (selectors) => {
     const selected = select(selectors);
     expect(selectByTerms(selectors.map(toTerm))).toEqual(selected);
     expect(selectByTerms(negateSelectors(selectors, Infinity))).toEqual(selected.map((isSelected) => !isSelected));
   });
-  fc.assert(property, { numRuns: 500 });
+  await fc.assert(property, { numRuns: 500 });
 });
 
 it.each<{ labels: string; labelsOf: (id: string) => Record<string, string>; terms: number | undefined }>([

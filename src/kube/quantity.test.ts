@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parseQuantity } from './quantity.ts';
 
@@ -48,8 +48,8 @@ describe('parseQuantity', () => {
     expect(parseQuantity(text)).toBeUndefined();
   });
 
-  it('returns the same number for all equivalent notations', () => {
-    fc.assert(
+  it('returns the same number for all equivalent notations', async () => {
+    await fc.assert(
       fc.property(fc.nat(100_000), (thousandths) => {
         const plain = (thousandths / 1000).toFixed(3);
         for (const text of [plain, `${thousandths}m`, `${thousandths}000u`, `${thousandths}e-3`, `${Number(plain)}`]) {
@@ -62,8 +62,8 @@ describe('parseQuantity', () => {
     );
   });
 
-  it('is strictly increasing', () => {
-    fc.assert(
+  it('is strictly increasing', async () => {
+    await fc.assert(
       fc.property(fc.nat(1_000_000), fc.constantFrom('', 'm', 'k', 'Mi', 'Gi', 'Ti'), (number, suffix) => {
         const [smaller, larger] = [parseQuantity(`${number}${suffix}`), parseQuantity(`${number + 1}${suffix}`)];
         expect(smaller).toBeLessThan(larger ?? 0);

@@ -149,7 +149,7 @@ function splitSections(text: string): Map<string, string[]> {
   let section = '';
   for (const line of text.split('\n')) {
     if (/^\[[\w.:-]+]$/.test(line)) section = line;
-    else if (line !== '') sections.set(section, [...(sections.get(section) ?? []), line]);
+    else if (line !== '') sections.getOrInsert(section, []).push(line);
   }
   return sections;
 }

@@ -9,7 +9,7 @@ import {
   type TestCluster,
 } from '../../test/support/test-cluster.ts';
 import type { KubeClient } from '../kube/client.ts';
-import { Builtin, type KubeObject } from '../kube/object.ts';
+import { Builtin, type KubeObject, type ResourceType } from '../kube/object.ts';
 import { defaultOperatorConfig } from '../machines/openstack/operator.ts';
 
 /** A mutating admission policy that is applied to each written object. */
@@ -24,7 +24,7 @@ const client = (): KubeClient =>
   new Proxy(cloud.world.client(), {
     get: (target, name: keyof KubeClient) => {
       if (name !== 'apply' && name !== 'create') return target[name].bind(target);
-      return async (type: never, object: KubeObject, options?: never) => {
+      return async (type: ResourceType, object: KubeObject, options?: never) => {
         if (object.kind === 'Deployment') writes += 1;
         return target[name](type, policy?.(object) ?? object, options);
       };

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { mentions } from '../../test/support/messages.ts';
 import { ApiError } from '../kube/errors.ts';
@@ -14,9 +14,9 @@ const { signal } = new AbortController();
 const ref = { namespace: 'default', name: 'openstack-operator-digest-key' };
 
 describe('createDigestFunction', () => {
-  it('returns equal digests only for equal texts', () => {
+  it('returns equal digests only for equal texts', async () => {
     const digest = createDigestFunction(key(1));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.string(), fc.string(), (a, b) => {
         expect(digest(a) === digest(b)).toBe(a === b);
         expect(createDigestFunction(key(1))(a)).toBe(digest(a));

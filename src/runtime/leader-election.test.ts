@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { KubeClient } from '../kube/client.ts';
 import { ApiError } from '../kube/errors.ts';
@@ -341,7 +341,7 @@ describe('LeaderElectors under random faults', () => {
     let seconds = 0;
     let secondsWithLeader = 0;
     await fc.assert(
-      fc.asyncProperty(fc.array(fault, { maxLength: 15 }), fc.tuple(skew, skew, skew), async (faults, skews) => {
+      fc.property(fc.array(fault, { maxLength: 15 }), fc.tuple(skew, skew, skew), async (faults, skews) => {
         virtualClock = new VirtualClock();
         server = new LeaseServer();
         const processes = skews.map((each, index) => new Process(`p${index}`, each).start());

@@ -12,7 +12,14 @@ const faults = everyNthInGate(3, documentedFaults);
 it('reconciles an idle resource once per resync period', async () => {
   const cloud = await createTestCluster();
   let reconciles = 0;
-  await cloud.start({ resyncPeriodMs: 60_000, hooks: { onReconcile: () => void reconciles++ } });
+  await cloud.start({
+    resyncPeriodMs: 60_000,
+    hooks: {
+      onReconcile: () => {
+        reconciles++;
+      },
+    },
+  });
   await cloud.apply('Memcached', 'memcached');
   expect(await cloud.clock.advanceUntil(() => isReady(cloud.cr('Memcached', 'memcached')), 60_000)).toBe(true);
   await cloud.clock.advance(30_000);

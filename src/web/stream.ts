@@ -75,7 +75,7 @@ export class ResourceChangeStream {
   open(
     response: Response,
     authorizer: Authorizer,
-    filter: ResourceFilter & { name?: string },
+    filter: ResourceFilter & { name?: string | undefined },
     lastEventId: string | undefined,
   ): boolean {
     const { maxClients, maxClientsPerUser } = this.#options;
@@ -132,7 +132,7 @@ export class ResourceChangeStream {
 class StreamClient {
   readonly #response: Response;
   readonly #authorizer: Authorizer;
-  readonly #filter: ResourceFilter & { name?: string };
+  readonly #filter: ResourceFilter & { name?: string | undefined };
   readonly #pending = new Map<string, string>();
   readonly #clock: Clock;
   #isBlocked = false;
@@ -144,7 +144,7 @@ class StreamClient {
     response: Response,
     { clock }: Required<ChangeStreamOptions>,
     authorizer: Authorizer,
-    filter: ResourceFilter & { name?: string },
+    filter: ResourceFilter & { name?: string | undefined },
     onClose: () => void,
   ) {
     this.#response = response;

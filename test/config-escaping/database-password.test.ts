@@ -113,7 +113,9 @@ it.each([
     const { command } = await renderJobContainer(fixture, id, server.rewriteForHost);
     const runLocally = (sql: string) => runSubprocess([...server.clientCommand('local.cnf'), '-e', sql]);
     await runLocally(`REVOKE ${privileges} ON *.* FROM 'root'@'%'`);
-    onTestFinished(async () => void (await runLocally(`GRANT ${privileges} ON *.* TO 'root'@'%'`)));
+    onTestFinished(async () => {
+      await runLocally(`GRANT ${privileges} ON *.* TO 'root'@'%'`);
+    });
     const { code, stdout, stderr } = await runSubprocess(command);
     expect.soft(code).toBe(1);
     expect(stderr).toContain('Access denied');

@@ -121,7 +121,9 @@ describe.each(byTier({ gate: [mariadb], nightly: [mariadb, mysql] }))('$product'
     server.query(`SHOW DATABASES LIKE '${prefix}%'; SELECT User FROM mysql.user WHERE User LIKE '${prefix}%'`);
   async function setGlobal(name: string, value: string): Promise<void> {
     await server.query(`SET GLOBAL ${name} = ${value}`);
-    onTestFinished(async () => void (await server.query(`SET GLOBAL ${name} = ${value === 'ON' ? 'OFF' : 'DEFAULT'}`)));
+    onTestFinished(async () => {
+      await server.query(`SET GLOBAL ${name} = ${value === 'ON' ? 'OFF' : 'DEFAULT'}`);
+    });
   }
 
   describe('the check', () => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { keystone } from '../../src/machines/openstack/kinds/keystone/index.ts';
 import {
@@ -32,7 +32,7 @@ const similarNamePairs = fc.array(namePart, { minLength: 2, maxLength: 4 }).chai
     fc.constantFrom('x', '-', '0').map((separator) => parts.join(separator)),
   ),
 );
-const names = [...new Set(fc.sample(similarNamePairs, { seed: 1, numRuns: 15 }).flat())];
+const names = [...new Set((await fc.sample(similarNamePairs, { seed: 1, numRuns: 15 })).flat())];
 const allServices = [...names, 'nova', 'keystone'].flatMap((name) =>
   Object.keys(databasesByKind).map((kind) => databaseFor(kind, name)),
 );

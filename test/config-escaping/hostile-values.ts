@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { SecretValueRef } from '../../src/machines/engine/secret-template.ts';
 
 /**
@@ -96,13 +96,13 @@ const unicodeFragment = fc.oneof(
 );
 
 /** Random non-empty ASCII strings without line breaks. The seed is fixed. */
-export const randomAsciiPasswords = fc.sample(fc.string({ unit: asciiFragment, minLength: 1, maxLength: 40 }), {
+export const randomAsciiPasswords = await fc.sample(fc.string({ unit: asciiFragment, minLength: 1, maxLength: 40 }), {
   seed: 1,
   numRuns: 100,
 });
 
 /** Random Unicode strings without line breaks, including the empty string. The seed is fixed. */
-export const randomUnicodeValues = fc.sample(fc.string({ unit: unicodeFragment, maxLength: 40 }), {
+export const randomUnicodeValues = await fc.sample(fc.string({ unit: unicodeFragment, maxLength: 40 }), {
   seed: 1,
   numRuns: 500,
 });

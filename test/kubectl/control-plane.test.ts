@@ -65,9 +65,9 @@ it('the plugin reports the required Node version when it runs on an older one', 
   const folder = mkdtempSync(join(tmpdir(), 'plugin-'));
   const file = join(folder, 'kubectl-openstack');
   await buildKubectlPlugin(file);
-  const fakeOldNode = `Object.defineProperty(process, 'versions', { value: { ...process.versions, node: '20.20.2' } });`;
+  const fakeOldNode = `Object.defineProperty(process, 'versions', { value: { ...process.versions, node: '24.21.0' } });`;
   const { status, stderr } = spawnSync(process.execPath, ['-e', `${fakeOldNode} require(${JSON.stringify(file)})`]);
   rmSync(folder, { recursive: true });
-  for (const nodeVersion of ['22.19', '20.20.2']) expect(String(stderr)).toContain(nodeVersion);
+  for (const nodeVersion of ['Node.js 26', '24.21.0']) expect(String(stderr)).toContain(nodeVersion);
   expect(status).toBe(1);
 });

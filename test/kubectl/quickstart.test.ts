@@ -29,7 +29,9 @@ function start(line: string) {
     return result;
   };
   onTestFailed(() => console.log(`$ ${line}\n${output}`));
-  onTestFinished(async () => void (await pressCtrlC()));
+  onTestFinished(async () => {
+    await pressCtrlC();
+  });
   const waitFor = async (pattern: RegExp): Promise<string> => {
     await vi.waitUntil(() => pattern.test(output) || hasExited(), polling);
     expect(output).toMatch(pattern);

@@ -70,7 +70,9 @@ const namespacedCases: readonly DeletionCase[] = [
       await ctx.harness.client.delete(Builtin.Namespace, { name: ctx.namespace });
       await ctx.waitForDeletion('Namespace', ctx.namespace);
     },
-    recover: async (ctx) => void (await ctx.harness.createNamespace(ctx.namespace)),
+    recover: async (ctx) => {
+      await ctx.harness.createNamespace(ctx.namespace);
+    },
     leaves: { Retain: 'nothing', Delete: 'nothing' },
     dropsDatabase: { Retain: false, Delete: false },
   },

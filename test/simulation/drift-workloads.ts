@@ -29,7 +29,9 @@ const deletedObjects: readonly (readonly [ResourceType, string])[] = [
 ];
 
 function edit(type: ResourceType, name: string, patch: object): UserAction {
-  return async (ctx) => void (await ctx.userClient.mergePatch(type, { namespace, name }, patch));
+  return async (ctx) => {
+    await ctx.userClient.mergePatch(type, { namespace, name }, patch);
+  };
 }
 
 /** Deletes the Jobs that the operator has recorded as succeeded. The operator must not run them again. */

@@ -124,7 +124,10 @@ export class OperatorReplicas {
       shutDown();
       // Skips the restart if the operator replicas were stopped during the delay, even if they have started again.
       const shouldRestart = (): boolean => !this.#isStopped && this.#processes.get(slot) === process;
-      if (!this.#isStopped) clock.after(1_000, () => void (shouldRestart() && this.#startProcess(slot)));
+      if (!this.#isStopped)
+        clock.after(1_000, () => {
+          if (shouldRestart()) this.#startProcess(slot);
+        });
     };
     const operatorClock = injection.clock?.(process) ?? process.clock;
     const random = seededRandom(seed * 1000 + this.#started);
@@ -136,7 +139,11 @@ export class OperatorReplicas {
     const client = injection.client?.(networkClient, process.clock) ?? networkClient;
     const log = createLogger({
       clock: operatorClock,
-      destination: { write: (line: string) => void (process.isDead || this.#options.log.push(line)) },
+      destination: {
+        write: (line: string) => {
+          if (!process.isDead) this.#options.log.push(line);
+        },
+      },
     });
     let resolveLeadership = (): void => {};
     const leadership = new Promise<void>((resolve) => (resolveLeadership = resolve));
@@ -151,7 +158,9 @@ export class OperatorReplicas {
         wasLeader = true;
         resolveLeadership();
       },
-      onStoppedLeading: () => void (injection.election === 'never step down' || process.kill()),
+      onStoppedLeading: () => {
+        if (injection.election !== 'never step down') process.kill();
+      },
       onVersionRegression: (reason, ref) => restoreDetector?.reportRegression(reason, { type: Builtin.Lease, ref }),
       onError: (error) => log.warn({ err: error }, 'the Lease could not be read or renewed'),
     });

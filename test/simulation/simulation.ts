@@ -159,7 +159,9 @@ export async function runSimulation(
     snapshotEtcd,
     onPodOverride: () => void (hasScriptedFaults = true),
     onInjected: (uid) => void injectedUids.add(uid),
-    check: (description, isTrue) => void (isTrue || reportViolation('assertion', description)),
+    check: (description, isTrue) => {
+      if (!isTrue) reportViolation('assertion', description);
+    },
     operator: {
       stop: () => replicas.stop(),
       start: () => replicas.start(),
@@ -285,8 +287,9 @@ function createScenarioContext(
       const object = { apiVersion: `${API_GROUP}/${API_VERSION}`, kind, metadata: { namespace, name }, spec };
       await runAsUser(() => userClient.apply(typeOf(kind), object));
     },
-    patch: async (kind, name, patch) =>
-      void (await runAsUser(() => userClient.mergePatch(typeOf(kind), { namespace, name }, patch))),
+    patch: async (kind, name, patch) => {
+      await runAsUser(() => userClient.mergePatch(typeOf(kind), { namespace, name }, patch));
+    },
     remove: async (type, name, propagationPolicy = 'Background') =>
       runAsUser(() => userClient.delete(type, type.namespaced ? { namespace, name } : { name }, { propagationPolicy })),
     createUnowned: async (type, object) => {

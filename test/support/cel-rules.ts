@@ -28,7 +28,7 @@ export function celMessagePattern({ expression, message, messageExpression = '' 
   );
   const parts = message === undefined ? literals : [message];
   if (parts.length === 0) throw new Error(`the rule has no message: ${expression}`);
-  return new RegExp(parts.map((part) => part.replaceAll(/[$()*+.?[\\\]^{|}]/g, '\\$&')).join('.*'));
+  return new RegExp(parts.map((part) => RegExp.escape(part)).join('.*'));
 }
 
 /** Returns the validations of all ValidatingAdmissionPolicies in a YAML file. */

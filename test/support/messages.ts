@@ -14,9 +14,7 @@ export function mentioning(...data: readonly (string | number)[]): string {
  * `toMatch` and `toThrow`. A number does not match part of a longer number.
  */
 export function mentions(...data: readonly (string | number)[]): RegExp {
-  const patterns = data.map((item) =>
-    typeof item === 'number' ? `(?<!\\d)${item}(?!\\d)` : item.replaceAll(/[$()*+.?[\\\]^{|}]/g, '\\$&'),
-  );
+  const patterns = data.map((item) => (typeof item === 'number' ? `(?<!\\d)${item}(?!\\d)` : RegExp.escape(item)));
   return new RegExp(`^${patterns.map((pattern) => `(?=.*${pattern})`).join('')}`, 's');
 }
 

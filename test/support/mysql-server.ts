@@ -34,6 +34,8 @@ export async function startMySQL(variables: Readonly<Record<string, string>> = {
     admin: { user: 'admin', password: 'test-admin-password' },
     ca: await readFile(caFile, 'utf8'),
     query: async (statements) => (await run('mariadb', [...login, '-e', statements])).stdout.split('\n').slice(0, -1),
-    stop: async () => void (await runScript('wipe')),
+    stop: async () => {
+      await runScript('wipe');
+    },
   };
 }

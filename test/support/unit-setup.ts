@@ -1,5 +1,5 @@
 /** Runs before each test file of the `unit` project. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, afterEach, beforeEach, expect, vi } from 'vitest';
 import { firstSeed } from './tier.ts';
 import { armWatchdog } from './watchdog.ts';

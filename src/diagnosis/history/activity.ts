@@ -152,8 +152,7 @@ export function buildActivityTimeline(selected: readonly KubeObject[], all = sel
 
 function groupByTargets(runs: readonly ResourceRun[], findTargets: (run: ResourceRun) => readonly ResourceRun[]) {
   const groups = new Map<ResourceRun, ResourceRun[]>();
-  for (const run of runs)
-    for (const target of findTargets(run)) groups.set(target, [...(groups.get(target) ?? []), run]);
+  for (const run of runs) for (const target of findTargets(run)) groups.getOrInsert(target, []).push(run);
   return groups;
 }
 

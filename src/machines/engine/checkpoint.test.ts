@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { digest, digestWithOtherKey } from '../../../test/support/render-context.ts';
 import {
@@ -72,8 +72,8 @@ describe('applyCheckpointPatches', () => {
     );
   });
 
-  it('gives the same result for batched and sequential patches, and is idempotent', () => {
-    fc.assert(
+  it('gives the same result for batched and sequential patches, and is idempotent', async () => {
+    await fc.assert(
       fc.property(checkpoints, checkpoints, checkpoints, (a, b, c) => {
         expect(serializeCheckpoint(applyCheckpointPatches(a, b, c))).toBe(
           serializeCheckpoint(applyCheckpointPatches(applyCheckpointPatches(a, b), c)),
@@ -92,8 +92,8 @@ describe('applyCheckpointPatches', () => {
 });
 
 describe('serializeCheckpoint', () => {
-  it('round-trips through the annotation and through the status', () => {
-    fc.assert(
+  it('round-trips through the annotation and through the status', async () => {
+    await fc.assert(
       fc.property(checkpoints, (checkpoint) => {
         expect(serializeCheckpoint(readCheckpoint(serializeCheckpoint(checkpoint), undefined))).toBe(
           serializeCheckpoint(checkpoint),
@@ -206,8 +206,8 @@ describe('changedJobInputs', () => {
 });
 
 describe('serializeJobInputs', () => {
-  it('round-trips and does not depend on the order of the inputs', () => {
-    fc.assert(
+  it('round-trips and does not depend on the order of the inputs', async () => {
+    await fc.assert(
       fc.property(words, (key) => {
         const reversed = Object.fromEntries(Object.entries(key).reverse());
         expect(serializeJobInputs(reversed)).toBe(serializeJobInputs(key));

@@ -188,7 +188,7 @@ export function collectActions(
   hasMissingDependency: boolean,
 ): Map<string, readonly Action[]> {
   const gates = Object.values(actionGates).filter((gate) => resources.some(gate.isTriggeredBy));
-  const actions = new Map<string, readonly Action[]>();
+  const actions = new Map<string, Action[]>();
   for (const { declarationId, managed, observation } of omitHeldInputs(resources)) {
     const { action } = observation;
     if (action === undefined || gates.some((gate) => gate.appliesTo(managed.type.kind, action))) continue;
@@ -196,7 +196,7 @@ export function collectActions(
     // and may be wrong.
     if (hasMissingDependency && action.verb === 'apply' && action.cause === 'desiredState') continue;
     const key = effectKey({ resource: declarationId, workflow: observation.workflow });
-    actions.set(key, [...(actions.get(key) ?? []), action]);
+    actions.getOrInsert(key, []).push(action);
   }
   return actions;
 }

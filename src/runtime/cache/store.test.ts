@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
 import type { KubeObject } from '../../kube/object.ts';
 import { isNewerResourceVersion, Store, type StoreChange } from './store.ts';
@@ -166,12 +166,12 @@ describe('Store, reading its own writes', () => {
     expect(store.size).toBe(0);
   });
 
-  it('converges with the server and never falls behind a write response, for any delivery order', () => {
+  it('converges with the server and never falls behind a write response, for any delivery order', async () => {
     const write = fc.record({ name: fc.constantFrom('a', 'b'), delete: fc.boolean(), isOwnWrite: fc.boolean() });
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(write, { maxLength: 20 }),
-        fc.infiniteStream(fc.integer({ min: 0, max: 2 })),
+        fc.iterator(fc.integer({ min: 0, max: 2 }), { minLength: Infinity }),
         (writes, choices) => {
           const store = new Store();
           const server = new Map<string, KubeObject>();

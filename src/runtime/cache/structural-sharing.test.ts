@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { shareStructure } from './structural-sharing.ts';
 
@@ -14,14 +14,14 @@ const { text } = fc.letrec<{ text: string }>((tie) => ({
   ),
 }));
 
-it('returns identical JSON for any inputs and does not modify them', () => {
-  fc.assert(
-    fc.property(text, text, text, (...texts) => {
+it('returns identical JSON for any inputs and does not modify them', async () => {
+  await fc.assert(
+    fc.property(fc.tuple(text, text, text), (texts) => {
       const [value, first, second] = texts.map((each): unknown => JSON.parse(each));
       const before = JSON.stringify([value, value, first, second]);
       expect(JSON.stringify([shareStructure(value, first, second), value, first, second])).toBe(before);
     }),
-    { numRuns: 5000, examples: [['{"a":0,"b":0}', '{"b":0,"a":0}', '0']] },
+    { numRuns: 5000, examples: [[['{"a":0,"b":0}', '{"b":0,"a":0}', '0']]] },
   );
 });
 

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { readJsonList } from './json-list.ts';
 
@@ -23,7 +23,7 @@ describe('readJsonList', () => {
       size: fc.integer({ min: 1, max: 99 }),
     });
     await fc.assert(
-      fc.asyncProperty(list, async ({ metadata, items, first, size }) => {
+      fc.property(list, async ({ metadata, items, first, size }) => {
         const text = JSON.stringify(first ? { items, metadata } : { kind: 'SecretList', metadata, items });
         const parsed = JSON.parse(text) as { items: unknown[] };
         expect(await read(text, size)).toEqual({

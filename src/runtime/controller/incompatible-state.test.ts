@@ -29,7 +29,9 @@ async function createCluster() {
     /** Returns the kinds of the objects that are written from now on, except for Events. */
     recordWrites: () => {
       const kinds = new Set<string>();
-      world.api.store.subscribe(undefined, ({ object: { kind } }) => void (kind === 'Event' || kinds.add(kind)));
+      world.api.store.subscribe(undefined, ({ object: { kind } }) => {
+        if (kind !== 'Event') kinds.add(kind);
+      });
       return kinds;
     },
   };

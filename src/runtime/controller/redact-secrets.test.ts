@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
 import { redactSecrets } from './redact-secrets.ts';
 
@@ -107,9 +107,9 @@ describe('redactSecrets', () => {
 
   it.each(Object.entries(encodings))(
     'masks a value that is encoded as: %s, wherever the text is cut',
-    (_, [encode, fragmentLength]) => {
+    async (_, [encode, fragmentLength]) => {
       const around = fc.constantFrom('', ' | ', '\n~ ~ ~ ');
-      fc.assert(
+      await fc.assert(
         fc.property(secret, around, around, fc.nat(), (value, before, after, at) => {
           const encoded = encode(value);
           const text = Buffer.from(`${before}${encoded}${after}`);
@@ -123,9 +123,9 @@ describe('redactSecrets', () => {
     },
   );
 
-  it('masks a value at any offset inside longer base64 or base64url data', () => {
+  it('masks a value at any offset inside longer base64 or base64url data', async () => {
     const noise = fc.uint8Array({ maxLength: 9 });
-    fc.assert(
+    await fc.assert(
       fc.property(secret, noise, noise, fc.constantFrom('base64', 'base64url'), (value, before, after, alphabet) => {
         const whole = Buffer.concat([before, Buffer.from(value), after]);
         const redacted = redactSecrets(`data: ${whole.toString(alphabet)}`, [value]);
@@ -157,13 +157,13 @@ describe('redactSecrets', () => {
     expect(charactersRead(3200)).toBeLessThan(20 * charactersRead(200));
   });
 
-  it('does not change a log that contains no secret', () => {
+  it('does not change a log that contains no secret', async () => {
     const log =
       'Traceback (most recent call last): File "/etc/catalog/catalog.py", line 12\n' +
       '2026-01-01 00:00:00.000 7 ERROR oslo_db [-] (pymysql.err.OperationalError) (2003, "Can\'t connect: 100%")';
     const passwords = fc.array(fc.string({ minLength: 12, maxLength: 32, unit: fc.constantFrom(...'ghjkwXYZ') }), {
       maxLength: 20,
     });
-    fc.assert(fc.property(passwords, (values) => redactSecrets(log, values) === log));
+    await fc.assert(fc.property(passwords, (values) => redactSecrets(log, values) === log));
   });
 });

@@ -1,11 +1,11 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { DelayHeap } from './delay-heap.ts';
 
 describe('DelayHeap', () => {
-  it('returns each key once, in order, at its earliest time and with its latest value', () => {
+  it('returns each key once, in order, at its earliest time and with its latest value', async () => {
     const put = fc.record({ key: fc.constantFrom(...'abcdefgh'), dueAt: fc.nat(20), value: fc.nat() });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(put, { maxLength: 60 }), (puts) => {
         const heap = new DelayHeap<number>();
         const model = new Map<string, { dueAt: number; value: number }>();

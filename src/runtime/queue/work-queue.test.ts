@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { VirtualClock } from '../../kube/virtual-clock.ts';
 import { WorkQueue } from './work-queue.ts';
@@ -238,28 +238,32 @@ describe('WorkQueue, per-group limits', () => {
     const workers = 8;
     const add = fc.record({ group: fc.constantFrom(...'abcdef'), count: fc.integer({ min: 1, max: 20 }) });
     await fc.assert(
-      fc.asyncProperty(fc.array(add, { maxLength: 20 }), fc.infiniteStream(fc.nat()), async (adds, chosen) => {
-        clock = new VirtualClock();
-        queue = new WorkQueue({ clock, groupOf, workers });
-        const busy = (): string[] => [...queue.processing.keys()];
-        const groups = (): Set<string> => new Set(busy().map(groupOf));
-        for (let i = 0; i < workers; i++) void queue.get();
-        for (const [index, { group, count }] of adds.entries()) {
-          const before = groups();
-          for (let i = 0; i < count; i++) queue.add(`${group}${index}-${i}`);
-          // The new group must get a worker if at most three groups were busy. Three groups take at most 4 + 2 + 1 of
-          // the 8 workers, so one worker is idle.
-          if (before.size < 4) expect(groups()).toContain(group);
-          for (const one of groups())
-            expect(busy().filter((key) => groupOf(key) === one).length).toBeLessThanOrEqual(workers / 2);
-          const keys = busy();
-          const [finishedKey] = [keys[(chosen.next().value ?? 0) % keys.length]!];
-          if (index % 3 === 0) {
-            queue.done(finishedKey);
-            void queue.get();
+      fc.property(
+        fc.array(add, { maxLength: 20 }),
+        fc.iterator(fc.nat(), { minLength: Infinity }),
+        async (adds, chosen) => {
+          clock = new VirtualClock();
+          queue = new WorkQueue({ clock, groupOf, workers });
+          const busy = (): string[] => [...queue.processing.keys()];
+          const groups = (): Set<string> => new Set(busy().map(groupOf));
+          for (let i = 0; i < workers; i++) void queue.get();
+          for (const [index, { group, count }] of adds.entries()) {
+            const before = groups();
+            for (let i = 0; i < count; i++) queue.add(`${group}${index}-${i}`);
+            // The new group must get a worker if at most three groups were busy. Three groups take at most 4 + 2 + 1 of
+            // the 8 workers, so one worker is idle.
+            if (before.size < 4) expect(groups()).toContain(group);
+            for (const one of groups())
+              expect(busy().filter((key) => groupOf(key) === one).length).toBeLessThanOrEqual(workers / 2);
+            const keys = busy();
+            const [finishedKey] = [keys[(chosen.next().value ?? 0) % keys.length]!];
+            if (index % 3 === 0) {
+              queue.done(finishedKey);
+              void queue.get();
+            }
           }
-        }
-      }),
+        },
+      ),
     );
   });
 });
@@ -304,7 +308,7 @@ describe('WorkQueue, model-based', () => {
 
   it('never processes a key concurrently, loses an add, or delays a key beyond its earliest time', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { maxLength: 60 }), fc.integer({ min: 1, max: 3 }), async (steps, workers) => {
+      fc.property(fc.array(step, { maxLength: 60 }), fc.integer({ min: 1, max: 3 }), async (steps, workers) => {
         clock = new VirtualClock();
         queue = new WorkQueue({ clock });
         /** Maps each key that awaits processing to the time when it was added. */

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { WatchEvent, WatchOptions } from '../../kube/client.ts';
 import { Builtin } from '../../kube/object.ts';
@@ -202,7 +202,7 @@ describe('watch', () => {
       waitMs: fc.nat(20),
     });
     await fc.assert(
-      fc.asyncProperty(fc.array(step), fc.array(fc.nat(30)), async (steps, lags) => {
+      fc.property(fc.array(step), fc.array(fc.nat(30)), async (steps, lags) => {
         const { api, clock } = createTestApi();
         const cache = new Map<string, unknown>();
         const abort = new AbortController();

@@ -80,7 +80,9 @@ export class WatchStream implements AsyncIterableIterator<WatchEvent> {
     const startVersion = this.#lastSentVersion;
     this.#cleanups.push(
       // Like the real API server, a watch from a future resource version sends nothing until that version is reached.
-      this.#api.store.subscribe(type, (event) => void (event.version > startVersion && this.#onStoreEvent(event))),
+      this.#api.store.subscribe(type, (event) => {
+        if (event.version > startVersion) this.#onStoreEvent(event);
+      }),
       this.#api.store.onSnapshotRestored(() => this.#fail(new ApiError('Network', 'the connection was reset'))),
     );
     const abort = (): void => void this.return();

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Builtin, type KubeObject } from '../../kube/object.ts';
 import { recordAt, recordsAt } from '../json.ts';
@@ -72,8 +72,8 @@ describe('server-side apply', () => {
     expect(applySecret()).toEqual(first);
   });
 
-  it('is idempotent', () => {
-    fc.assert(
+  it('is idempotent', async () => {
+    await fc.assert(
       fc.property(config, config, (first, second) => {
         const api = createApiWithWidgets();
         api.apply(widgets, first, otherManager);
@@ -85,8 +85,8 @@ describe('server-side apply', () => {
     );
   });
 
-  it('leaves exactly the last applied configuration when there is only one manager', () => {
-    fc.assert(
+  it('leaves exactly the last applied configuration when there is only one manager', async () => {
+    await fc.assert(
       fc.property(fc.array(config, { minLength: 1, maxLength: 4 }), config, (earlierConfigs, last) => {
         const api = createApiWithWidgets();
         for (const earlier of earlierConfigs) api.apply(widgets, earlier, ourManager);
@@ -97,8 +97,8 @@ describe('server-side apply', () => {
     );
   });
 
-  it('never removes a list item that another manager applied', () => {
-    fc.assert(
+  it('never removes a list item that another manager applied', async () => {
+    await fc.assert(
       fc.property(config, fc.array(config, { minLength: 1, maxLength: 4 }), (otherConfig, ourConfigs) => {
         const api = createApiWithWidgets();
         api.apply(widgets, otherConfig, otherManager);

@@ -116,9 +116,7 @@ export function indexListItemsByKey(list: readonly unknown[], topology: MergeTop
 }
 
 export function getOrCreateChildFieldSet(fields: FieldSet, key: string): FieldSet {
-  let child = fields.children.get(key);
-  if (child === undefined) fields.children.set(key, (child = emptyFieldSet()));
-  return child;
+  return fields.children.getOrInsertComputed(key, emptyFieldSet);
 }
 
 function sortedChildren(fields: FieldSet): [string, FieldSet][] {

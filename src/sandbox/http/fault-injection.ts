@@ -58,7 +58,7 @@ async function* injectWatchFaults(
       if (next === 'dropped' || next.done === true) return;
       // The `watch-stop` fault silences the watch: it stays open until the client disconnects, but delivers no more
       // events.
-      if (faults.rateOf('watch-stop') > 0) return void (await hangUntilDisconnect({ signal }));
+      if (faults.rateOf('watch-stop') > 0) return await hangUntilDisconnect({ signal });
       yield next.value as object;
       if (faults.rateOf('watch-repeat') > 0) yield next.value as object;
     }

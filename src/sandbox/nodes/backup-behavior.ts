@@ -149,7 +149,7 @@ export class BackupStorageSimulator {
 function toPublicKey(pem = ''): string | undefined {
   try {
     const key = createPublicKey(pem);
-    return key.asymmetricKeyType === 'rsa' ? key.export({ type: 'spki', format: 'pem' }).toString() : undefined;
+    return key.asymmetricKeyType === 'rsa' ? key.export({ type: 'spki', format: 'pem' }) : undefined;
   } catch {
     return undefined;
   }

@@ -130,6 +130,7 @@ class Compiler {
 
   compile(ast: ASTNode, scope: TypeScope): Expression {
     const node = ast as Ast;
+    const op: string = node.op;
     switch (node.op) {
       case 'value':
         return this.#literal(node.args);
@@ -184,7 +185,7 @@ class Compiler {
       case 'rcall':
         return this.#method(node.args[0], node.args[1], node.args[2], scope);
     }
-    return this.#throwUnsupported(`operator ${(node as { op: string }).op}`);
+    return this.#throwUnsupported(`operator ${op}`);
   }
 
   #literal(value: unknown): Expression {

@@ -293,9 +293,7 @@ function podIndexKeys(object: KubeObject): string[] {
 }
 
 function getOrCreateBucket<T>(index: Map<string, Map<string, T>>, key: string): Map<string, T> {
-  let found = index.get(key);
-  if (found === undefined) index.set(key, (found = new Map()));
-  return found;
+  return index.getOrInsertComputed(key, () => new Map());
 }
 
 function removeFromBucket<T>(index: Map<string, Map<string, T>>, key: string, member: string): void {

@@ -392,7 +392,7 @@ class PathReplayer {
   }
 
   #registerUndo(step: string, undo: UndoFault): void {
-    this.#undoByStep.set(step, [...(this.#undoByStep.get(step) ?? []), undo]);
+    this.#undoByStep.getOrInsert(step, []).push(undo);
   }
 
   async #createDependencies(kind: ModelKind): Promise<void> {

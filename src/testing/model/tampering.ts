@@ -107,7 +107,9 @@ export async function deleteLiveObject(target: FaultTarget, resource: ManagedRes
 export async function deleteWithBackup(target: FaultTarget, resource: ManagedResource<unknown>): Promise<UndoFault> {
   const live = requireLiveObject(target, resource);
   await deleteLiveObject(target, resource);
-  return async () => void (await target.cluster.client.create(resource.type, toBackupManifest(live)));
+  return async () => {
+    await target.cluster.client.create(resource.type, toBackupManifest(live));
+  };
 }
 
 const finalizer = 'example.org/not-yet';

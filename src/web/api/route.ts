@@ -30,8 +30,8 @@ export interface ApiRequest {
   readonly context: WebContext;
   readonly authorizer: Authorizer;
   readonly params: Readonly<Record<string, string>>;
-  readonly query: never;
-  readonly body: never;
+  readonly query: unknown;
+  readonly body: unknown;
   readonly request: Request;
   readonly response: Response;
 }

@@ -49,6 +49,7 @@ const ListQuery = ResourceFilter.extend({
   limit: z.coerce.number().int().min(1).max(10_000).default(100),
   continue: z.string().optional(),
 });
+const StreamQuery = ResourceFilter.extend({ name: z.string().optional() });
 const OverlayQuery = z.strictObject({ overlay: z.enum(['none', 'counts', 'coverage']).default('none') });
 const diagramMediaTypes = ['image/svg+xml', 'text/plain', 'application/json'];
 
@@ -224,7 +225,7 @@ export const apiRoutes: readonly ApiRoute[] = [
     body: RemotePlanRequest,
     maxBodyBytes: maxRequestBytes,
     responseSchema: Plan,
-    handle: (input) => planManifests(input, input.body),
+    handle: (input) => planManifests(input, input.body as RemotePlanRequest),
   },
   {
     method: 'get',
@@ -240,10 +241,15 @@ export const apiRoutes: readonly ApiRoute[] = [
     path: '/stream',
     description:
       'Stream server-sent events: `resource` for each change, and `reset` when the client must list the resources again.',
-    query: ResourceFilter.extend({ name: z.string().optional() }),
+    query: StreamQuery,
     responseSchema: ['text/event-stream'],
     handle: ({ context, authorizer, query, request, response }) => {
-      const isOpen = context.stream.open(response, authorizer, query, request.get('Last-Event-ID'));
+      const isOpen = context.stream.open(
+        response,
+        authorizer,
+        query as z.infer<typeof StreamQuery>,
+        request.get('Last-Event-ID'),
+      );
       if (!isOpen)
         throw new HttpProblemError(
           503,
@@ -380,8 +386,8 @@ async function handleRoute(
     context,
     authorizer,
     params,
-    query: query as never,
-    body: body as never,
+    query,
+    body,
     request,
     response,
   });

@@ -186,7 +186,9 @@ it('resumes external traffic after the active gateway node is cut off', async ()
     execFileSync('ip', ['link', 'set', `osolan${number}`, state]);
     return outside('for link in tunnel uplink trunk; do ip link set "$link$1" "$2"; done', number, state);
   };
-  onTestFinished(async () => void (await setLinks('up')()));
+  onTestFinished(async () => {
+    await setLinks('up')();
+  });
 
   const failover = await measureGap(setLinks('down'), (node) => node !== activeNode && node !== '');
   expect(await fetchPage(address)).toBe(page);

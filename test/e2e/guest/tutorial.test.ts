@@ -90,7 +90,9 @@ it('leads from labeled nodes to a command over SSH, with the documented output',
 
 it('verify --ssh names the external network if the switch has another VLAN', async () => {
   const setVlan = (id: number) => runInOpenVSwitch(computeNode, `ovs-vsctl set Port access tag=${id}`, namespace);
-  onTestFinished(async () => void (await setVlan(100)));
+  onTestFinished(async () => {
+    await setVlan(100);
+  });
   await setVlan(101);
   expect(await findFailedHop()).toMatchObject({ step: 'external', message: expect.stringContaining('VLAN 100') });
 });

@@ -107,7 +107,9 @@ it.runIf(sampledFaults.includes('partition'))(
     // With three replicas, the default requests fill the nodes, and a node can lack the room for its replica.
     const smallRequests = ['-f', 'test/e2e/support/small-requests.yaml'];
     await kubectl(['apply', ...smallRequests]);
-    onTestFinished(async () => void (await kubectl(['delete', ...smallRequests])));
+    onTestFinished(async () => {
+      await kubectl(['delete', ...smallRequests]);
+    });
     await scale(3);
     for (const api of ['keystone api', 'placement api', 'neutron server', 'nova api']) await spreadOverNodes(api);
     await expectFaultsTolerated([

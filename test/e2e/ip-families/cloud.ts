@@ -58,9 +58,9 @@ async function deployCluster(kind: string, resource: string, spec: object): Prom
     spec: { ...spec, spread: 'Preferred' },
   });
   await waitForCondition(namespace, `${kind}/${resource}`, 'Ready', 240);
-  onTestFinished(
-    async () => void (await kubectl(['delete', '-n', namespace, kind, resource, kubectlTimeoutFlag(120)])),
-  );
+  onTestFinished(async () => {
+    await kubectl(['delete', '-n', namespace, kind, resource, kubectlTimeoutFlag(120)]);
+  });
 }
 
 export function registerClusterTests(): void {

@@ -31,7 +31,9 @@ async function createStack(name: string, body: object): Promise<string> {
     template: body,
   });
   const path = `${stacks}/${stackName}/${stack.id}`;
-  onTestFinished(async () => void (await api('orchestration', 'DELETE', path).catch(() => {})));
+  onTestFinished(async () => {
+    await api('orchestration', 'DELETE', path).catch(() => {});
+  });
   return path;
 }
 

@@ -160,7 +160,9 @@ describe('external identity sources', () => {
   });
 
   it('reports that the directory and the provider are down, while other users sign in', async () => {
-    const restart = async () => void (await Promise.all([directory.start(), provider.start()]));
+    const restart = async () => {
+      await Promise.all([directory.start(), provider.start()]);
+    };
     onTestFinished(restart);
     await directory.stop();
     provider.stop();
@@ -182,7 +184,9 @@ describe('external identity sources', () => {
     const manual = `/projects/${project}/groups/${await idOf('groups', `name=visitors&${inDomain}`)}/roles`;
     const reader = await idOf('roles', 'name=reader');
     await api('identity', 'PUT', `${manual}/${reader}`);
-    onTestFinished(async () => void (await api('identity', 'DELETE', `${manual}/${reader}`)));
+    onTestFinished(async () => {
+      await api('identity', 'DELETE', `${manual}/${reader}`);
+    });
     const mapping = [
       { group: 'phisics', project: 'physics' },
       { group: 'staff', project: 'office' },

@@ -138,7 +138,9 @@ describe('Policy overrides', () => {
 });
 
 describe('extraConfig', () => {
-  afterAll(async () => void (await patchCloud({ nova: { extraConfig: null }, neutron: { extraConfig: null } })));
+  afterAll(async () => {
+    await patchCloud({ nova: { extraConfig: null }, neutron: { extraConfig: null } });
+  });
 
   it('restarts only the components that read an option', async () => {
     const extraConfig = [

@@ -34,7 +34,9 @@ export function describeNodeSettings(getCloud: () => SiteCloud): void {
   async function bootTemporaryGuest(fields: object): Promise<Guest> {
     const cloud = getCloud();
     const guest = await bootGuest(cloud, await createRoutedNetwork(cloud), fields);
-    onTestFinished(async () => void (await cloud.member.request('DELETE', `compute/servers/${guest.id}`)));
+    onTestFinished(async () => {
+      await cloud.member.request('DELETE', `compute/servers/${guest.id}`);
+    });
     return guest;
   }
 
@@ -77,7 +79,9 @@ export function describeNodeSettings(getCloud: () => SiteCloud): void {
       const { id } = await bootTemporaryGuest({});
       const flavor = { ...guestFlavor, id, name: id, ram: 160, disk: 1 };
       await admin.json('POST', 'compute/flavors', { flavor });
-      onTestFinished(async () => void (await admin.request('DELETE', `compute/flavors/${id}`)));
+      onTestFinished(async () => {
+        await admin.request('DELETE', `compute/flavors/${id}`);
+      });
       await member.request('POST', `compute/servers/${id}/action`, { body: { resize: { flavorRef: id } } });
       await member.waitForStatus(`compute/servers/${id}`, 'VERIFY_RESIZE');
       expect(await admin.json<OpenStackResource[]>('GET', `compute/os-migrations?instance_uuid=${id}`)).toMatchObject([

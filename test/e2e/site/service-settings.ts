@@ -176,7 +176,9 @@ print(kept)`,
       const metadata = { name: `proxied-${randomUUID().slice(0, 8)}`, namespace };
       const spec = { controlPlaneRef, publicKeySecretName, storage: { s3 } };
       await applyObject({ apiVersion: 'openstack.k8s.io/v1alpha1', kind: 'OpenStackBackup', metadata, spec });
-      onTestFinished(async () => void (await kubectl(['delete', '-n', namespace, 'openstackbackup', metadata.name])));
+      onTestFinished(async () => {
+        await kubectl(['delete', '-n', namespace, 'openstackbackup', metadata.name]);
+      });
       await waitForCondition(namespace, `openstackbackup/${metadata.name}`, 'Ready', 300);
 
       const log = await kubectl(['logs', '-n', namespace, 'proxy']);

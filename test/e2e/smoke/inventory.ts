@@ -107,9 +107,9 @@ export function registerInventoryTests(getCloud: () => ReferenceCloud, { backUp,
   };
   const expectReady = async (fields?: object) => expect((await apply(fields))['Ready']).toMatch(/^Ready: /);
 
-  beforeAll(
-    async () => void (await Promise.all([mirror, blockedMirror].map((each) => once(each.listen(0), 'listening')))),
-  );
+  beforeAll(async () => {
+    await Promise.all([mirror, blockedMirror].map((each) => once(each.listen(0), 'listening')));
+  });
   afterAll(() => [mirror, blockedMirror].forEach((server) => server.close()));
   beforeFirstTest(async () => {
     await Promise.all([getCloud().admin.logInAgain(), getCloud().member.logInAgain()]);

@@ -34,7 +34,9 @@ const stopsByReplay = new Map<string, Promise<{ stops: Map<string, RunSnapshot>;
 function findStops(replay: Replay) {
   const key = JSON.stringify([replay.title, replay.options.specs]);
   const stops = new Map<string, RunSnapshot>();
-  const onSnapshot = (state: string, snapshot: RunSnapshot) => void (state === 'Idle' || stops.set(state, snapshot));
+  const onSnapshot = (state: string, snapshot: RunSnapshot) => {
+    if (state !== 'Idle') stops.set(state, snapshot);
+  };
   if (!stopsByReplay.has(key))
     stopsByReplay.set(
       key,

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { mentioning } from '../../../../test/support/messages.ts';
 import { type Action, type Observation, type Health, unneeded } from '../managed-resource.ts';
@@ -159,8 +159,8 @@ describe('aggregateStep', () => {
     },
   );
 
-  it('is done if and only if every resource is completed', () => {
-    fc.assert(
+  it('is done if and only if every resource is completed', async () => {
+    await fc.assert(
       fc.property(observationLists, dependencyStatuses, (observations, dependency) => {
         expect(aggregate(observations, dependency).progress === 'done').toBe(
           observations.every((each) => each.completed),
@@ -169,8 +169,8 @@ describe('aggregateStep', () => {
     );
   });
 
-  it('is healthy if and only if every resource is completed, ready and up to date and no dependency blocks it', () => {
-    fc.assert(
+  it('is healthy if and only if every resource is completed, ready and up to date and no dependency blocks it', async () => {
+    await fc.assert(
       fc.property(observationLists, dependencyStatuses, (observations, dependency) => {
         const isHealthy = observations.every(
           (each) => each.completed && each.health === 'ready' && each.action === undefined,
@@ -180,8 +180,8 @@ describe('aggregateStep', () => {
     );
   });
 
-  it('does not depend on the order of the observations', () => {
-    fc.assert(
+  it('does not depend on the order of the observations', async () => {
+    await fc.assert(
       fc.property(
         observationLists.chain((observations) =>
           fc.tuple(fc.constant(observations), fc.shuffledSubarray(observations, { minLength: observations.length })),
@@ -195,8 +195,8 @@ describe('aggregateStep', () => {
     );
   });
 
-  it('reports the message of an incomplete resource, a fault or the dependency', () => {
-    fc.assert(
+  it('reports the message of an incomplete resource, a fault or the dependency', async () => {
+    await fc.assert(
       fc.property(observationLists, dependencyStatuses, (observations, dependency) => {
         const status = aggregate(observations, dependency);
         if (status.progress === 'done') return;
@@ -215,9 +215,9 @@ describe('aggregateStep', () => {
     expect(report('failed')).toMatchObject({ progress: 'todo', involvedObject: { name: 'failed' } });
   });
 
-  it('is planned if and only if it is unhealthy, and neither a resource nor the dependency has a fault', () => {
+  it('is planned if and only if it is unhealthy, and neither a resource nor the dependency has a fault', async () => {
     const dependencies = fc.constantFrom(undefined, unreadyDependency, { ...unreadyDependency, isPlanned: true });
-    fc.assert(
+    await fc.assert(
       fc.property(observationLists, dependencies, (observations, dependency) => {
         const { healthy, isPlanned = false } = aggregate(observations, dependency);
         const hasFault = dependency === unreadyDependency || observations.some(({ health }) => health === 'failed');

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { TerminalError } from '../../../kube/errors.ts';
 import { listSecretRefs, type SecretValueRef, type SecretTemplate } from '../../engine/secret-template.ts';
@@ -81,8 +81,8 @@ function parseOslo(text: string): Record<string, Record<string, string>> {
 }
 
 describe('a secret value', () => {
-  it('round-trips as the password in a URL', () => {
-    fc.assert(
+  it('round-trips as the password in a URL', async () => {
+    await fc.assert(
       fc.property(hostile, (value) => {
         const url = new URL(render(secret('url', 'mysql+pymysql://keystone:', '@mariadb.ns.svc:3306/keystone'), value));
         expect(decodeURIComponent(url.password)).toBe(value);
@@ -92,8 +92,8 @@ describe('a secret value', () => {
     );
   });
 
-  it('contains no special oslo.config characters when it is URL-encoded', () => {
-    fc.assert(
+  it('contains no special oslo.config characters when it is URL-encoded', async () => {
+    await fc.assert(
       fc.property(hostile, (value) => {
         const text = secret('url', '', '');
         expect(render(text, value)).toMatch(/^[A-Za-z0-9%._~-]*$/);
@@ -104,8 +104,8 @@ describe('a secret value', () => {
     );
   });
 
-  it('round-trips in an SQL string literal without terminating the statement', () => {
-    fc.assert(
+  it('round-trips in an SQL string literal without terminating the statement', async () => {
+    await fc.assert(
       fc.property(ascii, (value) => {
         const text: SecretTemplate = [
           ...secret('sql', "ALTER USER 'k'@'%' IDENTIFIED BY '", "';\nGRANT ALL TO 'k'@'%';\n"),
@@ -116,8 +116,8 @@ describe('a secret value', () => {
     );
   });
 
-  it('round-trips as a quoted value in a MariaDB option file', () => {
-    fc.assert(
+  it('round-trips as a quoted value in a MariaDB option file', async () => {
+    await fc.assert(
       fc.property(ascii, (value) => {
         expect(parseOption(render(secret('option', 'password = "', '"'), value))).toBe(value);
       }),
@@ -125,8 +125,8 @@ describe('a secret value', () => {
     );
   });
 
-  it('round-trips as an oslo.config value without affecting other options', () => {
-    fc.assert(
+  it('round-trips as an oslo.config value without affecting other options', async () => {
+    await fc.assert(
       fc.property(hostile, (value) => {
         const text = iniTemplate({ one: { before: 'b', password: secret('ini', '', ''), after: 1 }, two: { x: true } });
         expect(parseOslo(render(text, value))).toEqual({
@@ -140,8 +140,8 @@ describe('a secret value', () => {
 
   it.each(['ini', 'sql', 'option', 'apache'] as const)(
     'is rejected as %s if it contains a line break or a NUL',
-    (encoding) => {
-      fc.assert(
+    async (encoding) => {
+      await fc.assert(
         fc.property(lineBreaks, (value) => {
           expect(() => render(secret(encoding, '', ''), value)).toThrow(TerminalError);
         }),
@@ -149,8 +149,8 @@ describe('a secret value', () => {
     },
   );
 
-  it('round-trips in a JSON string, including line breaks', () => {
-    fc.assert(
+  it('round-trips in a JSON string, including line breaks', async () => {
+    await fc.assert(
       fc.property(fc.oneof(hostile, lineBreaks), (value) => {
         const text = render(secret('json', '{"password":"', '","after":1}'), value);
         expect(JSON.parse(text)).toEqual({ password: value, after: 1 });
@@ -193,8 +193,8 @@ describe('a secret value', () => {
     expect(() => render(secret(encoding, '', ''), value)).toThrow(/\bk\b/);
   });
 
-  it('stays on one line in a URL even if it contains a line break', () => {
-    fc.assert(
+  it('stays on one line in a URL even if it contains a line break', async () => {
+    await fc.assert(
       fc.property(lineBreaks, (value) => {
         const encoded = render(secret('url', '', ''), value);
         expect(encoded).not.toMatch(/[\r\n\0]/);

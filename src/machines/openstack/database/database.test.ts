@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { mentioning } from '../../../../test/support/messages.ts';
 import {
@@ -71,8 +71,8 @@ describe('getServiceDatabase', () => {
     expect(databasesOf(kindName, name)).toMatchObject({ user, names: databases, host: 'mariadb.ns.svc' });
   });
 
-  it('never gives two resources the same user or database', () => {
-    fc.assert(
+  it('never gives two resources the same user or database', async () => {
+    await fc.assert(
       fc.property(serviceKinds, resourceNames, serviceKinds, resourceNames, (kindA, a, kindB, b) => {
         fc.pre(kindA !== kindB || a !== b);
         const [first, second] = [databasesOf(kindA, a), databasesOf(kindB, b)];
@@ -104,8 +104,8 @@ describe('getServiceDatabase', () => {
     expect(all.filter((name, index) => all.indexOf(name) !== index)).toEqual([]);
   });
 
-  it('keeps every name within the 64 characters of MariaDB, and free of quotes', () => {
-    fc.assert(
+  it('keeps every name within the 64 characters of MariaDB, and free of quotes', async () => {
+    await fc.assert(
       fc.property(serviceKinds, resourceNames, (kindName, name) => {
         const { user, names: databases } = databasesOf(kindName, name);
         for (const each of [user, ...databases]) expect(each).toMatch(/^[a-z0-9_]{1,64}$/);

@@ -5,7 +5,7 @@ export function parseJsonWithGoErrors(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch (error) {
-    throw new SyntaxError(goSyntaxErrorMessage(text, error));
+    throw new SyntaxError(goSyntaxErrorMessage(text, error), { cause: error });
   }
 }
 
