@@ -144,8 +144,18 @@ describe('KubeCredentials', () => {
     });
   });
 
-  it('delegates legacy auth providers to client-node', async () => {
-    const user = { 'auth-provider': { name: 'gcp', config: { 'access-token': 'from-provider' } } };
-    expect(await authorization(await fromKubeconfig({ server }, user))).toBe('Bearer from-provider');
+  it('delegates the oidc auth provider to client-node', async () => {
+    const token = [{ alg: 'RS256' }, { exp: 2 ** 32 }, 'signature']
+      .map((part) => Buffer.from(JSON.stringify(part)).toString('base64url'))
+      .join('.');
+    const user = { 'auth-provider': { name: 'oidc', config: { 'id-token': token } } };
+    expect(await authorization(await fromKubeconfig({ server }, user))).toBe(`Bearer ${token}`);
+  });
+
+  it.each(['gcp', 'azure'])('rejects the removed auth provider %s instead of connecting anonymously', async (name) => {
+    const user = { 'auth-provider': { name, config: { 'access-token': 'from-provider' } } };
+    await expect(fromKubeconfig({ server }, user)).rejects.toThrow(
+      `the auth provider ${name} of the user test is not supported. Use an exec credential plugin`,
+    );
   });
 });

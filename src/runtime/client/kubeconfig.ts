@@ -109,6 +109,7 @@ function loadServiceAccount({ clock, podRootDir }: KubeConfigOptions): KubeConne
 /**
  * Loads the selected context from kubeconfig files.
  * @throws An error that names the files if one is unreadable, or if the context, its cluster or its user is missing.
+ * @throws An error if the user has an auth provider other than `oidc`.
  */
 async function loadKubeConfigFiles(
   files: readonly string[],
@@ -132,6 +133,10 @@ async function loadKubeConfigFiles(
   const user: KubeConfigUser = context.user
     ? find('user', context.user, (each) => each.getUser(context.user))
     : { name: 'anonymous' };
+  // The library ignores other providers, and would send anonymous requests. kubectl also supports only oidc.
+  const provider = (user.authProvider as { name?: string } | undefined)?.name;
+  if (provider !== undefined && provider !== 'oidc')
+    fail(`the auth provider ${provider} of the user ${user.name} is not supported. Use an exec credential plugin`);
   const config = new KubeConfig();
   // The library accepts a plain HTTP server, such as `kubectl proxy`, only with `skipTLSVerify`.
   const skipTLSVerify = cluster.skipTLSVerify || cluster.server.startsWith('http:');
