@@ -36,6 +36,16 @@ const replicated = [
 
 export const acceptedScanFindings: readonly AcceptedFinding[] = [
   {
+    checks: ['CKV_SECRET_6: openstack.k8s.io/key'],
+    objects: ['children.yaml'],
+    reason: 'The annotation contains a keyed digest of a password, not the password.',
+  },
+  {
+    checks: ['CKV_SECRET_6: password = read_file("/etc/catalog/secret")'],
+    objects: ['children.yaml'],
+    reason: 'The string is the path of a mounted Secret.',
+  },
+  {
     checks: ['pod-networkpolicy', 'CKV2_K8S_6'],
     objects: ['*'],
     reason: 'The scan does not include the NetworkPolicies that the operator creates.',

@@ -1,4 +1,5 @@
 import { execFile, execFileSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { promisify } from 'node:util';
 import { toolPath } from '../support/tools.ts';
@@ -79,17 +80,27 @@ export async function runCheckov(files: readonly string[]): Promise<ScanFinding[
   ]);
   return [reports].flat().flatMap(({ results, summary }) => {
     if (summary.parsing_errors > 0) throw new Error(`checkov could not read ${summary.parsing_errors} files`);
-    return results.failed_checks.map(({ check_id, check_name, resource, file_path }) => {
+    return results.failed_checks.map(({ check_id, check_name, resource, file_abs_path, file_line_range }) => {
       const [kind = '', , name = ''] = resource.split('.');
-      const object = kind === '' || name === '' ? basename(file_path) : `${kind}/${name}`;
-      return { check: `${check_id}: ${check_name}`, object };
+      const object = kind === '' || name === '' ? basename(file_abs_path) : `${kind}/${name}`;
+      // Report a suspected secret with its line, so that accepting one line does not accept the whole file.
+      const message = check_id.startsWith('CKV_SECRET_')
+        ? readFileSync(file_abs_path, 'utf8').split('\n')[file_line_range[0] - 1]?.trim()
+        : check_name;
+      return { check: `${check_id}: ${message}`, object };
     });
   });
 }
 
 interface CheckovReport {
   readonly results: {
-    readonly failed_checks: readonly { check_id: string; check_name: string; resource: string; file_path: string }[];
+    readonly failed_checks: readonly {
+      check_id: string;
+      check_name: string;
+      resource: string;
+      file_abs_path: string;
+      file_line_range: readonly [number, number];
+    }[];
   };
   readonly summary: { readonly parsing_errors: number };
 }
