@@ -242,8 +242,7 @@ it('imports a backup once if the operator crashes during the restore, and record
   expect(await listImports()).toHaveLength(1);
   const query = `SELECT id FROM ${controlPlaneName}_neutron__neutron.networks WHERE id = '${later}'`;
   for (const member of [0, 1, 2]) expect(await runControlPlaneSql(query, member)).toBe('');
-  // With traffic, the cloud needs most of two cores, and a request of verify can exceed its timeout.
-  await stopTrafficGenerator(controlPlaneNamespace);
+  await restartTraffic(requestTimeoutSeconds);
   expect(await runVerifyCommand()).toEqual(expectedVerifyResults);
 });
 
