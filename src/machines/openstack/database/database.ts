@@ -167,7 +167,7 @@ export function verifyDatabaseDataID<Spec>(scope: RenderContext<Spec>): string |
       : `the data volume of ${mariadb} was replaced`;
     const message =
       `The database of ${service} may be missing, because ${change} (old ID ${dataID}, new ID ${currentID}). ` +
-      `Restore a database backup, and then set the annotation openstack.k8s.io/accept-data on ${mariadb} to "${currentID}=restored". ` +
+      `Restore a database backup. After a manual import, set the annotation openstack.k8s.io/accept-data on ${mariadb} to "${currentID}=restored". ` +
       `To start with an empty database instead, set the annotation to "${currentID}=empty". ` +
       `If the database is in a different MariaDB, recreate ${service} with spec.mariadbRef set to that MariaDB. Set its spec.deletionPolicy to Retain before you delete it`;
     const hint =

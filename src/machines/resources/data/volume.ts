@@ -391,7 +391,7 @@ export function verifyVolumeDataID<Spec>(
   }
   if (recorded === undefined || recorded === uid) return { ...observation, checkpointPatch: patch };
   const message =
-    `${claimLabel} is a new volume (UID ${uid}), not the volume that held the data (UID ${recorded}). Restore a backup, and then set the annotation ` +
+    `${claimLabel} is a new volume (UID ${uid}), not the volume that held the data (UID ${recorded}). Restore a backup. After a manual import, set the annotation ` +
     `${scope.operator.annotations.acceptData} on ${scope.kind}/${scope.name} to "${uid}=restored". To start without the data, set the annotation to "${uid}=empty"`;
   const failure = { health: 'failed', completed: false, stalled: true, reason: 'DataReplaced' } as const;
   const { entries } = observation.checkpointPatch ?? {};
