@@ -116,6 +116,19 @@ describe('node maintenance', () => {
     await cloud.waitFor(() => state() === 'Drained');
   });
 
+  it('moves no instance if only the Pods of other services are evicted before a reboot', async () => {
+    await setInstances('n1', 2);
+    const ignores = ({ metadata }: KubeObject) => metadata.labels?.[Label.name] === 'nova';
+    await cloud.waitFor(cloud.drain('n1', { cordons: true, ignores }));
+    await cloud.waitFor(() => state() === 'Cordoned');
+    await setCordon('n1', false);
+    const startNode = cloud.loseNode('n1');
+    await cloud.clock.advance(600_000);
+    startNode();
+    await cloud.waitFor(() => state() === 'Idle' && guardPods('n1').filter(isReady).length === 2);
+    expect([...runs.values()].map((run) => run['DRAINING'])).toEqual(['', '']);
+  });
+
   it('keeps the guard of a removed host that still has instances', async () => {
     const isDeregistration = ({ metadata }: KubeObject) => metadata.labels?.[Label.component] === 'deregister-hosts';
     cloud.world.overridePodBehavior(isDeregistration, { terminationMessage: 'n1=servers' });
