@@ -46,8 +46,9 @@ let novaReconciles = 0;
 const reconciled: string[] = [];
 
 beforeAll(async () => {
-  const parsing = vi.spyOn(nova.declaration.spec, 'safeParse');
   cloud = await createTestCluster();
+  // The first cluster of a process parses a spec to generate the CRD.
+  const parsing = vi.spyOn(nova.declaration.spec, 'safeParse');
   const onResult = (kind: string): void => {
     reconciled.push(kind);
     if (kind === 'Nova') novaReconciles += 1;
