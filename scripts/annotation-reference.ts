@@ -56,9 +56,9 @@ const annotations: Readonly<Record<keyof typeof Annotation, Entry>> = {
   },
   acceptData: {
     on: 'A custom resource that reports `DataReplaced` or `VolumeReplaced`, or a MariaDB resource after a restore',
-    value: '`<ID>=restored` or `<ID>=empty`',
+    value: '`<ID>=restored`, `<ID>=moved` or `<ID>=empty`',
     description:
-      'Confirms that a volume contains [restored data](../operate/manual-backup.md), or that you accept an empty volume. Take the ID from the condition message or from `status.dataID`. If you annotate a MariaDB resource, the operator then reruns the setup Jobs. To confirm the same ID again, add a suffix, as in `=restored:2`. A suffix that is an OpenStack release, as in `=restored:2025.1`, specifies the release from which the restored database dump was taken.',
+      'Confirms that a volume contains [restored data](../operate/manual-backup.md), or that you accept an empty volume. `moved` confirms the current data at a [new address](../configure/external-database.md#change-the-address), and does not rebuild OVN. Take the ID from the condition message or from `status.dataID`. If you annotate a MariaDB resource, the operator then reruns the setup Jobs. To confirm the same ID again, add a suffix, as in `=restored:2`. A suffix that is an OpenStack release, as in `=restored:2025.1`, specifies the release from which the restored database dump was taken.',
   },
   acceptStorageChange: {
     on: 'A Glance, Cinder, Manila or Nova resource that reports `StorageChangeUnconfirmed`',

@@ -21,8 +21,8 @@ const listAnnotationFormats = ({
   ],
   [
     annotations.acceptData,
-    /^[^=:]{1,64}=(restored|empty)(:\S{1,32})?$/,
-    `Set ${annotations.acceptData} to "<volume ID>=restored" if you restored the data of the replaced volume. To continue without that data, use "<volume ID>=empty". Copy the volume ID from the status condition whose reason is DataReplaced or VolumeReplaced`,
+    /^[^=:]{1,64}=(restored|moved|empty)(:\S{1,32})?$/,
+    `Set ${annotations.acceptData} to "<volume ID>=restored" if you restored the data of the replaced volume. If you moved the current data, use "<volume ID>=moved". To continue without that data, use "<volume ID>=empty". Copy the volume ID from the status condition whose reason is DataReplaced or VolumeReplaced`,
   ],
   [
     annotations.skipChecks,

@@ -197,7 +197,8 @@ export function createJobOrderChecker(ctx: InvariantContext): InvariantChecker {
   function recordAcceptedData({ kind, metadata: { namespace, name, annotations } }: KubeObject): void {
     const [uid = '', verdict] = annotations?.[Annotation.acceptData]?.split('=') ?? [];
     const before = dataIds.get(`${namespace}/${kind}/${name}`);
-    if (verdict === 'restored' && before !== undefined && before !== uid) restoredVolumes.set(uid, before);
+    if (['restored', 'moved'].includes(verdict ?? '') && before !== undefined && before !== uid)
+      restoredVolumes.set(uid, before);
   }
 
   /**

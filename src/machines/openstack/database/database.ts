@@ -165,9 +165,13 @@ export function verifyDatabaseDataID<Spec>(scope: RenderContext<Spec>): string |
     const change = parseExternalDataID(currentID)
       ? `the external server of ${mariadb} has changed`
       : `the data volume of ${mariadb} was replaced`;
+    const annotate = `set the annotation openstack.k8s.io/accept-data on ${mariadb} to`;
+    const advice = parseExternalDataID(currentID)
+      ? `When that server has the current data, ${annotate} "${currentID}=moved". If it has an earlier backup, use`
+      : `Restore a database backup. After a manual import, ${annotate}`;
     const message =
       `The database of ${service} may be missing, because ${change} (old ID ${dataID}, new ID ${currentID}). ` +
-      `Restore a database backup. After a manual import, set the annotation openstack.k8s.io/accept-data on ${mariadb} to "${currentID}=restored". ` +
+      `${advice} "${currentID}=restored". ` +
       `To start with an empty database instead, set the annotation to "${currentID}=empty". ` +
       `If the database is in a different MariaDB, recreate ${service} with spec.mariadbRef set to that MariaDB. Set its spec.deletionPolicy to Retain before you delete it`;
     const hint =

@@ -79,7 +79,7 @@ export function auditJob<Spec>(
   const observe = (scope: RenderContext<Spec>): Observation => {
     const { cr, checkpoint } = scope;
     const isRequested =
-      Annotation.audit in (cr.metadata.annotations ?? {}) || /=restored/.test(getAcceptedData(checkpoint));
+      Annotation.audit in (cr.metadata.annotations ?? {}) || /=(restored|moved)/.test(getAcceptedData(checkpoint));
     if (options.isEnabled?.(cr.spec) === false || !isRequested) return disabled.observe(scope);
     const { stalled: _, ...current } = job.observe(scope);
     const precondition = listComponentPods(scope, api).some(isPodReady) ? undefined : 'the API is available';

@@ -380,8 +380,8 @@ export function verifyVolumeDataID<Spec>(
   // Process the `accept-data` annotation even if the volume's UID is unchanged. A dependent service may have saved an
   // older volume's UID. That service waits for this confirmation.
   if (isDataAccepted(accepted, uid)) {
-    const restoredOrEmpty = accepted?.split(/[=:]/)[1];
-    const message = `The operator now uses ${claimLabel} (UID ${uid}), because a user accepted the volume as '${restoredOrEmpty}' with the annotation ${scope.operator.annotations.acceptData}`;
+    const mode = accepted?.split(/[=:]/)[1];
+    const message = `The operator now uses ${claimLabel} (UID ${uid}), because a user accepted the volume as '${mode}' with the annotation ${scope.operator.annotations.acceptData}`;
     const event = { type: 'Warning', reason: 'DataAccepted', message } as const;
     return {
       ...observation,
@@ -400,7 +400,7 @@ export function verifyVolumeDataID<Spec>(
 
 function isDataAccepted(accepted: string | undefined, uid: string): boolean {
   const [acceptedUid = '', mode = ''] = accepted?.split(/[=:]/) ?? [];
-  return acceptedUid === uid && ['restored', 'empty'].includes(mode);
+  return acceptedUid === uid && ['restored', 'moved', 'empty'].includes(mode);
 }
 
 /**

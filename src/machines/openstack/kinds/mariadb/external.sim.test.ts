@@ -244,6 +244,24 @@ describe('A control plane with an external database', () => {
     expect(jobArguments(`${name}-placement-db-create`)[2]).toBe('a_long_name_of_cloud_placement');
   });
 
+  it.each([
+    { verb: 'keeps', mode: 'moved', isRebuilt: false },
+    { verb: 'rebuilds', mode: 'restored', isRebuilt: true },
+  ])('$verb the OVN database if a new address is confirmed as $mode', async ({ mode, isRebuilt }) => {
+    const { cr, get, patch, readFile, until, untilReady, untilReason } = await start(controlPlane);
+    const mariadb = `${name}-mariadb`;
+    await patch('OpenStackControlPlane', name, { spec: { mariadb: { external: { host: 'new.example.org' } } } });
+    await untilReason('MariaDB', mariadb, 'DataReplaced');
+    const value = `${cr('MariaDB', mariadb)?.status?.dataID}=${mode}`;
+    expect(await untilReason('Neutron', `${name}-neutron`, 'DataReplaced')).toContain(value);
+    await patch('MariaDB', mariadb, { metadata: { annotations: { [Annotation.acceptData]: value } } });
+    const getSyncEnv = () => get(Builtin.Job, `${name}-neutron-ovn-sync`)?.spec?.template.spec?.containers[0]?.env;
+    await until(() => getSyncEnv() !== undefined);
+    expect(getSyncEnv()?.some((each) => each.name === 'REBUILD')).toBe(isRebuilt);
+    await untilReady();
+    expect(readFile('neutron.conf', `${name}-neutron`)).toContain('@new.example.org:');
+  });
+
   it('backs up each new key, and restores keys without an import', async () => {
     const cluster = await start(controlPlane);
     const { admin, apply, clock, cr, get, patch, typeOf, until, world } = cluster;

@@ -269,7 +269,7 @@ function verifyAddress(scope: Scope, server: ExternalServer, observation: Observ
   if (verified.reason !== 'DataReplaced') return verified;
   const previous = parseExternalDataID(scope.checkpoint.dataID) ? 'at another address' : 'on a volume';
   const message =
-    `spec.external selects ${claimLabel}, but the databases were ${previous}. When that server has the data, set the annotation ` +
-    `${scope.operator.annotations.acceptData} on ${scope.kind}/${scope.name} to "${uid}=restored". To start without the data, set the annotation to "${uid}=empty"`;
+    `spec.external selects ${claimLabel}, but the databases were ${previous}. When that server has the current data, set the annotation ` +
+    `${scope.operator.annotations.acceptData} on ${scope.kind}/${scope.name} to "${uid}=moved". If it has an earlier backup, use "${uid}=restored". To start without the data, set the annotation to "${uid}=empty"`;
   return { ...verified, message };
 }

@@ -127,6 +127,7 @@ export function ovnSyncConditions<Spec>(scope: RenderContext<Spec>): ConditionIn
 /**
  * Handles an administrator's acceptance of replaced MariaDB data. Returns an update to the checkpoint (the record of
  * completed Jobs). The update also rebuilds the northbound database, which still holds the previous networks.
+ * Data that has only moved needs no rebuild, which would interrupt the traffic of instances.
  */
 export function resyncOvnOnDataAccepted<Spec>(scope: RenderContext<Spec>): CheckpointPatch | undefined {
   const patch = checkpointPatchForAcceptedData(scope);
@@ -136,9 +137,10 @@ export function resyncOvnOnDataAccepted<Spec>(scope: RenderContext<Spec>): Check
     { ...jobs[ovnSyncJobId], database },
     getLiveJob(scope, ovnSyncJobId)?.metadata.uid,
   );
+  const isMoved = /=moved(:|$)/.test(patch.handledRequests?.['acceptedData'] ?? '');
   return {
     ...patch,
     jobs: { ...patch.jobs, [ovnSyncJobId]: patch.jobs[ovnSyncJobId] ?? lastRun },
-    entries: { ...patch.entries, ...rebuildEntry.write(true) },
+    entries: { ...patch.entries, ...(!isMoved && rebuildEntry.write(true)) },
   };
 }
