@@ -62,7 +62,8 @@ const certificates = [
   certificateWithDedicatedCA<Spec>({
     usage: 'peer',
     id: cacheServers.services.certificate,
-    dnsNames: ({ name, namespace, cr }) => memcachedHosts(name, namespace, cr.spec.replicas),
+    // A new certificate for each added server would restart all services, which present it as clients.
+    dnsNames: ({ name, namespace }) => memcachedHosts(name, namespace, maxServers),
   }),
   certificateWithDedicatedCA<Spec>({
     usage: 'peer',

@@ -1,6 +1,9 @@
 /** The connection from an OpenStack service to the Memcached that is its `cache` dependency (ADR 16). */
 
-import type { FileTemplates } from '../../engine/managed-resource.ts';
+import * as z from 'zod';
+import { defineEntry, withEntries } from '../../engine/checkpoint-entry.ts';
+import type { FileTemplates, ManagedResource } from '../../engine/managed-resource.ts';
+import { getControllerRef } from '../../engine/ownership.ts';
 import { cachedPerContext, managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import type { SecretValueRef } from '../../engine/secret-template.ts';
 import { secretDigest } from '../../resources/data/secret.ts';
@@ -54,9 +57,27 @@ export function memcachedHosts(name: string, namespace: string, replicas: number
 /** Returns the name suffix of the Deployment and the Service of one server. */
 export const memcachedSuffix = (index: number): string => (index === 0 ? '' : `server-${index}`);
 
-/** Returns the number of Pods that the service's Memcached runs. */
-function memcachedReplicas(scope: Scope): number {
-  return Number(specFields(scope.dependency('cache').object)['replicas'] ?? 1);
+/** The last result of `countServers`, if it is more than 1. */
+const serverCountEntry = defineEntry('cache-servers', 'resource', z.int());
+
+/**
+ * Returns the number of Memcached servers that the service uses. A service adds no server while its switch to high
+ * availability is pending, because all services would then restart at the same time.
+ */
+function countServers(scope: Scope): number {
+  const replicas = Number(specFields(scope.dependency('cache').object)['replicas'] ?? 1);
+  const { availability } = scope.cr.spec as { readonly availability?: string };
+  const isWaiting = availability === 'Single' && getControllerRef(scope.cr) !== undefined;
+  return isWaiting ? Math.min(replicas, serverCountEntry.read(scope.checkpoint) ?? 1) : replicas;
+}
+
+/** Makes the `-config` Secret of a service save the number of its Memcached servers. */
+export function recordCacheServers<Spec>(config: ManagedResource<Spec>): ManagedResource<Spec> {
+  const observe = (scope: RenderContext<Spec>) => {
+    const count = countServers(scope);
+    return withEntries(config.observe(scope), serverCountEntry.write(count > 1 ? count : undefined));
+  };
+  return { ...config, observe };
 }
 
 /**
@@ -64,14 +85,11 @@ function memcachedReplicas(scope: Scope): number {
  * determines which server stores a key.
  */
 export function memcachedAddresses(scope: Scope): [string, ...string[]] {
-  const [first, ...others] = memcachedHosts(scope.dependency('cache').name, scope.namespace, memcachedReplicas(scope));
-  // List a new server once the shared certificate has its name. One restart then applies both changes.
-  const leaf = getCachedSecret(scope, certificateRef(scope, 'tls.crt').secret)?.certificates?.chain[0];
-  const certified = others.filter((host) => leaf?.dnsNames.includes(host) !== false);
+  const [first, ...others] = memcachedHosts(scope.dependency('cache').name, scope.namespace, countServers(scope));
   const { port } = serverFor(scope);
   // Without this prefix, python-memcached resolves only IPv4 addresses, and treats the failure as a cache miss.
   const toAddress = (host = '') => (usesIPv6(scope) ? `inet6:[${host}]:${port}` : `${host}:${port}`);
-  return [toAddress(first), ...certified.map((host) => toAddress(host))];
+  return [toAddress(first), ...others.map((host) => toAddress(host))];
 }
 
 /** Returns the client certificate and the Python module that presents it, as files for the `-config` Secret. */

@@ -20,7 +20,7 @@ import {
   type CatalogEntry,
 } from './catalog.ts';
 import { auditJob, type AuditOptions } from './audit.ts';
-import { cacheClientEnv } from './cache.ts';
+import { cacheClientEnv, recordCacheServers } from './cache.ts';
 import type { StorageClient } from './storage-check.ts';
 import { addImageCheck } from '../../resources/workloads/image-check.ts';
 import { defineBrokerClaim } from './broker-claim.ts';
@@ -438,16 +438,18 @@ function buildStandardSteps(
     claims.map((claim) => claim.blocker(scope)).find(Boolean) ??
     checkDatabaseAddress(scope) ??
     options.configBlocker?.(scope);
-  const config = configSecret<BaseServiceSpec>({
-    id: 'config',
-    files: (scope) => ({
-      ...options.files?.(scope),
-      ...(isKeystoneClient && catalogJobFiles(scope, entry)),
-      ...brokerUrlFiles(scope),
-      ...databaseSqlFiles(getServiceDatabase(scope, migration.baseNames)),
+  const config = recordCacheServers(
+    configSecret<BaseServiceSpec>({
+      id: 'config',
+      files: (scope) => ({
+        ...options.files?.(scope),
+        ...(isKeystoneClient && catalogJobFiles(scope, entry)),
+        ...brokerUrlFiles(scope),
+        ...databaseSqlFiles(getServiceDatabase(scope, migration.baseNames)),
+      }),
+      blocker,
     }),
-    blocker,
-  });
+  );
   // The Job reads the entry from the configuration. With an outdated file, it would register the old entry, and the
   // operator would record the new one as registered.
   const registrationJob = withHold(

@@ -322,10 +322,12 @@ export const operations = {
         ),
       ),
   ),
-  // Memcached is the last component that switches.
   'HA conversion': specChange(
     { availability: 'HA' },
-    (run) => isIdle(run, controlPlane, 'HARollout') && listPods(run, 'c-memcached').filter(isReady).length === 2,
+    (run) =>
+      isIdle(run, controlPlane, 'HARollout') &&
+      listPods(run, 'c-memcached').filter(isReady).length === 2 &&
+      listApis(run).every((api) => getPath(api, 'spec', 'availability') === 'HA'),
   ),
   'cluster scale-down': specChange({ rabbitmq: { replicas: 1 } }, (run) => {
     const members = listPods(run, 'c-rabbitmq-').filter(({ metadata }) => /-\d$/.test(metadata.name));

@@ -40,16 +40,35 @@ it('switches the components of a running control plane to HA in order, and stops
     expect.objectContaining({ from: 'HARollout.SwitchingMariaDB', to: 'HARollout.SwitchingRabbitMQ' }),
   );
   // The expected restart order omits Neutron. Neutron restarts out of turn, as soon as the new OVN addresses exist.
-  const order = 'mariadb rabbitmq ovn keystone glance placement nova memcached';
+  const order = 'mariadb rabbitmq ovn memcached keystone glance placement nova';
   expect(
     restartedComponents()
       .filter((component) => component !== 'neutron')
       .join(' '),
   ).toBe(order);
+  // Each API restarts once.
+  const templates = new Set(log.flatMap((line) => /^ADDED c-(\w+-api-\w+)-/.exec(line)?.[1] ?? []));
+  expect(Array.from(templates, (name) => name.split('-')[0])).toEqual(['keystone', 'glance', 'placement', 'nova']);
+  expect(cluster.readSecret('c-nova-config', 'nova.conf')).toContain('c-memcached-server-1.');
   expect(JSON.stringify(cluster.get(Builtin.Deployment, 'c-keystone-api'))).toContain('"cpu":"300m"');
   expect(JSON.stringify(cluster.get(Builtin.StatefulSet, 'c-ovn-sb-db'))).toContain(
     'ELECTION_TIMER_MS","value":"8000"',
   );
+});
+
+it('keeps the Memcached servers of a service that waits for its switch to HA', async () => {
+  const { cluster, cr, waitUntilSettled } = await startClusteredResourceFixture(kind, 'c', /^c-/);
+  const spec = { ovnNetwork: {}, memcached: { replicas: 2 } };
+  await cluster.apply(kind, 'c', spec);
+  await waitUntilSettled();
+  const getGeneration = () => cluster.get(Builtin.Deployment, 'c-placement-api')?.metadata.generation;
+  const generation = getGeneration();
+  cluster.world.overridePodBehavior(({ metadata }) => metadata.name === 'c-mariadb-2', { neverReady: true });
+  await cluster.apply(kind, 'c', { ...spec, availability: 'HA' });
+  await cluster.clock.advance(300_000);
+  expect(readStoredStatus(cr()!)?.machine?.value['HARollout']).toBe('SwitchingMariaDB');
+  expect(getGeneration()).toBe(generation);
+  expect(cluster.readSecret('c-placement-config', 'placement.conf')).toContain('c-memcached-server-1.');
 });
 
 /**

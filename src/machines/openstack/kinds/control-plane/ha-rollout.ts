@@ -89,8 +89,8 @@ const missingTolerations = ({ tolerations = [] }: ComponentSpec) =>
 export type HaRolloutOrder = Readonly<Record<string, HaRolloutStep>>;
 
 /**
- * Returns the order in which components switch to high availability: the clustered infrastructure, the `services` in
- * the given order, and then Memcached.
+ * Returns the order in which components switch to high availability: the clustered infrastructure, Memcached, and then
+ * the `services` in the given order.
  */
 export const haRolloutOrder = (services: readonly OpenStackServiceKind[]): HaRolloutOrder => ({
   MariaDB: {
@@ -113,9 +113,7 @@ export const haRolloutOrder = (services: readonly OpenStackServiceKind[]): HaRol
     }),
     pendingOverrides: () => ({ northboundDBReplicas: 1, southboundDBReplicas: 1, electionTimer: undefined }),
   },
-  ...Object.fromEntries(services.map((service) => [service.type.kind, apiStep(service)])),
-  // Memcached switches to HA last, because a service in non-HA mode would ignore the replacement Memcached Pod for five
-  // minutes.
+  // Each service starts to use the second server when it switches, which saves one restart.
   Memcached: {
     haOverrides: (configured) => ({
       replicas: configured.replicas ?? 2,
@@ -127,6 +125,7 @@ export const haRolloutOrder = (services: readonly OpenStackServiceKind[]): HaRol
     pendingOverrides: () => ({}),
     isApplied: (spec) => missingTolerations(spec).length === 0,
   },
+  ...Object.fromEntries(services.map((service) => [service.type.kind, apiStep(service)])),
 });
 
 /** The components that cannot be converted back, with their sections in the control plane spec. */
@@ -181,7 +180,7 @@ const switchedGuard = (kind: string): string => `${kind} is HA and Ready`;
 
 /**
  * Defines the workflow that switches a control plane to high availability: Idle → PinningServices → SwitchingMariaDB →
- * … → SwitchingMemcached.
+ * SwitchingRabbitMQ → ….
  *
  * Existing components switch one at a time, because switching them together caused an outage of several minutes. Each
  * waits until all earlier components have switched and are Ready. New and already switched components do not wait.
