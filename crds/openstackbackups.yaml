@@ -972,6 +972,13 @@ spec:
                   items:
                     type: string
                     maxLength: 64
+                missingKeys:
+                  description: Keys that cannot decrypt all of their data in this backup, such as barbican-kek for the Secret cloud-barbican-kek. The BackedUp condition is False while the newest backup has this field.
+                  maxItems: 64
+                  type: array
+                  items:
+                    type: string
+                    maxLength: 128
                 sizeBytes:
                   description: Size of the stored files, in bytes. Set when the backup is verified.
                   type: integer

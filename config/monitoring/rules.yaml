@@ -151,7 +151,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.kind }}/{{ $labels.name }} in {{ $labels.namespace }} has no recent backup"
-          description: No database backup is recorded, or the latest backup is older than `spec.mariadb.backupMaxAge` (`48h` by default). With an external database, the alert also fires if no backup contains the current encryption keys.
+          description: No database backup is recorded, or the latest backup is older than `spec.mariadb.backupMaxAge` (`48h` by default). The alert also fires if the latest backup lacks an encryption key that its data needs.
           runbook_url: docs/troubleshooting/alerts.md#openstackbackuptooold
       - alert: OpenStackDataInconsistent
         expr: max by (kind, namespace, name) (openstack_operator_resource_condition{job="openstack-operator/openstack-operator", condition="DataConsistent", kind!="OpenStackControlPlane"}) == 0

@@ -213,9 +213,9 @@ const alerts: readonly AlertDefinition[] = [
     for: '1h',
     summary: `${resource} has no recent backup`,
     meaning:
-      'No database backup is recorded, or the latest backup is older than `spec.mariadb.backupMaxAge` (`48h` by default). With an external database, the alert also fires if no backup contains the current encryption keys.',
+      'No database backup is recorded, or the latest backup is older than `spec.mariadb.backupMaxAge` (`48h` by default). The alert also fires if the latest backup lacks an encryption key that its data needs.',
     steps: [
-      '[Create a backup](../operate/backup.md#create-a-backup).',
+      '[Create a backup](../operate/backup.md#create-a-backup). If it reports missing keys, [recover them](../operate/backup.md#recover-from-missing-keys).',
       'Run `kubectl get openstackbackupschedules,openstackbackups -n NAMESPACE` to check the [scheduled backups](../operate/backup.md#schedule-backups). A suspended schedule creates no backups. If you use another backup tool, [record the time of each backup](../operate/manual-backup.md#record-backups-of-another-tool).',
     ],
   },

@@ -1,7 +1,7 @@
 /** Runs the backup and restore programs with a real MariaDB and a directory as the storage. */
 
 import { execFileSync } from 'node:child_process';
-import { createHash } from 'node:crypto';
+import { createHash, randomBytes } from 'node:crypto';
 import {
   cpSync,
   mkdirSync,
@@ -13,12 +13,13 @@ import {
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest';
 import { decryptBackupKeys, deriveAuthenticationKey } from '../../src/effects/backup-keys.ts';
 import { asset } from '../../src/machines/engine/asset.ts';
 import { jobOutputPatterns } from '../../src/machines/openstack/job-outputs.ts';
+import { keystone } from '../../src/machines/openstack/kinds/keystone/index.ts';
 import { commandsUnderHeadings } from '../e2e/support/docs-shell.ts';
 import { generateBackupKeyPair } from '../support/backup-keys.ts';
 import { MariaDBTestServer } from './mariadb-server.ts';
@@ -82,12 +83,14 @@ async function upload(
   id: string,
   {
     cloud = 'cloud-1',
+    keys = {},
     ...fields
-  }: { cloud?: string; series?: string; writer?: string; keep?: number; secretUIDs?: object } = {},
+  }: { cloud?: string; series?: string; writer?: string; keep?: number; keys?: Record<string, string> } = {},
 ) {
   const work = mkdtempSync(path('work-'));
   cpSync(dumped, work, { recursive: true });
   writeFileSync(join(work, 'cloud-id'), cloud);
+  for (const [secret, key] of Object.entries(keys)) writeFiles(join(basename(work), 'keys', secret), { key });
   expect(await runArchive('upload', { id, ...fields }, work)).toMatchObject(succeeded);
 }
 
@@ -407,15 +410,52 @@ it('writes, prunes and reads backups while the manifest of another one cannot be
   ]);
 });
 
-it('does not delete the last copy of a key whose Secret was recreated', async () => {
-  await createBackup('without-heat', { secretUIDs: { kek: 'lost' } });
-  await createBackup('real-key', { secretUIDs: { kek: 'lost', heat: 'same' } });
+it('does not delete the last copy of a key whose Secret was recreated, reverted or removed', async () => {
+  await createBackup('without-heat', { keys: { kek: 'lost' } });
+  await createBackup('real-key', { keys: { kek: 'lost', heat: 'same' } });
   for (const id of ['placeholder-1', 'placeholder-2']) {
-    await createBackup(id, { secretUIDs: { kek: 'recreated', heat: 'same' } });
+    await createBackup(id, { keys: { kek: 'recreated', heat: 'same' } });
     expect(await runArchive('prune', { id, keep: 1 })).toMatchObject(succeeded);
     expect(readdirSync(path('storage')).toSorted()).toEqual([id, 'real-key']);
   }
+  await createBackup('removed-services');
+  expect(await runArchive('prune', { id: 'removed-services', keep: 1 })).toMatchObject(succeeded);
+  expect(readdirSync(path('storage')).toSorted()).toEqual(['placeholder-2', 'real-key', 'removed-services']);
   expect(await runArchive('check', { id: 'real-key' })).toMatchObject(succeeded);
+});
+
+it('reports a key that an etcd restore has reverted, and keeps the last backup that can decrypt its data', async () => {
+  const [first = '', second = ''] = [1, 2].map(() => `${randomBytes(32).toString('base64url')}=`);
+  const encryptWith = (key: string) => {
+    const script = 'import sys, cryptography.fernet as f; print(f.Fernet(input()).encrypt(b"secret").decode())';
+    const token = execFileSync(process.env['TEST_PYTHON'] ?? '', ['-c', script], { input: key, encoding: 'utf8' });
+    return server.query(`CREATE OR REPLACE TABLE keystone.credential SELECT '${token.trim()}' AS encrypted_blob`);
+  };
+  onTestFinished(async () => void (await server.query('DROP TABLE keystone.credential')));
+  const query = keystone.service.encryptedValues?.['credential-keys'];
+  const env = { KEYS: path('rotated'), ENCRYPTED_VALUES: `lost keystone SELECT * FROM lost\nkeys keystone ${query}` };
+  /** Returns the Secrets with missing keys, and the stored backups. */
+  const backUp = async (id: string, entries: Record<string, string>) => {
+    rmSync(env.KEYS, { recursive: true, force: true });
+    writeFiles('rotated/keys', entries);
+    const work = mkdtempSync(path('work-'));
+    expect(await runShell('dump.sh', work, env)).toMatchObject({ code: 0 });
+    for (const command of ['upload', 'verify', 'prune'])
+      expect(await runArchive(command, { id, keep: 1 }, work)).toMatchObject(succeeded);
+    const output = readFileSync(path('output'), 'utf8');
+    expect(output).toMatch(jobOutputPatterns.verification);
+    return [output.split(' ')[3], readdirSync(path('storage')).toSorted()];
+  };
+
+  await encryptWith(first);
+  expect(await backUp('a', { '0': first })).toEqual([undefined, ['a']]);
+  // No backup runs between the rotation and the etcd restore.
+  await encryptWith(second);
+  expect(await backUp('b', { '0': first })).toEqual(['keys', ['a', 'b']]);
+  expect(await backUp('c', { '0': first })).toEqual(['keys', ['a', 'c']]);
+  expect(await backUp('d', { '0': first, '-2': second })).toEqual([undefined, ['d']]);
+  const failingCheck = { ...env, ENCRYPTED_VALUES: 'keys keystone SELECT other FROM credential' };
+  expect(await runShell('dump.sh', mkdtempSync(path('work-')), failingCheck)).toMatchObject(failedWith(/ERROR 1054/));
 });
 
 it('keeps the backups of another installation, and the newest one of each key', async () => {

@@ -19,8 +19,11 @@ export const jobOutputPatterns = {
   backup: new RegExp(
     `^backup [-a-z0-9.]{1,63} ${releases} [A-Za-z0-9+/]{344,}={0,2} [-+:.\\dTZ]{20,32} [-a-z0-9]{1,64}$`,
   ),
-  /** The result of a backup's verification: `verified <size in bytes> <service>=<release>,…`. */
-  verification: new RegExp(`^verified \\d{1,15} ${releases}$`),
+  /**
+   * The result of a backup's verification: `verified <size in bytes> <service>=<release>,… [<Secret>,…]`. The listed
+   * Secrets lack a key for their data.
+   */
+  verification: new RegExp(`^verified \\d{1,15} ${releases}( [-a-z0-9.]{1,128}(,[-a-z0-9.]{1,128}){0,63})?$`),
   /** The result of an OVN sync that could not create every object. A complete sync reports nothing. */
   incompleteSync: /^incomplete$/,
   /** The counts of an audit: `audit none` or `audit <difference>:<type>=<count>,…`. `!` marks a dangerous type. */

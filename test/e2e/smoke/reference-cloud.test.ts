@@ -302,8 +302,10 @@ describe('A project member', () => {
 });
 
 describe('The reference cloud', () => {
-  it('stores a scheduled backup in one attempt', async () => {
-    await runScheduledBackup();
+  it('stores a scheduled backup in one attempt, with keys that decrypt its data', async () => {
+    const name = (await runScheduledBackup()).slice(0, -9);
+    expect(await kubectl(['logs', '-n', namespace, `job/${name}-upload`, '-c', 'dump'])).not.toContain('Cannot check');
+    expect(await getObject(namespace, 'osbackup', name)).not.toHaveProperty('status.missingKeys');
     await expectNoPodFailures();
   });
 

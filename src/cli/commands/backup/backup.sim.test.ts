@@ -1,7 +1,14 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { ApiError } from '../../../kube/errors.ts';
 import { fakeLogReader } from '../../../../test/support/pod-log.ts';
-import { backupSpec, readRequest, restoreSpec, startCloud, type Cloud } from '../../../../test/support/backup-cloud.ts';
+import {
+  backupSpec,
+  checkOutput,
+  readRequest,
+  restoreSpec,
+  startCloud,
+  type Cloud,
+} from '../../../../test/support/backup-cloud.ts';
 import { createTestCli } from '../../../../test/support/cli.ts';
 import { conditionOf, isReady, namespace } from '../../../../test/support/test-cluster.ts';
 import { Builtin } from '../../../kube/object.ts';
@@ -45,6 +52,16 @@ describe('kubectl openstack backup', () => {
     const backup = cloud.cr('OpenStackBackup', cloud.names('OpenStackBackup')[0] ?? '');
     expect(backup).toMatchObject({ spec: backupSpec, status: { backupID: id } });
     expect(backup?.spec).not.toHaveProperty('keep');
+  });
+
+  it('fails for a backup with missing keys, and warns before its restore', async () => {
+    cloud.override('verify', { terminationMessage: 'verified 1 keystone=2025.2 barbican-kek' });
+    await addSchedule();
+    const { code, output } = await run('backup');
+    expect([code, output]).toEqual([1, expect.stringContaining('barbican-kek cannot decrypt')]);
+    const id = /Backup (\S+) is verified/.exec(output)?.[1];
+    cloud.override('check', { terminationMessage: checkOutput().terminationMessage.replace('b-1', String(id)) });
+    expect((await run(`restore ${id} --private-key-secret keys`)).output).toMatch(/Keys: +MISSING/);
   });
 
   it('has no availability in the output of status', async () => {

@@ -57,6 +57,7 @@ interface Manifest {
   readonly writer?: string;
   readonly series?: string;
   readonly keysOnly?: boolean;
+  readonly missingKeys?: object;
   readonly hmacSHA256?: string;
 }
 
@@ -111,16 +112,19 @@ async function createBackup(context: CommandContext, all: readonly ResourceEntry
   const cli = { ...context.cli, ...(output === 'json' && { print: context.cli.printError }) };
   const created = await createOperation(context, 'OpenStackBackup', 'manual', spec);
   cli.print(`Created OpenStackBackup/${created.metadata.name}.\n`);
-  type Status = { backupID: string; release: string; sizeBytes: number };
+  type Status = { backupID: string; release: string; sizeBytes: number; missingKeys: string[] };
   const backup = await followOperation<Status>({ ...context, cli }, created, timeout);
   await deleteOldOperations(context, all, created);
   if (backup.status?.state !== 'Succeeded') throw operationError(backup);
-  const { backupID, release, sizeBytes = 0 } = backup.status;
+  const { backupID, release, sizeBytes = 0, missingKeys } = backup.status;
   context.cli.print(
     output === 'json'
-      ? toJson({ name: created.metadata.name, backupID, release, sizeBytes })
+      ? toJson({ name: created.metadata.name, backupID, release, sizeBytes, missingKeys })
       : `Backup ${backupID} is verified (release ${release}, ${formatBytes(sizeBytes)}).\n`,
   );
+  if (missingKeys === undefined) return;
+  const message = `The backup is stored, but its keys ${missingKeys.join(' and ')} cannot decrypt all of their data. Follow "Recover from missing keys" in the backup documentation.`;
+  throw new CommandError(message, ExitCode.incomplete);
 }
 
 /** Returns the selected control plane, and a function that runs a command of `archive.py` on its storage. */
@@ -208,13 +212,15 @@ async function listBackups(context: CommandContext, all: readonly ResourceEntry[
 }
 
 function formatBackups(items: readonly Manifest[], own: string | undefined): string {
-  const rows = items.map(({ id, createdAt, releases = {}, dumpBytes, writer, keysOnly, hmacSHA256 }) => [
+  const rows = items.map(({ id, createdAt, releases = {}, dumpBytes, writer, keysOnly, missingKeys, hmacSHA256 }) => [
     id,
     `${createdAt.slice(0, 19)}Z`,
     listReleases(releases).join(', '),
     dumpBytes === undefined ? '-' : formatBytes(dumpBytes),
     writer === own ? 'this installation' : `another installation (${writer})`,
-    [keysOnly && 'keys only', !hmacSHA256 && 'not authenticated'].filter(Boolean).join(', '),
+    [keysOnly && 'keys only', missingKeys && 'missing keys', !hmacSHA256 && 'not authenticated']
+      .filter(Boolean)
+      .join(', '),
   ]);
   return formatTable([['ID', 'CREATED', 'RELEASE', 'SIZE', 'WRITTEN BY', 'NOTES'], ...rows]);
 }

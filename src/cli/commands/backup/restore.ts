@@ -157,8 +157,14 @@ function describeImpact(
   const mariadb = services.find(
     (each) => each.kind === 'MariaDB' && each.metadata.name === `${controlPlaneRef}-mariadb`,
   );
+  const backups: StoredResource<unknown, { backupID: string; missingKeys: string[] }>[] = all.map(({ cr }) => cr);
+  const missingKeys = backups.find(({ kind, status }) => kind === 'OpenStackBackup' && status?.backupID === backupID)
+    ?.status?.missingKeys;
   const facts = {
     Backup: `${backupID}, release ${release}${isFromOtherInstallation ? ', written by ANOTHER INSTALLATION' : ''}`,
+    ...(missingKeys && {
+      Keys: `MISSING, because ${missingKeys.join(' and ')} cannot decrypt all data of this backup`,
+    }),
     Lost: `Every change since ${backupTime} (${formatDuration(cli.clock.now() - Date.parse(backupTime))} ago), such as new instances, volumes and users`,
     Stopped: `${restored.map((each) => each.kind).join(', ')}, for several minutes. All tokens become invalid`,
     Instances: hasInstances

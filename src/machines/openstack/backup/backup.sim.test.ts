@@ -56,6 +56,28 @@ describe('OpenStackBackup', () => {
     expect(mariadb()?.metadata.annotations).not.toHaveProperty([Annotation.backedUpAt]);
   });
 
+  it('is not BackedUp while the newest backup lacks a key for its data', async () => {
+    const { admin, apply, clock, controlPlane, cr, job, override, restartOperator, typeOf, until } = await startCloud();
+    const condition = () => conditionOf(controlPlane(), 'BackedUp');
+    const repair = override('verify', { terminationMessage: 'verified 1 keystone=2025.2 barbican-kek' });
+    await apply('OpenStackBackup', 'a', backupSpec);
+    await until(() => condition()?.status === 'False');
+    expect(condition()).toMatchObject({ reason: 'KeysNotBackedUp', message: expect.stringContaining('barbican-kek') });
+    expect(cr('OpenStackBackup', 'a')?.status).toMatchObject({ missingKeys: ['barbican-kek'] });
+    const dump = job('a-upload')?.spec?.template.spec?.initContainers?.at(-1);
+    expect(dump?.env?.find(({ name }) => name === 'ENCRYPTED_VALUES')?.value).toMatch(
+      /^barbican-kek c_barbican__barbican SELECT /m,
+    );
+    repair();
+    await admin.delete(typeOf('OpenStackBackup'), { namespace, name: 'a' });
+    await until(() => cr('OpenStackBackup', 'a') === undefined);
+    await restartOperator(() => clock.advance(minute));
+    await clock.advance(minute);
+    expect(condition()?.reason).toBe('KeysNotBackedUp');
+    await apply('OpenStackBackup', 'b', backupSpec);
+    await until(() => condition()?.status === 'True');
+  });
+
   it('delays a schema migration until its dump has finished', async () => {
     const { apply, clock, cr, job, override, patch, until, world } = await startCloud();
     const migration = job('c-keystone-db-sync')?.metadata.uid;

@@ -70,10 +70,6 @@ function backupID(scope: Scope): string {
   return `${scope.name}-${scope.cr.metadata.uid?.slice(-8)}`;
 }
 
-function getSecretUID({ lookup, namespace }: Scope, name: string): string | undefined {
-  return lookup.get(Builtin.Secret, { namespace, name })?.metadata.uid;
-}
-
 /** Returns the services whose database schema has been created, each with the OpenStack release of its schema. */
 function listMigratedServices(scope: Scope, kinds: DataKinds) {
   return listServices(scope, kinds).flatMap(({ checkpoint, ...service }) =>
@@ -111,7 +107,7 @@ function findDumpBlocker(scope: Scope, kinds: DataKinds): BlockedResult | undefi
   // A Pod that cannot mount a Secret would hold the database lock until its timeout.
   for (const service of services)
     for (const { name } of listKeySecrets(service)) {
-      if (getSecretUID(scope, name) !== undefined) continue;
+      if (scope.lookup.get(Builtin.Secret, { namespace: scope.namespace, name }) !== undefined) continue;
       const message = `Waiting for Secret/${name}, because the data of ${describeObject(service.live)} is unreadable without it`;
       return waitFor(scope, service.live, message, 'DependencyNotReady');
     }
@@ -130,6 +126,13 @@ function listPartlyMigrated(scope: Scope, kinds: DataKinds): string[] {
 
 function mainDatabaseName({ kind: { service }, live: { metadata } }: CloudService): string {
   return metadata.name === service.name ? service.name : qualifiedDatabaseName(metadata.name, service.name);
+}
+
+/** Returns a service's lines of `$ENCRYPTED_VALUES`, which `dump.sh` describes. */
+function listEncryptedValueQueries(service: CloudService): string[] {
+  return Object.entries(service.kind.service.encryptedValues ?? {}).map(
+    ([secretId, query]) => `${service.id}-${secretId} ${mainDatabaseName(service)} ${query}`,
+  );
 }
 
 const inputs = (scope: Scope) => ({ backup: backupID(scope) });
@@ -164,8 +167,7 @@ function uploadJob(kinds: DataKinds): ManagedResource<Spec> {
       const backup = { id: backupID(scope), writer, series: `${kind}/${name}`, releases, createdAt, partlyMigrated };
       const keep = findReasonNotToPrune(scope, kinds) === undefined ? cr.spec.keep : undefined;
       const secrets = services.flatMap(listKeySecrets);
-      const secretUIDs = Object.fromEntries(secrets.map((each) => [each.entry, getSecretUID(scope, each.name)]));
-      const upload = archiveContainer(scope, 'upload', { ...backup, keep, secretUIDs }, cr.spec.publicKeySecretName);
+      const upload = archiveContainer(scope, 'upload', { ...backup, keep }, cr.spec.publicKeySecretName);
       const mounts = secrets.map(({ entry, name: secret }) => ({ path: `${keysDirectory}/${entry}`, secret }));
       if (isKeysOnly(scope))
         return { ...upload, env: { ...upload.env, KEYS: keysDirectory }, mounts: [...upload.mounts, ...mounts] };
@@ -176,6 +178,7 @@ function uploadJob(kinds: DataKinds): ManagedResource<Spec> {
           KEYSTONE_DATABASE: qualifiedDatabaseName(componentName(scope, 'keystone'), 'keystone'),
           ENCRYPTED_DATABASES: `(^|__)(${encrypting.map(({ service }) => service.name).join('|')})$`,
           DATABASES_WITH_KEYS: services.map(mainDatabaseName).join(),
+          ENCRYPTED_VALUES: services.flatMap(listEncryptedValueQueries).join('\n'),
           ...(cr.spec.testRestore && { TEST_RESTORE: 'true' }),
         },
         mounts,
@@ -236,7 +239,7 @@ function findReasonNotToPrune(scope: Scope, kinds: DataKinds): DisabledReason | 
 
 function buildStatus(scope: Scope) {
   if (scope.checkpoint.jobs['verify'] === undefined) return {};
-  const [, size, releases = ''] = scope.checkpoint.jobOutputs['verify']?.split(' ') ?? [];
+  const [, size, releases = '', missingKeys] = scope.checkpoint.jobOutputs['verify']?.split(' ') ?? [];
   const release = listReleases(parseReleases(releases)).join(', ');
   const partlyMigrated = partlyMigratedEntry.read(scope.checkpoint) ?? [];
   const backupTime = startTimeEntry.read(scope.checkpoint);
@@ -246,6 +249,7 @@ function buildStatus(scope: Scope) {
     ...(keysOnlyEntry.read(scope.checkpoint) && { keysOnly: true }),
     ...(size && { release, sizeBytes: Number(size) }),
     ...(partlyMigrated.length > 0 && { partlyMigrated }),
+    ...(missingKeys && { missingKeys: missingKeys.split(',') }),
   };
 }
 
@@ -285,6 +289,13 @@ export function defineBackup(kinds: DataKinds): KindDefinition {
           .optional()
           .describe(
             'Services whose schema may be partly migrated in this backup, because a failed upgrade was rolled back.',
+          ),
+        missingKeys: z
+          .array(z.string().max(128))
+          .max(64)
+          .optional()
+          .describe(
+            'Keys that cannot decrypt all of their data in this backup, such as barbican-kek for the Secret cloud-barbican-kek. The BackedUp condition is False while the newest backup has this field.',
           ),
         sizeBytes: z.int().optional().describe('Size of the stored files, in bytes. Set when the backup is verified.'),
       }),

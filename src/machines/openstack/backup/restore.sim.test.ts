@@ -441,8 +441,6 @@ it('a backup of an overwritten key does not displace the backups of the original
 it('a restore stops no service while a key Secret is missing', async () => {
   const cloud = await startCloud();
   await backUp(cloud);
-  const { uid } = cloud.get(Builtin.Secret, 'c-barbican-kek')?.metadata ?? {};
-  expect(readRequest(cloud, 'b-upload')['secretUIDs']).toHaveProperty('barbican-kek', uid);
   await cloud.admin.delete(Builtin.Secret, { namespace, name: 'c-barbican-kek' });
   await cloud.restore('r', { backupRef: 'b', backupCurrentState: false });
   await cloud.until(() => cloud.cr(kind, 'r')?.status?.cause?.reason === 'SecretLost');

@@ -152,6 +152,8 @@ export interface CommonServiceOptions<Spec, Context> extends Pick<
   readonly controlPlane?: ControlPlaneIntegration;
   /** The requests with which the monitor tests the service. Without them, it checks only the catalog entry. */
   readonly checks?: ServiceChecks;
+  /** The values with which a backup tests its keys. */
+  readonly encryptedValues?: ServiceDescriptor['encryptedValues'];
   /** Set if the service uses RabbitMQ. It adds the spec fields, the dependency and the dedicated RabbitMQ users. */
   readonly messaging?: BrokerAccess;
   /**
@@ -359,6 +361,7 @@ export function defineServiceKind<Fields extends z.ZodRawShape = {}, Status exte
     notificationExchange: notificationExchangeOf(options),
     usesApiVolume: (section) => options.usesApiVolume?.(section as BaseServiceSpec) === true,
     hasAudit: (own) => options.audit !== undefined && options.audit.isEnabled?.(own as BaseServiceSpec) !== false,
+    encryptedValues: options.encryptedValues,
     rollback: migration.rollback,
     restrictedOptions,
     controlPlane: options.controlPlane ?? {},

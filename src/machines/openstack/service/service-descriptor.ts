@@ -31,6 +31,8 @@ export interface ServiceDescriptor {
   readonly usesApiVolume: (section: object) => boolean;
   /** Returns true if a resource with this spec has an `-audit` Job. */
   readonly hasAudit: (spec: object) => boolean;
+  /** Maps the ID of a key Secret to a one-line SQL query for the Fernet tokens that its keys must decrypt. */
+  readonly encryptedValues?: Readonly<Record<string, string>> | undefined;
   readonly rollback: RollbackSupport;
   readonly restrictedOptions: readonly RestrictedOptions[];
   readonly controlPlane: ControlPlaneIntegration;

@@ -25,6 +25,7 @@ from typing import Any
 from urllib.parse import quote
 
 from cryptography.exceptions import InvalidSignature, InvalidTag
+from cryptography.fernet import Fernet, InvalidToken
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import padding, rsa
 from cryptography.hazmat.primitives.ciphers.aead import ChaCha20Poly1305
@@ -302,6 +303,27 @@ def read_secret(directory: Path) -> dict[str, str]:
     return {key.name: key.read_text() for key in directory.iterdir()}
 
 
+def can_decrypt(key: str, token: bytes) -> bool:
+    try:
+        Fernet(key).decrypt(token)
+    except (ValueError, InvalidToken):
+        return False
+    return True
+
+
+def describe_keys(key_secrets: dict[str, dict[str, str]], authentication_key: bytes) -> dict[str, Any]:
+    """Returns the fields of the manifest that identify the keys, and count the values that no key decrypts."""
+    ids, counts = {}, {}
+    for name, entries in key_secrets.items():
+        keys = entries.values()
+        ids[name] = sorted({hmac.digest(authentication_key, f"key {key}".encode(), "sha256")[:8].hex() for key in keys})
+        values = work / "encrypted" / name
+        tokens = values.read_bytes().split() if values.exists() else []
+        if count := sum(not any(can_decrypt(key, token) for key in keys) for token in tokens):
+            counts[name] = count
+    return {"keyIDs": ids, **({"missingKeys": counts} if counts else {})}
+
+
 def encrypt_dump(manifest: Any, public_key: Any) -> str:
     """Adds the description of the dump to the manifest. Returns the digest of the plain dump."""
     revisions: dict[str, list[str]] = {}
@@ -321,12 +343,13 @@ def upload() -> None:
     manifest: dict[str, Any] = {
         "format": FORMAT,
         **{field: backup[field] for field in ("id", "controlPlane", "writer", "series", "releases", "createdAt")},
-        **{field: backup[field] for field in ("partlyMigrated", "keysOnly", "secretUIDs") if backup.get(field)},
+        **{field: backup[field] for field in ("partlyMigrated", "keysOnly") if backup.get(field)},
         "publicKeySHA256": fingerprint(public_key),
         "sha256": {},
     }
     directory = Path(os.environ["KEYS"]) if backup.get("keysOnly") else work / "keys"
     keys: dict[str, Any] = {"secrets": {each.name: read_secret(each) for each in directory.iterdir()}}
+    manifest.update(describe_keys(keys["secrets"], authentication_key))
     # These digests bind the files together even if the HMAC is removed. The stored files do not reveal the digest of
     # the plain dump.
     if not backup.get("keysOnly"):
@@ -371,7 +394,8 @@ def verify() -> None:
     size = verify_checksums(manifest, names)
     if unverified in names:
         storage.rename(unverified, f"{backup['id']}/{MANIFEST}")
-    Path(os.environ["OUTPUT"]).write_text(f"verified {size} {format_releases(manifest)}")
+    missing_keys = ",".join(sorted(manifest.get("missingKeys", {})))
+    Path(os.environ["OUTPUT"]).write_text(f"verified {size} {format_releases(manifest)} {missing_keys}".strip())
 
 
 def delete_backup(backup_id: str) -> None:
@@ -416,16 +440,24 @@ def omit_newest_of_each_key(candidates: list[Any], manifests: list[Any]) -> list
     return [each for each in candidates if each["id"] not in newest.values()]
 
 
-def has_lost_secret(manifest: Any, successor: Any) -> bool:
-    """A recreated key Secret can hold a placeholder, so the backup before it can have the last copy of the real key."""
-    later = successor.get("secretUIDs", {})
-    return any(later.get(name, uid) != uid for name, uid in manifest.get("secretUIDs", {}).items())
+def is_needed_for_key(manifest: Any, later: list[Any]) -> bool:
+    """Returns True if no later backup has one of its keys, or if each has more values that its keys cannot decrypt.
+
+    An etcd restore can revert or delete a key Secret, and a recreated one can hold a placeholder.
+    """
+    for name, ids in manifest.get("keyIDs", {}).items():
+        successors = [each for each in later if name in each.get("keyIDs", {})]
+        own_count, *later_counts = (each.get("missingKeys", {}).get(name, 0) for each in (manifest, *successors))
+        has_last_copy = set(ids).difference(*(each["keyIDs"][name] for each in successors))
+        if has_last_copy or all(count > own_count for count in later_counts):
+            return True
+    return False
 
 
 def list_expired(own: Any, keep: int, is_verified: bool = False) -> list[Any]:
     """Returns the verified backups of the same series and cloud, without the newest `keep`, oldest first."""
     series = list_older(own, MANIFEST, "series", "cloudID") + ([own] if is_verified else [])
-    expired = [each for index, each in enumerate(series[:-keep]) if not has_lost_secret(each, series[index + 1])]
+    expired = [each for index, each in enumerate(series[:-keep], 1) if not is_needed_for_key(each, series[index:])]
     return omit_newest_of_each_key(expired, series)
 
 

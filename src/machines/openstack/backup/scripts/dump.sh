@@ -7,6 +7,9 @@
 #
 # $ENCRYPTED_DATABASES is a regular expression for the names of databases that are useless without a key. Of these, the
 # dump contains only the ones in $DATABASES_WITH_KEYS, which is separated by commas. The others belong to deleted services.
+#
+# Each line of $ENCRYPTED_VALUES has the name of a directory in $KEYS, a database, and a query for the values that those
+# keys must decrypt.
 set -euo pipefail
 
 login=("$@")
@@ -39,6 +42,14 @@ for secret in "$KEYS"/*; do
   mkdir -p "$WORK/keys/${secret##*/}"
   cp --dereference "$secret"/* "$WORK/keys/${secret##*/}"
 done
+mkdir -p "$WORK/encrypted"
+while read -r secret database statement; do
+  [ -n "$secret" ] || continue
+  query "USE \`$database\`; $statement" >"$WORK/encrypted/$secret" 2>"$WORK/errors" && continue
+  # A lost database or table must not prevent the backup of the others.
+  grep -qE '^ERROR (1049|1146) ' "$WORK/errors" || fail "$(cat "$WORK/errors")"
+  echo "Cannot check the keys of the database $database, because it has no table with encrypted values"
+done <<<"${ENCRYPTED_VALUES:-}"
 echo "$revisions" >"$WORK/revisions"
 # This ID survives a restore, and differs in a new, empty cloud.
 query "SELECT id FROM \`$KEYSTONE_DATABASE\`.role WHERE name = 'admin' AND domain_id = '<<null>>'" >"$WORK/cloud-id"

@@ -41,6 +41,9 @@ export const barbican = defineOpenStackService({
       simple_crypto_plugin: { kek: kekOption(scope) },
     }),
   },
+  encryptedValues: {
+    [kek.secret.id]: 'SELECT plugin_meta FROM kek_data WHERE plugin_meta IS NOT NULL AND NOT deleted',
+  },
   checks: { script: asset(import.meta.url, '../scripts/barbican_checks.py') },
   restrictedOptions: [
     {

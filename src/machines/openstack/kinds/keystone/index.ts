@@ -233,6 +233,7 @@ export const keystone = defineOpenStackService({
     ...objectStorePolicy.files(scope.cr.spec),
     ...checks.files(scope),
   }),
+  encryptedValues: { [credentialKeys.secret.id]: 'SELECT encrypted_blob FROM credential' },
   checks: {
     script: asset(import.meta.url, '../scripts/keystone_checks.py'),
     adminPaths: ['/v3/services', '/v3/endpoints', '/v3/users', '/v3/projects', '/v3/role_assignments'],

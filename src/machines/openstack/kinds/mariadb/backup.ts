@@ -27,15 +27,25 @@ export const lastBackupEntry = defineEntry('last-backup', 'resource', z.string()
 /** The same time for an external server, whose OpenStackBackups contain only the keys. */
 const lastKeyBackupEntry = defineEntry('last-key-backup', 'resource', z.string());
 
+type Backup = StoredResource<
+  { controlPlaneRef: string },
+  { backupTime: string; keysOnly: boolean; missingKeys: string[] }
+>;
+
+function listBackups({ name, lookup }: RenderContext<unknown>): Backup[] {
+  const resources: readonly Backup[] = lookup.namespaceResources();
+  return (
+    resources
+      .filter(({ kind, spec }) => kind === backupJob.kind && `${spec?.controlPlaneRef}-mariadb` === name)
+      // An undo backup holds data that is about to be replaced. It must not start an upgrade that waits for a backup.
+      .filter((backup) => getControllerRef(backup)?.kind !== 'OpenStackRestore')
+  );
+}
+
 /** Returns the time of the latest verified backup since this MariaDB was created. An earlier one may hold other data. */
 function findLatestBackup(scope: RenderContext<unknown>, entry: typeof lastBackupEntry): string | undefined {
-  const { cr, name, lookup, checkpoint, now } = scope;
-  const resources: readonly StoredResource<{ controlPlaneRef: string }, { backupTime: string; keysOnly: boolean }>[] =
-    lookup.namespaceResources();
-  const times = resources
-    .filter(({ kind, spec }) => kind === backupJob.kind && `${spec?.controlPlaneRef}-mariadb` === name)
-    // An undo backup holds data that is about to be replaced. It must not start an upgrade that waits for a backup.
-    .filter((backup) => getControllerRef(backup)?.kind !== 'OpenStackRestore')
+  const { cr, checkpoint, now } = scope;
+  const times = listBackups(scope)
     .filter(({ status }) => (status?.keysOnly === true) === (entry === lastKeyBackupEntry))
     .flatMap(({ status }) => status?.backupTime ?? []);
   const isOfThisServer = (time: string) => time >= (cr.metadata.creationTimestamp ?? '');
@@ -53,13 +63,33 @@ function findLatestBackup(scope: RenderContext<unknown>, entry: typeof lastBacku
     .at(-1);
 }
 
-/** Makes a resource save the time of the latest backup. */
+/** The result of `findMissingKeys`, which must outlive the OpenStackBackup. */
+const missingKeysEntry = defineEntry(
+  'missing-keys',
+  'resource',
+  z.object({ time: z.string(), keys: z.array(z.string()) }),
+);
+
+/** Returns the key Secrets that cannot decrypt their data in the backup of the given time, or undefined. */
+function findMissingKeys(scope: RenderContext<unknown>, time: string | undefined) {
+  const { status } =
+    listBackups(scope).find((each) => each.status?.backupTime === time && each.status?.missingKeys) ?? {};
+  if (time !== undefined && status?.missingKeys) return { time, keys: status.missingKeys };
+  const recorded = missingKeysEntry.read(scope.checkpoint);
+  return recorded?.time === time ? recorded : undefined;
+}
+
+/** Makes a resource save the time and the missing keys of the latest backup. */
 export function recordLatestBackup<Spec>(resource: ManagedResource<Spec>): ManagedResource<Spec> {
   return {
     ...resource,
     observe: (scope) => {
       const entry = externalServerOf(scope.cr) === undefined ? lastBackupEntry : lastKeyBackupEntry;
-      return withEntries(resource.observe(scope), entry.write(findLatestBackup(scope, entry)));
+      const time = findLatestBackup(scope, entry);
+      return withEntries(resource.observe(scope), {
+        ...entry.write(time),
+        ...missingKeysEntry.write(findMissingKeys(scope, time)),
+      });
     },
   };
 }
@@ -96,6 +126,11 @@ export function backedUpCondition(scope: RenderContext<{ readonly backupMaxAge: 
   if (now >= expiresAt) {
     const message = `${latest}, more than ${cr.spec.backupMaxAge} ago. ${advice}`;
     return { type, status: 'False', reason: 'BackupExpired', message };
+  }
+  const missing = missingKeysEntry.read(checkpoint);
+  if (missing !== undefined && Date.parse(missing.time) === time) {
+    const message = `${latest}, and its keys ${missing.keys.join(' and ')} cannot decrypt all of their data. Follow "Recover from missing keys" in the backup documentation`;
+    return { type, status: 'False', reason: 'KeysNotBackedUp', message, requeueAt: expiresAt };
   }
   const service = findUnsavedKeys(scope);
   if (service !== undefined) {
