@@ -431,7 +431,9 @@ it('reports a key that an etcd restore has reverted, and keeps the last backup t
     const token = execFileSync(process.env['TEST_PYTHON'] ?? '', ['-c', script], { input: key, encoding: 'utf8' });
     return server.query(`CREATE OR REPLACE TABLE keystone.credential SELECT '${token.trim()}' AS encrypted_blob`);
   };
-  onTestFinished(async () => void (await server.query('DROP TABLE keystone.credential')));
+  onTestFinished(async () => {
+    await server.query('DROP TABLE keystone.credential');
+  });
   const query = keystone.service.encryptedValues?.['credential-keys'];
   const env = { KEYS: path('rotated'), ENCRYPTED_VALUES: `lost keystone SELECT * FROM lost\nkeys keystone ${query}` };
   /** Returns the Secrets with missing keys, and the stored backups. */
