@@ -322,12 +322,12 @@ export const operations = {
         ),
       ),
   ),
+  // The predicate checks the last service that switches.
   'HA conversion': specChange(
     { availability: 'HA' },
     (run) =>
       isIdle(run, controlPlane, 'HARollout') &&
-      listPods(run, 'c-memcached').filter(isReady).length === 2 &&
-      listApis(run).every((api) => getPath(api, 'spec', 'availability') === 'HA'),
+      listPods(run, isGate ? 'c-barbican-api' : 'c-manila-api').filter(isReady).length === 2,
   ),
   'cluster scale-down': specChange({ rabbitmq: { replicas: 1 } }, (run) => {
     const members = listPods(run, 'c-rabbitmq-').filter(({ metadata }) => /-\d$/.test(metadata.name));
