@@ -57,9 +57,10 @@ export function drawIndex(name: string, count: number): number {
 }
 
 /**
- * Returns true for one seed in four in a part of the nightly tier (`TEST_PART`), and always in any other run. Use it for
- * a slow test that does not check for data loss, and that later tests do not depend on.
+ * Returns true for one seed in `count` in a part of the nightly tier (`TEST_PART`), and always in any other run. Use it
+ * for a slow test that does not check for data loss, and that later tests do not depend on. Tests with the same `name`
+ * and another `index` never run in the same night.
  */
-export function isInNightlySample(name: string): boolean {
-  return tier !== 'nightly' || process.env['TEST_PART'] === undefined || drawIndex(name, 4) === 0;
+export function isInNightlySample(name: string, index = 0, count = 4): boolean {
+  return tier !== 'nightly' || process.env['TEST_PART'] === undefined || drawIndex(name, count) === index;
 }

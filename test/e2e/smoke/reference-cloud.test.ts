@@ -7,7 +7,7 @@ import type { Plan } from '../../../src/plan/schema.ts';
 import { expectPlanToComeTrue } from '../../support/plan-oracle.ts';
 import { spawnKubectlPlugin, spawnKubectlPluginWithInput } from '../../support/plugin.ts';
 import { readReferenceCloud } from '../../support/reference-cloud.ts';
-import { isGate, isOnDemand } from '../../support/tier.ts';
+import { isGate, isInNightlySample, isOnDemand } from '../../support/tier.ts';
 import { openPage, submitPassword } from '../services/browser.ts';
 import { waitForReadyReason } from '../support/ceph.ts';
 import { listStartedJobNames } from '../support/cluster.ts';
@@ -68,6 +68,10 @@ import { expectNoPlaintextCredentials } from './plaintext.ts';
 let cloud: ReferenceCloud;
 /** The sample has no Manila, because the tutorial does not require a CephFS file system. */
 const hasManila = !isGate;
+/** Each takes about 12 minutes. With both, the file would exceed the time limit of a nightly step. */
+const [restartsAllPods, injectsSilentFaults] = [0, 1].map(
+  (index) => !isGate && isInNightlySample('slow tests', index, 2),
+);
 async function prepare() {
   const spec = await withOverrides.prepare();
   // With the default requests of Manila, no Job would fit on a host with two CPUs.
@@ -342,7 +346,7 @@ describe('The reference cloud', () => {
       { nova: { extraConfig: [{ file: 'nova.conf', section: 'scheduler', key: 'max_attempts', value: '5' }] } },
       { placement: { policyOverrides: { 'placement:resource_classes:delete': '!' } } },
       { rabbitmq: { release: '2026.2' } },
-      { podLabels: { team: 'a' } },
+      ...(restartsAllPods ? [{ podLabels: { team: 'a' } }] : []),
     ])('applies %j as planned', async (spec) => {
     expect((await applyAsPlanned(spec)).workloads).not.toEqual([]);
   });
@@ -438,7 +442,7 @@ describe('The reference cloud', () => {
 
   it('shows logs in the web UI that the plugin has signed in to', expectSignedInUi);
 
-  it.skipIf(isGate).each(Object.entries(silentFaults))('reports %s until the repair', (_, faults) =>
+  it.runIf(injectsSilentFaults).each(Object.entries(silentFaults))('reports %s until the repair', (_, faults) =>
     expectFaultsReported(cloud, faults),
   );
 });
