@@ -6,6 +6,7 @@ import type { FileTemplates, ManagedResource } from '../../engine/managed-resour
 import { getControllerRef } from '../../engine/ownership.ts';
 import { cachedPerContext, managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import type { SecretValueRef } from '../../engine/secret-template.ts';
+import type { StoredResource } from '../../engine/status/stored-status.ts';
 import { secretDigest } from '../../resources/data/secret.ts';
 import type { ContainerMount } from '../../resources/pods/pod-spec.ts';
 import { getCachedSecret } from '../tls/candidate-certificate.ts';
@@ -66,8 +67,8 @@ const serverCountEntry = defineEntry('cache-servers', 'resource', z.int());
  */
 function countServers(scope: Scope): number {
   const replicas = Number(specFields(scope.dependency('cache').object)['replicas'] ?? 1);
-  const { availability } = scope.cr.spec as { readonly availability?: string };
-  const isWaiting = availability === 'Single' && getControllerRef(scope.cr) !== undefined;
+  const { spec }: StoredResource<{ availability: string }> = scope.cr;
+  const isWaiting = spec?.availability === 'Single' && getControllerRef(scope.cr) !== undefined;
   return isWaiting ? Math.min(replicas, serverCountEntry.read(scope.checkpoint) ?? 1) : replicas;
 }
 

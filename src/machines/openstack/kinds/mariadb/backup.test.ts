@@ -54,5 +54,8 @@ it('forgets a recorded backup time that is in the future, because it would hide 
     checkpoint: { entries: lastBackupEntry.write('2099-01-01T00:00:00Z') as Record<string, string> },
   });
   const resource = recordLatestBackup({ ...mariadb.managedResources[0]!, observe: () => ({}) as Observation });
-  expect(resource.observe(scope).checkpointPatch?.entries).toStrictEqual(lastBackupEntry.write(undefined));
+  expect(resource.observe(scope).checkpointPatch?.entries).toStrictEqual({
+    ...lastBackupEntry.write(undefined),
+    'resource/missing-keys': undefined,
+  });
 });
