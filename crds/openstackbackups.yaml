@@ -973,7 +973,7 @@ spec:
                     type: string
                     maxLength: 64
                 missingKeys:
-                  description: Keys that cannot decrypt all of their data in this backup, such as barbican-kek for the Secret cloud-barbican-kek. The BackedUp condition is False while the newest backup has this field.
+                  description: Keys that cannot decrypt all of their data in the backup, such as barbican-kek for the Secret cloud-barbican-kek. The BackedUp condition is False while the newest backup has missing keys.
                   maxItems: 64
                   type: array
                   items:

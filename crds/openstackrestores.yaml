@@ -974,6 +974,13 @@ spec:
                   description: OpenStack release of the data in the backup. Lists several releases if the services differ.
                   type: string
                   maxLength: 64
+                missingKeys:
+                  description: Keys that cannot decrypt all of their data in the backup, such as barbican-kek for the Secret cloud-barbican-kek. The BackedUp condition is False while the newest backup has missing keys.
+                  maxItems: 64
+                  type: array
+                  items:
+                    type: string
+                    maxLength: 128
                 isFromOtherInstallation:
                   description: Set if a control plane with another UID wrote the backup, such as the original of a recovered cloud.
                   type: boolean

@@ -99,6 +99,13 @@ async function createBackup(id: string, fields: Parameters<typeof upload>[1] = {
   expect(await runArchive('verify', { id })).toMatchObject(succeeded);
 }
 
+/** Returns the IDs of the backups that `kubectl openstack backup delete` protects because of their keys. */
+async function listNeededForKey(): Promise<string[]> {
+  const lines = (await runArchive('list')).stdout.trim().split('\n');
+  const manifests = lines.map((line) => JSON.parse(line) as { id: string; isNeededForKey: boolean });
+  return manifests.flatMap(({ id, isNeededForKey }) => (isNeededForKey ? id : []));
+}
+
 const [dumpFile, keyFile] = ['databases.sql.gz.age', 'keys.json.age'];
 const sha256 = (data: Buffer): string => createHash('sha256').update(data).digest('hex');
 
@@ -362,6 +369,13 @@ it('keeps working on a full volume, and never deletes its last verified backup',
   expect(await runArchive('upload', { id: 'd', keep: 1 }, dumped)).toMatchObject(failedWith(/volume is full/));
   expect(list()).toEqual(['c', 'filler']);
   expect(await runArchive('check', { id: 'c' })).toMatchObject(succeeded);
+
+  rmSync(path('storage/filler'));
+  execFileSync('mount', ['-o', `remount,${size(2.5)}`, path('storage')]);
+  editManifest('c', { keyIDs: { lost: ['last-copy'] } });
+  await createBackup('d');
+  expect(await runArchive('upload', { id: 'e', keep: 1 }, dumped)).toMatchObject(failedWith(/volume is full/));
+  expect(list()).toEqual(['c', 'd']);
 });
 
 it.each([
@@ -424,6 +438,19 @@ it('does not delete the last copy of a key whose Secret was recreated, reverted 
   expect(await runArchive('check', { id: 'real-key' })).toMatchObject(succeeded);
 });
 
+it('lists a backup as needed until a later backup that does not expire has its keys', async () => {
+  const keys = { kek: 'lost' };
+  await createBackup('first', { keys });
+  await createBackup('undo', { keys, series: 'OpenStackRestore/r' });
+  await createBackup('foreign', { keys, writer: 'uid-2' });
+  await createBackup('placeholder', { keys: { kek: 'recreated' } });
+  expect(await listNeededForKey()).toEqual(['first', 'undo', 'foreign', 'placeholder']);
+  await createBackup('repaired', { keys, series: 'manual' });
+  expect(await listNeededForKey()).toEqual(['foreign', 'placeholder', 'repaired']);
+  editManifest('repaired', { keyIDs: null });
+  expect(await listNeededForKey()).toHaveLength(5);
+});
+
 it('reports a key that an etcd restore has reverted, and keeps the last backup that can decrypt its data', async () => {
   const [first = '', second = ''] = [1, 2].map(() => `${randomBytes(32).toString('base64url')}=`);
   const encryptWith = (key: string) => {
@@ -455,6 +482,8 @@ it('reports a key that an etcd restore has reverted, and keeps the last backup t
   await encryptWith(second);
   expect(await backUp('b', { '0': first })).toEqual(['keys', ['a', 'b']]);
   expect(await backUp('c', { '0': first })).toEqual(['keys', ['a', 'c']]);
+  expect(await listNeededForKey()).toContain('a');
+  expect((await restore('c'))[5]).toBe('keys');
   expect(await backUp('d', { '0': first, '-2': second })).toEqual([undefined, ['d']]);
   const failingCheck = { ...env, ENCRYPTED_VALUES: 'keys keystone SELECT other FROM credential' };
   expect(await runShell('dump.sh', mkdtempSync(path('work-')), failingCheck)).toMatchObject(failedWith(/ERROR 1054/));

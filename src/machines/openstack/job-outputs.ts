@@ -1,4 +1,6 @@
 const releases = String.raw`[-a-z0-9.]+=\d{4}\.\d(,[-a-z0-9.]+=\d{4}\.\d)*`;
+/** An optional last field, which lists the Secrets that lack a key for their data. */
+const missingKeys = '( [-a-z0-9.]{1,128}(,[-a-z0-9.]{1,128}){0,63})?';
 
 /** The allowed formats for the output of a successful Job. See `OperatorDeclaration.jobOutputs`. */
 export const jobOutputPatterns = {
@@ -13,17 +15,14 @@ export const jobOutputPatterns = {
    */
   drains: /^(none|[-a-z0-9.]+=\d+\/\d+(,[-a-z0-9.]+=\d+\/\d+|:[-0-9a-f]{36}=[a-z_]{1,20})*)$/,
   /**
-   * The result of a restore's check: `backup <ID> <service>=<release>,… <keys> <time> <writer>`. `<keys>` holds the
-   * encryption keys of the services in base64. Only the user's private key can decrypt them.
+   * The result of a restore's check: `backup <ID> <service>=<release>,… <keys> <time> <writer> [<Secret>,…]`.
+   * `<keys>` holds the encryption keys of the services in base64. Only the user's private key can decrypt them.
    */
   backup: new RegExp(
-    `^backup [-a-z0-9.]{1,63} ${releases} [A-Za-z0-9+/]{344,}={0,2} [-+:.\\dTZ]{20,32} [-a-z0-9]{1,64}$`,
+    `^backup [-a-z0-9.]{1,63} ${releases} [A-Za-z0-9+/]{344,}={0,2} [-+:.\\dTZ]{20,32} [-a-z0-9]{1,64}${missingKeys}$`,
   ),
-  /**
-   * The result of a backup's verification: `verified <size in bytes> <service>=<release>,… [<Secret>,…]`. The listed
-   * Secrets lack a key for their data.
-   */
-  verification: new RegExp(`^verified \\d{1,15} ${releases}( [-a-z0-9.]{1,128}(,[-a-z0-9.]{1,128}){0,63})?$`),
+  /** The result of a backup's verification: `verified <size in bytes> <service>=<release>,… [<Secret>,…]`. */
+  verification: new RegExp(`^verified \\d{1,15} ${releases}${missingKeys}$`),
   /** The result of an OVN sync that could not create every object. A complete sync reports nothing. */
   incompleteSync: /^incomplete$/,
   /** The counts of an audit: `audit none` or `audit <difference>:<type>=<count>,…`. `!` marks a dangerous type. */

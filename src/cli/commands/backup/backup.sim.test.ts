@@ -59,9 +59,9 @@ describe('kubectl openstack backup', () => {
     await addSchedule();
     const { code, output } = await run('backup');
     expect([code, output]).toEqual([1, expect.stringContaining('barbican-kek cannot decrypt')]);
-    const id = /Backup (\S+) is verified/.exec(output)?.[1];
-    cloud.override('check', { terminationMessage: checkOutput().terminationMessage.replace('b-1', String(id)) });
-    expect((await run(`restore ${id} --private-key-secret keys`)).output).toMatch(/Keys: +MISSING/);
+    cloud.override('check', { terminationMessage: `${checkOutput().terminationMessage} barbican-kek` });
+    // As in a new cluster, no OpenStackBackup has this ID.
+    expect((await run('restore b-1 --private-key-secret keys')).output).toMatch(/Keys: +MISSING, because barbican-kek/);
   });
 
   it('has no availability in the output of status', async () => {
@@ -116,6 +116,15 @@ describe('kubectl openstack backup', () => {
       expect(await run(`backup delete ${args}`, { readLog })).toEqual({ code, output: expect.stringContaining(text) });
     expect((await run('backup list', { readLog })).output.match(/^manual-\S+/gm)).toEqual([restored, newest]);
     expect(cloud.names('OpenStackBackup')).toHaveLength(2);
+  });
+
+  it('deletes the last backup with an encryption key only with --force', async () => {
+    await addSchedule();
+    const own = { createdAt: '2026-01-02T03:04:05.678Z', writer: cloud.controlPlane()?.metadata.uid };
+    const log = ['old', 'new'].map((id) => JSON.stringify({ ...own, id, isNeededForKey: true })).join('\n');
+    const remove = (flags: string) => run(`backup delete old ${flags}`, { readLog: fakeLogReader(() => log) });
+    expect(await remove('--yes')).toEqual({ code: 1, output: expect.stringMatching(/encryption key.*--force/) });
+    expect(await remove('--yes --force')).toMatchObject({ code: 0 });
   });
 
   it('stops counting a deleted backup for BackedUp', async () => {

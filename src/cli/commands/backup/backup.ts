@@ -59,6 +59,8 @@ interface Manifest {
   readonly keysOnly?: boolean;
   readonly missingKeys?: object;
   readonly hmacSHA256?: string;
+  /** Added by the Job. No later backup has all of its keys, or can decrypt as much data. */
+  readonly isNeededForKey?: boolean;
 }
 
 /** Describes a manifest that the Job could not read. */
@@ -85,7 +87,10 @@ export const backupCommand: CommandDefinition<Flags> = {
   ],
   options: [
     fromOption,
-    new Option('--force', 'Allow the deletion of the newest backup, or of a backup of another installation'),
+    new Option(
+      '--force',
+      'Allow the deletion of the newest backup, of the last one with an encryption key, or of one of another installation',
+    ),
     yesOption,
     timeoutOption,
     outputOption('text', 'json'),
@@ -157,7 +162,10 @@ function listCountedBackups(items: readonly Manifest[], own: string | undefined)
 function findDeletionRisk(backup: Manifest, items: readonly Manifest[], own: string | undefined): string | undefined {
   if (backup.writer !== own) return 'belongs to another installation';
   const [newest] = listCountedBackups(items, own);
-  return backup === newest ? 'is the newest one, on which the BackedUp condition and upgrades rely' : undefined;
+  if (backup === newest) return 'is the newest one, on which the BackedUp condition and upgrades rely';
+  return backup.isNeededForKey
+    ? 'may be the only way to recover encrypted data, because no later backup has all necessary encryption keys'
+    : undefined;
 }
 
 async function deleteBackup(context: CommandContext, all: readonly ResourceEntry[], flags: Flags, id: string) {

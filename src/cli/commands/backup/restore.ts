@@ -41,6 +41,7 @@ interface Status {
   readonly backupTime: string;
   readonly release: string;
   readonly isFromOtherInstallation?: boolean;
+  readonly missingKeys?: readonly string[];
   readonly undoBackupID?: string;
 }
 
@@ -149,7 +150,7 @@ function describeImpact(
   { cli }: CommandContext,
   all: readonly ResourceEntry[],
   { controlPlaneRef, backupCurrentState }: { controlPlaneRef: string; backupCurrentState: boolean },
-  { backupID, backupTime = '', release, isFromOtherInstallation }: Partial<Status>,
+  { backupID, backupTime = '', release, isFromOtherInstallation, missingKeys }: Partial<Status>,
 ): string {
   const services: StoredResource<{ mariadbRef?: string; virtType?: string }>[] = all.map(({ cr }) => cr);
   const restored = services.filter(({ spec }) => spec?.mariadbRef === `${controlPlaneRef}-mariadb`);
@@ -157,9 +158,6 @@ function describeImpact(
   const mariadb = services.find(
     (each) => each.kind === 'MariaDB' && each.metadata.name === `${controlPlaneRef}-mariadb`,
   );
-  const backups: StoredResource<unknown, { backupID: string; missingKeys: string[] }>[] = all.map(({ cr }) => cr);
-  const missingKeys = backups.find(({ kind, status }) => kind === 'OpenStackBackup' && status?.backupID === backupID)
-    ?.status?.missingKeys;
   const facts = {
     Backup: `${backupID}, release ${release}${isFromOtherInstallation ? ', written by ANOTHER INSTALLATION' : ''}`,
     ...(missingKeys && {

@@ -25,6 +25,7 @@ import {
   checkTestRestore,
   isKeysOnly,
   isWaiting,
+  keyEntryName,
   listKeySecretIds,
   listKeySecrets,
   listServices,
@@ -37,7 +38,13 @@ import {
   type DataKinds,
 } from './cloud.ts';
 import { archiveContainer, databaseContainer, backupKeys, jobWithTimeout, s3Credentials } from './containers.ts';
-import { backupFields, keepField, minimalCommonSpec, releaseStatusField } from '../../openstack/backup/spec.ts';
+import {
+  backupFields,
+  keepField,
+  minimalCommonSpec,
+  missingKeysStatusField,
+  releaseStatusField,
+} from '../../openstack/backup/spec.ts';
 import { defineOperation } from '../../resources/operation.ts';
 import { openStackOperator } from '../../openstack/operator.ts';
 import { defineEntry } from '../../engine/checkpoint-entry.ts';
@@ -131,7 +138,7 @@ function mainDatabaseName({ kind: { service }, live: { metadata } }: CloudServic
 /** Returns a service's lines of `$ENCRYPTED_VALUES`, which `dump.sh` describes. */
 function listEncryptedValueQueries(service: CloudService): string[] {
   return Object.entries(service.kind.service.encryptedValues ?? {}).map(
-    ([secretId, query]) => `${service.id}-${secretId} ${mainDatabaseName(service)} ${query}`,
+    ([secretId, query]) => `${keyEntryName(service, secretId)} ${mainDatabaseName(service)} ${query}`,
   );
 }
 
@@ -290,13 +297,7 @@ export function defineBackup(kinds: DataKinds): KindDefinition {
           .describe(
             'Services whose schema may be partly migrated in this backup, because a failed upgrade was rolled back.',
           ),
-        missingKeys: z
-          .array(z.string().max(128))
-          .max(64)
-          .optional()
-          .describe(
-            'Keys that cannot decrypt all of their data in this backup, such as barbican-kek for the Secret cloud-barbican-kek. The BackedUp condition is False while the newest backup has this field.',
-          ),
+        missingKeys: missingKeysStatusField,
         sizeBytes: z.int().optional().describe('Size of the stored files, in bytes. Set when the backup is verified.'),
       }),
       columns: [

@@ -76,11 +76,14 @@ export function listKeySecretIds({ managedResources }: OpenStackServiceKind): st
   return managedResources.flatMap(({ id, encryptsData }) => (encryptsData === true ? [id] : []));
 }
 
-/** Returns the Secrets with the encryption keys of a service. `entry` names the Secret in the key file of a backup. */
-export function listKeySecrets({ id, kind, live }: CloudService): { name: string; entry: string }[] {
-  return listKeySecretIds(kind).map((suffix) => ({
-    name: `${live.metadata.name}-${suffix}`,
-    entry: `${id}-${suffix}`,
+/** Returns the name of a Secret in the key file of a backup. */
+export const keyEntryName = ({ id }: CloudService, secretId: string): string => `${id}-${secretId}`;
+
+/** Returns the Secrets with the encryption keys of a service. */
+export function listKeySecrets(service: CloudService): { name: string; entry: string }[] {
+  return listKeySecretIds(service.kind).map((secretId) => ({
+    name: `${service.live.metadata.name}-${secretId}`,
+    entry: keyEntryName(service, secretId),
   }));
 }
 

@@ -198,10 +198,11 @@ export function isFromOtherInstallation(scope: Scope): boolean {
 function checkConfirmation(scope: Scope): TaskProgress {
   const { cr, namespace, name } = scope;
   if (cr.metadata.annotations?.[Annotation.confirmRestore] === cr.metadata.uid) return undefined;
-  const { id, time } = getCheckedBackup(scope);
+  const { id, time, missingKeys } = getCheckedBackup(scope);
   const message = [
     `Backup ${id} will replace the ${isKeysOnly(scope) ? 'encryption keys' : 'data'} of OpenStackControlPlane/${componentName(scope)}`,
     ...(isFromOtherInstallation(scope) ? ['Another installation wrote this backup'] : []),
+    ...(missingKeys ? [`Its keys ${missingKeys.join(' and ')} cannot decrypt all of their data`] : []),
     isKeysOnly(scope)
       ? 'Data in the external database that a later key has encrypted will be unreadable'
       : `All changes after ${Number.isNaN(time) ? 'the backup' : toKubernetesTime(time)} will be lost`,

@@ -56,11 +56,20 @@ interface CheckedBackup {
   readonly time: number;
   /** The UID of the control plane that wrote the backup. */
   readonly writer: string;
+  /** The Secrets whose keys cannot decrypt all of their data in the backup. */
+  readonly missingKeys: string[] | undefined;
 }
 
 /** Returns the result of the `check` Job. Its fields are empty until that Job has succeeded. */
 export function getCheckedBackup({ checkpoint }: RestoreScope): CheckedBackup {
-  const [, id = '', releases = '', keys = '', time = '', writer = ''] =
+  const [, id = '', releases = '', keys = '', time = '', writer = '', missingKeys] =
     checkpoint.jobOutputs['check']?.split(' ') ?? [];
-  return { id, keys, releases: parseReleases(releases), time: Date.parse(time), writer };
+  return {
+    id,
+    keys,
+    releases: parseReleases(releases),
+    time: Date.parse(time),
+    writer,
+    missingKeys: missingKeys?.split(','),
+  };
 }

@@ -59,10 +59,15 @@ describe('the confirmation of a restore', () => {
   it('is required, and is not valid for a recreated restore', async () => {
     const cloud = await startCloud();
     const { admin, apply, clock, cr, job, names, typeOf, until } = cloud;
-    cloud.override('check', checkOutput());
+    cloud.override('check', { terminationMessage: `${checkOutput().terminationMessage} barbican-kek` });
     await apply(kind, 'r', restoreSpec);
     await until(() => cr(kind, 'r')?.status?.cause?.reason === 'ConfirmationRequired');
-    expect(cr(kind, 'r')?.status).toMatchObject({ backupTime: '2025-12-31T02:00:00Z', isFromOtherInstallation: true });
+    expect(cr(kind, 'r')?.status).toMatchObject({
+      backupTime: '2025-12-31T02:00:00Z',
+      isFromOtherInstallation: true,
+      missingKeys: ['barbican-kek'],
+      waitingFor: expect.stringMatching(/barbican-kek cannot decrypt.*To confirm/),
+    });
     const annotations = { [Annotation.confirmRestore]: cr(kind, 'r')?.metadata.uid };
     await admin.delete(typeOf(kind), { namespace, name: 'r' });
     await until(() => cr(kind, 'r') === undefined);

@@ -52,7 +52,7 @@ import {
   stopServices,
   markDataAsIncomplete,
 } from './service-pause.ts';
-import { releaseStatusField } from '../../openstack/backup/spec.ts';
+import { missingKeysStatusField, releaseStatusField } from '../../openstack/backup/spec.ts';
 import { defineEntry } from '../../engine/checkpoint-entry.ts';
 import { unneeded } from '../../engine/managed-resource.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
@@ -179,12 +179,13 @@ function waitForControlPlane(scope: Scope): TaskProgress {
 const getImportTime = ({ checkpoint }: Scope): string => importTimeEntry.read(checkpoint) ?? '';
 
 function buildStatus(scope: Scope) {
-  const { id, releases, time } = getCheckedBackup(scope);
+  const { id, releases, time, missingKeys } = getCheckedBackup(scope);
   const undoBackupID = RestoreEntry.finalUndo.read(scope.checkpoint) ?? RestoreEntry.undo.read(scope.checkpoint);
   return {
     ...(id && { backupID: id, release: listReleases(releases).join(', ') }),
     ...(!Number.isNaN(time) && { backupTime: toKubernetesTime(time) }),
     ...(isFromOtherInstallation(scope) && { isFromOtherInstallation: true }),
+    ...(missingKeys && { missingKeys }),
     ...(undoBackupID && { undoBackupID }),
   };
 }
@@ -284,6 +285,7 @@ export function defineRestore(kinds: DataKinds, backup: KindDefinition): KindDef
           .optional()
           .describe('Time of the backup, in RFC 3339 format. Later changes are lost.'),
         release: releaseStatusField,
+        missingKeys: missingKeysStatusField,
         isFromOtherInstallation: z
           .boolean()
           .optional()

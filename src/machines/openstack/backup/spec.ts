@@ -108,3 +108,11 @@ export const confirmationReason = 'ConfirmationRequired';
 
 /** The condition reason of a confirmed restore that cannot back up the current data. */
 export const undoUnavailableReason = 'UndoBackupUnavailable';
+
+export const missingKeysStatusField = z
+  .array(z.string().max(128))
+  .max(64)
+  .optional()
+  .describe(
+    'Keys that cannot decrypt all of their data in the backup, such as barbican-kek for the Secret cloud-barbican-kek. The BackedUp condition is False while the newest backup has missing keys.',
+  );

@@ -268,6 +268,11 @@ def format_releases(manifest: Any) -> str:
     return ",".join(f"{service}={release}" for service, release in manifest["releases"].items())
 
 
+def format_missing_keys(manifest: Any) -> str:
+    """Returns the optional last field of a result."""
+    return f" {','.join(sorted(manifest['missingKeys']))}" if manifest.get("missingKeys") else ""
+
+
 def write_encrypted(file: str, source: Any, public_key: Any) -> tuple[str, int]:
     with (work / file).open("w+b") as encrypted:
         encrypted.writelines(encrypt(source, public_key))
@@ -277,7 +282,8 @@ def write_encrypted(file: str, source: Any, public_key: Any) -> tuple[str, int]:
 
 def format_check_result(manifest: Any, key_file: bytes) -> str:
     keys = base64.b64encode(key_file).decode()
-    return f"backup {manifest['id']} {format_releases(manifest)} {keys} {manifest['createdAt']} {manifest['writer']}"
+    origin = f"{manifest['createdAt']} {manifest['writer']}"
+    return f"backup {manifest['id']} {format_releases(manifest)} {keys} {origin}{format_missing_keys(manifest)}"
 
 
 def read_upload_keys() -> tuple[Any, bytes]:
@@ -394,8 +400,7 @@ def verify() -> None:
     size = verify_checksums(manifest, names)
     if unverified in names:
         storage.rename(unverified, f"{backup['id']}/{MANIFEST}")
-    missing_keys = ",".join(sorted(manifest.get("missingKeys", {})))
-    Path(os.environ["OUTPUT"]).write_text(f"verified {size} {format_releases(manifest)} {missing_keys}".strip())
+    Path(os.environ["OUTPUT"]).write_text(f"verified {size} {format_releases(manifest)}{format_missing_keys(manifest)}")
 
 
 def delete_backup(backup_id: str) -> None:
@@ -412,14 +417,15 @@ def delete_backup(backup_id: str) -> None:
                 storage.delete(name)
 
 
+def has_same_origin(other: Any, own: Any, *fields: str) -> bool:
+    """Returns True if both manifests have the same writer and `fields`."""
+    return all(other.get(field) == own.get(field) for field in ("writer", *fields))
+
+
 def list_older(own: Any, file: str, *fields: str) -> list[Any]:
     """Returns the earlier manifests that have the same writer and `fields` as `own`, oldest first."""
-    return [
-        other
-        for other in read_manifests(storage.list(), file)
-        if all(other.get(field) == own.get(field) for field in ("writer", *fields))
-        and other["createdAt"] < own["createdAt"]
-    ]
+    manifests = read_manifests(storage.list(), file)
+    return [other for other in manifests if has_same_origin(other, own, *fields) and other["createdAt"] < own["createdAt"]]
 
 
 def is_older_by(other: Any, own: Any, age: timedelta) -> bool:
@@ -461,9 +467,13 @@ def list_expired(own: Any, keep: int, is_verified: bool = False) -> list[Any]:
     return omit_newest_of_each_key(expired, series)
 
 
+def is_undo_backup(manifest: Any) -> bool:
+    return str(manifest.get("series")).startswith("OpenStackRestore/")
+
+
 def list_expired_undo_backups(own: Any) -> list[Any]:
     manifests = [*list_older(own, MANIFEST), own]
-    undo = [each for each in manifests if each.get("series", "").startswith("OpenStackRestore/")]
+    undo = [each for each in manifests if is_undo_backup(each)]
     kept = list(dict.fromkeys(each["series"] for each in reversed(undo)))[:UNDO_RESTORES]
     expired = [each for each in undo if each["series"] not in kept and is_older_by(each, own, UNDO_AGE)]
     return omit_newest_of_each_key(expired, manifests)
@@ -484,9 +494,19 @@ def delete() -> None:
 
 
 def list_backups() -> None:
-    """Prints one line of JSON for each unreadable manifest, and then for each verified backup, oldest first."""
-    for manifest in read_manifests(storage.list(), MANIFEST, lambda warning: print(json.dumps({"warning": warning}))):
-        print(json.dumps(manifest))
+    """Prints one line of JSON for each unreadable manifest, and then for each verified backup, oldest first.
+
+    `isNeededForKey` compares a backup with the later ones of the same writer and cloud, except undo backups, which expire.
+    """
+    manifests = read_manifests(storage.list(), MANIFEST, lambda warning: print(json.dumps({"warning": warning})))
+    for index, manifest in enumerate(manifests, 1):
+        later = [each for each in manifests[index:] if has_same_origin(each, manifest, "cloudID") and not is_undo_backup(each)]
+        try:
+            is_needed = is_needed_for_key(manifest, later)
+        except (AttributeError, TypeError):
+            # A malformed manifest must not hide the others.
+            is_needed = True
+        print(json.dumps({**manifest, "isNeededForKey": is_needed}))
 
 
 def find_manifest(names: set[str]) -> Any:
