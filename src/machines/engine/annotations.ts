@@ -3,6 +3,18 @@ export const pauseRequestPattern = /^(true|[A-Z][A-Za-z]*\/[-a-z0-9.]+)$/;
 
 export const isPauseRequest = (value = ''): boolean => pauseRequestPattern.test(value);
 
+/** The values of the `accept-data` annotation: `<data ID>=<mode>`, with an optional `:<suffix>`. */
+export const dataAcceptancePattern = /^(?<id>[^=:]{1,64})=(?<mode>restored|moved|empty)(:(?<suffix>\S{1,32}))?$/;
+
+/** Returns the parts of an `accept-data` value. They are undefined for any other text. */
+export function parseDataAcceptance(value = ''): {
+  id?: string;
+  mode?: 'restored' | 'moved' | 'empty';
+  suffix?: string;
+} {
+  return dataAcceptancePattern.exec(value)?.groups ?? {};
+}
+
 /** Returns the keys of the annotations that the engine reads or sets, together with those in `additional`. */
 export const annotationKeys = <Additional>(group: string, additional: Additional) =>
   ({

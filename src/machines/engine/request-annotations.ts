@@ -3,7 +3,7 @@ import type { EventSpec } from './managed-resource.ts';
 import type { KindDefinition } from './kind.ts';
 import { hasMultipleRotationTargets } from './render-context.ts';
 import type { AnnotationFormat, OperatorDefinition } from './operator-definition.ts';
-import { pauseRequestPattern } from './annotations.ts';
+import { dataAcceptancePattern, pauseRequestPattern } from './annotations.ts';
 
 /** The values of the `skip-checks` annotation. */
 export const skippableChecks = ['scheduling', 'admission', 'image', 'config', 'order', 'canary', 'upgrade'] as const;
@@ -21,7 +21,7 @@ const listAnnotationFormats = ({
   ],
   [
     annotations.acceptData,
-    /^[^=:]{1,64}=(restored|moved|empty)(:\S{1,32})?$/,
+    dataAcceptancePattern,
     `Set ${annotations.acceptData} to "<volume ID>=restored" if you restored the data of the replaced volume. If you moved the current data, use "<volume ID>=moved". To continue without that data, use "<volume ID>=empty". Copy the volume ID from the status condition whose reason is DataReplaced or VolumeReplaced`,
   ],
   [

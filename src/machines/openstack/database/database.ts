@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import { Builtin } from '../../../kube/object.ts';
+import { parseDataAcceptance } from '../../engine/annotations.ts';
 import type { ManagedResource, FileTemplates, Observation } from '../../engine/managed-resource.ts';
 import {
   isInvalidatedForNewData,
@@ -175,7 +176,7 @@ export function verifyDatabaseDataID<Spec>(scope: RenderContext<Spec>): string |
       `To start with an empty database instead, set the annotation to "${currentID}=empty". ` +
       `If the database is in a different MariaDB, recreate ${service} with spec.mariadbRef set to that MariaDB. Set its spec.deletionPolicy to Retain before you delete it`;
     const hint =
-      getDatabaseServerStatus(scope).acceptedData?.startsWith(`${currentID}=`) === true
+      parseDataAcceptance(getDatabaseServerStatus(scope).acceptedData).id === currentID
         ? 'The operator processes each value of the openstack.k8s.io/accept-data annotation only once. To use the same value again, append a suffix such as ":2"'
         : '';
     const fullMessage = hint === '' ? message : `${message}. ${hint}`;
@@ -252,7 +253,7 @@ export function checkpointPatchForAcceptedData<Spec>(scope: RenderContext<Spec>)
       return { entries: earlierAcceptanceEntry.write(current) };
     if (earlier.accepted === accepted) return undefined;
   }
-  const isAccepted = accepted.startsWith(`${dataID}=`);
+  const isAccepted = parseDataAcceptance(accepted).id === dataID;
   if (dataID === undefined || recordedID === undefined || (recordedID !== dataID && !isAccepted)) return undefined;
   const lastHandled = recordedID === dataID ? handledRequests['acceptedData'] : 'replaced';
   if (lastHandled === accepted) return undefined;
@@ -264,8 +265,9 @@ export function checkpointPatchForAcceptedData<Spec>(scope: RenderContext<Spec>)
 
 function invalidateOutdatedJobs<Spec>(scope: RenderContext<Spec>, dataID: string, accepted: string): CheckpointPatch {
   const { dataID: recordedID, jobs } = scope.checkpoint;
-  const isEmpty = /=empty(:|$)/.test(accepted);
-  const backupTime = recordedID === dataID ? Number(/=restored:.*\bt(\d+)$/.exec(accepted)?.[1]) * 1000 : Number.NaN;
+  const { mode, suffix = '' } = parseDataAcceptance(accepted);
+  const [isEmpty, backup] = [mode === 'empty', mode === 'restored' ? suffix : ''];
+  const backupTime = recordedID === dataID ? Number(/\bt(\d+)$/.exec(backup)?.[1]) * 1000 : Number.NaN;
   const outdatedJobs = Object.entries(jobs).filter(([id]) => !survivesRestore(scope, id, backupTime));
   const invalidatedJobs = outdatedJobs.map(([id, inputs]) => {
     const jobUid = getLiveJob(scope, id)?.metadata.uid;
@@ -274,7 +276,7 @@ function invalidateOutdatedJobs<Spec>(scope: RenderContext<Spec>, dataID: string
   });
   // Read the OpenStack release of the backup from an `accept-data` suffix such as `=restored:2025.1`. An empty string
   // means that the release is unknown.
-  const release = /=restored:(\d{4}\.\d)(:|$)/.exec(accepted)?.[1] ?? '';
+  const release = /^(\d{4}\.\d)(:|$)/.exec(backup)?.[1] ?? '';
   const previous = isEmpty ? '' : (schemaRelease(scope.checkpoint) ?? releaseBeforeRestore(scope.checkpoint));
   const isSchemaOutdated = !survivesRestore(scope, 'db-sync', backupTime);
   return {

@@ -1,6 +1,7 @@
 /** The read-only Job that compares a service's database with its instances, volumes or images (ADR 13). */
 
 import * as z from 'zod';
+import { parseDataAcceptance } from '../../engine/annotations.ts';
 import { asset, withPythonModules } from '../../engine/asset.ts';
 import type { Checkpoint } from '../../engine/checkpoint.ts';
 import type { ConditionInput } from '../../engine/kind.ts';
@@ -78,8 +79,8 @@ export function auditJob<Spec>(
   const disabled = optionalResource(job, () => ({ ...unneeded, message: 'No audit is requested' }));
   const observe = (scope: RenderContext<Spec>): Observation => {
     const { cr, checkpoint } = scope;
-    const isRequested =
-      Annotation.audit in (cr.metadata.annotations ?? {}) || /=(restored|moved)/.test(getAcceptedData(checkpoint));
+    const { mode } = parseDataAcceptance(getAcceptedData(checkpoint));
+    const isRequested = Annotation.audit in (cr.metadata.annotations ?? {}) || mode === 'restored' || mode === 'moved';
     if (options.isEnabled?.(cr.spec) === false || !isRequested) return disabled.observe(scope);
     const { stalled: _, ...current } = job.observe(scope);
     const precondition = listComponentPods(scope, api).some(isPodReady) ? undefined : 'the API is available';

@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import { Builtin, refOf, type KubeObject, type PersistentVolumeClaim } from '../../../kube/object.ts';
 import { toStoredMilliValue, type Quantity } from '../../../kube/quantity.ts';
+import { parseDataAcceptance } from '../../engine/annotations.ts';
 import { withHold } from '../../engine/holds.ts';
 import { type ManagedResource, type Action, type Observation, unneeded } from '../../engine/managed-resource.ts';
 import {
@@ -351,7 +352,7 @@ function verifyVolumeUid<Spec>(
   const recorded = scope.checkpoint.volumes[options.id];
   const checkpointPatch = { volumes: { [options.id]: uid } };
   const accepted = scope.pendingRequest('acceptData');
-  if (isDataAccepted(accepted, uid))
+  if (parseDataAcceptance(accepted).id === uid)
     return { ...observation, checkpointPatch: { ...checkpointPatch, handledRequests: { acceptData: accepted } } };
   if (recorded === undefined || recorded === uid) return { ...observation, checkpointPatch };
   if (options.contentDescription === undefined) {
@@ -377,10 +378,10 @@ export function verifyVolumeDataID<Spec>(
   const recorded = scope.checkpoint.dataID;
   const patch = { ...observation.checkpointPatch, dataID: uid };
   const accepted = scope.pendingRequest('acceptData');
+  const { id, mode } = parseDataAcceptance(accepted);
   // Process the `accept-data` annotation even if the volume's UID is unchanged. A dependent service may have saved an
   // older volume's UID. That service waits for this confirmation.
-  if (isDataAccepted(accepted, uid)) {
-    const mode = accepted?.split(/[=:]/)[1];
+  if (id === uid) {
     const message = `The operator now uses ${claimLabel} (UID ${uid}), because a user accepted the volume as '${mode}' with the annotation ${scope.operator.annotations.acceptData}`;
     const event = { type: 'Warning', reason: 'DataAccepted', message } as const;
     return {
@@ -396,11 +397,6 @@ export function verifyVolumeDataID<Spec>(
   const failure = { health: 'failed', completed: false, stalled: true, reason: 'DataReplaced' } as const;
   const { entries } = observation.checkpointPatch ?? {};
   return { ...failure, message, involvedObject, ...(entries && { checkpointPatch: { entries } }) };
-}
-
-function isDataAccepted(accepted: string | undefined, uid: string): boolean {
-  const [acceptedUid = '', mode = ''] = accepted?.split(/[=:]/) ?? [];
-  return acceptedUid === uid && ['restored', 'moved', 'empty'].includes(mode);
 }
 
 /**

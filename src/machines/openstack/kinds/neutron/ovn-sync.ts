@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import type { KubeObject } from '../../../../kube/object.ts';
+import { parseDataAcceptance } from '../../../engine/annotations.ts';
 import { unkeyedHash } from '../../../engine/digest.ts';
 import { readStatusCheckpoint } from '../../../engine/status/stored-status.ts';
 import { asset } from '../../../engine/asset.ts';
@@ -137,7 +138,7 @@ export function resyncOvnOnDataAccepted<Spec>(scope: RenderContext<Spec>): Check
     { ...jobs[ovnSyncJobId], database },
     getLiveJob(scope, ovnSyncJobId)?.metadata.uid,
   );
-  const isMoved = /=moved(:|$)/.test(patch.handledRequests?.['acceptedData'] ?? '');
+  const isMoved = parseDataAcceptance(patch.handledRequests?.['acceptedData']).mode === 'moved';
   return {
     ...patch,
     jobs: { ...patch.jobs, [ovnSyncJobId]: patch.jobs[ovnSyncJobId] ?? lastRun },
