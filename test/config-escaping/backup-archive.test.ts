@@ -379,15 +379,16 @@ it('keeps working on a full volume, and never deletes its last verified backup',
 });
 
 it.each([
-  { days: 29, kept: ['expired', 'foreign', 'manual', 'own', 'restored', 'second', 'third'] },
-  { days: 31, kept: ['foreign', 'manual', 'own', 'restored', 'second', 'third'] },
+  { days: 29, kept: ['expired', 'foreign', 'last-key', 'manual', 'own', 'restored', 'second', 'third'] },
+  { days: 31, kept: ['foreign', 'last-key', 'manual', 'own', 'restored', 'second', 'third'] },
 ])('bounds undo backups that are $days days old', async ({ days, kept }) => {
   await createBackup('own', { series: 'OpenStackRestore/own' });
-  for (const [index, id] of ['foreign', 'manual', 'restored', 'expired', 'third', 'second'].entries()) {
+  for (const [index, id] of ['foreign', 'last-key', 'manual', 'restored', 'expired', 'third', 'second'].entries()) {
     cpSync(path('storage/own'), path('storage', id), { recursive: true });
     const createdAt = new Date(Date.now() - days * 86_400_000 + index * 1000).toISOString();
     const series = `${id === 'manual' ? 'OpenStackBackup' : 'OpenStackRestore'}/${id}`;
-    editManifest(id, { id, createdAt, series, ...(id === 'foreign' && { writer: 'uid-2' }) });
+    const fields = { foreign: { writer: 'uid-2' }, 'last-key': { keyIDs: { kek: ['replaced'] } } }[id];
+    editManifest(id, { id, createdAt, series, ...fields });
   }
   expect(await runArchive('prune', { id: 'own', restoredID: 'restored' })).toMatchObject(succeeded);
   expect(readdirSync(path('storage')).toSorted()).toEqual(kept);
@@ -438,17 +439,16 @@ it('does not delete the last copy of a key whose Secret was recreated, reverted 
   expect(await runArchive('check', { id: 'real-key' })).toMatchObject(succeeded);
 });
 
-it('lists a backup as needed until a later backup that does not expire has its keys', async () => {
+it('lists a backup as needed until another backup of the same installation has its keys', async () => {
   const keys = { kek: 'lost' };
   await createBackup('first', { keys });
-  await createBackup('undo', { keys, series: 'OpenStackRestore/r' });
   await createBackup('foreign', { keys, writer: 'uid-2' });
   await createBackup('placeholder', { keys: { kek: 'recreated' } });
-  expect(await listNeededForKey()).toEqual(['first', 'undo', 'foreign', 'placeholder']);
+  expect(await listNeededForKey()).toEqual(['first', 'foreign', 'placeholder']);
   await createBackup('repaired', { keys, series: 'manual' });
-  expect(await listNeededForKey()).toEqual(['foreign', 'placeholder', 'repaired']);
+  expect(await listNeededForKey()).toEqual(['foreign', 'placeholder']);
   editManifest('repaired', { keyIDs: null });
-  expect(await listNeededForKey()).toHaveLength(5);
+  expect(await listNeededForKey()).toHaveLength(4);
 });
 
 it('reports a key that an etcd restore has reverted, and keeps the last backup that can decrypt its data', async () => {
@@ -482,7 +482,7 @@ it('reports a key that an etcd restore has reverted, and keeps the last backup t
   await encryptWith(second);
   expect(await backUp('b', { '0': first })).toEqual(['keys', ['a', 'b']]);
   expect(await backUp('c', { '0': first })).toEqual(['keys', ['a', 'c']]);
-  expect(await listNeededForKey()).toContain('a');
+  expect(await listNeededForKey()).toEqual(['a']);
   expect((await restore('c'))[5]).toBe('keys');
   expect(await backUp('d', { '0': first, '-2': second })).toEqual([undefined, ['d']]);
   const failingCheck = { ...env, ENCRYPTED_VALUES: 'keys keystone SELECT other FROM credential' };

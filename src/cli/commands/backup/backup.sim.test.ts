@@ -118,13 +118,16 @@ describe('kubectl openstack backup', () => {
     expect(cloud.names('OpenStackBackup')).toHaveLength(2);
   });
 
-  it('deletes the last backup with an encryption key only with --force', async () => {
+  it.each(['old', 'new'])('warns that the %s backup has the last copy of a key, and needs --force', async (id) => {
     await addSchedule();
     const own = { createdAt: '2026-01-02T03:04:05.678Z', writer: cloud.controlPlane()?.metadata.uid };
-    const log = ['old', 'new'].map((id) => JSON.stringify({ ...own, id, isNeededForKey: true })).join('\n');
-    const remove = (flags: string) => run(`backup delete old ${flags}`, { readLog: fakeLogReader(() => log) });
+    const log = ['old', 'new'].map((each) => JSON.stringify({ ...own, id: each, isNeededForKey: true })).join('\n');
+    const remove = (flags: string) => run(`backup delete ${id} ${flags}`, { readLog: fakeLogReader(() => log) });
     expect(await remove('--yes')).toEqual({ code: 1, output: expect.stringMatching(/encryption key.*--force/) });
-    expect(await remove('--yes --force')).toMatchObject({ code: 0 });
+    expect(await remove('--yes --force')).toEqual({
+      code: 0,
+      output: expect.stringMatching(/encryption key.*Deleted/s),
+    });
   });
 
   it('stops counting a deleted backup for BackedUp', async () => {

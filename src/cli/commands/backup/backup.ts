@@ -59,7 +59,7 @@ interface Manifest {
   readonly keysOnly?: boolean;
   readonly missingKeys?: object;
   readonly hmacSHA256?: string;
-  /** Added by the Job. No later backup has all of its keys, or can decrypt as much data. */
+  /** Added by the Job. No other backup has all of its keys, or can decrypt as much data. */
   readonly isNeededForKey?: boolean;
 }
 
@@ -158,14 +158,15 @@ function listCountedBackups(items: readonly Manifest[], own: string | undefined)
   return items.filter(({ writer, series }) => writer === own && !series?.startsWith('OpenStackRestore/')).reverse();
 }
 
-/** Returns why the deletion of a backup needs `--force`. */
-function findDeletionRisk(backup: Manifest, items: readonly Manifest[], own: string | undefined): string | undefined {
-  if (backup.writer !== own) return 'belongs to another installation';
+/** Returns one sentence for each reason why the deletion of a backup needs `--force`. */
+function listDeletionRisks(backup: Manifest, items: readonly Manifest[], own: string | undefined): string[] {
   const [newest] = listCountedBackups(items, own);
-  if (backup === newest) return 'is the newest one, on which the BackedUp condition and upgrades rely';
-  return backup.isNeededForKey
-    ? 'may be the only way to recover encrypted data, because no later backup has all necessary encryption keys'
-    : undefined;
+  return [
+    backup.writer !== own && 'belongs to another installation',
+    backup === newest && 'is the newest one, on which the BackedUp condition and upgrades rely',
+    backup.isNeededForKey &&
+      'may be the only way to recover encrypted data, because no other backup has all necessary encryption keys',
+  ].flatMap((risk) => (risk ? `Backup ${backup.id} ${risk}.` : []));
 }
 
 async function deleteBackup(context: CommandContext, all: readonly ResourceEntry[], flags: Flags, id: string) {
@@ -176,9 +177,10 @@ async function deleteBackup(context: CommandContext, all: readonly ResourceEntry
   if (backup === undefined && !isComplete) throw incompleteListError();
   if (backup === undefined)
     throw new UsageError(`The storage has no verified backup ${id}. Run: kubectl openstack backup list`);
-  const risk = findDeletionRisk(backup, items, own);
-  if (risk !== undefined && !flags.force)
-    throw new CommandError(`Backup ${id} ${risk}. To delete it anyway, add --force.`, ExitCode.incomplete);
+  const risks = listDeletionRisks(backup, items, own);
+  if (risks.length > 0 && !flags.force)
+    throw new CommandError([...risks, 'To delete it anyway, add --force.'].join(' '), ExitCode.incomplete);
+  for (const risk of risks) cli.printError(`Warning: ${risk}\n`);
   await requireConfirmation(cli, flags.yes, `Permanently delete backup ${id}?`);
   // A restore can have started during the prompt.
   const resources = (await listCustomResources(client, cli.kinds, context.namespace)).map(({ cr }) => cr);

@@ -400,7 +400,8 @@ def verify() -> None:
     size = verify_checksums(manifest, names)
     if unverified in names:
         storage.rename(unverified, f"{backup['id']}/{MANIFEST}")
-    Path(os.environ["OUTPUT"]).write_text(f"verified {size} {format_releases(manifest)}{format_missing_keys(manifest)}")
+    result = f"verified {size} {format_releases(manifest)}{format_missing_keys(manifest)}"
+    Path(os.environ["OUTPUT"]).write_text(result)
 
 
 def delete_backup(backup_id: str) -> None:
@@ -424,8 +425,8 @@ def has_same_origin(other: Any, own: Any, *fields: str) -> bool:
 
 def list_older(own: Any, file: str, *fields: str) -> list[Any]:
     """Returns the earlier manifests that have the same writer and `fields` as `own`, oldest first."""
-    manifests = read_manifests(storage.list(), file)
-    return [other for other in manifests if has_same_origin(other, own, *fields) and other["createdAt"] < own["createdAt"]]
+    earlier = [other for other in read_manifests(storage.list(), file) if other["createdAt"] < own["createdAt"]]
+    return [other for other in earlier if has_same_origin(other, own, *fields)]
 
 
 def is_older_by(other: Any, own: Any, age: timedelta) -> bool:
@@ -446,16 +447,16 @@ def omit_newest_of_each_key(candidates: list[Any], manifests: list[Any]) -> list
     return [each for each in candidates if each["id"] not in newest.values()]
 
 
-def is_needed_for_key(manifest: Any, later: list[Any]) -> bool:
-    """Returns True if no later backup has one of its keys, or if each has more values that its keys cannot decrypt.
+def is_needed_for_key(manifest: Any, others: list[Any]) -> bool:
+    """Returns True if no other backup has one of its keys, or if each has more values that its keys cannot decrypt.
 
     An etcd restore can revert or delete a key Secret, and a recreated one can hold a placeholder.
     """
     for name, ids in manifest.get("keyIDs", {}).items():
-        successors = [each for each in later if name in each.get("keyIDs", {})]
-        own_count, *later_counts = (each.get("missingKeys", {}).get(name, 0) for each in (manifest, *successors))
-        has_last_copy = set(ids).difference(*(each["keyIDs"][name] for each in successors))
-        if has_last_copy or all(count > own_count for count in later_counts):
+        holders = [each for each in others if name in each.get("keyIDs", {})]
+        own_count, *other_counts = (each.get("missingKeys", {}).get(name, 0) for each in (manifest, *holders))
+        has_last_copy = set(ids).difference(*(each["keyIDs"][name] for each in holders))
+        if has_last_copy or all(count > own_count for count in other_counts):
             return True
     return False
 
@@ -467,16 +468,13 @@ def list_expired(own: Any, keep: int, is_verified: bool = False) -> list[Any]:
     return omit_newest_of_each_key(expired, series)
 
 
-def is_undo_backup(manifest: Any) -> bool:
-    return str(manifest.get("series")).startswith("OpenStackRestore/")
-
-
 def list_expired_undo_backups(own: Any) -> list[Any]:
     manifests = [*list_older(own, MANIFEST), own]
-    undo = [each for each in manifests if is_undo_backup(each)]
+    undo = [each for each in manifests if each.get("series", "").startswith("OpenStackRestore/")]
     kept = list(dict.fromkeys(each["series"] for each in reversed(undo)))[:UNDO_RESTORES]
     expired = [each for each in undo if each["series"] not in kept and is_older_by(each, own, UNDO_AGE)]
-    return omit_newest_of_each_key(expired, manifests)
+    unneeded = [each for each in expired if not is_needed_for_key(each, manifests[manifests.index(each) + 1 :])]
+    return omit_newest_of_each_key(unneeded, manifests)
 
 
 def prune() -> None:
@@ -496,13 +494,13 @@ def delete() -> None:
 def list_backups() -> None:
     """Prints one line of JSON for each unreadable manifest, and then for each verified backup, oldest first.
 
-    `isNeededForKey` compares a backup with the later ones of the same writer and cloud, except undo backups, which expire.
+    `isNeededForKey` compares a backup with the others of the same writer and cloud.
     """
     manifests = read_manifests(storage.list(), MANIFEST, lambda warning: print(json.dumps({"warning": warning})))
-    for index, manifest in enumerate(manifests, 1):
-        later = [each for each in manifests[index:] if has_same_origin(each, manifest, "cloudID") and not is_undo_backup(each)]
+    for manifest in manifests:
+        others = [each for each in manifests if each is not manifest and has_same_origin(each, manifest, "cloudID")]
         try:
-            is_needed = is_needed_for_key(manifest, later)
+            is_needed = is_needed_for_key(manifest, others)
         except (AttributeError, TypeError):
             # A malformed manifest must not hide the others.
             is_needed = True
