@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { beforeAll, describe, expect, it } from 'vitest';
 import type { StoredResource } from '../../../src/machines/engine/status/stored-status.ts';
 import { generateBackupKeyPair } from '../../support/backup-keys.ts';
+import { spawnKubectlPlugin } from '../../support/plugin.ts';
 import { conditionOf } from '../../support/test-cluster.ts';
 import {
   api,
@@ -18,7 +19,7 @@ import { runClusterScript } from '../support/node.ts';
 import { applyServicesCloud } from '../services/cloud.ts';
 import { waitForReadyReason } from '../support/ceph.ts';
 import { runSqlAsRoot, waitForCondition } from '../support/cluster.ts';
-import { applyObject, getObject, kubectl, listObjects, waitFor } from '../support/kubectl.ts';
+import { applyObject, getObject, kubectl, listObjects, readClusterInfo, waitFor } from '../support/kubectl.ts';
 import { allTestedReleases } from '../support/releases.ts';
 import { prepareFiles, runSection, variantOf } from './how-to.ts';
 import { cloudSpec } from './spec.ts';
@@ -26,6 +27,8 @@ import { cloudSpec } from './spec.ts';
 const members = [0, 1, 2].map((ordinal) => `${cloudName}-mariadb-${ordinal}`);
 const sql = (statements: string, member = members[0]!) => runSqlAsRoot(namespace, member, statements);
 const remove = (resource: string) => kubectl(['delete', '-n', namespace, resource]);
+const runPlugin = (...args: string[]) =>
+  spawnKubectlPlugin(readClusterInfo().kubeconfig, ...args, '-n', namespace).exited;
 
 /** Lists the IDs of the backups in the bucket that have a manifest. */
 function listStoredBackups(): string[] {
@@ -92,6 +95,41 @@ describe('Backup and restore', () => {
     expect(await waitForReadyReason(namespace, 'openstackrestore/wrong', 'JobFailed')).toContain('another key');
     expect(conditionOf(await getObject(namespace, 'oscp', cloudName), 'Ready')?.status).toBe('True');
     await remove('openstackrestore/wrong');
+  });
+
+  it('reports data that no key decrypts, and protects the last readable backup', async () => {
+    // No key decrypts the reversed value. The same statement repairs it.
+    const reverseCredential = () =>
+      sql(`UPDATE ${cloudName}_keystone__keystone.credential SET encrypted_blob = REVERSE(encrypted_blob)`);
+    const isReported = async () =>
+      conditionOf(await getObject(namespace, 'oscp', cloudName), 'BackedUp')?.reason === 'KeysNotBackedUp';
+    const readable = await waitForBackup('manual');
+    await reverseCredential();
+    try {
+      await applyObject(variantOf('backup.yaml', 'unreadable', { testRestore: false }));
+      await waitForBackup('unreadable');
+    } finally {
+      await reverseCredential();
+    }
+    await waitFor('BackedUp to report the missing key', 60, isReported, 1000);
+
+    expect(await runPlugin('backup', 'delete', '--yes', readable)).toMatchObject({
+      code: 1,
+      stderr: expect.stringMatching(/encryption keys.*--force/),
+    });
+    const unreadable = await waitForBackup('unreadable');
+    expect(listStoredBackups().toSorted()).toEqual([readable, unreadable]);
+    // A new cluster has only the stored manifest.
+    await remove('openstackbackup/unreadable');
+    await runSection('restore', 'Store the private key');
+    expect(await runPlugin('restore', unreadable)).toMatchObject({
+      code: 1,
+      stdout: expect.stringMatching(/Keys: +MISSING, because keystone-credential-keys /),
+    });
+
+    expect(await runPlugin('backup', 'delete', '--yes', '--force', unreadable)).toMatchObject({ code: 0 });
+    expect(listStoredBackups()).toEqual([readable]);
+    await waitForCondition(namespace, controlPlane, 'BackedUp', 60);
   });
 
   it('reports a failure if the Galera writer is killed during the dump, and prunes only after the retry', async () => {
