@@ -57,9 +57,10 @@ it.each(oldVersions)('an upgrade from $name and a rollback rerun no Job and keep
     expect(disruptionsExceptReadiness(cluster.eventsSince(eventCount), old)).toEqual([]);
 
     await cluster.remove('Placement', 'kinds', 'placement');
-    expect(listCreatedObjects('Job', cluster.eventsSince(eventCount))).toEqual([
-      'Job/kinds/placement-endpoint-remove',
+    // The operator creates the cleanup Jobs concurrently.
+    expect(listCreatedObjects('Job', cluster.eventsSince(eventCount)).toSorted()).toEqual([
       'Job/kinds/placement-db-drop',
+      'Job/kinds/placement-endpoint-remove',
     ]);
     expect(listRetainedObjects(cluster, 'Placement/placement', 'kinds')).toEqual([]);
   }),
