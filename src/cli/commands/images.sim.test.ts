@@ -73,6 +73,8 @@ it.skipIf(isGate)(
       // Only the backup then needs Kolla's Glance image.
       glance: { rbd: {}, image: `quay.io/openstack.kolla/site-glance:2026.1@${digest}` },
       nova: { rbd: {} },
+      designate: {},
+      manila: {},
     };
     const { code, lines } = await run('-f', writeManifest('OpenStackControlPlane', { ...spec, imagePins: [pin] }));
     expect(code, lines.join('\n')).toBe(0);
