@@ -188,6 +188,8 @@ describe('a user-provided CA', () => {
     await writeSecret('mine', caSecretData(validCA));
     await enableTls({ caSecretName: 'mine' });
     await waitForMode('Required');
+    // A control plane is Ready before its monitor has started.
+    await cloud.waitFor(() => conditionOf(cloud.cr('OpenStackControlPlane', 'c'), 'ChecksPassing')?.status === 'True');
     const before = pods();
     for (const [texts, reason, ...data] of [
       [{ 'tls.crt': 'soon' }, 'CertificateInvalid', 'tls.crt', 'PEM'],
