@@ -163,8 +163,8 @@ it('restarts only the components that read a changed option or rule', async () =
   expect(await addNovaOption('Libvirt', 'num_pcie_ports')).toEqual(['c-nova-compute']);
   expect(await addNovaOption('DEFAULT', 'rate_limit_burst', { components: ['api'] })).toEqual(['c-nova-api']);
   expect(await addNovaOption('DEFAULT', 'report_interval')).toHaveLength(6);
-  expect(mountedConfig('c-nova-scheduler').match(/\w+(?= = 7)/g)).toEqual(['report_interval', 'host_subset_size']);
-  expect(mountedConfig('c-nova-conductor').match(/\w+(?= = 7)/g)).toEqual(['report_interval']);
+  expect(mountedConfig('c-nova-scheduler').match(/\w+(?= = 7$)/gm)).toEqual(['report_interval', 'host_subset_size']);
+  expect(mountedConfig('c-nova-conductor').match(/\w+(?= = 7$)/gm)).toEqual(['report_interval']);
 
   const debug = {
     file: 'neutron.conf',
