@@ -8,6 +8,7 @@ from importlib.metadata import entry_points, metadata
 from importlib.util import find_spec
 from pathlib import Path
 
+from keystoneauth1.loading import get_auth_plugin_conf_options
 from oslo_config import cfg
 
 query = json.load(sys.stdin)
@@ -32,12 +33,17 @@ def has_application(application):
     return name.removesuffix("()") in (functions if name.endswith("()") else variables)
 
 
+def list_plugin_options(values):
+    """Returns the options that keystoneauth1 registers at runtime for the plugin in `auth_type`."""
+    return {option.dest for name in values.get("auth_type", []) for option in get_auth_plugin_conf_options(name)}
+
+
 def parse_option_keys(text):
     path = Path(sys.prefix, "input.conf")
     path.write_text(text)
     sections = {}
     cfg.ConfigParser(str(path), sections).parse()
-    return {(section, key) for section, values in sections.items() for key in values}
+    return {(section, key) for section, values in sections.items() for key in set(values) - list_plugin_options(values)}
 
 
 nova = find_source("nova.objects.service").read_text()

@@ -84,7 +84,7 @@ interface ReleaseReport {
   readonly missing: readonly string[];
   /**
    * One entry per generated configuration file. It holds the package that reads the file and the options that the file
-   * sets.
+   * sets, except those that the authentication plugin of their section declares.
    */
   readonly optionKeys: readonly (readonly [string, readonly OsloOptionName[]])[];
   readonly python: string;
