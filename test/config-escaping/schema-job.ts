@@ -27,6 +27,7 @@ const secretData = {
   kek: { kek: key },
   'encryption-key': { key: 'A'.repeat(32) },
   'domain-password': { password: 'secret' },
+  'dns-key': { key: 'A'.repeat(44) },
   broker: { transport_url: 'rabbit://user:secret@127.0.0.1:9/' },
 };
 
