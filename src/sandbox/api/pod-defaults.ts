@@ -80,6 +80,9 @@ function requestsFromLimits(resources: JsonObject): JsonObject {
 }
 
 function defaultEnvVar(env: JsonObject): JsonObject {
+  // The API server omits an empty value.
+  if (env['value'] === '')
+    return defaultEnvVar(Object.fromEntries(Object.entries(env).filter(([key]) => key !== 'value')));
   return updateRecordField(env, 'valueFrom', (source) =>
     updateRecordField(source, 'fieldRef', (ref) => fillMissingFields(ref, { apiVersion: 'v1' })),
   );

@@ -38,7 +38,7 @@ const guardPods = (node: string) =>
 
 function recordRun(pod: KubeObject): void {
   const env = recordsAt(recordsAt(pod, 'spec', 'containers')[0], 'env');
-  runs.set(pod.metadata.name, Object.fromEntries(env.map(({ name, value }) => [name, value])));
+  runs.set(pod.metadata.name, Object.fromEntries(env.map(({ name, value = '' }) => [name, value])));
 }
 
 beforeEach(async () => {
