@@ -49,8 +49,7 @@ function decodeToken(token: string): ContinueToken {
     return JSON.parse(Buffer.from(token, 'base64url').toString()) as ContinueToken;
   } catch {
     const [first = ''] = Buffer.from(token, 'base64').toString('latin1');
-    const character = /[ -~]/.test(first) ? first : `\\u${first.charCodeAt(0).toString(16).padStart(4, '0')}`;
-    const detail = `invalid character '${character}' looking for beginning of value`;
+    const detail = `invalid character '${first}' looking for beginning of value`;
     throw badRequestError(`invalid continue token: continue key is not valid: ${detail}`);
   }
 }

@@ -42,7 +42,8 @@ export const listRequestsSuite: ConformanceSuite = {
         get(leasesPath('?limit=0')),
         get(leasesPath('?limit=-1')),
         get(leasesPath('?limit=many')),
-        get(leasesPath('?limit=2&continue=nonsense')),
+        // The token is "abc" in base64. The quoting of a byte outside ASCII depends on the Go version of the server.
+        get(leasesPath('?limit=2&continue=YWJj')),
         get(leasesPath('?limit=2&continue={continue:p}&resourceVersion={rv:a}')),
         post(testGroupPath('widgets'), widgetObject('a')),
         post(testGroupPath('widgets'), widgetObject('b')),
