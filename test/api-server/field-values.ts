@@ -54,6 +54,7 @@ const INITIAL_VALUES: Readonly<Record<string, (schema: OpenApiSchema) => unknown
   notifications: ({ properties = {} }) => ('exchanges' in properties ? { exchanges: ['nova'] } : {}),
   s3: () => ({ endpoint: 'https://s3.example.org', bucket: 'images', secretName: 'external' }),
   objectStore: () => ({ publicURL: 'https://rgw.example.org', secretName: 'external' }),
+  instance: () => ({ image: 'cirros', flavor: 'tiny' }),
   providerNetworks: () => [{ name: 'physnet1' }],
   vlanRanges: () => [{ start: 1, end: 4094 }],
 };

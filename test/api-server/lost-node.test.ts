@@ -97,7 +97,9 @@ it('rolls out all DaemonSets past a lost node, counts the node, and updates it w
   kubectl('wait', '--for=condition=Ready=Unknown', `node/${lost}`, '--timeout=180s');
   await scene.patch('Nova', 'c-nova', { metadata: { annotations: { [Annotation.rotate]: 'service-password=1' } } });
   const podLabels = { revision: 'second' };
-  await scene.patch('OpenStackControlPlane', 'c', { spec: { ovnNetwork: { podLabels }, neutron: { podLabels } } });
+  await scene.patch('OpenStackControlPlane', 'c', {
+    spec: { ovnNetwork: { podLabels }, neutron: { podLabels }, nova: { podLabels } },
+  });
   await waitForUpdateOn(reachable);
   await scene.waitForReady('OpenStackControlPlane', 'c', TIMEOUT_SECONDS);
   await waitForComputeCount('3/4');

@@ -148,6 +148,7 @@ it('inspects only the labeled node with the settings of its group, and deletes t
   onTestFinished(() => void kubectl('delete node/edge'));
   const problems = [
     'warning Namespace.*enabled=true',
+    'warning StorageClass.*reclaim policy is Delete',
     'warning Pod Security.*Namespace/new',
     'failed Tunnel interface.*eth2',
     'failed Uplinks.*eth1',
@@ -184,6 +185,7 @@ it('inspects only the labeled node with the settings of its group, and deletes t
 it('admits the node agents in a privileged namespace, and reports a node whose Pod returns no result', async () => {
   createNamespace('nodes', 'privileged');
   await expectPreflight('-n nodes -f samples/controlplane-nodes.yaml --nodes --timeout=1s', 1, [
+    'warning StorageClass.*reclaim policy is Delete',
     'warning Nodes',
     'unknown Nodes',
   ]);
