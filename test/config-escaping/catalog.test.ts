@@ -63,8 +63,6 @@ describe('the catalog entry of a service', () => {
     keystone.projects.push({ id: 'service', name: 'service', domain_id: 'default' });
   });
 
-  // detects-mutation: catalog-entries-duplicated
-  // detects-mutation: service-user-without-role
   it('has one user with its role, one service and one endpoint per interface after repeated runs', async () => {
     for (const _ of ['first', 'again', 'and again'])
       expect(await runEndpointCreate(hostilePassword)).toMatchObject({ code: 0, stderr: '' });
@@ -119,7 +117,6 @@ describe('the catalog entry of a service', () => {
     ]);
   });
 
-  // detects-mutation: catalog-errors-ignored
   it.each([
     {
       description: 'the admin password is wrong',
@@ -293,7 +290,6 @@ urllib.request.urlopen(urllib.request.Request("http://${keystone.address}/bootst
     chmodSync(manage, 0o755);
   });
 
-  // detects-mutation: service-project-not-created
   it('creates the service project and one identity service, and is idempotent', async () => {
     for (const _ of ['first', 'again'])
       expect(await runJob(fixture, 'bootstrap')).toMatchObject({ code: 0, stderr: '' });

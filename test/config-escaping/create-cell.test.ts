@@ -10,7 +10,6 @@ let server: MariaDBTestServer;
 beforeAll(async () => void (server = await MariaDBTestServer.start('root')));
 afterAll(() => server.stop());
 
-// detects-mutation: cell-duplicated
 it.each(everyNthInGate(2, oldestAndNewestRelease, 1))(
   'Nova %s creates its cell only once, and reports the UUID on every run',
   async (release) => {

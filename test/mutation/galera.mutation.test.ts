@@ -34,10 +34,9 @@ it.for(mutations.map((mutation) => [mutation.id, mutation] as const))(
     const changes = workspace.mutate(mutation);
     const search = (campaign: GaleraCampaign) =>
       workspace.withChanges(changes, () => findGaleraFailure(workspace.root, campaign, signal));
-    const extendedSearch: GaleraCampaign =
-      workspace.findMarkers(id).length > 0
-        ? { firstSeed: 1, runs: LAST_SEED, faultsFor: id }
-        : { firstSeed: gateSample.runs + 1, runs: LAST_SEED - gateSample.runs };
+    const extendedSearch: GaleraCampaign = workspace.hasMarkedFaults(id)
+      ? { firstSeed: 1, runs: LAST_SEED, faultsFor: id }
+      : { firstSeed: gateSample.runs + 1, runs: LAST_SEED - gateSample.runs };
 
     const inGate = await search(gateSample);
     const failure = inGate ?? (await search(extendedSearch));

@@ -1,6 +1,6 @@
 /** A known bug that the tests must detect. README.md in this folder explains how to add one. */
 export interface Mutation {
-  /** Stable name. The `detects-mutation:` and `mutation-site:` comments refer to it. */
+  /** Stable name. The `detects-mutation:` comments of the Galera simulator refer to it. */
   readonly id: string;
   /** The bug and its effect. */
   readonly description: string;
@@ -10,7 +10,7 @@ export interface Mutation {
 
 /**
  * A source edit that replaces one piece of code. The patterns `before`, `code` and `after` are joined in that order.
- * Together they must match exactly one place in `src`.
+ * Together they must match exactly one place in the Python and shell files in `src`.
  */
 export interface MutationEdit {
   /** A pattern for the text directly before `code`. It helps to locate the edit and is not replaced. */
@@ -31,8 +31,6 @@ export type FileContentsByPath = ReadonlyMap<string, string>;
 
 /**
  * Returns the new contents of the files that the mutation changes.
- *
- * Patterns match text and not a syntax tree, because Python and shell programs can be in TypeScript string literals.
  *
  * @throws If the patterns of an edit do not match exactly once in `sources`.
  */
@@ -63,7 +61,7 @@ export function applyMutation(sources: FileContentsByPath, { id, edits }: Mutati
 }
 
 /** Returns the 1-based line number of a character offset. */
-export function lineNumberAt(text: string, offset: number): number {
+function lineNumberAt(text: string, offset: number): number {
   return text.slice(0, offset).split('\n').length;
 }
 
@@ -71,7 +69,7 @@ class StaleMutationError extends Error {
   constructor(id: string, { before, code, after }: MutationEdit, places: readonly string[]) {
     const advice =
       places.length === 0
-        ? 'matches nothing in src. Update the pattern to the current code, or restore its mutation-site comment.'
+        ? 'matches nothing in src. Update the pattern to the current code.'
         : `matches ${places.join(', ')}. Add context so that it matches only the intended code.`;
     super(
       `Mutation ${id} is stale. The pattern\n\n  ${[before, code, after].filter(Boolean).join(' ')}\n\n` +
@@ -81,9 +79,9 @@ class StaleMutationError extends Error {
   }
 }
 
-/** Replaces comments with spaces, which preserves offsets. Keeps the `mutation-site:` comments. */
+/** Replaces comments with spaces, which preserves offsets. */
 function blankComments(text: string): string {
-  const comment = /(?<!\S)(?:(?:\/\/|#) (?!mutation-site:).*|\/\*\*?\s[^]*?\*\/)/g;
+  const comment = /(?<!\S)# .*/g;
   return text.replaceAll(comment, (found) => found.replaceAll(/./g, ' '));
 }
 

@@ -1,17 +1,8 @@
 import { execFileSync } from 'node:child_process';
-import {
-  cpSync,
-  existsSync,
-  mkdtempSync,
-  readFileSync,
-  realpathSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs';
+import { cpSync, existsSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
-import { lineNumberAt, applyMutation, type FileContentsByPath, type Mutation } from './mutation.ts';
+import { join } from 'node:path';
+import { applyMutation, type FileContentsByPath, type Mutation } from './mutation.ts';
 
 /** A temporary copy of the working tree, without the files that Git ignores. All paths are absolute. */
 export class MutationWorkspace {
@@ -26,11 +17,10 @@ export class MutationWorkspace {
     for (const file of listed.split('\0').filter((name) => name !== 'node_modules' && existsSync(name))) {
       const path = join(this.root, file);
       cpSync(file, path, { recursive: true, verbatimSymlinks: true });
-      if (!/\.(ts|py|sh)$/.test(file)) continue;
-      if (file.startsWith('test/') || file.endsWith('.test.ts')) this.#tests.set(path, readFileSync(path, 'utf8'));
+      if (!/\.(py|sh)$/.test(file)) continue;
+      if (file.startsWith('test/')) this.#tests.set(path, readFileSync(path, 'utf8'));
       else if (file.startsWith('src/')) this.#sources.set(path, readFileSync(path, 'utf8'));
     }
-    symlinkSync(resolve('node_modules'), join(this.root, 'node_modules'));
   }
 
   /**
@@ -51,12 +41,9 @@ export class MutationWorkspace {
     }
   }
 
-  /** Returns the position of every `detects-mutation: <id>` comment. Lines are 1-based. */
-  findMarkers(id: string): { path: string; line: number }[] {
-    const marker = new RegExp(`detects-mutation: ${id}$`, 'gm');
-    return [...this.#tests].flatMap(([path, text]) =>
-      [...text.matchAll(marker)].map(({ index }) => ({ path, line: lineNumberAt(text, index) })),
-    );
+  /** Returns true if a fault of the Galera simulator has the comment `detects-mutation: <id>`. */
+  hasMarkedFaults(id: string): boolean {
+    return this.#tests.values().some((text) => text.includes(`detects-mutation: ${id}\n`));
   }
 
   remove(): void {

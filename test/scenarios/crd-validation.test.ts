@@ -29,8 +29,6 @@ import { findCelRule } from '../support/cel-rules.ts';
  * Runs the validation cases against the sandbox. The tests in test/api-server run the same cases against a real API
  * server.
  */
-// detects-mutation: mariadb-replicas-without-galera
-// detects-mutation: ovn-replicas-without-raft
 it.each(kinds.map(({ type }) => type))('$kind › rejects each invalid resource', ({ kind }) => {
   for (const row of rejectedResourceCases.filter((candidate) => candidate.kind === kind))
     expect

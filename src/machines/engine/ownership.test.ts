@@ -20,7 +20,6 @@ const metadataOf = (retain: boolean) =>
   );
 
 describe('the metadata of a managed resource', () => {
-  // detects-mutation: owner-is-not-controller
   it('has a controller reference to the custom resource', () => {
     expect(metadataOf(false).ownerReferences).toEqual([
       {

@@ -47,7 +47,6 @@ export function buildManagedMetadata<Spec>(
         kind: scope.kind,
         name: scope.name,
         uid: scope.cr.metadata.uid ?? '',
-        // mutation-site: owner-is-not-controller
         controller: true,
         blockOwnerDeletion: true,
       },

@@ -126,7 +126,6 @@ describe('getServiceDatabase', () => {
 });
 
 describe('the connection URL and the SQL files', () => {
-  // detects-mutation: database-password-not-updated
   it('escape the password for their syntax, and set the collation', () => {
     const database = getServiceDatabase(createScope());
     const read = () => "p@ss'\\";

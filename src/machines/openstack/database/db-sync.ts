@@ -244,7 +244,6 @@ function supportsRollback<Spec extends ImageSpec & DatabaseSpec>(
   if (lastRun === undefined || current === undefined || isInvalidatedForNewData(lastRun)) return false;
   const desired = desiredRelease(scope);
   const newest = targetReleaseEntry.read(scope.checkpoint) ?? current;
-  // mutation-site: rollback-after-contract
   if (!isSchemaCompatible(options.rollback, desired, newest) || jobs[contractJobId]?.['release'] === newest)
     return false;
   // Refuse the rollback if MariaDB holds different data than at the last migration. Skip this test if the data ID

@@ -68,7 +68,6 @@ describe('a Pod in Kolla mode', () => {
     expect(second).not.toHaveProperty('securityContext');
   });
 
-  // detects-mutation: kolla-without-config-strategy
   it('starts through kolla_start, which copies the configuration on every start', () => {
     const [first] = pod().containers;
     expect(first).not.toHaveProperty('command');

@@ -347,7 +347,6 @@ function schemaMigration(options: Options): SchemaMigrationOptions<BaseServiceSp
     container: (scope, phase) => {
       const command = (phase && phases?.[phase]) ?? sync;
       const defaults = serviceContainer(options, scope, phase === 'contract' ? 'db-contract' : 'db-sync', command);
-      // mutation-site: db-sync-without-config
       return { ...defaults, ...container?.(scope, defaults) };
     },
   };

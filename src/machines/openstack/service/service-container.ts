@@ -41,7 +41,6 @@ export function configFileMounts<Spec>(
 ): ContainerMount[] {
   const secret = managedResourceName(scope, 'config');
   const entries = Object.entries({ ...files, ...caFilesByMountPath(scope) });
-  // mutation-site: tmp-not-writable
   return [...entries.map(([path, file]): ContainerMount => ({ path, secret, file })), { path: '/tmp', empty: true }];
 }
 

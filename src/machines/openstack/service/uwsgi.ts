@@ -117,7 +117,6 @@ export function uwsgiContainerOptions<Spec>(
     ],
     ports: apiPortsForTlsMode(tlsSpec, port),
     requests: { cpu: apiCpuRequest(scope, options.cpuRequests), memory: workers.memory },
-    // mutation-site: api-without-probes
     ...probes,
     ...(hasDatabase && databaseReadinessProbe(probes)),
     mounts: [

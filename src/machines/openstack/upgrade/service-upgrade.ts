@@ -105,7 +105,6 @@ export function contractStages<Spec extends ImageSpec>(workloads: readonly strin
       description: 'The release drops tables or columns, so the operator waits until the old Pods have terminated.',
       completeWhen: 'old Pods terminated',
       // Check the Pods, because a Deployment reports a complete rollout while old Pods are still finishing requests.
-      // mutation-site: contract-ignores-terminating-pods
       isComplete: (scope) =>
         isNeeded(scope) && workloads.flatMap((id) => listComponentPods(scope, id)).find(isPodTerminating) === undefined,
       isNeeded,

@@ -164,7 +164,6 @@ function recordCopyWhenReady<Spec>(
     ...(result.events ?? []),
     ...(hasKnownData && recordedUid !== undefined ? staleCopyWarning(scope, options, claimLabel) : []),
   ];
-  // mutation-site: loss-of-all-volumes-ignored
   if (!hasKnownData || !isMemberReady(scope, options, volume))
     return { ...result, events, checkpointPatch: { ...result.checkpointPatch, volumes } };
   if (recordedUid === undefined) return result;

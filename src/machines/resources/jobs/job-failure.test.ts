@@ -31,7 +31,6 @@ describe('a Job that failed', () => {
     ],
   });
 
-  // detects-mutation: failed-job-not-retried
   it.each([
     { attempt: 1, seconds: 10 },
     { attempt: 2, seconds: 20 },

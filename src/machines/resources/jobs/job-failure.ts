@@ -58,7 +58,6 @@ export function observeFailedJob<Spec>(
     };
   }
   const nextAttempt = attempt + 1;
-  // mutation-site: failed-job-not-retried
   return scope.now >= retryAt
     ? { ...base, ...deleteJobForRerun(live, `deleting the failed Job to run it again (attempt ${nextAttempt})`) }
     : { ...base, requeueAt: retryAt };

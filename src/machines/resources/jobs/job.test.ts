@@ -355,7 +355,6 @@ describe('a Job that succeeded', () => {
 describe('a Job whose inputs changed', () => {
   const before = { jobs: { sync: syncJobInputs('old') } };
 
-  // detects-mutation: job-not-rerun
   it('is reported as lost and runs again if the old Job no longer exists', () => {
     const observation = observeSyncJob({ checkpoint: before });
     expect(observation).toMatchObject({ health: 'lost', completed: false, action: { verb: 'create' } });

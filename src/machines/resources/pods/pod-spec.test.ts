@@ -24,7 +24,6 @@ const pod = (overrides: Partial<ContainerOptions> = {}) =>
 const [container] = pod().containers;
 
 describe('a restricted Pod', () => {
-  // detects-mutation: container-without-command
   it('sets an explicit command, because the entry point of the image exits without a config.json', () => {
     expect(container).toMatchObject({ image: 'keystone:1' });
     expect(launchedCommand(container)).toEqual(['uwsgi', '--ini', '/etc/a/uwsgi.ini']);

@@ -24,7 +24,6 @@ describe('a StatefulSet', () => {
     ).toBe('progressing');
   });
 
-  // detects-mutation: observed-generation-ignored
   it.each([
     { description: 'the status is empty', status: {} },
     { description: 'the latest generation is not observed', status: { ...current, observedGeneration: 1 } },
@@ -41,7 +40,6 @@ describe('a StatefulSet', () => {
     expect(observation).toMatchObject({ health: 'progressing', completed: false });
   });
 
-  // detects-mutation: existing-object-not-updated
   it('is applied again when its image, replicas or configuration change', () => {
     const objects = [buildLiveWorkload(statefulSetFixture, {}, current)];
     for (const spec of [{ image: 'image:2' }, { replicas: 2 }, { config: 'other' }]) {

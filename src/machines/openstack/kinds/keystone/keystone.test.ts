@@ -49,7 +49,6 @@ const file = 'keystone.conf' as const;
 const configOption = (section: string, key: string, value: string) => ({ file, section, key, value });
 
 describe('Keystone configuration', () => {
-  // detects-mutation: keystone-without-database
   it('connects to a dedicated database with a dedicated user', () => {
     expect(renderConfig({})['database']?.['connection']).toBe(
       'mysql+pymysql://a__keystone:pw@mariadb.ns.svc:3306/a__keystone?ssl_ca=/etc/openstack/database.crt',
@@ -95,7 +94,6 @@ describe('Keystone configuration', () => {
 });
 
 describe('Keystone key repositories', () => {
-  // detects-mutation: fernet-keys-not-mounted
   it.each([
     { section: 'fernet_tokens', secret: 'a-fernet-keys' },
     { section: 'credential', secret: 'a-credential-keys' },

@@ -27,7 +27,6 @@ afterEach(() => shell.dispose());
 const start = () => shell.run(renderFile('start.sh'), { '/var/lib/mysql/': '', '/etc/mariadb/': '' }).status;
 
 describe('MariaDB startup', () => {
-  // detects-mutation: mariadb-root-password-not-set
   it('sets the root password on every start, because the image does not read it from the environment', () => {
     for (const _ of ['first', 'again']) {
       expect(start()).toBe(0);

@@ -32,7 +32,6 @@ const run = (script: string, env: Record<string, string> = {}) =>
   shell.run(script, { '/var/lib/kolla/venv/bin/python3': 'python3' }, env);
 
 describe('Nova schema script', () => {
-  // detects-mutation: cell0-mapped-after-db-sync
   it('migrates all three databases, including cell0, which Nova silently skips unless it is mapped', () => {
     expect(run(migrateSchemasScript, { CELL0_DATABASE: 'a__nova_cell0' }).status).toBe(0);
     expect(readdirSync(shell.path('tables')).toSorted()).toEqual(['a__nova_cell0', 'nova', 'nova_api']);
@@ -50,7 +49,6 @@ describe('host discovery script', () => {
   const discover = (...hosts: string[]) => run(scriptWithShortTimeout, { CELL_UUID: 'u1', HOSTS: hosts.join(' ') });
   beforeEach(() => shell.write('cells', 'cell1|u1|rabbit://a|mysql://a'));
 
-  // detects-mutation: hosts-not-discovered
   it('maps all hosts to the cell, including hosts that register late', () => {
     shell.write('registered', 'one');
     shell.write('pending', 'two', 'three');

@@ -138,7 +138,6 @@ describe('libvirt compute node', () => {
     expect(text('nova-compute.conf')).toContain('live_migration_inbound_addr = $my_ip\n');
   });
 
-  // detects-mutation: compute-has-database-access
   it.each(['kvm', 'qemu', 'fake'])(
     'has no database credentials with virtType %s, so a VM escape cannot reach the database',
     (virtType) => {
@@ -169,7 +168,6 @@ describe('host discovery Job', () => {
     return buildLiveObject(Builtin.DaemonSet, 'a-compute', action.object as unknown as Record<string, unknown>);
   };
 
-  // detects-mutation: host-discovery-job-skipped
   it('covers only the nodes whose compute Pod is ready', () => {
     const pods = [
       computePodOn('two'),

@@ -147,7 +147,6 @@ describe('removed compute host', () => {
     expect(harness.runJob('deregister-hosts', replacedNodes, 'none')).toBe('two');
   });
 
-  // detects-mutation: compute-removed-during-rollout
   it.each([
     { description: 'its Pod exists but is not ready', nodes: { ready: ['one'], notReady: ['two'] } },
     { description: 'a selected node has no Pod yet', nodes: { ready: ['one'], selected: 2 } },

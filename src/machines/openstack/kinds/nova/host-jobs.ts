@@ -65,7 +65,6 @@ export function computeHostJobs<Spec>(
         }),
     }),
     (scope) =>
-      // mutation-site: host-discovery-job-skipped
       discoveryJobInputs(scope, options.desiredHosts(scope))['hosts'] === ''
         ? { ...unneeded, message: 'There are no compute hosts to map to the Nova cell' }
         : undefined,
@@ -274,7 +273,6 @@ function deregistrationJob<Spec>(
         ),
       };
     }
-    // mutation-site: compute-removed-during-rollout
     if (removedHosts(scope).length === 0 || !options.isComplete(scope)) return notNeeded;
     const observation = baseJob.observe(scope);
     if (observation.action?.verb === 'create') {

@@ -99,7 +99,6 @@ const southboundDb: OvnDatabaseServer = {
 const northboundCluster = raftCluster('NB', northboundDb);
 const southboundCluster = raftCluster('SB', southboundDb);
 
-// mutation-site: ovn-without-node-agents
 const nodeResources = ovnNodeAgentResources<Spec>({
   baseImageName: northboundDb.image,
   southbound: (scope) => databaseAddresses(scope, southboundDb),

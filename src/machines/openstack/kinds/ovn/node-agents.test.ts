@@ -74,7 +74,6 @@ function kollaCommand(containerName: string): string {
   return (JSON.parse(text) as { command: string }).command;
 }
 
-// detects-mutation: ovn-without-node-agents
 it('an OVNNetwork deploys Open vSwitch and ovn-controller to the nodes, in addition to the databases', () => {
   const daemonSets = ovnNetwork.managedResources.filter(({ type }) => type === Builtin.DaemonSet);
   expect(daemonSets.map(({ id }) => id)).toEqual(['ovs', 'controller']);

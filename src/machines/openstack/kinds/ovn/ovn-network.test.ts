@@ -76,7 +76,6 @@ describe.each([
     return shell.calls();
   };
 
-  // detects-mutation: ovsdb-without-tcp-listener
   it('listens on the port of its Service, in addition to the default Unix socket', () => {
     expect(start().at(-1)?.split(' ')).toContain('--config-file=ovsdb-server.json');
     const { remotes } = JSON.parse(shell.read('ovsdb-server.json')) as { remotes: object };
@@ -105,7 +104,6 @@ describe.each([
 });
 
 describe('northd', () => {
-  // detects-mutation: northd-without-databases
   it('receives both database addresses as arguments, because it ignores the environment', () => {
     expect(containerOf('northd', databaseServices).command).toEqual(
       expect.arrayContaining(['--ovnnb-db=ssl:10.96.0.6:6641', '--ovnsb-db=ssl:[fd00::7]:6642']),

@@ -55,7 +55,6 @@ describe('the RabbitMQ Pod', () => {
     });
   });
 
-  // detects-mutation: rabbitmq-definitions-not-loaded
   it('loads the password from the Secret on every start, because the environment is read only on the first start', () => {
     const renderFile = (file: string) =>
       renderTemplate(createActionFor('config').files?.[file] ?? [], ({ key }) => `the ${key}`);
