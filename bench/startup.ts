@@ -64,7 +64,13 @@ async function createPodCommand({ dir, kubeconfig, runKubectl }: RealCluster): P
   mkdirSync(serviceAccount, { recursive: true });
   for (const [file, text] of Object.entries(files)) writeFileSync(join(serviceAccount, file), text, { mode: 0o600 });
   const { hostname, port } = new URL(server);
-  const env = ['env', 'KUBECONFIG=', `KUBERNETES_SERVICE_HOST=${hostname}`, `KUBERNETES_SERVICE_PORT=${port}`];
+  const env = [
+    'env',
+    'KUBECONFIG=',
+    `HOME=${folder}`,
+    `KUBERNETES_SERVICE_HOST=${hostname}`,
+    `KUBERNETES_SERVICE_PORT=${port}`,
+  ];
   const script = 'mount -t tmpfs tmpfs /var/run && ln -s "$0" /var/run/secrets && exec "$@"';
   return [...env, 'unshare', '--map-root-user', '--mount', 'sh', '-c', script, folder];
 }

@@ -40,7 +40,7 @@ export const operatorFlagGroups: FlagGroups = {
   'Cluster access and reconciliation': [
     new Option(
       '--kubeconfig <file>',
-      "Path of the kubeconfig file. Defaults to $KUBECONFIG, then the Pod's ServiceAccount, then ~/.kube/config.",
+      "Path of the kubeconfig file. Defaults to $KUBECONFIG, then ~/.kube/config, then the Pod's ServiceAccount.",
     ),
     new Option('--context <name>', 'Name of the kubeconfig context. Defaults to the current context.'),
     new Option(

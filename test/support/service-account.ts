@@ -4,10 +4,11 @@ import { vi } from 'vitest';
 
 /**
  * Sets the environment variables of a Pod, and writes its ServiceAccount files below `rootDir`. Returns the directory
- * of these files. Call `vi.unstubAllEnvs` after the test.
+ * of these files. `rootDir` also becomes the home directory. Call `vi.unstubAllEnvs` after the test.
  */
 export async function stubServiceAccount(rootDir: string, host = '10.0.0.1', port = '443'): Promise<string> {
   vi.stubEnv('KUBECONFIG', undefined);
+  vi.stubEnv('HOME', rootDir);
   vi.stubEnv('KUBERNETES_SERVICE_HOST', host);
   vi.stubEnv('KUBERNETES_SERVICE_PORT', port);
   const dir = join(rootDir, 'var/run/secrets/kubernetes.io/serviceaccount');

@@ -1,6 +1,6 @@
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { delimiter, join } from 'node:path';
+import { delimiter, dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { mentions } from '../../../test/support/messages.ts';
 import { stubServiceAccount } from '../../../test/support/service-account.ts';
@@ -19,6 +19,7 @@ afterEach(async () => {
 });
 
 async function write(name: string, content: string): Promise<string> {
+  await mkdir(dirname(join(dir, name)), { recursive: true });
   await writeFile(join(dir, name), content);
   return join(dir, name);
 }
@@ -64,20 +65,51 @@ describe('loadKubeConfig', () => {
     expect((await access.credentials.get()).headers).toEqual({ Authorization: 'Bearer mine' });
   });
 
-  it('prefers the kubeconfig option, then KUBECONFIG, then the ServiceAccount, then the home directory', async () => {
+  it('prefers the kubeconfig option, then KUBECONFIG, then the home directory, then the ServiceAccount', async () => {
     await write('config', kubeconfig.replaceAll('https://one:6443/', 'http://given'));
     await write('env', kubeconfig.replaceAll('https://one:6443/', 'http://env'));
+    const home = await write('.kube/config', kubeconfig.replaceAll('https://one:6443/', 'http://home'));
     await stubServiceAccount(dir);
     vi.stubEnv('KUBECONFIG', join(dir, 'env'));
-    vi.stubEnv('HOME', dir);
     const options = { clock, podRootDir: dir };
 
     expect((await loadKubeConfig({ ...options, kubeconfig: join(dir, 'config') })).server).toBe('http://given');
     expect((await loadKubeConfig(options)).server).toBe('http://env');
     vi.stubEnv('KUBECONFIG', undefined);
+    expect((await loadKubeConfig(options)).server).toBe('http://home');
+    await rm(home);
     expect((await loadKubeConfig(options)).server).toBe('https://10.0.0.1:443');
     vi.stubEnv('KUBERNETES_SERVICE_HOST', undefined);
-    await expect(loadKubeConfig(options)).rejects.toThrow(join(dir, '.kube', 'config'));
+    await expect(loadKubeConfig(options)).rejects.toThrow(home);
+  });
+
+  it('uses the requested context of the home directory in a Pod', async () => {
+    await write('.kube/config', kubeconfig.replace('current-context: one', ''));
+    await stubServiceAccount(dir);
+    expect(await loadKubeConfig({ clock, podRootDir: dir, context: 'other' })).toMatchObject({
+      server: 'http://other',
+    });
+  });
+
+  it.each([
+    { name: 'a context without a kubeconfig', content: undefined, context: 'staging', problem: /staging.*KUBECONFIG/ },
+    { name: 'an unknown context', content: kubeconfig, context: 'staging', problem: /staging/ },
+    { name: 'an invalid kubeconfig', content: 'users: [', context: undefined, problem: /cannot read/ },
+  ])('does not use the ServiceAccount instead of $name', async ({ content, context, problem }) => {
+    if (content !== undefined) await write('.kube/config', content);
+    await stubServiceAccount(dir);
+    await expect(loadKubeConfig({ clock, podRootDir: dir, context })).rejects.toThrow(problem);
+  });
+
+  it.each([
+    { name: 'does not exist', home: 'missing' },
+    { name: 'cannot be entered', home: '.kube/config' },
+    { name: 'has a kubeconfig without a current context', home: '.' },
+  ])('uses the ServiceAccount if the home directory $name', async ({ home }) => {
+    await write('.kube/config', kubeconfig.replace('current-context: one', ''));
+    await stubServiceAccount(dir);
+    vi.stubEnv('HOME', join(dir, home));
+    expect((await loadKubeConfig({ clock, podRootDir: dir })).server).toBe('https://10.0.0.1:443');
   });
 
   it.each([

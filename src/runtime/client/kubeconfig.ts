@@ -8,15 +8,16 @@ import type { Clock } from '../../kube/clock.ts';
 import { KubeCredentials, type RequestCredentials } from './credentials.ts';
 
 /**
- * Loads the API server's address and credentials. The sources are tried in this order: the `kubeconfig` option,
- * KUBECONFIG, the Pod's ServiceAccount, ~/.kube/config.
+ * Loads the API server's address and credentials. As in kubectl, the sources are tried in this order: the `kubeconfig`
+ * option, KUBECONFIG, ~/.kube/config, the Pod's ServiceAccount.
  * @throws An error that names the file if it is missing or invalid.
+ * @throws An error if the `context` option is set and no kubeconfig defines that context.
  */
 export async function loadKubeConfig(options: KubeConfigOptions): Promise<KubeConnectionConfig> {
   const { KUBECONFIG, KUBERNETES_SERVICE_HOST, KUBERNETES_SERVICE_PORT } = process.env;
   const files = (options.kubeconfig ?? KUBECONFIG ?? '').split(delimiter).filter((file) => file !== '');
-  if (files.length === 0 && KUBERNETES_SERVICE_HOST && KUBERNETES_SERVICE_PORT) return loadServiceAccount(options);
-  if (files.length === 0) files.push(join(homedir(), '.kube', 'config'));
+  if (files.length === 0 && KUBERNETES_SERVICE_HOST && KUBERNETES_SERVICE_PORT) return loadInPod(options);
+  if (files.length === 0) files.push(homeKubeConfigPath());
   // As in kubectl, a list can name files that do not exist.
   const existing = files.filter((file) => !isMissing(file));
   if (existing.length === 0)
@@ -24,6 +25,32 @@ export async function loadKubeConfig(options: KubeConfigOptions): Promise<KubeCo
       `no kubeconfig found at ${files.join(delimiter)}. Set KUBECONFIG to the kubeconfig of your cluster`,
     );
   return loadKubeConfigFiles(existing, options);
+}
+
+/** Loads ~/.kube/config if a context is selected, and otherwise the Pod's ServiceAccount. */
+async function loadInPod(options: KubeConfigOptions): Promise<KubeConnectionConfig> {
+  const file = findHomeKubeConfig();
+  if (file !== undefined && (options.context !== undefined || (await readKubeConfigFile(file)).currentContext))
+    return loadKubeConfigFiles([file], options);
+  if (options.context !== undefined)
+    throw new Error(
+      `the context ${options.context} does not exist, because this Pod has no kubeconfig. Set KUBECONFIG to the kubeconfig of your cluster, or omit --context to use the Pod's ServiceAccount`,
+    );
+  return loadServiceAccount(options);
+}
+
+const homeKubeConfigPath = (): string => join(homedir(), '.kube', 'config');
+
+/** Returns the path of ~/.kube/config, unless it is missing. */
+function findHomeKubeConfig(): string | undefined {
+  try {
+    const file = homeKubeConfigPath();
+    accessSync(dirname(file));
+    return isMissing(file) ? undefined : file;
+  } catch {
+    // The user of a Pod may have no home directory, or no permission to enter it.
+    return undefined;
+  }
 }
 
 /** Unlike `existsSync`, distinguishes a missing file from a file in a directory that cannot be read. */
