@@ -1,9 +1,9 @@
-/** Decides whether the nodes of a cluster can ever run a Pod. This module performs no I/O. */
+/** Decides whether the nodes of a cluster can run a Pod. This module performs no I/O. */
 import type { V1Container, V1Node, V1PodSpec, V1Taint, V1Toleration } from '@kubernetes/client-node';
 import type { ApiObject, Wire } from './object.ts';
 import { formatBytes, parseQuantity } from './quantity.ts';
 
-type Node = ApiObject<'Node', V1Node>;
+export type Node = ApiObject<'Node', V1Node>;
 type Containers = readonly Pick<V1Container, 'resources' | 'restartPolicy'>[];
 
 /** The fields of a Pod spec that select its nodes. */
@@ -58,6 +58,22 @@ export function findMisfit(pod: PodPlacement, nodes: readonly Node[], replicas =
   return undefined;
 }
 
+const cordonTaint = { key: 'node.kubernetes.io/unschedulable', effect: 'NoSchedule' };
+
+/** Returns a clause such as "Node/a is cordoned" if a cordon, its health or a taint keeps the Pod off the node. */
+export function findNodeObstacle(pod: PodPlacement, node: Node): string | undefined {
+  const name = `Node/${node.metadata.name}`;
+  if (node.spec?.unschedulable === true && repels(cordonTaint, pod)) return `${name} is cordoned`;
+  if (node.status?.conditions?.some(({ type, status }) => type === 'Ready' && status !== 'True'))
+    return `${name} is not ready`;
+  const taint = node.spec?.taints?.find((each) => repels(each, pod));
+  return taint && `${name} has the taint ${taint.key}`;
+}
+
+function repels(taint: Wire<V1Taint>, { tolerations = [] }: PodPlacement): boolean {
+  return taint.effect !== 'PreferNoSchedule' && !tolerations.some((toleration) => isTolerated(taint, toleration));
+}
+
 interface NodeFilter {
   readonly field: Misfit['field'];
   readonly accepts: (node: Node) => boolean;
@@ -68,12 +84,7 @@ interface NodeFilter {
 function listFilters(pod: PodPlacement): NodeFilter[] {
   const labels = Object.entries(pod.nodeSelector ?? {});
   const findUntolerated = ({ spec }: Node) =>
-    spec?.taints?.find(
-      (taint) =>
-        taint.effect !== 'PreferNoSchedule' &&
-        !temporaryTaint.test(taint.key) &&
-        !(pod.tolerations ?? []).some((toleration) => isTolerated(taint, toleration)),
-    );
+    spec?.taints?.find((taint) => !temporaryTaint.test(taint.key) && repels(taint, pod));
   return [
     {
       field: 'nodeSelector',

@@ -1,7 +1,7 @@
 /** Reads the part of a cluster that a plan needs. It sends only `get` and `list` requests. */
 import type { KubeClient, ListOptions } from '../kube/client.ts';
-import { isApiError } from '../kube/errors.ts';
-import { apiVersionOf, Builtin, ofType, type KubeObject, type ResourceType } from '../kube/object.ts';
+import { ignoreApiError, isApiError } from '../kube/errors.ts';
+import { apiVersionOf, Builtin, ofType, PersistentVolume, type KubeObject, type ResourceType } from '../kube/object.ts';
 import { Label } from '../machines/engine/annotations.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
 import { getOperatorOf, type OperatorConfig } from '../machines/engine/operator-definition.ts';
@@ -16,6 +16,8 @@ export interface ClusterCopy {
   /** The time of the observation, in milliseconds since the epoch. */
   readonly time: number;
   readonly objects: readonly KubeObject[];
+  /** The readable PersistentVolumes of the PVCs, with only their node affinity. */
+  readonly volumes?: readonly KubeObject[];
   /** The kinds whose CRD is not installed. */
   readonly missingKinds: readonly string[];
   /** The kinds that were not read. The simulation creates suitable Namespaces, Nodes, StorageClasses and Secrets. */
@@ -58,7 +60,7 @@ export function isThirdPartyType(kinds: readonly KindDefinition[], { group, kind
 }
 
 /**
- * Copies a namespace, the operator's digest key, the Nodes and the StorageClasses.
+ * Copies a namespace, the operator's digest key, the Nodes, the StorageClasses and the node affinity of the volumes.
  *
  * @param maxBytes The size limit of the copy as JSON.
  * @throws PlanError if the copy is too large, has custom resources but no digest key, or has a custom resource of an
@@ -105,7 +107,22 @@ export async function readClusterCopy(
   if (incompatible !== undefined) throw new PlanError(describeIncompatibleState(operator, incompatible));
   if (objects.some(({ metadata }) => metadata.labels?.[Label.managedBy] === operator.name))
     objects.push(await readDigestKey(client, kinds, operatorNamespace));
-  return { ...options, objects, missingKinds, unknownKinds };
+  return { ...options, objects, volumes: await readVolumes(client, objects), missingKinds, unknownKinds };
+}
+
+async function readVolumes(client: Pick<KubeClient, 'get'>, objects: readonly KubeObject[]): Promise<KubeObject[]> {
+  const names = objects.flatMap((object) => ofType(Builtin.PersistentVolumeClaim, object)?.spec?.volumeName ?? []);
+  const volumes = await Promise.all(
+    names.map((name) => ignoreApiError(client.get(PersistentVolume, { name }), 'NotFound', 'Forbidden', 'Unsupported')),
+  );
+  return volumes
+    .filter((volume) => volume !== undefined)
+    .map(({ apiVersion, kind, metadata: { name }, spec }) => ({
+      apiVersion,
+      kind,
+      metadata: { name },
+      spec: { nodeAffinity: spec?.nodeAffinity },
+    }));
 }
 
 /** @throws PlanError if the Secret does not exist, or if the client may not read it. */

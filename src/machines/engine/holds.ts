@@ -12,9 +12,10 @@ export function withoutAction({ action, ...observation }: Observation, report?: 
   return { ...observation, ...(hasPendingWork && { isTolerated: false }), ...report };
 }
 
-/** Reports `changeHold` and withholds the change. Replacing a Pod stays possible, because it uses the live template. */
+/** Reports a hold and withholds the change. Replacing a Pod stays possible, because it uses the live template. */
 export function applyChangeHold(observation: Observation): Observation {
-  const { changeHold, action, health } = observation;
+  const { action, health } = observation;
+  const changeHold = observation.changeHold ?? observation.restartHold;
   if (changeHold === undefined || (health === 'blocked' && action === undefined)) return observation;
   return action?.type.kind === 'Pod' ? { ...observation, ...changeHold } : withoutAction(observation, changeHold);
 }

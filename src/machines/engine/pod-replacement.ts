@@ -13,4 +13,6 @@ export interface ReplacementVerdict {
   readonly rejection?: string;
   /** A clause that explains why no node has room for the new Pod. */
   readonly misfit?: string;
+  /** A clause such as "Node/a is cordoned", if the new Pod has room only on nodes that accept no Pod at present. */
+  readonly obstacle?: string;
 }

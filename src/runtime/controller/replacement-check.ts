@@ -1,8 +1,15 @@
 /** Queries the API server to find out whether a running Pod can be replaced (ADR 9). It changes no object. */
 import { isDeepStrictEqual } from 'node:util';
-import type { KubeClient } from '../../kube/client.ts';
+import type { KubeClient, ListOptions } from '../../kube/client.ts';
 import { ignoreApiError, isApiError } from '../../kube/errors.ts';
-import { describeAmount, findMisfit, sumPodLimits, sumPodRequests } from '../../kube/node-fit.ts';
+import {
+  describeAmount,
+  findMisfit,
+  findNodeObstacle,
+  sumPodLimits,
+  sumPodRequests,
+  type Node,
+} from '../../kube/node-fit.ts';
 import { matchesTerm } from '../../kube/node-selector-terms.ts';
 import { Builtin, omitUndefined, PersistentVolume, type Pod } from '../../kube/object.ts';
 import { parseQuantity } from '../../kube/quantity.ts';
@@ -11,6 +18,7 @@ import type { PodReplacement, ReplacementVerdict } from '../../machines/engine/p
 
 type Client = Pick<KubeClient, 'list' | 'get' | 'create'>;
 type Amounts = Readonly<Record<string, number>>;
+type PodSpec = NonNullable<Pod['spec']>;
 
 /**
  * Resolves to the verdict, or to undefined if the old Pod no longer exists. A check without permission passes.
@@ -28,11 +36,13 @@ export async function checkReplacement(
       ? (await client.list(Builtin.Pod, { namespace, fieldSelector: `metadata.name=${pod}`, signal })).items
       : [pod];
   if (old === undefined) return undefined;
-  const submitted = await submitPod(client, buildReplacement(old, template), old, signal);
-  if (typeof submitted === 'string') return { rejection: submitted };
-  // A node agent preempts other Pods.
-  if (getControllerRef(old)?.kind === 'DaemonSet') return {};
-  return omitUndefined({ misfit: await findLackOfRoom(client, submitted, old, signal) });
+  const replacement = buildReplacement(old, template);
+  const submitted = await submitPod(client, replacement, old, signal);
+  // A user can skip the admission check, so a rejected Pod also needs a node.
+  const [{ spec }, admission] = typeof submitted === 'string' ? [replacement, { rejection: submitted }] : [submitted];
+  // A node agent preempts other Pods, and tolerates all taints.
+  if (getControllerRef(old)?.kind === 'DaemonSet' || spec === undefined) return { ...admission };
+  return { ...admission, ...(await checkPlacement(client, spec, old, signal)) };
 }
 
 /** The new Pod has the owner and the PVCs of the old one, because a policy may reject a Pod without a controller. */
@@ -104,47 +114,111 @@ function parseAmounts(list: string): Amounts {
 /** Compares sums of quantities, whose smallest unit is one thousandth. */
 const isWithin = (amount: number, limit: number): boolean => amount - limit < 0.0005;
 
-/** Resolves to the reason why no node has room for `pod` after `old` has stopped, or to undefined if one has. */
-async function findLackOfRoom(
+/** Resolves to the reason why no node could run a Pod with this spec after `old` has stopped. */
+async function checkPlacement(
   client: Client,
-  { spec }: Pod,
+  spec: PodSpec,
   old: Pod,
   signal: AbortSignal,
-): Promise<string | undefined> {
-  if (spec === undefined) return undefined;
+): Promise<ReplacementVerdict> {
   const [needed, released] = [sumPodRequests(spec), sumPodRequests(old.spec ?? {})];
   const grown = Object.keys(needed).filter((name) => !isWithin(needed[name] ?? 0, released[name] ?? 0));
-  const isMoved = (['nodeSelector', 'tolerations'] as const).some(
-    (field) => !isDeepStrictEqual(spec[field], old.spec?.[field]),
+  if (grown.length === 0 && (await canStay(client, spec, old, signal))) return {};
+  const nodes = await listNodes(client, { signal });
+  const isOwn = ({ metadata }: Node) => metadata.name === old.spec?.nodeName;
+  // A taint that was added after the old Pod started is not a fault of the new spec.
+  const isNewlyTainted = (node: Node) => isOwn(node) && findMisfit(old.spec ?? {}, [node])?.field === 'tolerations';
+  const matching = nodes.filter(
+    (node) => findMisfit(spec, [isNewlyTainted(node) ? { ...node, spec: {} } : node]) === undefined,
   );
-  if (grown.length === 0 && !isMoved) return undefined;
-  const nodes = await ignoreApiError(client.list(Builtin.Node, { signal }), 'Forbidden');
-  const matching = nodes?.items.filter((node) => findMisfit(spec, [node]) === undefined) ?? [];
   // The caller reports a Pod that fits no empty node.
-  if (matching.length === 0) return undefined;
+  if (matching.length === 0) return {};
   const volumeTerms = await listVolumeTerms(client, old, signal);
-  const isOwn = ({ metadata }: (typeof matching)[number]) => metadata.name === old.spec?.nodeName;
-  const candidates = matching
-    .filter(({ metadata }) => volumeTerms.every((terms) => terms.some((term) => matchesTerm(term, metadata.labels))))
-    .toSorted((a, b) => Number(isOwn(b)) - Number(isOwn(a)));
+  const accessible = matching.filter(({ metadata }) =>
+    volumeTerms.every((terms) => terms.some((term) => matchesTerm(term, metadata.labels))),
+  );
+  if (accessible.length === 0) return { misfit: 'no matching node has access to the volume' };
+  const isOccupied = await findOccupiedDomains(client, spec, old, nodes, signal);
+  const rank = (node: Node) => (findNodeObstacle(spec, node) === undefined ? 0 : 2) + (isOwn(node) ? 0 : 1);
+  const candidates = accessible.filter((node) => isOwn(node) || !isOccupied(node));
   const noun = volumeTerms.length === 0 ? 'matching node' : 'node with access to the volume';
-  let problem: string | undefined;
-  for (const node of candidates) {
-    const others = (await listPodsOnNode(client, node.metadata.name, old, signal))
-      // The scheduler preempts Pods with a lower priority.
-      .filter(
-        (pod) =>
-          spec.preemptionPolicy === 'Never' || (pod.spec?.priority ?? 0) >= (spec.priority ?? old.spec?.priority ?? 0),
-      )
-      .map((pod) => sumPodRequests(pod.spec ?? {}));
-    const lacking = (isOwn(node) ? grown : Object.keys(needed)).find((name) => {
-      const total = others.reduce((sum, requests) => sum + (requests[name] ?? 0), needed[name] ?? 0);
-      return !isWithin(total, parseQuantity(node.status?.allocatable?.[name]) ?? Infinity);
-    });
-    if (lacking === undefined) return undefined;
-    problem ??= `no ${noun} has ${describeAmount(lacking, needed[lacking] ?? 0, 'free')}`;
+  let misfit: string | undefined;
+  for (const node of candidates.toSorted((a, b) => rank(a) - rank(b))) {
+    const lacking = await findLackingResource(
+      client,
+      spec,
+      old,
+      node,
+      isOwn(node) ? grown : Object.keys(needed),
+      signal,
+    );
+    if (lacking === undefined) return omitUndefined({ obstacle: findNodeObstacle(spec, node) });
+    misfit ??= `no ${noun} has ${describeAmount(lacking, needed[lacking] ?? 0, 'free')}`;
   }
-  return problem ?? 'no matching node has access to the volume';
+  return { misfit: misfit ?? `each ${noun} is taken by another member` };
+}
+
+/** Resolves to no Nodes if the operator may not list them. */
+async function listNodes(client: Client, options: ListOptions): Promise<readonly Node[]> {
+  return (await ignoreApiError(client.list(Builtin.Node, options), 'Forbidden'))?.items ?? [];
+}
+
+/** Resolves to true if the new Pod selects the same nodes as the old one, whose node still accepts it. */
+async function canStay(client: Client, spec: PodSpec, old: Pod, signal: AbortSignal): Promise<boolean> {
+  const fields = ['nodeSelector', 'tolerations'] as const;
+  if (fields.some((field) => !isDeepStrictEqual(spec[field], old.spec?.[field]))) return false;
+  const name = old.spec?.nodeName;
+  const own = name === undefined ? [] : await listNodes(client, { fieldSelector: `metadata.name=${name}`, signal });
+  return own.every((node) => (findMisfit(spec, [node]) ?? findNodeObstacle(spec, node)) === undefined);
+}
+
+/** Resolves to a test of whether the required anti-affinity of the new Pod excludes a node. */
+async function findOccupiedDomains(
+  client: Client,
+  { affinity }: PodSpec,
+  { metadata: { namespace = '', uid } }: Pod,
+  nodes: readonly Node[],
+  signal: AbortSignal,
+): Promise<(node: Node) => boolean> {
+  const terms = affinity?.podAntiAffinity?.requiredDuringSchedulingIgnoredDuringExecution ?? [];
+  const occupied = await Promise.all(
+    terms.map(async ({ topologyKey, labelSelector: { matchLabels } = {} }) => {
+      if (matchLabels === undefined) return [];
+      const labelSelector = Object.entries(matchLabels)
+        .map((pair) => pair.join('='))
+        .join(',');
+      const { items } = await client.list(Builtin.Pod, { namespace, labelSelector, signal });
+      const hosts = new Set(items.filter(({ metadata }) => metadata.uid !== uid).map(({ spec }) => spec?.nodeName));
+      const values = nodes.flatMap(
+        ({ metadata }) => (hosts.has(metadata.name) && metadata.labels?.[topologyKey]) || [],
+      );
+      return values.map((value) => ({ topologyKey, value }));
+    }),
+  );
+  return ({ metadata }) => occupied.flat().some(({ topologyKey, value }) => metadata.labels?.[topologyKey] === value);
+}
+
+/** Resolves to the first of the resources in `names` of which the node has too little left for the new Pod. */
+async function findLackingResource(
+  client: Client,
+  spec: PodSpec,
+  old: Pod,
+  node: Node,
+  names: readonly string[],
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  const needed = sumPodRequests(spec);
+  const others = (await listPodsOnNode(client, node.metadata.name, old, signal))
+    // The scheduler preempts Pods with a lower priority.
+    .filter(
+      (pod) =>
+        spec.preemptionPolicy === 'Never' || (pod.spec?.priority ?? 0) >= (spec.priority ?? old.spec?.priority ?? 0),
+    )
+    .map((pod) => sumPodRequests(pod.spec ?? {}));
+  return names.find((name) => {
+    const total = others.reduce((sum, requests) => sum + (requests[name] ?? 0), needed[name] ?? 0);
+    return !isWithin(total, parseQuantity(node.status?.allocatable?.[name]) ?? Infinity);
+  });
 }
 
 /** Resolves to the node affinity of each bound volume that has one, as a list of alternative terms. */

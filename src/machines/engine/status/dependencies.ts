@@ -92,10 +92,15 @@ function describeProblem(runbook: Runbook, { state, cause }: DependencyStatus, m
   return requiresUserAction || quotedCauseKinds.has(cause?.kind ?? '') ? `Degraded: ${message}` : 'Degraded';
 }
 
+/** The reasons of a workload that keeps its Pods instead of applying a change. */
+export const heldChangeReasons: readonly string[] = ['ChangeHeld', 'WaitingForNode'];
+
 /** A held change leaves a dependency as it was, so it must not block the repairs of the resources that use it. */
 export function isServingWithHeldChange(dependency: ResolvedDependency): boolean {
   const { cause, machine } = dependency.object?.status ?? {};
-  const isHeld = machine?.revision?.isOutdated ? machine.revision.isReady === true : cause?.reason === 'ChangeHeld';
+  const isHeld = machine?.revision?.isOutdated
+    ? machine.revision.isReady === true
+    : heldChangeReasons.includes(cause?.reason ?? '');
   return isHeld && dependencyUnavailable(dependency) === undefined;
 }
 

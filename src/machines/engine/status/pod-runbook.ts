@@ -65,6 +65,13 @@ export const podRunbook: Readonly<Record<string, RunbookEntry>> = {
     commands: [editSpecCommand],
     docsPage: 'concepts/held-changes.md',
   },
+  WaitingForNode: {
+    requiresUserAction: true,
+    description:
+      'An update must stop a Pod before it replaces it, but the new Pod could run only on a node that is cordoned, tainted or not ready. The old Pod keeps running. Uncordon or repair the node that the message names, remove or tolerate its taint, or add another suitable node. The update then continues.',
+    commands: ['kubectl get nodes'],
+    docsPage: 'concepts/held-changes.md',
+  },
   Unschedulable: {
     description:
       'The Pod cannot be scheduled, because no node has enough free resources or matches its scheduling constraints. Add a node, lower the resource requests, or relax the constraints.',

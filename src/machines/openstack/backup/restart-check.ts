@@ -2,23 +2,30 @@
 
 import * as z from 'zod';
 import { findMisfit } from '../../../kube/node-fit.ts';
-import { Builtin, ofType } from '../../../kube/object.ts';
+import { Builtin } from '../../../kube/object.ts';
 import { Label } from '../../engine/annotations.ts';
 import { defineEntry, withEntries } from '../../engine/checkpoint-entry.ts';
 import type { ManagedResource } from '../../engine/managed-resource.ts';
 import { cachedPerContext } from '../../engine/render-context.ts';
+import { heldChangeReasons } from '../../engine/status/dependencies.ts';
 import type { StoredResource } from '../../engine/status/stored-status.ts';
 import { truncateMessage } from '../../engine/status/truncate.ts';
 import { Annotation } from '../../openstack/operator.ts';
 import type { BlockedResult } from '../../resources/jobs/job.ts';
 import { findEnvProblem, listMountedFileCopies } from '../../resources/pods/overrides.ts';
-import { allNodes, findWorkingPod, isCheckSkipped, requestDryRun } from '../../resources/workloads/change-checks.ts';
+import {
+  allNodes,
+  findWorkingPod,
+  isCheckSkipped,
+  listNodes,
+  requestDryRun,
+} from '../../resources/workloads/change-checks.ts';
 import { listCloudOverrides } from '../config/cloud-overrides.ts';
 import { describeObject, getControlPlane, listPodsOf, listServices, waitFor, type DataKinds } from './cloud.ts';
 import type { RestoreScope as Scope, RestoreSpec } from './restore-spec.ts';
 import { listDeploymentsToStop } from './service-pause.ts';
 
-const holdReasons = ['ChangeHeld', 'ExtraConfigInvalid', 'PolicyInvalid', 'InvalidSpec'];
+const holdReasons = [...heldChangeReasons, 'ExtraConfigInvalid', 'PolicyInvalid', 'InvalidSpec'];
 
 /** Set once the check has passed. A new operator process repeats the dry runs without returning to an earlier state. */
 const passedEntry = defineEntry('restart-check', 'resource', z.literal(true));
@@ -75,13 +82,14 @@ export function checkServicesCanRestart(scope: Scope, kinds: DataKinds): Blocked
   const blocked = checkHolds(scope, kinds) ?? checkOverrideInputs(scope, kinds);
   if (blocked !== undefined) return blocked;
 
-  const nodes = scope.lookup.query(allNodes)?.flatMap((node) => ofType(Builtin.Node, node) ?? []) ?? [];
+  const nodes = listNodes(scope);
   for (const { service, deployment, template, verdict } of listDryRuns(scope, kinds)) {
     const isPending = verdict === undefined || scope.lookup.isLoading?.(allNodes) === true;
     if (isPending && passedEntry.read(scope.checkpoint) === undefined)
       return waitFor(scope, deployment, `The operator is checking that ${describeObject(deployment)} can start a Pod`);
     const causes = [
       ['scheduling', nodes.length === 0 ? undefined : findMisfit(template.spec ?? {}, nodes)?.message],
+      ['scheduling', verdict?.obstacle],
       ['admission', verdict?.rejection && `the API server rejects it: ${truncateMessage(verdict.rejection, 400)}`],
     ] as const;
     const [check, cause] = causes.find(([name, text]) => text && !isCheckSkipped(scope, name, service)) ?? [];

@@ -5,7 +5,12 @@ import { toKubernetesTime } from '../../../kube/time.ts';
 import { asset } from '../../engine/asset.ts';
 import type { KindDefinition } from '../../engine/kind.ts';
 import { getControllerRef } from '../../engine/ownership.ts';
-import { isResourceNotReady, isServingWithHeldChange, isSettled } from '../../engine/status/dependencies.ts';
+import {
+  heldChangeReasons,
+  isResourceNotReady,
+  isServingWithHeldChange,
+  isSettled,
+} from '../../engine/status/dependencies.ts';
 import type { StoredResource } from '../../engine/status/stored-status.ts';
 import { listReleases } from '../../openstack/backup/archive.ts';
 import { useDatabaseLock } from '../../openstack/database/database-lock.ts';
@@ -169,7 +174,7 @@ function waitForControlPlane(scope: Scope): TaskProgress {
   const { cause, observedGeneration } = controlPlane.status ?? {};
   const isExplained =
     isHeld(controlPlane) ||
-    ['ChangeHeld', 'InvalidSpec'].includes(cause?.reason ?? '') ||
+    [...heldChangeReasons, 'InvalidSpec'].includes(cause?.reason ?? '') ||
     unready.some(({ metadata }) => metadata.name === cause?.name);
   if (awaited === undefined && isExplained && observedGeneration === controlPlane.metadata.generation) return undefined;
   const object = awaited ?? controlPlane;

@@ -488,10 +488,13 @@ it.each([{ crash: true }, { neverReady: true }])('repairs the outage %j with an 
   await untilReady();
 });
 
-it('does not hold a change because of a cordon, and deletes the Job that checked the image', async () => {
-  const { admin, patch, untilDatabaseStops, until, get } = await startCloud();
+it('keeps the cloud available while the only node is cordoned, and then checks and applies a new image', async () => {
+  const { admin, hold, cloud, message, stopped, untilDatabaseStops, until, get } = await startCloud();
   await admin.mergePatch(Builtin.Node, { name: 'a' }, { spec: { unschedulable: true } });
-  await patch({ mariadb: { image: newImage } });
+  await hold({ mariadb: { image: newImage } });
+  expect([stopped, conditionOf(cloud(), 'Available')?.status]).toEqual([[], 'True']);
+  expect(message()).toContain('Node/a');
+  await admin.mergePatch(Builtin.Node, { name: 'a' }, { spec: { unschedulable: null } });
   await untilDatabaseStops();
   await until(() => get(Builtin.Job, 'cloud-mariadb-image-check') === undefined);
 });
@@ -500,7 +503,7 @@ it('holds a restart after the only node was tainted, until the taint is tolerate
   const { admin, hold, patch, message, untilReady } = await startCloud();
   await admin.mergePatch(Builtin.Node, { name: 'a' }, { spec: { taints: [{ key: 'gpu', effect: 'NoSchedule' }] } });
   await hold({ mariadb: { podLabels: { team: 'a' } } });
-  expect(message()).toContain('spec.tolerations');
+  expect(message()).toMatch(/Node\/a.*gpu/);
   await patch({ overrides: [{ targets: ['mariadb'], tolerations: [{ key: 'gpu', operator: 'Exists' }] }] });
   await untilReady();
 });

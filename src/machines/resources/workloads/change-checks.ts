@@ -1,7 +1,7 @@
 /** Checks that a change to a running workload can succeed, before any Pod stops (ADR 9). */
 
 import { findFirstDifference } from '../../../kube/difference.ts';
-import { findMisfit, type Misfit, type PodPlacement } from '../../../kube/node-fit.ts';
+import { findMisfit, findNodeObstacle, type Misfit, type Node, type PodPlacement } from '../../../kube/node-fit.ts';
 import {
   Builtin,
   ofType,
@@ -11,23 +11,29 @@ import {
   type Workload,
   omitUndefined,
 } from '../../../kube/object.ts';
+import { KubernetesLabel, Label } from '../../engine/annotations.ts';
 import { isProvisioned } from '../../engine/checkpoint.ts';
-import type { HoldReport, ObjectQuery, Observation } from '../../engine/managed-resource.ts';
+import type { HoldReport, ObjectQuery, Observation, PendingDiagnosis } from '../../engine/managed-resource.ts';
 import { getControllerRef } from '../../engine/ownership.ts';
 import type { skippableChecks } from '../../engine/request-annotations.ts';
 import { hasPassed, type CachedPod, type RenderContext } from '../../engine/render-context.ts';
 import { wasSpecHeld } from '../../engine/revision.ts';
-import { hasPodFinished, isNodeUnreachable, isPodReady, isPodTerminating } from '../pods/pods.ts';
+import { hasPodFinished, hasTerminalPhase, isNodeUnreachable, isPodReady, isPodTerminating } from '../pods/pods.ts';
 import { specReplicas } from './rollout.ts';
 import { unkeyedHash } from '../../engine/digest.ts';
 import { truncateMessage } from '../../engine/status/truncate.ts';
-import type { PodReplacement } from '../../engine/pod-replacement.ts';
+import type { PodReplacement, ReplacementVerdict } from '../../engine/pod-replacement.ts';
 
 type Scope = RenderContext<unknown>;
 type Check = (typeof skippableChecks)[number];
-type CheckResult = Pick<Observation, 'changeHold' | 'watches' | 'pendingDiagnosis'>;
+type CheckResult = Pick<Observation, 'changeHold' | 'restartHold' | 'watches' | 'pendingDiagnosis'>;
 
 export const allNodes: ObjectQuery = { type: Builtin.Node };
+
+/** Returns the cached Nodes. The caller must watch `allNodes`. */
+export function listNodes({ lookup }: Scope): Node[] {
+  return lookup.query(allNodes)?.flatMap((node) => ofType(Builtin.Node, node) ?? []) ?? [];
+}
 
 /** Returns true if the `skip-checks` annotation of a custom resource or of its parent lists the check. */
 export function isCheckSkipped(scope: Scope, check: Check, resource: KubeObject = scope.cr): boolean {
@@ -76,7 +82,7 @@ export function checkScheduling(
     const message = 'The operator is listing the Nodes to check that the changed Pods can be scheduled';
     return { watches, changeHold: { health: 'progressing', reason: 'Waiting', message, requeueAt: scope.now + 1000 } };
   }
-  const nodes = scope.lookup.query(allNodes)?.flatMap((node) => ofType(Builtin.Node, node) ?? []) ?? [];
+  const nodes = listNodes(scope);
   const problem = nodes.length === 0 ? undefined : findProblem((pod, replicas) => findMisfit(pod, nodes, replicas));
   return { watches, changeHold: problem && reportHeldChange(scope, 'scheduling', problem.field, problem.message) };
 }
@@ -107,6 +113,8 @@ export function checkWorkloadChange(
     if (misfit === undefined || (live.kind === 'DaemonSet' && misfit.field !== 'resources')) return undefined;
     const isCausedByChange = misfitOf(before?.spec ?? {}, isHealthy ? current : 1) === undefined;
     if (!isCausedByChange && !(isHealthy && isRestarted)) return undefined;
+    // `checkReplacement` reports a new taint as a wait for its node.
+    if (!isCausedByChange && misfit.field === 'tolerations' && stopsPodFirst(live, desired)) return undefined;
     return {
       field: live.kind === 'DaemonSet' ? 'resources or spec.nodeGroups' : misfit.field,
       message: `${misfit.message}, so ${live.kind}/${live.metadata.name} could not run`,
@@ -148,15 +156,17 @@ export function findWorkingPod(pods: readonly CachedPod[]): CachedPod | undefine
 
 /**
  * Requests a dry run of a Pod with this template in place of `old`, which is undefined if the workload has no Pod. The
- * verdict is undefined until the operator has processed the returned `pendingDiagnosis`.
+ * verdict is undefined until the operator has processed the returned `pendingDiagnosis`. A change of `obstacles` discards
+ * the verdict.
  */
 export function requestDryRun(
   { namespace, lookup }: Scope,
   live: Workload,
   old: CachedPod | undefined,
   template: PodReplacement['template'],
+  obstacles: readonly string[] = [],
 ) {
-  const uid = `${(old ?? live).metadata.uid}/${unkeyedHash(JSON.stringify(template))}`;
+  const uid = `${(old ?? live).metadata.uid}/${unkeyedHash(JSON.stringify([template, ...obstacles]))}`;
   const replacement = { pod: old?.metadata.name ?? buildSubstitutePod(live), template };
   return { pendingDiagnosis: { uid, namespace, replacement }, verdict: lookup.replacementVerdict(uid) };
 }
@@ -177,8 +187,8 @@ function buildSubstitutePod(live: Workload): Pod {
 }
 
 /**
- * Holds a restart if the API server rejects the replacement of a working Pod, or if no node has room for it. A spec that
- * was held is also checked without a working Pod, so that an eviction or a restore does not release it.
+ * Holds a restart if the API server rejects the replacement of a working Pod, or if no node can run it. A spec that was
+ * held is also checked without a working Pod, so that an eviction or a restore does not release it.
  */
 function checkReplacement(
   scope: Scope,
@@ -186,35 +196,88 @@ function checkReplacement(
   pods: readonly CachedPod[],
   template: PodTemplate,
 ): CheckResult {
-  const working = findWorkingPod(pods);
-  const [checksAdmission, checksRoom] = [!isCheckSkipped(scope, 'admission'), !isCheckSkipped(scope, 'scheduling')];
-  if (template === undefined || !(checksAdmission || checksRoom)) return {};
+  if (template === undefined || areDryRunsSkipped(scope)) return {};
+  const obstacles = listObstacles(scope, template);
+  const working = findWorkingPod(pods.filter(({ nodeName = '' }) => obstacles.has(nodeName))) ?? findWorkingPod(pods);
   if (working === undefined && (scope.isSpecChecked === true || !wasSpecHeld(scope.operator, scope.cr))) return {};
   const old = working ?? pods.find((pod) => !hasPodFinished(pod));
-  const { pendingDiagnosis, verdict } = requestDryRun(scope, live, old, template);
-  const workload = `${live.kind}/${live.metadata.name}`;
-  const findHold = (): HoldReport | undefined => {
-    if (verdict === undefined)
-      return {
-        health: 'progressing',
-        reason: 'Waiting',
-        message: `The operator is checking the new Pod of ${workload}`,
-      };
-    if (checksAdmission && verdict.rejection !== undefined)
-      return reportHold(
-        scope,
-        `A restart of ${workload} is held, because the API server rejects its new Pod: ${truncateMessage(verdict.rejection, 400)}. ` +
-          `Correct the spec, or the policy or quota that the message names. ${describeOverride(scope, 'admission')}`,
-      );
-    if (!checksRoom || verdict.misfit === undefined) return undefined;
-    return reportHeldChange(
+  const { pendingDiagnosis, verdict } = requestDryRun(scope, live, old, template, [...obstacles.values()].sort());
+  if (verdict === undefined) {
+    const message = `The operator is checking the new Pod of ${describe(live)}`;
+    return { pendingDiagnosis, changeHold: { health: 'progressing', reason: 'Waiting', message } };
+  }
+  const changeHold = holdForVerdict(scope, live, verdict);
+  // The update may repair a Pod that is down. It cannot repair a Pod of a Deployment that waits for a node.
+  const isRepair = pods.some((pod) => isDown(pod) && (live.kind !== 'Deployment' || pod.nodeName !== undefined));
+  if (changeHold !== undefined || working === undefined || isRepair) return { pendingDiagnosis, changeHold };
+  const wait = waitForNode(scope, live, verdict);
+  // The same edit may repair another workload, so only this one waits.
+  return wait !== undefined &&
+    listOwnPods(scope).some((pod) => isDown(pod) && !pods.some(({ metadata }) => metadata.uid === pod.metadata.uid))
+    ? { pendingDiagnosis, restartHold: { ...wait, health: 'progressing' } }
+    : { pendingDiagnosis, changeHold: wait };
+}
+
+/**
+ * Checks the replacement of one working member of a cluster, because its node can change during the rollout.
+ * `restartHold` is set while the member must keep running.
+ */
+export function checkMemberReplacement(
+  scope: Scope,
+  live: Workload,
+  member: CachedPod,
+): Pick<CheckResult, 'restartHold'> & { readonly pendingDiagnosis?: PendingDiagnosis } {
+  const template = live.spec?.template;
+  if (template === undefined || findWorkingPod([member]) === undefined || areDryRunsSkipped(scope)) return {};
+  const { pendingDiagnosis, verdict } = requestDryRun(scope, live, member, template);
+  if (verdict === undefined) return { pendingDiagnosis, restartHold: {} };
+  return { pendingDiagnosis, restartHold: holdForVerdict(scope, live, verdict) ?? waitForNode(scope, live, verdict) };
+}
+
+const describe = ({ kind, metadata }: Workload): string => `${kind}/${metadata.name}`;
+const areDryRunsSkipped = (scope: Scope): boolean =>
+  isCheckSkipped(scope, 'admission') && isCheckSkipped(scope, 'scheduling');
+const isDown = (pod: CachedPod): boolean => !isPodReady(pod) && !isPodTerminating(pod) && !isNodeUnreachable(pod);
+
+/** Returns the Pods of all workloads of the custom resource. */
+function listOwnPods({ lookup, namespace, kind, name }: Scope): CachedPod[] {
+  const pods = lookup.pods(namespace, { [Label.name]: kind.toLowerCase(), [Label.instance]: name });
+  return pods.filter((pod) => pod.metadata.labels?.[KubernetesLabel.job] === undefined && !hasTerminalPhase(pod));
+}
+
+/** Returns why a node does not accept the new Pod at present, by node name. */
+function listObstacles(scope: Scope, { spec = { containers: [] } }: PodReplacement['template']): Map<string, string> {
+  const selected = listNodes(scope).filter((node) => findMisfit(spec, [node])?.field !== 'nodeSelector');
+  return new Map(
+    selected.flatMap((node) => {
+      const obstacle = findNodeObstacle(spec, node);
+      return obstacle === undefined ? [] : [[node.metadata.name, obstacle] as const];
+    }),
+  );
+}
+
+function holdForVerdict(
+  scope: Scope,
+  live: Workload,
+  { rejection, misfit }: ReplacementVerdict,
+): HoldReport | undefined {
+  if (rejection !== undefined && !isCheckSkipped(scope, 'admission'))
+    return reportHold(
       scope,
-      'scheduling',
-      'resources or spec.nodeSelector',
-      `${verdict.misfit}, so ${workload} could not run`,
+      `A restart of ${describe(live)} is held, because the API server rejects its new Pod: ${truncateMessage(rejection, 400)}. ` +
+        `Correct the spec, or the policy or quota that the message names. ${describeOverride(scope, 'admission')}`,
     );
-  };
-  return { pendingDiagnosis, changeHold: findHold() };
+  if (misfit === undefined || isCheckSkipped(scope, 'scheduling')) return undefined;
+  const cause = `${misfit}, so ${describe(live)} could not run`;
+  return reportHeldChange(scope, 'scheduling', 'resources or spec.nodeSelector', cause);
+}
+
+function waitForNode(scope: Scope, live: Workload, { obstacle }: ReplacementVerdict): HoldReport | undefined {
+  if (obstacle === undefined || isCheckSkipped(scope, 'scheduling')) return undefined;
+  const message =
+    `A restart of ${describe(live)} is waiting, because ${obstacle} and no other node can run the new Pod. ` +
+    `It continues when the node accepts the Pod. ${describeOverride(scope, 'scheduling')}`;
+  return { ...reportHold(scope, message), reason: 'WaitingForNode' };
 }
 
 export function isRecreated(desired: WithPodTemplate): boolean {

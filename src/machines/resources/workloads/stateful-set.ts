@@ -33,6 +33,7 @@ import {
   isPodOutdated,
   podReadinessTimes,
 } from '../pods/pods.ts';
+import { checkMemberReplacement } from './change-checks.ts';
 import { statefulSetRolloutStatus } from './rollout.ts';
 import { hasRolledOut, workloadResource, type ReplicatedWorkloadOptions } from './workload.ts';
 import type { OperatorDefinition } from '../../engine/operator-definition.ts';
@@ -106,8 +107,11 @@ export function statefulSetResource<Spec>(options: StatefulSetOptions<Spec>): Ma
       const action =
         (recreation && afterSavingSize(recreation, options.id, plan)) ??
         replaceUnusableCertificate(scope.operator, live, pods, scope.now) ??
-        replaceOutdatedPod(live, pods, plan?.replace);
-      return action === undefined ? replaceUnreadyPod(observation, live, pods, scope.now) : { ...observation, action };
+        replaceFailingPod(live, pods);
+      if (action !== undefined) return { ...observation, action };
+      return plan?.replace === undefined
+        ? replaceUnreadyPod(observation, live, pods, scope.now)
+        : replaceMember(scope, observation, live, plan.replace);
     },
   };
 }
@@ -220,24 +224,30 @@ function replaceUnusableCertificate(
   return pod === undefined ? undefined : buildDeleteAction(Builtin.Pod, pod, 'Background', why);
 }
 
-/** Deletes an outdated Pod that is failing, or else the cluster member that the `Membership` workflow has selected. */
-function replaceOutdatedPod(
+/** A Pod that has become ready in the meantime must be replaced in the normal rollout order. */
+function deleteUnchangedPod(pod: CachedPod, why: string): Action {
+  return { ...buildDeleteAction(Builtin.Pod, pod, 'Background', why), resourceVersion: pod.metadata.resourceVersion };
+}
+
+function replaceFailingPod(live: StatefulSet, pods: readonly CachedPod[]): Action | undefined {
+  const pod = findFailingOutdatedPod(pods, live.status?.updateRevision);
+  const why = 'replacing the outdated Pod, because it is failing and blocks the rollout of the StatefulSet';
+  return pod && deleteUnchangedPod(pod, why);
+}
+
+/** Deletes the cluster member that the `Membership` workflow has selected, if its replacement can run. */
+function replaceMember(
+  scope: RenderContext<unknown>,
+  observation: Observation,
   live: StatefulSet,
-  pods: readonly CachedPod[],
-  member: CachedPod | undefined,
-): Action | undefined {
-  const { updateRevision } = live.status ?? {};
-  const stuck = findFailingOutdatedPod(pods, updateRevision);
-  const pod = stuck ?? member;
-  if (pod === undefined) return undefined;
-  const why =
-    stuck === undefined
-      ? 'replacing the outdated Pod now that all other cluster members are ready'
-      : 'replacing the outdated Pod, because it is failing and blocks the rollout of the StatefulSet';
-  // Delete the Pod only if its resourceVersion is unchanged. A Pod that has become ready in the meantime must be
-  // replaced in the normal rollout order.
-  const { resourceVersion } = pod.metadata;
-  return { ...buildDeleteAction(Builtin.Pod, pod, 'Background', why), resourceVersion };
+  member: CachedPod,
+): Observation {
+  const { restartHold, pendingDiagnosis = [] } = checkMemberReplacement(scope, live, member);
+  const checked = { ...observation, pendingDiagnosis: [observation.pendingDiagnosis ?? [], pendingDiagnosis].flat() };
+  // A pending update of the StatefulSet can end the hold, for example with a new toleration.
+  if (restartHold !== undefined) return observation.action === undefined ? { ...checked, ...restartHold } : checked;
+  const why = 'replacing the outdated Pod now that all other cluster members are ready';
+  return { ...checked, action: deleteUnchangedPod(member, why) };
 }
 
 /** How long an outdated Pod may be unready before the operator replaces it. */
@@ -264,6 +274,5 @@ function replaceUnreadyPod(
   if (!hasStarted || now < (podReadinessTimes(pod).since ?? now) + unreadyGraceMs)
     return { ...observation, requeueAt: Math.min(observation.requeueAt ?? Infinity, now + 30_000) };
   const why = 'replacing the outdated Pod, because it stays unready and blocks the rollout of the StatefulSet';
-  const { resourceVersion } = pod.metadata;
-  return { ...observation, action: { ...buildDeleteAction(Builtin.Pod, pod, 'Background', why), resourceVersion } };
+  return { ...observation, action: deleteUnchangedPod(pod, why) };
 }
