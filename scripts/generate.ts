@@ -38,7 +38,7 @@ import { renderSvg } from '../src/diagram/svg.ts';
 import { renderHelmValues } from './helm-values.ts';
 import { buildRuleFile, renderAlertRunbooks } from './monitoring/alerts.ts';
 import { renderDashboard } from './monitoring/dashboard.ts';
-import { listCoveredTransitions, readCoverageRows } from '../test/model/workflows/coverage-page.ts';
+import { listCoveredTransitions } from '../test/model/workflows/replay.ts';
 import { registeredWorkflows } from '../test/model/workflows/scenarios/index.ts';
 import { buildWebAssets } from './web-assets.ts';
 import { API_GROUP, defaultOperatorConfig, openStackOperator } from '../src/machines/openstack/operator.ts';
@@ -163,7 +163,7 @@ for (const kind of kinds) {
 
 files.set('examples/guestbook.svg', renderSvg(getDiagram(guestbook), { isStandalone: true }));
 
-const workflowCoverage = listCoveredTransitions(readCoverageRows(registeredWorkflows));
+const workflowCoverage = listCoveredTransitions(registeredWorkflows);
 files.set('src/web/generated/workflow-coverage.json', `${JSON.stringify(workflowCoverage, undefined, 1)}\n`);
 
 for (const [path, text] of await buildWebAssets()) files.set(path, text);

@@ -220,7 +220,6 @@ export default defineConfig({
           page('Kinds and workflows', '/contributing/workflows'),
           page('API conventions', '/contributing/api-conventions'),
           page('Model-based tests', '/contributing/model-testing'),
-          page('Workflow test coverage', '/contributing/workflow-coverage'),
           page('Simulation tests', '/contributing/simulation'),
           page('Architecture decision records', '/adr/'),
         ],

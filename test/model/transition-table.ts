@@ -36,7 +36,11 @@ const deletionRows: readonly Row[] = [
   ['Deleting.Unreferenced', deleting('xx-x'), 'Deleting.Stopped'],
   ['Deleting.Stopped', deleting('xxx-'), 'Deleting.CleanedUp'],
   ['Deleting.CleanedUp', deleting('xxxx'), 'Deleting.Removed'],
-  ['Deleting.Unreferenced Deleting.Stopped Deleting.CleanedUp Deleting.Removed', deleting('-xxx'), 'Deleting.Requested'],
+  [
+    'Deleting.Unreferenced Deleting.Stopped Deleting.CleanedUp Deleting.Removed',
+    deleting('-xxx'),
+    'Deleting.Requested',
+  ],
   ['Deleting.Stopped Deleting.CleanedUp Deleting.Removed', deleting('x-xx'), 'Deleting.Unreferenced'],
   ['Deleting.CleanedUp Deleting.Removed', deleting('xx-x'), 'Deleting.Stopped'],
   ['Deleting.Removed', deleting('xxx-'), 'Deleting.CleanedUp'],

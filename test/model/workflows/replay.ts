@@ -241,6 +241,21 @@ export async function replayWorkflow(subject: WorkflowUnderTest, isExhaustive: b
   };
 }
 
+/**
+ * Returns the workflow transitions of each kind that have a test, as `from>to`. `replayWorkflow` fails unless the
+ * operator takes every transition that no scenario lists as unreachable.
+ */
+export function listCoveredTransitions(workflows: readonly WorkflowUnderTest[]): Record<string, string[]> {
+  const byKind: Record<string, string[]> = {};
+  for (const { kind, workflow, scenarios } of workflows) {
+    const keys = generatePaths(workflow)
+      .filter(({ transition }) => scenarios.every(({ unreachable = {} }) => !(transition in unreachable)))
+      .map(({ transition }) => `${workflow.name}.${transition.replace(' → ', `>${workflow.name}.`)}`);
+    (byKind[kind.type.kind] ??= []).push(...keys);
+  }
+  return byKind;
+}
+
 interface StopOptions {
   /** The states in which the run does not stop. */
   readonly known?: readonly string[];

@@ -2,11 +2,9 @@
  * Replays the generated tests of the workflows whose titles match PATTERN, such as `Keystone Upgrade`. See
  * docs/contributing/workflows.md.
  *
- * Usage: npx node test/model/workflows/run.ts [PATTERN] [--exhaustive] [--mutants] [--overlaps] [--operations] [--write]
+ * Usage: npx node test/model/workflows/run.ts [PATTERN] [--exhaustive] [--mutants] [--overlaps] [--operations]
  */
-import { writeFileSync } from 'node:fs';
 import { parseScriptArgs } from '../../support/script-args.ts';
-import { coveragePagePath, readCoverageRows, renderCoveragePage, type CoverageRow } from './coverage-page.ts';
 import { checkSurvivors, findSurvivingMutants, generateWorkflowMutants } from './mutants.ts';
 import { operationPairs, replayOperation, replayOperationPair } from './operations.ts';
 import { listPairs, replayPair } from './overlaps.ts';
@@ -17,7 +15,7 @@ import { backup, restore, schedule } from './scenarios/operations.ts';
 const flag = { type: 'boolean', default: false } as const;
 const { values, positionals } = parseScriptArgs({
   allowPositionals: true,
-  options: { exhaustive: flag, mutants: flag, overlaps: flag, operations: flag, write: flag },
+  options: { exhaustive: flag, mutants: flag, overlaps: flag, operations: flag },
 });
 const pattern = new RegExp(positionals[0] ?? '', 'i');
 const subjects = values.operations
@@ -29,8 +27,8 @@ const subjects = values.operations
     ? listPairs(registeredWorkflows)
     : registeredWorkflows;
 const selected = subjects.filter(({ title }) => pattern.test(title));
-if (selected.length === 0 || (values.write && values.overlaps)) {
-  console.error('PATTERN must match a workflow, and --write cannot be combined with --overlaps');
+if (selected.length === 0) {
+  console.error('PATTERN must match a workflow');
   process.exit(2);
 }
 
@@ -42,15 +40,6 @@ function print(summary: string, problems: readonly string[]): void {
   console.log(`${summary} (${Math.round((user + system) / 1e6)} CPU-seconds)`);
   for (const problem of problems) console.log(`  FAILED: ${problem}`);
   problemCount += problems.length;
-}
-
-/** Updates the given counts on the coverage page, if `--write` is set. */
-async function record(counts: CoverageRow): Promise<void> {
-  if (!values.write) return;
-  const rows = readCoverageRows(registeredWorkflows).map((row) =>
-    row.subject === counts.subject ? { ...row, ...counts } : row,
-  );
-  writeFileSync(coveragePagePath, await renderCoveragePage(rows));
 }
 
 for (const subject of selected) {
@@ -65,8 +54,6 @@ for (const subject of selected) {
   }
   const report = await replayWorkflow(subject, values.exhaustive);
   const { transitions, stoppedStates } = report;
-  if (report.problems.length === 0)
-    await record({ subject, covered: transitions.covered, stopped: stoppedStates.size });
   print(
     `${subject.title}: ${transitions.covered} of ${transitions.total} transitions, ${stoppedStates.size} states`,
     report.problems,
@@ -75,7 +62,6 @@ for (const subject of selected) {
   const mutants = generateWorkflowMutants(subject.workflow);
   const survivors = await findSurvivingMutants(subject, report, mutants);
   const [detected, problems] = [mutants.length - survivors.length, checkSurvivors(subject, survivors)];
-  if (problems.length === 0) await record({ subject, detected });
   print(`  ${detected} of ${mutants.length} mutants detected`, problems);
 }
 process.exit(problemCount === 0 ? 0 : 1);
