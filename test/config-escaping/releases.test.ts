@@ -1,7 +1,7 @@
 // @module-tag nightly
 import { beforeAll, describe, expect, it } from 'vitest';
 import { supportedReleases } from '../../src/machines/openstack/upgrade/releases.ts';
-import { listWsgiApplications, renderSamples, type RenderedSamples } from '../support/rendered-samples.ts';
+import { listWsgiApplications, renderCloud, type RenderedCloud } from '../support/rendered-clouds.ts';
 import {
   type PackageOptionList,
   listPackageOptions,
@@ -91,8 +91,8 @@ interface ReleaseReport {
   readonly oldestSupportedRelease: string;
 }
 
-let renderedObjects: RenderedSamples;
-beforeAll(async () => void (renderedObjects = await renderSamples()));
+let renderedObjects: RenderedCloud;
+beforeAll(async () => void (renderedObjects = await renderCloud('standalone')));
 
 describe.each(Object.entries(supportedReleases))('OpenStack %s', (name, release) => {
   let report: ReleaseReport;

@@ -6,15 +6,15 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { supportedReleases } from '../../src/machines/openstack/upgrade/releases.ts';
-import { renderControlPlane, type RenderedSamples } from '../support/rendered-samples.ts';
+import { renderCloud, type RenderedCloud } from '../support/rendered-clouds.ts';
 import { pythonPathForRelease } from './package-options.ts';
 import { runSubprocess } from './subprocess.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'service-clients-'));
 afterAll(() => rmSync(directory, { recursive: true }));
 
-let cloud: RenderedSamples;
-beforeAll(async () => void (cloud = await renderControlPlane({})));
+let cloud: RenderedCloud;
+beforeAll(async () => void (cloud = await renderCloud('single')));
 
 /** Writes a generated configuration file. Returns its path and the code that the API runs at startup. */
 function writeConfig(service: string, file: string) {

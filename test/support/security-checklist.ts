@@ -5,11 +5,11 @@
  * An option that is not rendered counts as its upstream default. Where OpenStack has removed an option that the guide
  * names, the check reads its successor, such as the catalog entry of Glance for `api_servers`.
  */
-import { mountedSecretFiles, type RenderedSamples } from './rendered-samples.ts';
+import { mountedSecretFiles, type RenderedCloud } from './rendered-clouds.ts';
 
 const maxRequestBytes = 114_688;
 
-function inspectService(cloud: RenderedSamples, service: string, workload = 'api', file = `${service}.conf`) {
+function inspectService(cloud: RenderedCloud, service: string, workload = 'api', file = `${service}.conf`) {
   const pods = cloud.pods.filter(([name]) => name.includes(`/cloud-${service}-`)).map(([, pod]) => pod);
   const api = new Map(cloud.pods).get(`Deployment/cloud-${service}-${workload}`)!;
   const files = [...mountedSecretFiles(api.containers[0]!, api, cloud)];
@@ -94,7 +94,7 @@ function dashboardChecks(horizon: Service) {
 }
 
 /** Maps each check, such as `Image-04`, to true if it passes. Throws unless `cloud` has all services. */
-export function evaluateSecurityChecklist(cloud: RenderedSamples): Record<string, boolean> {
+export function evaluateSecurityChecklist(cloud: RenderedCloud): Record<string, boolean> {
   const keystone = inspectService(cloud, 'keystone');
   const glance = inspectService(cloud, 'glance', 'api', 'glance-api.conf');
   const neutron = inspectService(cloud, 'neutron', 'server');

@@ -1,15 +1,15 @@
 import { BlockList } from 'node:net';
 import type { V1NetworkPolicySpec } from '@kubernetes/client-node';
 import { beforeAll, expect, it } from 'vitest';
-import { renderControlPlane, type RenderedSamples } from '../../../../../test/support/rendered-samples.ts';
+import { renderCloud, type RenderedCloud } from '../../../../../test/support/rendered-clouds.ts';
 import { evaluateSecurityChecklist } from '../../../../../test/support/security-checklist.ts';
 import type { WithPodTemplate } from '../../../../kube/object.ts';
 
 const listFailures = (results: Record<string, boolean>) => Object.keys(results).filter((check) => !results[check]);
 
-let cloud: RenderedSamples;
+let cloud: RenderedCloud;
 // The default driver of Nova also renders the files of the compute nodes.
-beforeAll(async () => void (cloud = await renderControlPlane({ nova: {} })));
+beforeAll(async () => void (cloud = await renderCloud('defaultNovaDriver')));
 
 const policy = (name: string) =>
   cloud.networkPolicies.find(({ metadata }) => metadata.name === `cloud-${name}`)?.['spec'] as V1NetworkPolicySpec;

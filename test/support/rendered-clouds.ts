@@ -1,3 +1,4 @@
+/** The clouds that tests of rendered files share. Each test process deploys a cloud at most once. */
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { V1Container, V1PodSpec } from '@kubernetes/client-node';
@@ -14,8 +15,8 @@ interface Sample {
   readonly spec: object;
 }
 
-/** The workloads, Pod specs and Secrets that the operator creates for the samples. */
-export interface RenderedSamples {
+/** The workloads, Pod specs and Secrets that the operator creates for a cloud. */
+export interface RenderedCloud {
   readonly workloads: readonly KubeObject[];
   readonly networkPolicies: readonly KubeObject[];
   /** The Pod specs, each paired with the `Kind/name` of its workload. */
@@ -24,10 +25,54 @@ export interface RenderedSamples {
   readonly secrets: ReadonlyMap<string, Readonly<Record<string, string>>>;
 }
 
-/**
- * Applies the samples of all standalone kinds to a simulated cluster, and returns the resulting workloads and Secrets.
- */
-export async function renderSamples(): Promise<RenderedSamples> {
+const clustered = {
+  availability: 'HA',
+  mariadb: { spread: 'Preferred' },
+  rabbitmq: { spread: 'Preferred' },
+  ovnNetwork: { spread: 'Preferred' },
+  keystone: { lockoutPolicy: {} },
+  glance: { rbd: {}, imageImport: {} },
+  nova: {},
+  endpoints: { public: { domains: ['example.org'], service: { type: 'NodePort' }, consoles: true } },
+};
+
+const sixCores = { limits: { cpu: 6 } };
+const publicBarbican = { file: 'cinder.conf', section: 'barbican', key: 'barbican_endpoint_type', value: 'public' };
+const customized = {
+  region: 'north',
+  networkPolicy: {},
+  keystone: { resources: sixCores },
+  nova: { virtType: 'fake', resources: sixCores },
+  glance: { resources: sixCores, apiWorkers: 3 },
+  neutron: { apiWorkers: 5 },
+  cinder: { backup: {}, extraConfig: [{ ...publicBarbican, components: ['scheduler'] }] },
+};
+
+const privileged = { ...defaultOperatorConfig, allowPrivileged: true };
+const ipv6 = { ...privileged, ipFamily: 'IPv6' } as const;
+
+/** Each cloud costs several seconds. Add a setting to an existing cloud before you add a cloud. */
+const clouds = {
+  single: () => renderControlPlane({ cinder: { backup: {} } }),
+  singleIPv6: () => renderControlPlane({}, ipv6),
+  clustered: () => renderControlPlane(clustered, privileged),
+  clusteredIPv6: () => renderControlPlane(clustered, ipv6),
+  customized: () => renderControlPlane(customized),
+  defaultNovaDriver: () => renderControlPlane({ nova: {} }),
+  release2025_2: () => renderControlPlane({ release: '2025.2' }),
+  standalone: renderSamples,
+};
+
+type CloudName = keyof typeof clouds;
+const rendered = new Map<CloudName, Promise<RenderedCloud>>();
+
+/** Returns the objects of a shared cloud, which the caller must not change. Rejects if the cloud is never Ready. */
+export function renderCloud(name: CloudName): Promise<RenderedCloud> {
+  return rendered.getOrInsertComputed(name, () => clouds[name]());
+}
+
+/** Applies the samples of all standalone kinds to a simulated cluster. */
+async function renderSamples(): Promise<RenderedCloud> {
   const cluster = await createTestCluster();
   const operator = await cluster.start();
   await createCephKeySecrets(cluster.admin, namespace);
@@ -62,10 +107,7 @@ export async function renderSamples(): Promise<RenderedSamples> {
 }
 
 /** Deploys the control plane sample with all services as `cloud`. `overrides` replaces top-level fields of its spec. */
-export async function renderControlPlane(
-  overrides: object,
-  settings = defaultOperatorConfig,
-): Promise<RenderedSamples> {
+async function renderControlPlane(overrides: object, settings = defaultOperatorConfig): Promise<RenderedCloud> {
   const cluster = await createTestCluster();
   const labels = { 'pod-security.kubernetes.io/enforce': 'privileged' };
   if (settings.allowPrivileged)
@@ -81,7 +123,7 @@ export async function renderControlPlane(
 }
 
 /** Returns the workloads and Secrets of a simulated cluster, and stops it. */
-export async function collectAndStop(cluster: TestCluster): Promise<RenderedSamples> {
+async function collectAndStop(cluster: TestCluster): Promise<RenderedCloud> {
   const workloads = await Promise.all(
     [Builtin.Deployment, Builtin.StatefulSet, Builtin.DaemonSet, Builtin.Job].map(
       async (type) => (await cluster.admin.list<KubeObject>(type)).items,
@@ -106,7 +148,7 @@ export async function collectAndStop(cluster: TestCluster): Promise<RenderedSamp
 export function mountedSecretFiles(
   container: V1Container,
   { volumes = [] }: V1PodSpec,
-  { secrets }: RenderedSamples,
+  { secrets }: RenderedCloud,
 ): Map<string, string> {
   const files = (container.volumeMounts ?? []).flatMap(({ name, mountPath, subPath }): [string, string][] => {
     const secret = volumes.find((volume) => volume.name === name)?.secret?.secretName;
@@ -122,7 +164,7 @@ export function mountedSecretFiles(
 }
 
 /** Returns the WSGI applications in the generated uWSGI configs, as `module:application`. */
-export function listWsgiApplications({ secrets }: RenderedSamples): string[] {
+export function listWsgiApplications({ secrets }: RenderedCloud): string[] {
   const texts = [...secrets.values()].flatMap((data) => Object.values(data));
   return texts.flatMap((text) => [...text.matchAll(/^module = (\S+)$/gm)].map(([, application = '']) => application));
 }
