@@ -24,7 +24,7 @@ trap 'kill $(jobs -p) $(running_steps) 2>/dev/null; exit 130' INT TERM HUP
 
 # start_run: discards the results of an earlier run in the log directory.
 start_run() {
-  rm -f "$logs"/{steps,summary,elapsed,repeated,*.result}
+  rm -f "$logs"/{steps,elapsed,repeated,*.result}
   commit=$(describe_checkout)
   describe_run "$commit" >"$logs/run"
 }
@@ -43,7 +43,6 @@ resume_run() {
       "or set CI_LOG_DIR to another directory." >&2
     exit 2
   fi
-  rm -f "$logs/summary"
   [ ! -s "$logs/elapsed" ] || SECONDS=$(<"$logs/elapsed")
 }
 
@@ -67,12 +66,16 @@ count_tests() {
   echo "$passed $failed"
 }
 
-# step NAME TIMEOUT_MINUTES COMMAND...: runs the command and returns its exit code. Steps can run concurrently.
+# A step that exceeds its budget is reported but passes, because its duration depends on the host. A step fails when it
+# reaches this limit in minutes.
+limit=45
+
+# step NAME BUDGET_MINUTES COMMAND...: runs the command and returns its exit code. Steps can run concurrently.
 step() {
-  local name=$1 limit=$2 start=$SECONDS code report failed=1 seconds=0
+  local name=$1 budget=$(($2 * 60)) start=$SECONDS code report failed=1 seconds=0
   shift 2
   grep -qsxF "$name" "$logs/steps" || echo "$name" >>"$logs/steps"
-  [ ! -f "$logs/$name.result" ] || read -r _ failed seconds <"$logs/$name.result"
+  [ ! -f "$logs/$name.result" ] || read -r _ failed seconds _ <"$logs/$name.result"
   if [ "$failed" = 0 ]; then echo "=== $name passed earlier"; return; fi
   # A second attempt must not hide a flaky test.
   if [ -f "$logs/$name.result" ]; then
@@ -80,12 +83,12 @@ step() {
     if [ "$seconds" = - ]; then echo "$name (interrupted)"; else echo "$name (failed)"; fi >>"$logs/repeated"
   fi
   # A step that is killed before it finishes counts as failed.
-  echo "0 1 -" >"$logs/$name.result"
+  echo "0 1 - $budget" >"$logs/$name.result"
   "${launcher[@]}" timeout --kill-after=30 "${limit}m" "$@" >"$logs/$name.log" 2>&1 </dev/null &
   wait $!
   code=$?
   [ "$(describe_checkout)" = "$commit" ] || describe_run "${commit%-dirty}-dirty" >"$logs/run"
-  echo "$(count_tests "$logs/$name.log" $code) $((SECONDS - start))" >"$logs/$name.result"
+  echo "$(count_tests "$logs/$name.log" $code) $((SECONDS - start)) $budget" >"$logs/$name.result"
   echo $SECONDS >"$logs/elapsed"
   case $code in
     0) report="passed in $((SECONDS - start)) s"$'\n'$(tail -n 6 "$logs/$name.log") ;;
@@ -96,21 +99,21 @@ step() {
   return $code
 }
 
-# finish: prints the time and the counts of each step, then "N passed, N failed". Exits with 0 only if all steps passed.
+# finish: prints the time, the budget and the counts of each step, then "N passed, N failed". Exits with 0 only if all steps passed.
 finish() {
-  local name passed failed seconds total_passed=0 total_failed=0
-  printf '\n%-44s %8s %8s %8s\n' STEP SECONDS PASSED FAILED
+  local name passed failed seconds budget remark total_passed=0 total_failed=0
+  printf '\n%-44s %8s %8s %8s %8s\n' STEP SECONDS BUDGET PASSED FAILED
   while read -r name; do
-    read -r passed failed seconds <"$logs/$name.result"
-    printf '%-44s %8s %8s %8s\n' "$name" "$seconds" "$passed" "$failed"
+    read -r passed failed seconds budget <"$logs/$name.result"
+    remark=
+    [ "$seconds" = - ] || [ "$seconds" -le "$budget" ] || remark='  over budget'
+    printf '%-44s %8s %8s %8s %8s%s\n' "$name" "$seconds" "$budget" "$passed" "$failed" "$remark"
     [ "$failed" = 0 ] || grep -E '^ *(FAIL|[A-Za-z]*[Ee]rror:)' "$logs/$name.log" | sort -u | head -n 8 | cut -c1-300
     total_passed=$((total_passed + passed)) total_failed=$((total_failed + failed))
   done <"$logs/steps"
   printf '%-44s %8s\nLogs: %s\n' 'total (steps overlap)' $SECONDS "$logs"
   [ ! -f "$logs/repeated" ] || sed 's/^/Repeated: /' "$logs/repeated"
   rm -rf "$NODE_COMPILE_CACHE"
-  # scripts/test-results.ts reads this file.
-  echo "$(<"$logs/run") $(date +%F) $(nproc) $SECONDS" >"$logs/summary"
   echo "$total_passed passed, $total_failed failed"
   [ "$total_failed" = 0 ] && [ "$total_passed" -gt 0 ]
   exit

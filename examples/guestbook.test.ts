@@ -1,3 +1,4 @@
+// @module-tag slow
 /** The model-based test of the Guestbook. In your own project, import from `openstack-operator/testing`. */
 import { expect, it } from 'vitest';
 import { assertModel, type ModelOptions } from '../src/testing/index.ts';

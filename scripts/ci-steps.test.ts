@@ -20,6 +20,13 @@ const waitForNoSteps = () =>
   expect.poll(() => runSteps('running_steps; exit', { start: ':' }).stdout, { timeout: 240_000 }).toBe('');
 
 // The steps need GNU coreutils.
+it.runIf(process.platform === 'linux')('reports a step that exceeds its budget, and does not fail it', () => {
+  // A negative budget is exceeded without any waiting.
+  const { status, stdout } = runSteps('step a -1 true; step b 60 true');
+  expect(status).toBe(0);
+  expect(stdout).toMatch(/\na +\d+ +-60 +1 +0 {2}over budget\nb +\d+ +3600 +1 +0\n/);
+});
+
 describe.runIf(process.platform === 'linux')('a second run in a log directory', () => {
   it('skips the passed steps, and runs the interrupted one', async () => {
     runSteps('step a 5 echo Tests 7 passed; step b 5 bash -c "kill $$; exec sleep 300"');
@@ -49,7 +56,7 @@ describe.runIf(process.platform === 'linux')('a second run in a log directory', 
 
   it('does not resume a run during which the checkout changed', () => {
     runSteps('describe_checkout() { echo def; }; step a 5 true');
-    expect(readFileSync(join(logs, 'summary'), 'utf8')).toMatch(/^abc-dirty /);
+    expect(readFileSync(join(logs, 'run'), 'utf8')).toMatch(/^abc-dirty /);
     expect(runSteps('step a 5 true').status).toBe(2);
   });
 

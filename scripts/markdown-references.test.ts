@@ -1,7 +1,8 @@
 import { existsSync, globSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { hasTag } from '../test/support/test-tags.ts';
+import { isGateTest } from '../test/support/test-tags.ts';
+import { collectReferences } from './test-changed/references.ts';
 
 const pages = globSync(['*.md', '{cluster,docs,findings,src,test}/**/*.md'], {
   exclude: (path) => path.endsWith('node_modules'),
@@ -72,10 +73,16 @@ describe('the page of guarantees', () => {
     return /^test\/|\.test\.ts$/.test(path) && strings.some((text) => text.includes(title));
   }
 
+  /** The test files of the gate, and their helpers. */
+  const gateFiles = new Set(
+    globSync('{src,test}/**/*.test.ts')
+      .filter(isGateTest)
+      .flatMap((test) => [...collectReferences(test)].filter((path) => path === test || !path.endsWith('.test.ts'))),
+  );
+
   /** Returns true if the gate runs the file, and no condition skips the test or a `describe` block around it. */
   function isRunByGate(title: string, path: string): boolean {
-    if (hasTag(path, 'nightly')) return false;
-    if (/^test\/(e2e|vm-node)\/|\.mutation\.test\.ts$/.test(path) && !hasTag(path, 'gate')) return false;
+    if (!gateFiles.has(path)) return false;
     const code = readFileSync(path, 'utf8');
     const calls = [...code.slice(0, code.indexOf(title)).matchAll(/^( *)(?:it|describe)\w*\s*(\.\w+)?/gm)];
     let depth = Infinity;

@@ -1,6 +1,6 @@
 import { globSync, readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { hasTag, tags } from '../test/support/test-tags.ts';
+import { hasTag, isUnitFile, tags } from '../test/support/test-tags.ts';
 
 const files = globSync('{src,test,scripts,examples}/**/*.test.ts');
 
@@ -9,6 +9,7 @@ it('finds only known tags, also in the files that the gate does not run', () => 
   expect(new Set(used)).toEqual(new Set(tags.map(({ name }) => name)));
 });
 
-it('finds the tag gate only in end-to-end files, and the tag nightly only in other files', () => {
-  expect(files.filter((file) => hasTag(file, file.startsWith('test/e2e/') ? 'nightly' : 'gate'))).toEqual([]);
+it('finds the tag slow only in unit test files, and the tag gate only in other files', () => {
+  const misplaced = files.filter((file) => hasTag(file, isUnitFile(file) ? 'gate' : 'slow'));
+  expect(misplaced).toEqual([]);
 });

@@ -208,7 +208,7 @@ export default defineConfig({
       {
         text: 'Test results',
         collapsed: true,
-        items: [page('Test coverage', '/test-results/coverage'), page('Latest test results', '/test-results/latest')],
+        items: [page('Test coverage', '/test-results/coverage')],
       },
       {
         text: 'Contributing',

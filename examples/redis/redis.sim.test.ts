@@ -1,4 +1,3 @@
-// @module-tag nightly
 /** The model-based tests of the Redis operator. */
 import { Builtin } from 'openstack-operator';
 import { assertModel, type Invariant, type LastingCondition } from 'openstack-operator/testing';

@@ -1,3 +1,4 @@
+// @module-tag gate
 // @module-tag data-safety
 import { describe, expect, it } from 'vitest';
 import { backupSpec, startCloud } from '../../test/support/backup-cloud.ts';

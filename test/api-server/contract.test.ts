@@ -1,4 +1,3 @@
-// @module-tag nightly
 // The tests check only Kubernetes itself.
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { NORMALIZATION_RULES } from '../sandbox-conformance/normalize.ts';

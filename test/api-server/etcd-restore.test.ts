@@ -1,4 +1,3 @@
-// @module-tag nightly
 // @module-tag data-safety
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { isApiError } from '../../src/kube/errors.ts';

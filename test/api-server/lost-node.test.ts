@@ -1,4 +1,3 @@
-// @module-tag nightly
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { parse } from 'yaml';

@@ -1,4 +1,3 @@
-// @module-tag nightly
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, it } from 'vitest';
 import { Builtin } from '../../src/kube/object.ts';

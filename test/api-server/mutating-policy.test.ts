@@ -1,4 +1,3 @@
-// @module-tag nightly
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
 import { valueAtPath, ScenarioContext } from '../scenarios/harness.ts';

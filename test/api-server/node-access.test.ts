@@ -1,4 +1,3 @@
-// @module-tag nightly
 /** Checks what the Node authorizer lets a compute node read, and follows the guide that revokes a node. */
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';

@@ -1,4 +1,3 @@
-// @module-tag nightly
 /** Older API servers estimate a higher cost for CEL rules, and know fewer CEL functions. */
 import { execFile, spawn } from 'node:child_process';
 import { generateKeyPairSync } from 'node:crypto';

@@ -1,4 +1,3 @@
-// @module-tag nightly
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { listOutages } from '../support/runs.ts';
 import { Builtin } from '../../src/kube/object.ts';

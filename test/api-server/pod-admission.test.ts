@@ -1,4 +1,3 @@
-// @module-tag nightly
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { isApiError } from '../../src/kube/errors.ts';
 import { Builtin } from '../../src/kube/object.ts';

@@ -1,4 +1,3 @@
-// @module-tag nightly
 /** Runs `kubectl openstack preflight` on a cluster without the operator and its CRDs. */
 import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';

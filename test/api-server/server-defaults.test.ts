@@ -1,4 +1,3 @@
-// @module-tag nightly
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { KubeClient } from '../../src/kube/client.ts';
 import { Builtin, type KubeObject, type ResourceType } from '../../src/kube/object.ts';

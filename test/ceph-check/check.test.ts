@@ -1,4 +1,3 @@
-// @module-tag nightly
 // The tests wait for the real timeouts of Ceph clients.
 // @module-tag data-safety
 /** Runs the program of the Ceph check against a real Ceph cluster on loopback. */

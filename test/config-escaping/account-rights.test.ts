@@ -1,4 +1,3 @@
-// @module-tag nightly
 /** Checks the rights of the operator's accounts with a real Keystone and the real policy of each service. */
 import { createHmac } from 'node:crypto';
 import { join } from 'node:path';

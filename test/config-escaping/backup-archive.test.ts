@@ -1,3 +1,4 @@
+// @module-tag gate
 /** Runs the backup and restore programs with a real MariaDB and a directory as the storage. */
 
 import { execFileSync } from 'node:child_process';

@@ -1,4 +1,3 @@
-// @module-tag nightly
 /** Runs the BIND of the test images with the configuration of Designate's DNS servers. */
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';

@@ -1,4 +1,3 @@
-// @module-tag nightly
 /** Runs the certificate reload through the launcher, as a container does, but without its pauses. */
 import { mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,4 +1,3 @@
-// @module-tag nightly
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

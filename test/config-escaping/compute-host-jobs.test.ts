@@ -1,4 +1,3 @@
-// @module-tag nightly
 // @module-tag data-safety
 /** The Jobs that call Nova and Placement. Placement is real. Nova is a fake that never updates Placement. */
 import { randomUUID } from 'node:crypto';

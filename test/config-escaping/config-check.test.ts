@@ -1,4 +1,3 @@
-// @module-tag nightly
 /** Runs the `extraConfig` check with the real option definitions of each service. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

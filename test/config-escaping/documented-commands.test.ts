@@ -1,4 +1,3 @@
-// @module-tag nightly
 import { globSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';

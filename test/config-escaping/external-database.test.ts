@@ -1,3 +1,4 @@
+// @module-tag gate
 /** Runs `external_server.sh` against real servers, with the files that the operator renders. */
 import { randomUUID } from 'node:crypto';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,3 @@
-// @module-tag nightly
 /** Runs HAProxy with the operator's configuration in front of the state server of the Galera agent. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

@@ -1,4 +1,3 @@
-// @module-tag nightly
 // @module-tag data-safety
 /** Runs the housekeeping Jobs with the real programs of each release, on databases that contain deleted rows. */
 import { dirname } from 'node:path';

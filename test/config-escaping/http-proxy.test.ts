@@ -1,4 +1,3 @@
-// @module-tag nightly
 /** Sends the downloads of the real Glance packages through a proxy, with the variables that the operator sets. */
 import { once } from 'node:events';
 import { createServer } from 'node:http';

@@ -1,4 +1,3 @@
-// @module-tag nightly
 // @module-tag data-safety
 /** Account policies, TOTP, audit events, LDAP, single sign-on and key rotation with the real Keystone. */
 import { createHmac } from 'node:crypto';

@@ -1,4 +1,3 @@
-// @module-tag nightly
 /** Produces logs with the real packages of each release, and reads them as the operator and the plugin do. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,4 +1,3 @@
-// @module-tag nightly
 /** Moves data from the MariaDB 10.11 of this host to the MariaDB 11.8 of the test images. */
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { createDatabaseSql } from '../../src/machines/openstack/database/database.ts';

@@ -1,4 +1,3 @@
-// @module-tag nightly
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { defaultRelease, supportedReleases } from '../../src/machines/openstack/upgrade/releases.ts';
 import { createTestCluster } from '../support/test-cluster.ts';

@@ -1,4 +1,3 @@
-// @module-tag nightly
 import { expect, it } from 'vitest';
 import { patchScript } from '../../src/machines/openstack/patches/load.ts';
 import { supportedReleases } from '../../src/machines/openstack/upgrade/releases.ts';

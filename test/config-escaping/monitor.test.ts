@@ -1,4 +1,3 @@
-// @module-tag nightly
 /** Runs the monitor and its account Job against a real Keystone and Placement. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';

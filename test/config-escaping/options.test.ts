@@ -1,4 +1,3 @@
-// @module-tag nightly
 import { beforeAll, expect, it } from 'vitest';
 import { supportedReleases } from '../../src/machines/openstack/upgrade/releases.ts';
 import {

@@ -1,4 +1,3 @@
-// @module-tag nightly
 /** Checks the runtime patches against the real packages of each release. */
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

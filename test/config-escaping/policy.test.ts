@@ -1,4 +1,3 @@
-// @module-tag nightly
 /** Runs the policy check with the real oslo.policy and the default rules of each service and release. */
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,4 +1,3 @@
-// @module-tag nightly
 // @module-tag data-safety
 /** Runs the programs that prepare a broker against a real RabbitMQ on loopback. */
 import { spawn } from 'node:child_process';

@@ -1,4 +1,3 @@
-// @module-tag nightly
 import { beforeAll, describe, expect, it } from 'vitest';
 import { supportedReleases } from '../../src/machines/openstack/upgrade/releases.ts';
 import { listWsgiApplications, renderCloud, type RenderedCloud } from '../support/rendered-clouds.ts';

@@ -1,4 +1,3 @@
-// @module-tag nightly
 // @module-tag data-safety
 /** Runs the program of Glance's S3 check against SeaweedFS on loopback. */
 import { execFileSync, spawn } from 'node:child_process';

@@ -1,4 +1,3 @@
-// @module-tag nightly
 /** Runs the real client code of each release, and Barbican's real policy, with the generated configuration. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,3 +1,4 @@
+// @module-tag gate
 // @module-tag data-safety
 /** The programs that check or prepare rows in the databases of the services, with the real packages of each release. */
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';

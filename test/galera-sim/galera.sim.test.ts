@@ -1,3 +1,4 @@
+// @module-tag gate
 // @module-tag data-safety
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';

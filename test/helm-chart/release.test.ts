@@ -1,4 +1,3 @@
-// @module-tag nightly
 // The gate only checks that the chart renders the same objects as kustomize.
 // @module-tag data-safety
 import { spawnSync } from 'node:child_process';

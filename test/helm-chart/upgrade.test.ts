@@ -1,4 +1,3 @@
-// @module-tag nightly
 // An API server compiles all CRDs repeatedly, which takes minutes.
 // @module-tag data-safety
 import { execFileSync } from 'node:child_process';

@@ -1,4 +1,3 @@
-// @module-tag nightly
 // @module-tag data-safety
 import { expect, it } from 'vitest';
 import { SandboxProcess, kubectlTimeoutFlag } from './sandbox.ts';

@@ -1,4 +1,3 @@
-// @module-tag nightly
 import { execFile } from 'node:child_process';
 import { delimiter, dirname } from 'node:path';
 import { promisify } from 'node:util';

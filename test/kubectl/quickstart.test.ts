@@ -1,4 +1,3 @@
-// @module-tag nightly
 /** Runs the quickstart against a real API server with simulated nodes. Each test continues from the previous one. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

@@ -1,4 +1,3 @@
-// @module-tag nightly
 // The tests need the Python environment with checkov.
 import { execFileSync } from 'node:child_process';
 import { expect, it } from 'vitest';

@@ -1,4 +1,3 @@
-// @module-tag nightly
 // The tests need the Python environment with checkov.
 import { mkdtempSync, readdirSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,4 +1,3 @@
-// @module-tag nightly
 // The tests need Prometheus.
 /** Records the operator's metrics during each fault on virtual time, and evaluates the chart's rules with promtool. */
 

@@ -1,4 +1,3 @@
-// @module-tag nightly
 // The tests need Prometheus.
 /** Runs a real Prometheus with the chart's rules against a sandbox process. */
 

@@ -1,3 +1,4 @@
+// @module-tag gate
 // @module-tag data-safety
 import { expect, it } from 'vitest';
 import type { StoreEvent } from '../../src/sandbox/store/store.ts';

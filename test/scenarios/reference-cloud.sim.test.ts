@@ -1,4 +1,3 @@
-// @module-tag nightly
 import { readFileSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
 import { parseAllDocuments } from 'yaml';

@@ -1,3 +1,4 @@
+// @module-tag gate
 import { createSandboxHarness } from './sandbox-harness.ts';
 import { registerCoreScenarios } from './scenarios.ts';
 

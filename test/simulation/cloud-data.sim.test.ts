@@ -1,3 +1,4 @@
+// @module-tag gate
 // @module-tag data-safety
 import { describeCampaign } from './suite.ts';
 

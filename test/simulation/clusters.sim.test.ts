@@ -1,3 +1,4 @@
+// @module-tag gate
 // @module-tag data-safety
 import { it } from 'vitest';
 import { simulationCampaigns } from './campaigns.ts';

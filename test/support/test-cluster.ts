@@ -20,6 +20,7 @@ import {
   type TestClusterOptions,
 } from '../../src/testing/test-cluster.ts';
 import { compareWithUncached } from './cache-comparison.ts';
+import { shareDeployment } from './reconcile-count.ts';
 
 export { cachedCrdFor, conditionOf, isReady, namespace, silentLogger };
 
@@ -104,7 +105,7 @@ interface ReadyClusterOptions extends Pick<
   readonly namespaceLabels?: Readonly<Record<string, string>>;
 }
 
-const snapshots = new Map<string, ReturnType<typeof bringUp>>();
+const snapshots = new Map<string, () => ReturnType<typeof bringUp>>();
 
 /**
  * Returns a new cluster in which the resources have just become Ready. No operator is running in it: call `start`.
@@ -121,9 +122,8 @@ export async function createReadyCluster(
     resources.map(([kind, name, spec = {}]) => [kind, name, spec]),
     { settings: defaultOperatorConfig, ...options },
   ]);
-  const pending = snapshots.get(key) ?? bringUp(resources, options);
-  snapshots.set(key, pending);
-  const { snapshot, now } = await pending;
+  const deploy = snapshots.getOrInsertComputed(key, () => shareDeployment(() => bringUp(resources, options)));
+  const { snapshot, now } = await deploy();
   const clock = new VirtualClock(now);
   // Uses a seed that differs from the snapshot's seed. With the same seed, a wrongly regenerated password could equal
   // the original and hide the bug.

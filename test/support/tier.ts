@@ -1,7 +1,8 @@
 /**
  * Selects the test tier, which determines how much of each suite runs (ADR 26).
  *
- * - `TEST_TIER`: `gate` (default), `nightly` or `on-demand`, from the smallest to the largest tier.
+ * - `TEST_TIER`: `gate`, `nightly` or `on-demand`, from the smallest to the largest tier. Without it, a suite runs all of
+ *   its files at the size of the gate.
  * - `TEST_SEED`: first seed of the randomized tests, a positive integer. It also selects the samples. Defaults to 1.
  *
  * Importing this module throws if either value is invalid.
@@ -15,6 +16,7 @@ if (!/^[1-9]\d{0,8}$/.test(seed))
   throw new Error(`TEST_SEED must be an integer from 1 to 999999999, but it is "${seed}"`);
 
 export const isGate = tier === 'gate';
+export const runsOnlyGateFiles = process.env['TEST_TIER'] === 'gate';
 export const isOnDemand = tier === 'on-demand';
 
 export const firstSeed = Number(seed);

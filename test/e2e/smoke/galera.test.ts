@@ -1,4 +1,4 @@
-// @module-tag gate
+// @module-tag data-safety
 import { expect, it } from 'vitest';
 import { useDeploymentFixture } from '../support/fixture.ts';
 import {

@@ -1,3 +1,4 @@
+// @module-tag gate
 // @module-tag data-safety
 /** Restores backups that the simulated Jobs have stored, so that the keys, times and writers are those of the cloud. */
 

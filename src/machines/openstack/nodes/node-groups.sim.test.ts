@@ -1,4 +1,3 @@
-// @module-tag nightly
 import type { V1PodSpec } from '@kubernetes/client-node';
 import { afterEach, expect, it } from 'vitest';
 import { nodeOf, startComputeCluster, type ComputeCluster } from '../../../../test/support/compute-cluster.ts';

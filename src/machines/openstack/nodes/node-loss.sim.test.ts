@@ -1,3 +1,4 @@
+// @module-tag gate
 /** Rollouts whose change disconnects the nodes that it reaches. */
 import { afterEach, expect, it } from 'vitest';
 import {

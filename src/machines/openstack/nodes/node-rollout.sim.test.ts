@@ -1,4 +1,3 @@
-// @module-tag nightly
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { conditionOf, isReady, namespace } from '../../../../test/support/test-cluster.ts';
 import {

@@ -1,4 +1,3 @@
-// @module-tag nightly
 import { expect, it, onTestFinished } from 'vitest';
 import { startComputeCluster } from '../../../../test/support/compute-cluster.ts';
 import { conditionOf, isReady, namespace } from '../../../../test/support/test-cluster.ts';

@@ -1,4 +1,3 @@
-// @module-tag nightly
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { startComputeCluster } from '../../../../test/support/compute-cluster.ts';
 import { endpointsWithConsoles } from '../../../../test/support/console-endpoints.ts';

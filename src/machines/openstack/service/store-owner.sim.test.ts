@@ -1,3 +1,4 @@
+// @module-tag gate
 // @module-tag data-safety
 import { expect, it, onTestFinished } from 'vitest';
 import { createCephKeySecrets, testCeph } from '../../../../test/support/ceph.ts';

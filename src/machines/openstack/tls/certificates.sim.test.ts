@@ -1,4 +1,3 @@
-// @module-tag nightly
 // Load node:tls first to work around a bug in Node 26. An earlier call to `X509Certificate.toLegacyObject` would leave
 // node:tls incomplete for the whole process.
 import 'node:tls';

@@ -1,3 +1,4 @@
+// @module-tag gate
 import { createHash } from 'node:crypto';
 import { expect, it, onTestFinished } from 'vitest';
 import { cephKeySecrets, testCeph } from '../../../../test/support/ceph.ts';

@@ -1,4 +1,3 @@
-// @module-tag nightly
 // @module-tag data-safety
 import { expect, it } from 'vitest';
 import { launchedCommand } from '../../../../../test/support/launched-command.ts';

@@ -1,3 +1,4 @@
+// @module-tag gate
 import { expect, it, onTestFinished } from 'vitest';
 import { conditionOf, createReadyCluster, isReady, namespace } from '../../../../../test/support/test-cluster.ts';
 import { recordAt } from '../../../../sandbox/json.ts';

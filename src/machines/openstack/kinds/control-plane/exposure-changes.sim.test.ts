@@ -1,4 +1,3 @@
-// @module-tag nightly
 import { describe, expect, it } from 'vitest';
 import {
   conditionOf,

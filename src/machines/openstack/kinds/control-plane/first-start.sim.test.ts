@@ -1,4 +1,3 @@
-// @module-tag nightly
 import { expect, it } from 'vitest';
 import { createCephKeySecrets, testCeph } from '../../../../../test/support/ceph.ts';
 import { startControlPlaneFixture } from '../../../../../test/support/optional-service.ts';

@@ -1,4 +1,3 @@
-// @module-tag nightly
 import type { V1PodSpec } from '@kubernetes/client-node';
 import { expect, it, onTestFinished } from 'vitest';
 import {

@@ -1,4 +1,3 @@
-// @module-tag nightly
 import { beforeEach, describe, expect, it } from 'vitest';
 import { conditionOf, isReady, createTestCluster, type TestCluster } from '../../../../../test/support/test-cluster.ts';
 import { installStubCrd } from '../../../../../test/support/install-crd.ts';

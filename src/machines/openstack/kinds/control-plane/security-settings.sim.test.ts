@@ -1,4 +1,3 @@
-// @module-tag nightly
 import { expect, it, onTestFinished } from 'vitest';
 import {
   conditionOf,

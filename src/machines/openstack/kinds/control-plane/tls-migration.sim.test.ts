@@ -1,4 +1,3 @@
-// @module-tag nightly
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { createTestCa, issueTestTlsSecretData } from '../../../../../test/support/certificates.ts';
 import {

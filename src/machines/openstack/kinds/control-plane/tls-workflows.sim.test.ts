@@ -1,4 +1,3 @@
-// @module-tag nightly
 import { expect, it } from 'vitest';
 import { startHeldWorkflow } from '../../../../../test/support/held-workflow.ts';
 import { namespace } from '../../../../../test/support/test-cluster.ts';

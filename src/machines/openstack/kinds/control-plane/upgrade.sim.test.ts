@@ -1,3 +1,4 @@
+// @module-tag gate
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import {
   conditionOf,

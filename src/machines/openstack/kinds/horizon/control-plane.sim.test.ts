@@ -1,4 +1,3 @@
-// @module-tag nightly
 import { expect, it } from 'vitest';
 import { startControlPlaneFixture } from '../../../../../test/support/optional-service.ts';
 import { conditionOf, isReady } from '../../../../../test/support/test-cluster.ts';

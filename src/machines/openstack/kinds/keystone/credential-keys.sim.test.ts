@@ -1,4 +1,3 @@
-// @module-tag nightly
 // @module-tag data-safety
 import { describe, expect, it } from 'vitest';
 import { backupSpec, readKeys, startCloud } from '../../../../../test/support/backup-cloud.ts';

@@ -1,3 +1,4 @@
+// @module-tag gate
 import { describe, expect, it, onTestFinished } from 'vitest';
 import {
   backupSpec,

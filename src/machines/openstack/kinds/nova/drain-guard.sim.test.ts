@@ -1,3 +1,4 @@
+// @module-tag gate
 // @module-tag data-safety
 import { describe, expect, it, onTestFinished } from 'vitest';
 import {

@@ -1,3 +1,4 @@
+// @module-tag gate
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import {
   networkNodeLabel,

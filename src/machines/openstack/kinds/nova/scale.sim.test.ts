@@ -1,4 +1,3 @@
-// @module-tag nightly
 // @module-tag data-safety
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { nodeOf, startComputeCluster, type ComputeCluster } from '../../../../../test/support/compute-cluster.ts';

@@ -1,4 +1,3 @@
-// @module-tag nightly
 import { X509Certificate } from 'node:crypto';
 import type { V1PodSpec } from '@kubernetes/client-node';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';

@@ -1,4 +1,3 @@
-// @module-tag nightly
 // @module-tag data-safety
 import { afterEach, describe, expect, it } from 'vitest';
 import { mentioning } from '../../../../../test/support/messages.ts';
