@@ -2,12 +2,19 @@ import { readFileSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { installOperator, createRestrictedNamespace } from '../support/cluster.ts';
-import { applyObject, kubectl, kubectlTimeoutFlag } from '../support/kubectl.ts';
-import { startClientPod, runPythonInClientPod, waitForReadyMembers } from '../support/cluster-members.ts';
+import { applyObject, kubectl, kubectlTimeoutFlag, waitFor } from '../support/kubectl.ts';
+import {
+  deleteMemberVolumes,
+  startClientPod,
+  runPythonInClientPod,
+  waitForReadyMembers,
+  withBlockedMembers,
+} from '../support/cluster-members.ts';
 
 /** Tests how RPC calls are affected by faults and scaling of a RabbitMQ cluster on one node. */
 
 const namespace = 'brokers';
+const brokers = ['q-0', 'q-1', 'q-2'];
 const clusterSpec = { clusterEnabled: true, replicas: 3, spread: 'Preferred' };
 
 beforeAll(async () => {
@@ -40,10 +47,27 @@ it('fails no RPC call when one broker is killed', async () => {
 });
 
 it('rejoins a broker that has lost its volume', async () => {
-  await injectFaultDuringCalls(async () => {
-    await kubectl(['delete', '-n', namespace, 'pvc/data-q-2', '--wait=false']);
-    await kubectl(['delete', '-n', namespace, 'pod/q-2']);
+  await injectFaultDuringCalls(() => deleteMemberVolumes(namespace, 'q-2'));
+});
+
+it('does not start a broker without data while the other brokers are absent', async () => {
+  await runRabbitmqctl('q-1', 'add_vhost', 'kept');
+  await withBlockedMembers(namespace, ['q-1', 'q-2'], async () => {
+    await kubectl(['delete', '-n', namespace, 'pod/q-1', 'pod/q-2']);
+    await deleteMemberVolumes(namespace, 'q-0');
+    const readLog = () => kubectl(['logs', '-n', namespace, 'q-0']).catch(() => '');
+    const hasDecided = async () => /waits for q-1|Server startup complete/.exec(await readLog())?.[0];
+    expect(await waitFor('broker 0 to wait or to start', 180, hasDecided, 1000)).toBe('waits for q-1');
   });
+  await expectOneCluster();
+  expect(await runRabbitmqctl('q-0', 'list_vhosts')).toContain('kept');
+});
+
+it('forms one cluster after all brokers have lost their volumes', async () => {
+  await deleteMemberVolumes(namespace, ...brokers);
+  await expectOneCluster();
+  expect(await runRabbitmqctl('q-0', 'list_vhosts')).not.toContain('kept');
+  expect(await runRpcCalls(3)).toMatchObject({ failed: 0 });
 });
 
 it('scales down to one broker that still serves RPC calls', async () => {
@@ -63,6 +87,17 @@ async function injectFaultDuringCalls(injectFault: () => Promise<unknown>): Prom
   console.log(`  ${expect.getState().currentTestName}: ${JSON.stringify(stats)}`);
   expect(stats.failed).toBe(0);
   await waitForReadyMembers(namespace, 'rabbitmq/q', 3);
+}
+
+async function expectOneCluster(): Promise<void> {
+  await waitForReadyMembers(namespace, 'rabbitmq/q', 3);
+  const output = await runRabbitmqctl('q-0', 'cluster_status', '--formatter', 'json');
+  const status = JSON.parse(output) as { running_nodes: string[] };
+  expect(status.running_nodes.toSorted()).toEqual(brokers.map((broker) => `rabbit@${broker}`));
+}
+
+function runRabbitmqctl(broker: string, ...args: string[]): Promise<string> {
+  return kubectl(['exec', '-n', namespace, broker, '--', '/usr/lib/rabbitmq/bin/rabbitmqctl', '-q', ...args]);
 }
 
 function runRpcCalls(seconds: number): Promise<RpcStats> {

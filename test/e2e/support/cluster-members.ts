@@ -6,6 +6,9 @@ interface Status {
   readonly conditions?: readonly { readonly type: string; readonly status: string }[];
 }
 
+const restrictedContainer = { allowPrivilegeEscalation: false, capabilities: { drop: ['ALL'] } };
+const restrictedPod = { runAsNonRoot: true, runAsUser: 42425, seccompProfile: { type: 'RuntimeDefault' } };
+
 function isReady(status: unknown): boolean {
   const { conditions = [] } = (status ?? {}) as Status;
   return conditions.some((condition) => condition.type === 'Ready' && condition.status === 'True');
@@ -32,26 +35,65 @@ export async function waitForReadyMembers(
 }
 
 /**
+ * Runs `action` while the API server rejects the creation of these Pods of a StatefulSet. A member that is deleted
+ * meanwhile stays absent, like one on a failed node.
+ */
+export async function withBlockedMembers(
+  namespace: string,
+  pods: readonly string[],
+  action: () => Promise<unknown>,
+): Promise<void> {
+  const [apiVersion, name] = ['admissionregistration.k8s.io/v1', `block-members-${namespace}`];
+  const resourceRules = [{ apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE'], resources: ['pods'] }];
+  const expression = `request.namespace != '${namespace}' || !(object.metadata.name in ${JSON.stringify(pods)})`;
+  const spec = { matchConstraints: { resourceRules }, validations: [{ expression }] };
+  await applyObject({ apiVersion, kind: 'ValidatingAdmissionPolicy', metadata: { name }, spec });
+  const binding = { policyName: name, validationActions: ['Deny'] };
+  await applyObject({ apiVersion, kind: 'ValidatingAdmissionPolicyBinding', metadata: { name }, spec: binding });
+  const container = { name: 'probe', image: keystoneImage, securityContext: restrictedContainer };
+  const probe = { containers: [container], securityContext: restrictedPod };
+  const pod = JSON.stringify({ apiVersion: 'v1', kind: 'Pod', metadata: { name: pods[0], namespace }, spec: probe });
+  const isBlocked = () =>
+    kubectl(['create', '--dry-run=server', '-f', '-'], pod).then(
+      () => false,
+      (error: unknown) => String(error).includes(name),
+    );
+  try {
+    await waitFor('the policy to apply', 30, isBlocked);
+    await action();
+  } finally {
+    await kubectl(['delete', 'validatingadmissionpolicybinding,validatingadmissionpolicy', name]);
+  }
+  await waitFor('the policy to be removed', 30, async () => !(await isBlocked()));
+  // A change of the StatefulSet ends the backoff of its controller.
+  await kubectl(['annotate', '-n', namespace, 'statefulset', '--all', '--overwrite', `unblocked=${Date.now()}`]);
+}
+
+/** Deletes the PVCs and the Pods of these members, so that they start with empty volumes. */
+export async function deleteMemberVolumes(namespace: string, ...pods: readonly string[]): Promise<void> {
+  await kubectl(['delete', '-n', namespace, '--wait=false', ...pods.map((pod) => `pvc/data-${pod}`)]);
+  await kubectl(['delete', '-n', namespace, ...pods.map((pod) => `pod/${pod}`)]);
+}
+
+/**
  * Starts a Pod named `client` that has the database and messaging libraries of the OpenStack services. The variable
  * `CA_FILE` has the path of the CA certificate of `server`, which is the name of a MariaDB or RabbitMQ resource.
  */
 export async function startClientPod(namespace: string, server: string, env: readonly object[]): Promise<void> {
-  const securityContext = { allowPrivilegeEscalation: false, capabilities: { drop: ['ALL'] } };
   const container = {
     name: 'client',
     image: keystoneImage,
     command: ['sleep', 'infinity'],
     env: [...env, { name: 'CA_FILE', value: '/etc/server/ca.crt' }],
     volumeMounts: [{ name: 'ca', mountPath: '/etc/server' }],
-    securityContext,
+    securityContext: restrictedContainer,
   };
   const volumes = [{ name: 'ca', secret: { secretName: `${server}-tls`, items: [{ key: 'ca.crt', path: 'ca.crt' }] } }];
-  const restricted = { runAsNonRoot: true, runAsUser: 42425, seccompProfile: { type: 'RuntimeDefault' } };
   await applyObject({
     apiVersion: 'v1',
     kind: 'Pod',
     metadata: { name: 'client', namespace },
-    spec: { containers: [container], volumes, securityContext: restricted, terminationGracePeriodSeconds: 0 },
+    spec: { containers: [container], volumes, securityContext: restrictedPod, terminationGracePeriodSeconds: 0 },
   });
   await kubectl(['wait', '-n', namespace, 'pod/client', '--for=condition=Ready', kubectlTimeoutFlag(90)]);
 }

@@ -45,7 +45,7 @@ const keyScenarios = scenarios.filter(({ ordinal, hasData, memberStates }) =>
         '2 member,member,member',
         '2 member,silent,member',
       ]
-    : ['0 member,new,new', '0 member,new,silent', '0 member,member,gone', '1 new,member,new']
+    : ['0 member,new,new', '0 member,new,silent', '0 member,member,gone', '1 new,member,new', '1 silent,member,gone']
   ).includes(`${ordinal} ${memberStates.join()}`),
 );
 
@@ -79,10 +79,7 @@ function runScript(script: string, { ordinal, hasData, count, memberStates }: Cl
       mkdirSync(dirname(join(root, name)), { recursive: true });
       writeFileSync(join(root, name), String(text));
     }
-    const localScript = script
-      .replaceAll(/\/(etc|var|tmp)\//g, './$1/')
-      .replaceAll('exec 3<>', 'connect ')
-      .replace(/^exec [^]*/m, 'wait $!');
+    const localScript = script.replaceAll(/\/(etc|var|tmp)\//g, './$1/').replace(/^exec [^]*/m, 'wait $!');
     execFileSync(
       'bash',
       ['-ec', `HOSTNAME=x-${ordinal} member_states=(${memberStates.join(' ')})\n${shellPrelude}${localScript}`],
@@ -153,21 +150,52 @@ ${raftMemberScript}`;
   ]);
 });
 
-// Like a network policy, the stubs reject the connections of a member without data until it has waited.
-const brokerScript = `has_waited=false; wait_for_servers() { has_waited=true; }
-connect() { [[ $1 = *127.0.0.1* ]] || { [[ -d $data || $has_waited = true ]] && has_state "$1" member; }; }
+const brokerMemberScript = asset(import.meta.url, '../kinds/rabbitmq/scripts/start_member.sh')
+  .replace('exec python3', 'python3')
+  .replace('exec rabbitmq-server', () => 'rabbitmq-server; wait $!');
+
+const brokerTools = `python3() { :; }
+timeout() {
+  case $4 in
+    *127.0.0.1/5671) true;;
+    */5671) has_state "$4" member;;
+    *) has_state "$4" new;;
+  esac
+}
+rabbitmq-server() { [ -d "$data" ] || record start with $(grep -o '[0-9]$' tmp/rabbitmq.conf | sort); }
 rabbitmq-queues() { [ $2 != grow ] || record 'replicate queues'; }
 rabbitmqctl() {
   local args=$* running=
   case $args in
-    *forget*) record "forget \${args##*-}";;
+    *forget*) [ -z "\${rejects_forget:-}" ] && record "forget \${args##*-}";;
     *reset) record leave;;
     *cluster_status*)
+      if [[ $3 = *$HOSTNAME && -n \${is_alone:-} ]]; then echo '"disk_nodes":['"$3]"; return; fi
       for n in 0 1 2; do if has_state x-$n member; then running+="rabbit@x-$n,"; fi; done
       echo '"disk_nodes":[rabbit@x-0,rabbit@x-1,rabbit@x-2],"running_nodes":['"$running]";;
   esac
 }
-${asset(import.meta.url, '../kinds/rabbitmq/scripts/start_member.sh')}`;
+`;
+
+it.each([
+  { behavior: 'does not start while the cluster keeps its old name', setup: 'rejects_forget=true', expected: [] },
+  {
+    behavior: 'starts again if it has not joined the cluster',
+    setup: 'is_alone=true; kill() { [ "$1" != 1 ] || record restart; }',
+    expected: ['forget 1', 'restart', 'start with 0 1'],
+  },
+])('A RabbitMQ member without data $behavior', ({ setup, expected }) => {
+  const scenario = { ordinal: 1, hasData: false, count: 3, memberStates: ['member', 'member', 'new'] } as const;
+  expect(runScript(`${setup}\n${brokerTools}${brokerMemberScript}`, scenario)).toEqual(expected);
+});
+
+it('RabbitMQ member 0 does not wait for the others after an interrupted creation of the cluster', () => {
+  const setup = `echo 0 >/var/lib/rabbitmq/joining
+rabbitmq-server() { record start with $(grep -o '[0-9]$' tmp/rabbitmq.conf); }
+`;
+  const scenario = { ordinal: 0, hasData: true, count: 3, memberStates: ['member', 'new', 'new'] } as const;
+  expect(runScript(brokerTools + setup + brokerMemberScript, scenario)).toEqual(['replicate queues', 'start with 0']);
+});
 
 /**
  * Returns the expected actions of a scale-down from three members to two. The third member leaves the cluster only
@@ -182,7 +210,8 @@ describe.each([
   {
     description: 'An OVN database member',
     script: raftScript,
-    expectedWithoutData: (ordinal: number, others: ClusterScenario['memberStates']) => {
+    expectedWithoutData: ({ ordinal, memberStates }: ClusterScenario) => {
+      const others = memberStates.toSpliced(ordinal, 1);
       if (ordinal > 0 || others.includes('member')) return [`forget ${ordinal}`, 'join-cluster'];
       return others.every((state) => state === 'new') ? ['create-cluster'] : [];
     },
@@ -199,23 +228,29 @@ describe.each([
   },
   {
     description: 'A RabbitMQ member',
-    script: brokerScript,
-    expectedWithoutData: (ordinal: number, others: ClusterScenario['memberStates']) => [
-      ...(others.includes('member') ? [`forget ${ordinal}`] : []),
-      'replicate queues',
-    ],
+    script: brokerTools + brokerMemberScript,
+    expectedWithoutData: ({ ordinal, memberStates }: ClusterScenario) => {
+      const seeds = memberStates.flatMap((state, index) => (state === 'member' ? [index] : []));
+      const start = ['replicate queues', `start with ${seeds.join(' ')}`];
+      if (seeds.length > 1) return [`forget ${ordinal}`, ...start];
+      return ordinal === 0 && memberStates.slice(1).every((state) => state === 'new') ? start : [];
+    },
     injectedBugs: [
+      [
+        'creates a second cluster while others are unresponsive',
+        '"$no_data_port" || return 1',
+        '"$no_data_port" || true',
+      ],
+      ['creates a cluster although it is not the first member', '[ "$ordinal" = 0 ] || return 1', ''],
       ['removes the wrong broker', '[ "$i" -ge "$1" ]', '[ "$i" -lt "$1" ]'],
-      ['removes its own membership although it has its data', '[ ! -d "$data" ] && [ "$i"', '[ "$i"'],
+      ['removes its own membership although it has its data', 'if [ ! -d "$data" ]; then', 'if true; then'],
       ['removes a member that is still leaving', 'getent hosts "$statefulset-$i"', 'false'],
       ['leaves while another is down', ' && all_members_running;', ';'],
     ],
   },
 ])('$description', ({ script, expectedWithoutData, injectedBugs }) => {
   const expectedActions = (scenario: ClusterScenario) =>
-    scenario.hasData
-      ? expectedScaleDownActions(scenario)
-      : expectedWithoutData(scenario.ordinal, scenario.memberStates.toSpliced(scenario.ordinal, 1));
+    scenario.hasData ? expectedScaleDownActions(scenario) : expectedWithoutData(scenario);
 
   it.each([...new Set([...keyScenarios, ...everyNthInGate(7, scenarios)])])(
     'bootstraps, joins, removes members or leaves as expected in the scenario %j',

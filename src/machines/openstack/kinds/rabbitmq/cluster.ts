@@ -8,7 +8,6 @@ import { memberCountSecret } from '../../clustering/member-count.ts';
 import { clusterCertificate } from '../../tls/transport-certificate.ts';
 import { asset } from '../../../engine/asset.ts';
 import { clusterMemberMounts, type ServerContainer } from '../../clustering/clusterable-server.ts';
-import { waitForServersScript } from '../../../resources/pods/launch.ts';
 import { usesIPv6 } from '../../../resources/network/ip-family.ts';
 
 const startMemberScript = asset(import.meta.url, 'scripts/start_member.sh');
@@ -96,6 +95,8 @@ export function rabbitmqMemberContainer(
     command: ['bash', '/etc/rabbitmq/start_member.sh'],
     tlsListeners: [...standalone.tlsListeners, { port: distributionPort, directory: tlsDirectory }],
     mounts: [...standalone.mounts, ...clusterMemberMounts(scope, '/etc/rabbitmq')],
+    // Allow up to a day for startup, because a member without data waits for the other members.
+    startup: { ...standalone.startup, failureThreshold: 86_400 },
     // Drain the broker before it stops, which moves its clients and queue leaders to the other cluster members, if any
     // exist.
     preStop: ['sh', '-c', 'PATH=/usr/lib/rabbitmq/bin:$PATH timeout 20 rabbitmq-upgrade -q drain || true'],
@@ -108,7 +109,9 @@ export function rabbitmqMemberContainer(
   };
 }
 
+/** After `discovery_retry_limit` failed attempts to join, RabbitMQ would start a separate cluster. */
 const clusterConfig = `cluster_formation.peer_discovery_backend = classic_config
+cluster_formation.discovery_retry_limit = 1000000
 cluster_partition_handling = pause_minority
 queue_leader_locator = balanced
 quorum_queue.continuous_membership_reconciliation.enabled = true
@@ -127,6 +130,6 @@ export function rabbitmqClusterFiles(): FileTemplates {
     'distribution.config': [
       `[{server, [${commonOptions}, {fail_if_no_peer_cert, true}]}, {client, [${commonOptions}, {server_name_indication, disable}]}].\n`,
     ],
-    'start_member.sh': [waitForServersScript, startMemberScript],
+    'start_member.sh': [startMemberScript],
   };
 }
