@@ -109,6 +109,8 @@ def run_agent(world, pod):
             return io.StringIO(f"{pod.mounted_count}\n")
         if path.endswith("-members/discard"):
             return io.StringIO(pod.mounted_discard)
+        if path.endswith("-members/outdated"):
+            return io.StringIO(" ".join(pod.mounted_outdated))
         if path not in file_system(path).contents:
             raise FileNotFoundError(path)
         return io.StringIO(file_system(path).contents[path])

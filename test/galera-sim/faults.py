@@ -65,12 +65,14 @@ def drop_from_cluster(world, pod):
         world.cluster.schedule_view_change(3)
 
 
-def isolate_pod(world, pod):
+def isolate_pod(world, pod, seconds=None):
     others = [other for other in world.pods if other is not pod]
-    break_links(world, [pair for other in others for pair in ((pod.name, other.name), (other.name, pod.name))])
+    pairs = [pair for other in others for pair in ((pod.name, other.name), (other.name, pod.name))]
+    break_links(world, pairs, seconds)
 
 
 # detects-mutation: stale-member-count-trusted
+# detects-mutation: safe-to-bootstrap-value-ignored
 def kill_while_isolated(world, pod):
     """The member restarts before its network connection is restored."""
     isolate_pod(world, pod)
@@ -118,18 +120,6 @@ def kill_all_servers(world, _):
 
 def delete_all_pods(world, _):
     schedule_for_all(world, lambda pod: pod.delete())
-
-
-def block_last_member(world):
-    """Restarts a stopped cluster while the member that shut down last can receive requests but cannot send any.
-
-    The fault outlasts the two minutes after which that member bootstraps without the others. The others know all
-    positions, and must not elect a different member in the meantime.
-    """
-    last = max(world.members(), key=lambda pod: pod.volume.is_safe_to_bootstrap())
-    world.log("--- block_last_member", last.name)
-    break_links(world, [(last.name, other.name) for other in world.pods if other is not last], seconds=180)
-    world.scale(world.size)
 
 
 MEMBER_FAULTS = [

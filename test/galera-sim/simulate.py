@@ -9,7 +9,7 @@ import sys
 import time
 
 import faults
-from galera import InvariantViolation
+from galera import InvariantViolation, Volume
 from world import World
 
 # The time that the cluster has to recover after the last fault, in seconds. The restart backoff alone can take 300.
@@ -52,9 +52,7 @@ def run_scenario(world, only_faults):
     if only_faults is None and random.random() < 0.3:
         restore_snapshot(world)
     if only_faults is None and random.random() < 0.25:
-        resize(world, 0)
-        faults.block_last_member(world)
-        expect_recovery(world)
+        lose_current_volumes(world)
     if only_faults is None and random.random() < 0.3:
         enable_read_only(world)
 
@@ -101,7 +99,29 @@ def restore_snapshot(world):
     index = max(range(size), key=lambda each: snapshots[each].is_safe_to_bootstrap())
     world.log("--- restore a snapshot", world.pods[index].name)
     world.pods[index].volume = snapshots[index]
+    # The members with newer data may stay unreachable for minutes.
+    faults.isolate_pod(world, world.pods[index], seconds=world.random.choice([2, 200, 200]))
     resize(world, size)
+
+
+def lose_current_volumes(world):
+    """One member misses writes, and all others lose their volumes. The cluster must wait for the operator."""
+    outdated = world.random.choice(world.members())
+    world.log("--- all members lose their volumes, except for the outdated", outdated.name)
+    # The isolated member keeps its old copy of the members Secret.
+    faults.isolate_pod(world, outdated, seconds=60)
+    world.clock.sleep(40)
+    world.outdated = [outdated.name]
+    for pod in world.members():
+        if pod is not outdated:
+            pod.delete(grace_period=0)
+            pod.volume = Volume()
+    world.clock.sleep(120)
+    world.log("--- the operator has deleted the proxies")
+    world.cluster.accept_lost_writes()
+    world.outdated = []
+    world.update_mounts()
+    world.wait_until_healthy(RECOVERY_TIMEOUT)
 
 
 def enable_read_only(world):
@@ -130,11 +150,25 @@ def expect_recovery(world):
     world.wait_until_healthy(0)
 
 
-def run(seed, trace=False, only_faults=None):
+SINGLE_STEPS = {step.__name__: step for step in (restore_snapshot, lose_current_volumes)}
+
+
+def run_single_step(world, step):
+    """Runs one of SINGLE_STEPS on a healthy cluster of three members."""
+    world.clock.after(1, world.write_periodically)
+    world.scale(3)
+    world.wait_until_healthy(RECOVERY_TIMEOUT)
+    SINGLE_STEPS[step](world)
+
+
+def run(seed, trace=False, only_faults=None, step=None):
     """Returns the exception that ended the run, or None, and the final state of the simulation."""
     world = World(seed, trace)
     try:
-        run_scenario(world, only_faults)
+        if step:
+            run_single_step(world, step)
+        else:
+            run_scenario(world, only_faults)
     except Exception as error:
         return error, world
     finally:
@@ -147,15 +181,17 @@ def main():
     parser.add_argument("--seed", type=int, default=1, help="first seed")
     parser.add_argument("--runs", type=int, default=300, help="number of seeds")
     parser.add_argument("--trace", action="store_true", help="print every event")
+    parser.add_argument("--step", choices=SINGLE_STEPS, help="run only this step, without random faults")
     args = parser.parse_args()
     started_at, longest_dual_writer, failed = time.time(), 0, 0
     for seed in range(args.seed, args.seed + args.runs):
-        error, world = run(seed, args.trace)
+        error, world = run(seed, args.trace, step=args.step)
         longest_dual_writer = max(longest_dual_writer, world.longest_dual_writer)
         if error:
             failed += 1
             print(f"seed {seed}: {type(error).__name__}: {error}")
-            print(f"  Replay: python3 -B test/galera-sim/simulate.py --seed {seed} --runs 1 --trace", flush=True)
+            options = f"--seed {seed} --runs 1 --trace" + (f" --step {args.step}" if args.step else "")
+            print(f"  Replay: python3 -B test/galera-sim/simulate.py {options}", flush=True)
     print(f"Finished in {time.time() - started_at:.0f} s. Longest overlap of two writers: {longest_dual_writer:.1f} s")
     print(f"{args.runs - failed} passed, {failed} failed")
     sys.exit(failed > 0)

@@ -45,6 +45,7 @@ class Pod:
     def update_mount(self):
         """Updates the Pod's copy of the members Secret."""
         self.mounted_count, self.mounted_discard = self.world.size, self.world.discarded[-1]
+        self.mounted_outdated = self.world.outdated
 
     def start_container(self):
         self.process, self.server, self.handler = Process(), None, None
@@ -137,6 +138,8 @@ class World:
         self.replicas, self.size = 0, 0
         # The values that the discard-cluster-data annotation has had.
         self.discarded = [""]
+        # The names of the members that the operator lists as outdated.
+        self.outdated = []
 
     def members(self):
         return self.pods[: self.size]

@@ -19,11 +19,6 @@ export const galeraMutations: readonly Mutation[] = [
     edits: [{ ...electionOrder, replacement: '$NAME' }],
   },
   {
-    id: 'bootstrap-tie-ignores-last-member',
-    description: 'Among members with equal data, the election does not prefer the one that left the cluster last.',
-    edits: [{ ...electionOrder, replacement: '(-($$$SEQNO or 0), $NAME)' }],
-  },
-  {
     id: 'bootstrap-tie-elects-two',
     description: 'Each member with the newest data elects itself.',
     edits: [{ ...electionOrder, replacement: '(-($$$SEQNO or 0), $NAME != socket.gethostname())' }],
@@ -38,6 +33,24 @@ export const galeraMutations: readonly Mutation[] = [
         replacement: ' and sum(each not in $POSITIONS for each in $MEMBERS) * 2 > len($MEMBERS)',
       },
     ],
+  },
+  {
+    id: 'last-member-bootstraps-alone',
+    description:
+      'After two minutes, a member whose volume claims to have shut down last bootstraps without the others.',
+    edits: [
+      { before: '$IS_DROPPED() or time.monotonic() >=', code: '$JOIN_BY', replacement: '$JOIN_BY' },
+      {
+        before: '$MISSING = [$NAME for $NAME in $MEMBERS if $NAME not in $POSITIONS',
+        after: ']',
+        replacement: " and not ($POSITIONS[socket.gethostname()].get('last') and time.monotonic() >= $JOIN_BY + 105)",
+      },
+    ],
+  },
+  {
+    id: 'outdated-member-bootstraps',
+    description: 'The cluster starts from a member that the operator lists as outdated.',
+    edits: [{ before: 'return bool($WITH_DATA) and', code: '$WITH_DATA <= $OUTDATED', replacement: 'False' }],
   },
   {
     id: 'running-member-in-election',

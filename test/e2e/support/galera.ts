@@ -143,14 +143,20 @@ export function applyMariaDB(spec: object): Promise<string> {
   });
 }
 
+/** Returns the value of a message constant in galera_agent.py. */
+export function getGaleraAgentMessage(status: string): string {
+  const agent = readFileSync('src/machines/openstack/kinds/mariadb/scripts/galera_agent.py', 'utf8');
+  const message = new RegExp(`^${status} = ['"](.+)['"]$`, 'm').exec(agent)?.[1];
+  if (message === undefined) throw new Error(`the Galera agent does not define ${status}`);
+  return message;
+}
+
 /**
  * Waits until `kubectl openstack why` names the Galera member and shows the expected message from the member's agent.
  * `status` names the message constant in galera_agent.py.
  */
 export async function waitForGaleraAgentStatus(member: string, status: string): Promise<void> {
-  const agent = readFileSync('src/machines/openstack/kinds/mariadb/scripts/galera_agent.py', 'utf8');
-  const message = new RegExp(`^${status} = ['"](.+)['"]$`, 'm').exec(agent)?.[1];
-  if (message === undefined) throw new Error(`the Galera agent does not define ${status}`);
+  const message = getGaleraAgentMessage(status);
   const hasStatus = (output: string): boolean => output.includes(member) && output.includes(message);
   const runWhy = async () =>
     (await spawnKubectlPlugin(readClusterInfo().kubeconfig, 'why', '-n', galeraNamespace, 'mariadb/m').exited).stdout;

@@ -254,6 +254,27 @@ it('a restore without its undo backup does not start after another restore has r
   expect([cr(kind, 'r')?.status?.state, job('r-import')]).toEqual(['Failed', undefined]);
 });
 
+it('restores a Galera cluster that has only outdated data, and starts its proxies only for the import', async () => {
+  const cloud = await startCloud({ availability: 'HA' });
+  const { admin, clock, controlPlane, cr, get, job, until, world } = cloud;
+  const proxies = () => get(Builtin.Deployment, 'c-mariadb-proxy');
+  await backUp(cloud);
+  const resume = world.overridePodBehavior(({ metadata }) => metadata.name === 'c-mariadb-2', { neverReady: true });
+  await clock.advance(3 * minute);
+  for (const name of ['c-mariadb-0', 'c-mariadb-1']) {
+    await admin.delete(Builtin.PersistentVolumeClaim, { namespace, name: `data-${name}` });
+    await admin.delete(Builtin.Pod, { namespace, name });
+  }
+  await until(() => cr('MariaDB', 'c-mariadb')?.status?.cause?.reason === 'DataReplaced' && proxies() === undefined);
+  resume();
+  await cloud.restore('r', { backupRef: 'b', backupCurrentState: false });
+  await until(() => proxies() !== undefined);
+  expect(get(Builtin.Deployment, 'c-keystone-api')?.spec?.replicas).toBe(0);
+  await until(() => job('r-import') !== undefined);
+  expect(proxies()?.status?.readyReplicas).toBeGreaterThan(0);
+  await until(() => isReady(cr(kind, 'r')) && isReady(controlPlane()));
+});
+
 it.each(['OpenStackControlPlane', 'MariaDB'])('a recreated %s does not use a partial import', async (recreated) => {
   const cloud = await startCloud();
   const { admin, apply, clock, controlPlane, cr, get, job, patch, typeOf, until } = cloud;

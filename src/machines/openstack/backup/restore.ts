@@ -208,12 +208,16 @@ export function defineRestore(kinds: DataKinds, backup: KindDefinition): KindDef
       resources: [
         recordFinalUndoBackup(
           startedTask('stop', 'The services are stopped', (scope) => {
-            const mariadb = requireAvailableMariaDB(scope);
+            // A cluster with outdated data becomes available only after the mark, when no service can use that data.
+            const isReplaced = getMariaDB(scope)?.status?.cause?.reason === 'DataReplaced';
+            const available = requireAvailableMariaDB(scope);
+            const mariadb = isReplaced ? requireMariaDB(scope) : available;
             if (isWaiting(mariadb)) return mariadb;
             return (
               stopServices(scope, kinds) ??
               runFinalUndoBackup(scope, backup) ??
-              markDataAsIncomplete(scope, kinds, mariadb)
+              markDataAsIncomplete(scope, kinds, mariadb) ??
+              (isWaiting(available) ? available : undefined)
             );
           }),
         ),

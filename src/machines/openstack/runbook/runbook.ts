@@ -203,7 +203,7 @@ export const runbook: Runbook = {
   DataReplaced: {
     requiresUserAction: true,
     description:
-      'The database volume was replaced, or an external database has a new address, and may not contain the original data. The operator waits for your confirmation. For a replaced volume, restore an OpenStackBackup with `kubectl openstack restore --no-backup BACKUP_ID`, which also confirms the data. After a manual import of a backup, set the annotation `openstack.k8s.io/accept-data` on the MariaDB custom resource to `ID=restored`. If the external server has the current data, set it to `ID=moved`. To continue with empty databases instead, set it to `ID=empty`. Replace `ID` with the volume ID from the condition message.',
+      'The database volume was replaced, or an external database has a new address, and may not contain the original data. The operator waits for your confirmation. For a replaced volume, restore an OpenStackBackup with `kubectl openstack restore --no-backup BACKUP_ID`, which also confirms the data. After a manual import of a backup, set the annotation `openstack.k8s.io/accept-data` on the MariaDB custom resource to `ID=restored`. If a Galera cluster has only outdated data, the same value accepts that data. If the external server has the current data, set it to `ID=moved`. To continue with empty databases instead, set it to `ID=empty`. Replace `ID` with the volume ID from the condition message.',
     commands: [describeResourceCommand],
     docsPage: 'operate/restore.md',
   },

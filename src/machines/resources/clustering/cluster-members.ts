@@ -170,7 +170,8 @@ function areAllPodsHealthy(
   );
 }
 
-function isServing(pod: CachedPod): boolean {
+/** Returns true if the Pod is ready and its node is reachable. */
+export function isServing(pod: CachedPod): boolean {
   return isPodReady(pod) && !isNodeUnreachable(pod);
 }
 

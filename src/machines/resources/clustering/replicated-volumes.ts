@@ -1,14 +1,16 @@
 import { Builtin } from '../../../kube/object.ts';
-import type { ManagedResource, Observation, EventSpec } from '../../engine/managed-resource.ts';
+import { unkeyedHash } from '../../engine/digest.ts';
+import type { ManagedResource, Observation } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import type { UndeterminedState } from '../applied-resource.ts';
-import { currentClusterSize, liveReplicas } from './cluster-members.ts';
+import { currentClusterSize, liveReplicas, memberAt } from './cluster-members.ts';
 import { isPodReady, listComponentPods } from '../pods/pods.ts';
 import { getQuorumClusterState, type QuorumCluster } from './membership.ts';
+import { getOutdatedClaimUid, withAbsenceRecord, type DataCopy } from './outdated-copies.ts';
 import { requiredClaimCount } from '../workloads/stateful-set.ts';
-import { listStatefulSetClaims, verifyVolumeDataID, perReplicaVolumes } from '../data/volume.ts';
+import { listStatefulSetClaims, maxMembers, verifyVolumeDataID, perReplicaVolumes } from '../data/volume.ts';
 
-type ReplicatedVolumeOptions<Spec> = Parameters<typeof perReplicaVolumes<Spec>>[0] & {
+export type ReplicatedVolumeOptions<Spec> = Parameters<typeof perReplicaVolumes<Spec>>[0] & {
   /** The StatefulSet that runs the cluster's Pods. */
   readonly statefulSet: QuorumCluster<Spec>;
   /**
@@ -30,7 +32,7 @@ export function clusterMemberVolumes<Spec>(options: ReplicatedVolumeOptions<Spec
 /**
  * Declares the PVCs of a cluster in which every Pod has a full copy of the data. A Pod that loses its volume copies the
  * data from the others, without user confirmation. The UID of the original first PVC identifies the data. This data ID
- * stays valid while at least one copy exists.
+ * stays valid while at least one copy exists that is not outdated.
  */
 export function replicatedVolumes<Spec>(options: ReplicatedVolumeOptions<Spec>): ManagedResource<Spec> {
   const volumes = clusterMemberVolumes(options);
@@ -47,7 +49,8 @@ export function replicatedVolumes<Spec>(options: ReplicatedVolumeOptions<Spec>):
           ]
         : (volumes.instances?.(scope) ?? []).map((volume) => ({
             ...volume,
-            observe: (memberScope) => observeMemberVolume(memberScope, options, volume),
+            observe: (memberScope) =>
+              trackAbsence(memberScope, options, volume.id, observeMemberVolume(memberScope, options, volume)),
           })),
   };
 }
@@ -96,7 +99,31 @@ export function getReplicatedDataID<Spec>(
   options: ReplicatedVolumeOptions<Spec>,
 ): string | undefined {
   const recorded = getRecordedDataID(scope, options);
-  return hasRecordedVolume(scope, options) ? recorded : (getClaimUid(scope, options, 0) ?? recorded);
+  const uid = getClaimUid(scope, options, 0);
+  if (uid === undefined || hasCurrentCopy(scope, options)) return recorded ?? uid;
+  // The UID of an outdated PVC may already identify the lost data.
+  return getOutdatedClaimUid(scope, `${options.id}-0`, recorded) === uid
+    ? `${uid}-${unkeyedHash(recorded ?? '')}`
+    : uid;
+}
+
+/** Returns the Pod names of the members whose volumes have missed writes. */
+export function listOutdatedMembers<Spec>(
+  scope: RenderContext<Spec>,
+  options: ReplicatedVolumeOptions<Spec>,
+): readonly string[] {
+  const outdated = listCopies(scope, options).filter(({ isOutdated }) => isOutdated);
+  return outdated.map(({ ordinal }) => `${options.statefulSetName(scope)}-${ordinal}`);
+}
+
+/**
+ * Returns true if all current copies were lost while a member was outdated, until a user accepts the data. The result
+ * stays true if that member loses its volume too, because the others may have copied its data.
+ */
+export function hasOnlyOutdatedData<Spec>(scope: RenderContext<Spec>, options: ReplicatedVolumeOptions<Spec>): boolean {
+  const dataID = getRecordedDataID(scope, options);
+  const isMarked = (ordinal: number) => getOutdatedClaimUid(scope, `${options.id}-${ordinal}`, dataID) !== undefined;
+  return memberOrdinals.some(isMarked) && !hasCurrentCopy(scope, options);
 }
 
 function getRecordedDataID<Spec>(
@@ -104,6 +131,20 @@ function getRecordedDataID<Spec>(
   options: ReplicatedVolumeOptions<Spec>,
 ): string | undefined {
   return options.isRebuildable === true ? checkpoint.volumes[options.id] : checkpoint.dataID;
+}
+
+/** Updates the record of a member's absence. Without a current copy, a ready member proves nothing, so it is kept. */
+function trackAbsence<Spec>(
+  scope: RenderContext<Spec>,
+  options: ReplicatedVolumeOptions<Spec>,
+  volumeId: string,
+  observation: Observation,
+): Observation {
+  const dataID = getRecordedDataID(scope, options);
+  if (dataID === undefined || !hasCurrentCopy(scope, options)) return observation;
+  const pods = listComponentPods(scope, options.component);
+  const members = listCopies(scope, options).map((copy) => ({ ...copy, pod: memberAt(pods, copy.ordinal) }));
+  return withAbsenceRecord(scope, observation, volumeId, { dataID, members });
 }
 
 function observeMemberVolume<Spec>(
@@ -131,18 +172,33 @@ function observeMemberVolume<Spec>(
   const isFirst = volume.id === `${options.id}-0`;
   const claimLabel = `PersistentVolumeClaim/${volume.name(scope)}`;
   const recorded = getRecordedDataID(scope, options);
-  const dataID = hasRecordedVolume(scope, options) ? (recorded ?? uid) : uid;
+  const dataID = getReplicatedDataID(scope, options) ?? uid;
   const result: Observation = !isFirst
     ? rest
     : options.isRebuildable === true
       ? { ...rest, checkpointPatch: { volumes: { [volume.id]: uid, [options.id]: dataID } } }
       : verifyVolumeDataID(scope, rest, { claimLabel, uid: dataID, involvedObject: observation.involvedObject });
+  if (result.reason === 'DataReplaced' && hasOnlyOutdatedData(scope, options))
+    return { ...result, message: describeOutdatedData(scope, options, dataID) };
   const recordedUid = scope.checkpoint.volumes[volume.id];
   // Record the volume immediately if the operator has no record of this cluster's data. The volume may already hold
   // data, even though its Pod is not ready.
   const isAdopted = recorded === undefined && (isFirst || cluster.recorded === undefined);
   if (recordedUid === uid || result.health === 'failed' || isAdopted) return result;
   return recordCopyWhenReady(scope, options, volume, result, uid);
+}
+
+function describeOutdatedData<Spec>(
+  scope: RenderContext<Spec>,
+  options: ReplicatedVolumeOptions<Spec>,
+  dataID: string,
+): string {
+  const pods = listOutdatedMembers(scope, options).map((name) => `Pod/${name}`);
+  return (
+    `${scope.kind}/${scope.name} has lost all volumes with its newest data, so it serves no client. ` +
+    (pods.length > 0 ? `The data of ${pods.join(' and ')} is outdated. ` : '') +
+    `Restore a backup. To continue with the remaining data instead, set the annotation ${scope.operator.annotations.acceptData} on ${scope.kind}/${scope.name} to "${dataID}=restored"`
+  );
 }
 
 /**
@@ -157,32 +213,14 @@ function recordCopyWhenReady<Spec>(
   uid: string,
 ): Observation {
   const claimLabel = `PersistentVolumeClaim/${volume.name(scope)}`;
-  const hasKnownData = hasRecordedVolume(scope, options);
+  const hasKnownData = hasCurrentCopy(scope, options);
   const recordedUid = scope.checkpoint.volumes[volume.id];
   const { [volume.id]: _1, ...volumes } = result.checkpointPatch?.volumes ?? {};
-  const events = [
-    ...(result.events ?? []),
-    ...(hasKnownData && recordedUid !== undefined ? staleCopyWarning(scope, options, claimLabel) : []),
-  ];
   if (!hasKnownData || !isMemberReady(scope, options, volume))
-    return { ...result, events, checkpointPatch: { ...result.checkpointPatch, volumes } };
+    return { ...result, checkpointPatch: { ...result.checkpointPatch, volumes } };
   if (recordedUid === undefined) return result;
   const message = `${claimLabel} is a new volume (UID ${uid}). The Pod that uses it automatically copies the data from the other cluster members`;
   return { ...result, events: [...(result.events ?? []), { type: 'Normal', reason: 'VolumeReplaced', message }] };
-}
-
-/**
- * Returns a warning about possible data loss if a volume was replaced while no Pod of the cluster was ready. The lost
- * volume may then have held the only copy of the latest writes.
- */
-function staleCopyWarning<Spec>(
-  scope: RenderContext<Spec>,
-  options: ReplicatedVolumeOptions<Spec>,
-  claim: string,
-): EventSpec[] {
-  if (options.isRebuildable === true || listComponentPods(scope, options.component).some(isPodReady)) return [];
-  const message = `${claim} was replaced while no cluster member was ready. The cluster restarts from the volumes of the other members, so recent writes may be lost. Check the data, and restore your latest backup if it is newer`;
-  return [{ type: 'Warning', reason: 'DataMayBeOutdated', message }];
 }
 
 function isMemberReady<Spec>(
@@ -194,21 +232,26 @@ function isMemberReady<Spec>(
   return listComponentPods(scope, options.component).some((pod) => pod.metadata.name === name && isPodReady(pod));
 }
 
-/** Returns true if at least one recorded data volume still exists. */
-function hasRecordedVolume<Spec>(scope: RenderContext<Spec>, options: ReplicatedVolumeOptions<Spec>): boolean {
-  const { volumes } = scope.checkpoint;
-  const known = Object.entries(volumes).filter(([id]) => id.startsWith(`${options.id}-`));
-  const uids = known.map(([id, uid]) => [getClaimUid(scope, options, ordinalOf(options, id)), uid]);
-  return (
-    uids.some(([live, uid]) => live !== undefined && live === uid) ||
-    getClaimUid(scope, options, 0) === getRecordedDataID(scope, options)
-  );
+const memberOrdinals = [...Array(maxMembers).keys()];
+
+/** Returns the recorded volumes that still exist. An accepted first volume counts before its member is ready. */
+function listCopies<Spec>(scope: RenderContext<Spec>, options: ReplicatedVolumeOptions<Spec>): readonly DataCopy[] {
+  const dataID = getRecordedDataID(scope, options);
+  return memberOrdinals.flatMap((ordinal) => {
+    const [volumeId, uid] = [`${options.id}-${ordinal}`, getClaimUid(scope, options, ordinal)];
+    if (uid === undefined || (uid !== scope.checkpoint.volumes[volumeId] && uid !== dataID)) return [];
+    return { volumeId, ordinal, uid, isOutdated: getOutdatedClaimUid(scope, volumeId, dataID) === uid };
+  });
 }
 
-/** Returns true if at least one copy of the data remains. A PVC that is being deleted does not count. */
+function hasCurrentCopy<Spec>(scope: RenderContext<Spec>, options: ReplicatedVolumeOptions<Spec>): boolean {
+  return listCopies(scope, options).some(({ isOutdated }) => !isOutdated);
+}
+
+/** Returns true if a current copy of the data remains. A PVC that is being deleted does not count. */
 function hasSurvivingCopy<Spec>(scope: RenderContext<Spec>, options: ReplicatedVolumeOptions<Spec>): boolean {
-  const { claims, holdsData } = getQuorumClusterState(scope, options.statefulSet);
-  return Array.from({ length: claims() }, (_, ordinal) => holdsData(ordinal)).includes(true);
+  const { holdsData } = getQuorumClusterState(scope, options.statefulSet);
+  return listCopies(scope, options).some(({ ordinal, isOutdated }) => !isOutdated && holdsData(ordinal));
 }
 
 function ordinalOf<Spec>(options: ReplicatedVolumeOptions<Spec>, id: string): number {

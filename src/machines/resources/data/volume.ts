@@ -97,7 +97,7 @@ export function findMissingClaim<Spec>(
 }
 
 /** The maximum number of Pods in a quorum-based cluster. */
-const maxMembers = 5;
+export const maxMembers = 5;
 
 /** Returns the PVCs of a cluster's StatefulSet by ordinal, up to the last one that exists. */
 export function listStatefulSetClaims<Spec>(

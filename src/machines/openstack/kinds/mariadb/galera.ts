@@ -1,10 +1,22 @@
 import type { V1Probe } from '@kubernetes/client-node';
-import { Builtin } from '../../../../kube/object.ts';
+import { Builtin, type Deployment } from '../../../../kube/object.ts';
 import { Label } from '../../../engine/annotations.ts';
-import { type ManagedResource, type FileTemplates, unneeded } from '../../../engine/managed-resource.ts';
-import { managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
+import {
+  type ManagedResource,
+  type FileTemplates,
+  type Observation,
+  unneeded,
+} from '../../../engine/managed-resource.ts';
+import { managedResourceName, type Cached, type RenderContext } from '../../../engine/render-context.ts';
 import { optionalResource } from '../../../resources/optional-resource.ts';
 import { defineQuorumCluster } from '../../../resources/clustering/membership.ts';
+import {
+  hasOnlyOutdatedData,
+  listOutdatedMembers,
+  type ReplicatedVolumeOptions,
+} from '../../../resources/clustering/replicated-volumes.ts';
+import { maxMembers } from '../../../resources/data/volume.ts';
+import { findRestoreOfData } from '../../database/restore-state.ts';
 import { podDisruptionBudget } from '../../../resources/workloads/pdb.ts';
 import { lockRestart, useDatabaseLock } from '../../database/database-lock.ts';
 import { restrictedPodSpec, minimalResourceRequests } from '../../../resources/pods/pod-spec.ts';
@@ -63,15 +75,47 @@ const agentPort = 4569;
 const clusteringDisabled = { ...unneeded, message: 'Galera clustering is disabled' };
 
 /**
- * Returns a file with the value of the `discard-cluster-data` annotation, a Galera cluster UUID. The agent in each
- * MariaDB Pod reads this file.
+ * Returns the files that the agent in each MariaDB Pod reads: the cluster UUID in the `discard-cluster-data` annotation,
+ * and the members from which the cluster must not start.
  */
-function discardFile({ cr }: GaleraScope): FileTemplates {
-  return { discard: [cr.metadata.annotations?.[Annotation.discardClusterData] ?? ''] };
+function agentInputFiles<Spec extends GaleraSpec>(
+  scope: RenderContext<Spec>,
+  volumes: ReplicatedVolumeOptions<Spec>,
+): FileTemplates {
+  // A restore and a manual import need a running cluster, so it may start once no service can reach it.
+  const isUnused = getProxyDeployment(scope) === undefined || findRestoreOfData(scope, scope.name) !== undefined;
+  const outdated = isUnused && hasOnlyOutdatedData(scope, volumes) ? [] : listOutdatedMembers(scope, volumes);
+  return {
+    discard: [scope.cr.metadata.annotations?.[Annotation.discardClusterData] ?? ''],
+    outdated: [outdated.join(' ')],
+  };
+}
+
+/** Deletes the proxies while the cluster has only outdated data. A restore needs them, and stops the services first. */
+function withoutOutdatedData<Spec extends GaleraSpec>(
+  proxy: ManagedResource<Spec>,
+  volumes: ReplicatedVolumeOptions<Spec>,
+): ManagedResource<Spec> {
+  const deleted = optionalResource(proxy, (scope) => ({
+    reason: 'DataReplaced',
+    message: `Deployment/${proxy.name(scope)} must not run, because the Galera cluster has only outdated data`,
+  }));
+  const observe = (scope: RenderContext<Spec>): Observation => {
+    if (!hasOnlyOutdatedData(scope, volumes) || findRestoreOfData(scope, scope.name) !== undefined)
+      return proxy.observe(scope);
+    const checkpointPatch = { completed: { [proxy.id]: undefined } };
+    return { ...deleted.observe(scope), health: 'progressing', isFault: true, available: false, checkpointPatch };
+  };
+  return { ...proxy, observe };
+}
+
+function getProxyDeployment(scope: GaleraScope): Cached<Deployment> | undefined {
+  const name = managedResourceName(scope, 'proxy');
+  return scope.lookup.get(Builtin.Deployment, { namespace: scope.namespace, name });
 }
 
 /** Wraps a managed resource so that its object exists only while Galera is enabled. */
-function onlyWithGalera(resource: ManagedResource<GaleraSpec>): ManagedResource<GaleraSpec> {
+function onlyWithGalera<Spec extends GaleraSpec>(resource: ManagedResource<Spec>): ManagedResource<Spec> {
   return optionalResource(resource, (scope) => (isGaleraEnabled(scope.cr.spec) ? undefined : clusteringDisabled));
 }
 
@@ -79,26 +123,57 @@ function onlyWithGalera(resource: ManagedResource<GaleraSpec>): ManagedResource<
 export const galeraCertificate = clusterCertificate<GaleraSpec>(isGaleraEnabled);
 
 /**
- * The Secrets that must exist before the first member starts: the replication certificate, the member count and the
+ * Declares the Secrets that must exist before the first member starts: the replication certificate, the member count and the
  * HAProxy configuration.
  */
-export const galeraSecrets: readonly ManagedResource<GaleraSpec>[] = [
+export const galeraSecrets = <Spec extends GaleraSpec>(
+  volumes: ReplicatedVolumeOptions<Spec>,
+): readonly ManagedResource<Spec>[] => [
   ...galeraCertificate.secrets,
-  memberCountSecret<GaleraSpec>({
+  memberCountSecret<Spec>({
     id: 'members',
     statefulSet: mariadbStatefulSetOptions,
     whenStandalone: clusteringDisabled,
-    files: discardFile,
+    files: (scope) => agentInputFiles(scope, volumes),
   }),
   onlyWithGalera(configSecret<GaleraSpec>({ id: 'proxy-config', files: proxyFiles })),
 ];
 
+const proxyDeployment = deploymentResource<GaleraSpec>({
+  id: 'proxy',
+  replicas: proxyReplicas,
+  image: proxyImage,
+  pod: (scope) =>
+    restrictedPodSpec(scope, {
+      name: 'haproxy',
+      image: proxyImage(scope),
+      user: 42454,
+      command: shellCommand(startProxyScript),
+      ports: { mysql: 3306, health: 8404 },
+      mounts: [
+        { path: '/etc/haproxy', secret: managedResourceName(scope, 'proxy-config') },
+        { path: '/etc/members.crt', secret: transportSecretName(scope), file: 'ca.crt' },
+      ],
+      startup: { ...proxyHttpProbe('/'), periodSeconds: 1, failureThreshold: 60 },
+      // The high failure threshold keeps the proxy ready while Galera elects a new writer. If all proxies became
+      // unready, the Service name would resolve to no address, and clients would cache that result.
+      readiness: { ...proxyHttpProbe('/ready'), periodSeconds: 2, failureThreshold: 15 },
+      liveness: { ...proxyHttpProbe('/'), periodSeconds: 10, failureThreshold: 3 },
+      gracePeriodSeconds: 40,
+      // Every query passes through the proxy, so it needs more than the minimal CPU request.
+      requests: { ...minimalResourceRequests, cpu: '100m' },
+      scheduling: scope.cr.spec,
+    }),
+});
+
 /**
- * The headless Service, the PodDisruptionBudgets and the HAProxy Deployment of a Galera cluster. All clients write to
- * one member, because Galera detects lock conflicts between members only at commit time. The members elect that writer
- * and HAProxy polls each of them, so failover does not depend on the operator.
+ * Declares the headless Service, the PodDisruptionBudgets and the HAProxy Deployment of a Galera cluster. All clients
+ * write to one member, because Galera detects lock conflicts between members only at commit time. The members elect
+ * that writer and HAProxy polls each of them, so failover does not depend on the operator.
  */
-export const galeraProxyResources: readonly ManagedResource<GaleraSpec>[] = [
+export const galeraProxyResources = <Spec extends GaleraSpec>(
+  volumes: ReplicatedVolumeOptions<Spec>,
+): readonly ManagedResource<Spec>[] => [
   onlyWithGalera(
     serviceResource<GaleraSpec>({
       id: 'members-service',
@@ -115,36 +190,7 @@ export const galeraProxyResources: readonly ManagedResource<GaleraSpec>[] = [
     isQuorumCluster: true,
   }),
   podDisruptionBudget<GaleraSpec>({ workloadId: 'proxy', replicas: proxyReplicas }),
-  onlyWithGalera(
-    lockRestart(
-      deploymentResource<GaleraSpec>({
-        id: 'proxy',
-        replicas: proxyReplicas,
-        image: proxyImage,
-        pod: (scope) =>
-          restrictedPodSpec(scope, {
-            name: 'haproxy',
-            image: proxyImage(scope),
-            user: 42454,
-            command: shellCommand(startProxyScript),
-            ports: { mysql: 3306, health: 8404 },
-            mounts: [
-              { path: '/etc/haproxy', secret: managedResourceName(scope, 'proxy-config') },
-              { path: '/etc/members.crt', secret: transportSecretName(scope), file: 'ca.crt' },
-            ],
-            startup: { ...proxyHttpProbe('/'), periodSeconds: 1, failureThreshold: 60 },
-            // The high failure threshold keeps the proxy ready while Galera elects a new writer. If all proxies became
-            // unready, the Service name would resolve to no address, and clients would cache that result.
-            readiness: { ...proxyHttpProbe('/ready'), periodSeconds: 2, failureThreshold: 15 },
-            liveness: { ...proxyHttpProbe('/'), periodSeconds: 10, failureThreshold: 3 },
-            gracePeriodSeconds: 40,
-            // Every query passes through the proxy, so it needs more than the minimal CPU request.
-            requests: { ...minimalResourceRequests, cpu: '100m' },
-            scheduling: scope.cr.spec,
-          }),
-      }),
-    ),
-  ),
+  onlyWithGalera(withoutOutdatedData<Spec>(lockRestart(proxyDeployment), volumes)),
 ];
 
 /**
@@ -159,11 +205,7 @@ export function selectMariadbServiceTarget(scope: GaleraScope): string {
   // Pods would send writes to all of them.
   if (live === undefined) return 'proxy';
   const { selector } = live.spec ?? {};
-  const proxyDeployment = scope.lookup.get(Builtin.Deployment, {
-    namespace,
-    name: managedResourceName(scope, 'proxy'),
-  });
-  const { readyReplicas = 0 } = proxyDeployment?.status ?? {};
+  const { readyReplicas = 0 } = getProxyDeployment(scope)?.status ?? {};
   return selector?.[Label.component] === 'proxy' || readyReplicas > 0 ? 'proxy' : mariadbStatefulSetOptions.id;
 }
 
@@ -277,7 +319,6 @@ function proxyHttpProbe(path: string): V1Probe {
  */
 function proxyFiles(scope: GaleraScope): FileTemplates {
   const members = managedResourceName(scope, 'members');
-  const maxMembers = 5;
   const servers = Array.from({ length: maxMembers }, (_, ordinal) => `${scope.name}-${ordinal}`).map(
     (name) => `    server ${name} "${name}.${members}.\${DOMAIN}:3306"`,
   );

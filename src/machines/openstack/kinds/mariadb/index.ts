@@ -182,7 +182,7 @@ export const mariadb = defineKindWithOverrides(
           ...externalServerSecrets,
           ...serverCertificate.secrets.map(externalServer.withTrustedCA),
           checked.config,
-          ...galeraSecrets,
+          ...galeraSecrets(server.volumes),
         ],
       },
       Deployed: {
@@ -212,7 +212,7 @@ export const mariadb = defineKindWithOverrides(
               isGaleraEnabled,
             ),
           ),
-          ...galeraProxyResources,
+          ...galeraProxyResources(server.volumes),
           externalServer.check,
         ],
       },

@@ -12,6 +12,7 @@ Inputs:
     IP_FAMILY                     Environment variable that is IPv6 if that name has IPv6 addresses.
     /etc/mariadb-members/count    The configured number of members.
     /etc/mariadb-members/discard  The UUID of a cluster whose data may be overwritten. Usually empty.
+    /etc/mariadb-members/outdated The names of the members that have missed writes. Usually empty.
 
 test/galera-sim runs this file under fault injection.
 """
@@ -50,6 +51,7 @@ NO_QUORUM = "No quorum: this member cannot reach a majority of the Galera cluste
 RECEIVING_SST = "Receiving a full copy of the data (SST) from another member"
 OTHER_CLUSTER = "This member has the data of a different Galera cluster"
 NO_COMPLETE_COPY = "No Galera member has a complete copy of the data"
+ONLY_OUTDATED = "Only Galera members that have missed writes still have data"
 READ_ONLY = "This member rejects writes, because read_only is enabled. Run SET GLOBAL read_only = OFF or delete the Pod"
 
 # The longest delay of a response to HAProxy. It must be shorter than `timeout check` in haproxy.cfg.
@@ -70,6 +72,7 @@ IS_IDLE_LOCK_HOLDER = (
 #   incomplete  The member has started to join a cluster, but has no complete copy.
 #   unknown     Data exists, but its position could not be recovered.
 #   discarded   The user has allowed this data to be overwritten.
+#   outdated    The names in this member's copy of the file `outdated`.
 Position = dict[str, Any]
 
 # The state that an agent publishes to its peers.
@@ -251,7 +254,7 @@ def read_optional(path: str) -> str:
 
 
 def was_last() -> bool:
-    """Returns True if this member was the last one to shut down, so no other member has newer data."""
+    """Returns True if this member was the last one to shut down, according to its own volume."""
     return "safe_to_bootstrap: 1" in read_optional(f"{DATA_DIR}/grastate.dat")
 
 
@@ -271,8 +274,8 @@ def without_discarded(positions: dict[str, Position]) -> dict[str, Position]:
 def newest_member(positions: dict[str, Position]) -> str | None:
     """Returns the member with the newest data, or None if the positions cannot be compared.
 
-    A tie goes to the member that shut down last, because that member may bootstrap without waiting for the others.
-    After that, the lowest name wins.
+    A tie goes to the member that shut down last, and then to the lowest name. The agents of all operator versions must
+    use the same order, because they can take part in one election.
     """
     with_data = {name: position for name, position in positions.items() if position["seqno"] is not None}
     if len(with_data) > 1 and (
@@ -282,6 +285,13 @@ def newest_member(positions: dict[str, Position]) -> str | None:
         return None
     candidates = with_data or positions
     return min(candidates, key=lambda name: (-(positions[name]["seqno"] or 0), not positions[name].get("last"), name))
+
+
+def has_only_outdated_data(positions: dict[str, Position]) -> bool:
+    """Returns True if all members with data have missed writes. Any report counts, because a mounted file can be old."""
+    with_data = {name for name, position in positions.items() if position["seqno"] is not None}
+    outdated = {name for position in positions.values() for name in position.get("outdated", [])}
+    return bool(with_data) and with_data <= outdated
 
 
 def elect_bootstrap_node(position: Position) -> str | None:
@@ -295,8 +305,6 @@ def elect_bootstrap_node(position: Position) -> str | None:
     # this one.
     was_outlived = position.get("uuid", NIL_UUID) != NIL_UUID and not position.get("last")
     trust_count_at = time.monotonic() + (120 if was_outlived else 0)
-    # A volume that was restored from a snapshot can wrongly claim to be the last, so the others get time to report.
-    trust_last_at = time.monotonic() + 120
     # After a crash, the running members need up to ten seconds to remove the old server from the cluster. Joining
     # during that time prolongs the pause of all writes, and can make the running members lose quorum.
     join_by = time.monotonic() + 15
@@ -305,6 +313,7 @@ def elect_bootstrap_node(position: Position) -> str | None:
     discard_hint = f". To overwrite the data on this member, annotate the MariaDB with {annotation}"
     while not state["leaving"]:
         position["discarded"] = own_uuid == read_optional(f"{CONFIG_DIR}-members/discard").strip()
+        position["outdated"] = read_optional(f"{CONFIG_DIR}-members/outdated").split()
         poll_peers()
         running = {peer["uuid"] for peer in peers.values() if peer["synced"]}
         # Joining a different cluster replaces the local data through a state snapshot transfer (SST).
@@ -323,7 +332,8 @@ def elect_bootstrap_node(position: Position) -> str | None:
             status = "Waiting for the running members to complete a membership change"
         elif running:
             status = f"{OTHER_CLUSTER} ({own_uuid}) than the running members ({', '.join(running)}){discard_hint}"
-        elif missing and not (position.get("last") and winner == own_name and time.monotonic() >= trust_last_at):
+        elif missing:
+            # Even the member that shut down last must wait, because its volume can be an older snapshot.
             is_starting = any(name in peers for name in missing)
             status = f"Waiting for {', '.join(missing)}: {'startup is in progress' if is_starting else MEMBER_MISSING}"
         elif winner is None:
@@ -333,6 +343,9 @@ def elect_bootstrap_node(position: Position) -> str | None:
         elif positions[winner]["seqno"] is None and incomplete:
             names = ", ".join(sorted(incomplete))
             status = f"{NO_COMPLETE_COPY}. To start with an empty database, delete the PVC and the Pod of {names}"
+        elif has_only_outdated_data(positions):
+            names = ", ".join(name for name in members if positions[name]["seqno"] is None)
+            status = f"{ONLY_OUTDATED}. Unless MariaDB reports DataReplaced, delete the PVC and the Pod of {names}"
         elif winner == own_name and len(members) == 1 and time.monotonic() < trust_count_at:
             status = "Waiting up to two minutes for other members, which may have newer data"
             status += " because this member was not the last to shut down"
