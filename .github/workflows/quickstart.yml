@@ -14,6 +14,10 @@ jobs:
     # The runner image includes Docker, kind and kubectl.
     runs-on: ubuntu-24.04
     timeout-minutes: 120
+    strategy:
+      fail-fast: false
+      matrix:
+        release: ['2026.1', '2026.2']
     steps:
       - uses: actions/checkout@d23441a48e516b6c34aea4fa41551a30e30af803 # v6.1.0
         with:
@@ -27,7 +31,7 @@ jobs:
       - run: kind create cluster --wait 5m
       - run: npm ci
       # The verification fails unless an instance becomes ACTIVE.
-      - run: npm run quickstart -- --yes --once --timeout 45m
+      - run: npm run quickstart -- --yes --once --timeout 45m --operator-flags=--release=${{ matrix.release }}
       - run: bin/kubectl-openstack shell -n openstack -- openstack catalog list
       - name: Record the image digests
         if: always()
@@ -38,5 +42,5 @@ jobs:
       - if: failure()
         uses: actions/upload-artifact@b7c566a772e6b6bfb58ed0dc250532a479d7789f # v6.0.0
         with:
-          name: logs
+          name: logs-${{ matrix.release }}
           path: dist/*.log

@@ -1,4 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
+import { defaultOperatorConfig } from '../../../src/machines/openstack/operator.ts';
+import { resolveImage } from '../../../src/machines/openstack/pods/image-tags.ts';
 import { waitForCondition, installOperator, createRestrictedNamespace } from '../support/cluster.ts';
 import { dumpClusterState } from '../support/dump.ts';
 import { applyObject, kubectl, listObjects, kubectlTimeoutFlag } from '../support/kubectl.ts';
@@ -17,7 +19,7 @@ describe.each(additionalTestedReleases)('A new control plane with OpenStack %s',
   });
 
   async function runScript(script: string): Promise<string[]> {
-    const image = `quay.io/openstack.kolla/keystone:${release}-ubuntu-noble`;
+    const image = resolveImage(defaultOperatorConfig, {}, 'keystone', release);
     const { ok, text } = await runOpenStackScript(namespace, script, { keystone: `${name}-keystone`, image });
     if (!ok) throw new Error(`the client script failed: ${text}`);
     return text.trim().split('\n');

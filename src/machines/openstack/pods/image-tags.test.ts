@@ -16,6 +16,6 @@ it.each([
   ['debian-bookworm-site', '2026.1', 'debian-bookworm-site'],
   ['site', '2026.1', 'site'],
 ])('--distro %s selects the tag %s-%s', (distro, release, suffix) => {
-  const image = resolveImage({ ...defaultOperatorConfig, distro }, {}, 'keystone', release);
-  expect(image).toBe(`quay.io/openstack.kolla/keystone:${release}-${suffix}`);
+  const image = resolveImage({ ...defaultOperatorConfig, distro }, {}, 'nova-api', release);
+  expect(image).toBe(`quay.io/openstack.kolla/nova-api:${release}-${suffix}`);
 });

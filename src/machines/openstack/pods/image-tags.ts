@@ -1,9 +1,9 @@
-/** Selects the tag and the digest of a Kolla image, from `spec.imagePins` or from `--distro` (ADR 11). */
+/** Selects the name, the tag and the digest of a Kolla image, from `spec.imagePins` or from `--distro` (ADR 11). */
 
 import * as z from 'zod';
 import type { OperatorConfig } from '../../engine/operator-definition.ts';
 import { celValidations, patternStringField } from '../../resources/field-validation.ts';
-import { supportedReleases } from '../upgrade/releases.ts';
+import { imageNameInRelease, supportedReleases } from '../upgrade/releases.ts';
 
 const imageNamePattern = /^[a-z][-a-z0-9]{0,62}$/;
 
@@ -61,8 +61,28 @@ export interface ImagePinsSpec {
 /**
  * Returns the reference of a Kolla image, as `<prefix>/<name>:<tag>[@<digest>]`. If `spec` has pins, but none for this
  * image, the result is a placeholder that `explainMissingPin` keeps out of every Pod template.
+ *
+ * If Kolla has renamed the image, the former name applies only to a build that is in use or that has the only pin. The
+ * registry may lack the new name, and another reference would repeat the schema migration.
+ *
+ * @param listUsedImages Returns the references that the custom resource already runs.
  */
 export function resolveImage(
+  settings: OperatorConfig,
+  spec: object | undefined,
+  name: string,
+  release: string,
+  listUsedImages: () => readonly (string | undefined)[] = () => [],
+): string {
+  const currentName = imageNameInRelease(name, release);
+  const current = formatImage(settings, spec, currentName, release);
+  if (currentName === name) return current;
+  const former = formatImage(settings, spec, name, release);
+  const isPinned = (image: string): boolean => explainMissingPin(image) === undefined;
+  return isPinned(former) && (!isPinned(current) || listUsedImages().includes(former)) ? former : current;
+}
+
+function formatImage(
   { imagePrefix, distro }: OperatorConfig,
   spec: object | undefined,
   name: string,

@@ -1,6 +1,12 @@
 import type { CelValidationRule } from '../../engine/kind.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
-import { desiredRelease, dependencyRelease, versionInImageTag, type ImageSpec } from '../upgrade/releases.ts';
+import {
+  desiredRelease,
+  dependencyRelease,
+  imageNameInRelease,
+  versionInImageTag,
+  type ImageSpec,
+} from '../upgrade/releases.ts';
 import { resolveImage } from './image-tags.ts';
 
 /** Returns `spec.image` if it is set, and otherwise the Kolla image of the desired release. */
@@ -14,16 +20,21 @@ export function imageFor<Spec extends ImageSpec>(scope: RenderContext<Spec>, nam
  */
 export function dependencyImage<Spec>(scope: RenderContext<Spec>, dependency: string, name: string): string {
   const { object } = scope.dependency(dependency);
-  return object?.spec?.image ?? resolveImage(scope.settings, object?.spec, name, dependencyRelease(scope, dependency));
+  const listUsedImages = () => (object === undefined ? [] : scope.deployedImages(object));
+  return (
+    object?.spec?.image ??
+    resolveImage(scope.settings, object?.spec, name, dependencyRelease(scope, dependency), listUsedImages)
+  );
 }
 
 /** Returns the Kolla image of a release, with the pins of the custom resource. */
-export function kollaImage<Spec extends ImageSpec>(
-  { settings, cr }: RenderContext<Spec>,
-  name: string,
-  release: string,
-): string {
-  return resolveImage(settings, cr.spec, name, release);
+export function kollaImage<Spec extends ImageSpec>(scope: RenderContext<Spec>, name: string, release: string): string {
+  // After a rollback, only the record of the schema migration has the image of the newer release.
+  const listUsedImages = () => [
+    ...Object.values(scope.checkpoint.completed),
+    scope.checkpoint.jobs['db-sync']?.['image'],
+  ];
+  return resolveImage(scope.settings, scope.cr.spec, name, release, listUsedImages);
 }
 
 /**
@@ -36,9 +47,11 @@ export function relatedServiceImage<Spec extends ImageSpec>(
   name: string,
 ): string {
   const { image } = scope.cr.spec;
-  if (image === undefined) return kollaImage(scope, name, desiredRelease(scope));
-  const [, before, after] = new RegExp(`^((?:.*/)?)${base}((?::[^/]*)?)$`).exec(image) ?? [];
-  return before === undefined ? image : `${before}${name}${after}`;
+  const release = desiredRelease(scope);
+  if (image === undefined) return kollaImage(scope, name, release);
+  const bases = `${base}|${imageNameInRelease(base, release)}`;
+  const [, before, after] = new RegExp(`^((?:.*/)?)(?:${bases})((?::[^/]*)?)$`).exec(image) ?? [];
+  return before === undefined || name === base ? image : `${before}${imageNameInRelease(name, release)}${after}`;
 }
 
 /**

@@ -23,6 +23,11 @@ export interface OpenStackRelease {
    */
   readonly baseDistros?: readonly string[];
   /**
+   * The images that Kolla has renamed in this release, by the name that the kinds use. Later releases keep the new
+   * name. Source: the release's Kolla branch, whose names are in `test/support/kolla-images`.
+   */
+  readonly renamedImages?: Readonly<Record<string, string>>;
+  /**
    * The older releases that can run on this release's schema, for services that support a rollback.
    * `test/e2e/schema-compatibility` tests each entry.
    */
@@ -60,6 +65,7 @@ export const supportedReleases: Readonly<Record<string, OpenStackRelease>> = {
     slurp: false,
     oldestComputeRelease: '2026.1',
     minPythonVersion: '3.11',
+    renamedImages: { keystone: 'keystone-api' },
     compatibleWith: ['2026.1'],
   },
 };
@@ -71,6 +77,14 @@ export const defaultRelease =
   Object.keys(supportedReleases).findLast(
     (name) => supportedReleases[name]?.slurp === true && supportedReleases[name].baseDistros !== undefined,
   ) ?? '';
+
+/** Returns Kolla's name for an image in a release, such as `keystone-api` for `keystone` in 2026.2. */
+export function imageNameInRelease(name: string, release: string): string {
+  const renaming = Object.entries(supportedReleases).findLast(
+    ([since, { renamedImages }]) => since <= release && renamedImages?.[name] !== undefined,
+  );
+  return renaming?.[1].renamedImages?.[name] ?? name;
+}
 
 /**
  * Returns the direct upgrade targets of `current`, oldest first. The next release is always a target. A SLURP
