@@ -1,12 +1,10 @@
 /** Recognizes the custom resources and the retained data of an incompatible operator version (ADR 8). */
 
-import { isObject } from '../../kube/difference.ts';
 import type { KubeObject } from '../../kube/object.ts';
 import { Label } from './annotations.ts';
 import { emptyCheckpoint } from './checkpoint.ts';
 import { toMachineValue } from './machine/state-value.ts';
 import type { OperatorDefinition } from './operator-definition.ts';
-import { isIncident } from './status/run.ts';
 import type { CustomResourceStatus, StoredResource } from './status/stored-status.ts';
 
 export const incompatibleStateReason = 'IncompatibleState';
@@ -40,21 +38,12 @@ export function describeIncompatibleState(operator: OperatorDefinition, object: 
   return `${object.kind}/${object.metadata.name} belongs to ${age} operator version (state version ${version} instead of ${operator.stateVersion}), so this version leaves it unchanged and deploys nothing in its namespace. ${advice}`;
 }
 
-/** Omits a history that has one list for changes and outages, or plain strings as fields. The operator starts a new one. */
-function omitUnreadableHistory(cr: StoredResource): KubeObject {
-  const { run, machine, ...status } = cr.status ?? {};
-  const hasPlainFields = run?.changes.some(({ fields }) => fields.some((field) => !isObject(field))) === true;
-  if (run === undefined || !(isIncident(run) || hasPlainFields)) return cr;
-  const { recorder: _, ...rest } = machine ?? {};
-  return { ...cr, status: { ...status, ...(machine && { machine: rest }) } };
-}
-
 /**
  * Returns the custom resource as readers must see it. The operator never updates the status of an incompatible
  * resource, so its stored conditions are stale. The result then has a status that reports this. Never store it.
  */
 export function maskIncompatibleStatus(operator: OperatorDefinition, cr: KubeObject): KubeObject {
-  if (!hasIncompatibleState(operator, cr)) return omitUnreadableHistory(cr);
+  if (!hasIncompatibleState(operator, cr)) return cr;
   const { name, generation: observedGeneration = 0, creationTimestamp: since = '' } = cr.metadata;
   const [reason, message] = [incompatibleStateReason, describeIncompatibleState(operator, cr)];
   const condition = { reason, message, observedGeneration, lastTransitionTime: since };
