@@ -1,9 +1,6 @@
-import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect } from 'vitest';
-import { parseAllDocuments } from 'yaml';
-import { Builtin, type KubeObject } from '../../src/kube/object.ts';
-import { createCephKeySecrets } from '../support/ceph.ts';
+import { Builtin } from '../../src/kube/object.ts';
 import { conditionOf, keystoneStack } from '../support/test-cluster.ts';
 import {
   valueAtPath,
@@ -15,18 +12,10 @@ import {
 import { registerSpecChangeScenarios } from './spec-change-scenarios.ts';
 import { registerDriftScenarios } from './drift-scenarios.ts';
 import { findPodSpecProblems } from './pod-checks.ts';
+import { expectSamplesToDeploy, listSampleGroups } from './samples.ts';
 import { testRegistrarsFor, type ScenarioSelection } from './selection.ts';
 
-const folder = join(import.meta.dirname, '..', '..', 'samples');
-const isControlPlaneSample = (file: string): boolean => file.startsWith('controlplane-');
-// The production sample needs a Gateway controller. The e2e tests deploy it in real Pods.
-const omittedFiles = ['kustomization.yaml', 'controlplane-production.yaml'];
-const files = readdirSync(folder).filter((file) => file.endsWith('.yaml') && !omittedFiles.includes(file));
-/** Each control plane sample is tested separately. The samples of the standalone kinds are tested together. */
-const samples = [
-  ...files.filter(isControlPlaneSample).map((file) => ({ name: file, files: [file] })),
-  { name: 'all standalone kinds', files: files.filter((file) => !isControlPlaneSample(file)) },
-];
+const samples = listSampleGroups(join(import.meta.dirname, '..', '..'));
 
 /**
  * Registers the bring-up, drift, spec change, failure, data and deletion scenarios. They run on the sandbox and on a
@@ -132,24 +121,7 @@ export function registerCoreScenarios(
     describe('samples', () => {
       itInSample.each(selection === 'all' ? samples : samples.slice(-1))(
         'brings $name to Ready with restricted Pods that have no dangling references',
-        async ({ files }) => {
-          const ctx = await newScenario();
-          await createCephKeySecrets(harness.client, ctx.namespace);
-          const objects = files
-            .flatMap((file) => parseAllDocuments(readFileSync(join(folder, file), 'utf8')))
-            .map((document) => document.toJS() as KubeObject);
-          for (const { kind, metadata, ...rest } of objects) await ctx.create(kind, metadata.name, rest);
-          for (const { kind, metadata } of objects) await ctx.waitForReady(kind, metadata.name, 300);
-          const pods = await ctx.list('Pod');
-          expect(pods.length).toBeGreaterThan(10);
-          expect(
-            (
-              await Promise.all(
-                pods.map((pod) => findPodSpecProblems(pod, (kind, objectName) => ctx.get(kind, objectName))),
-              )
-            ).flat(),
-          ).toEqual([]);
-        },
+        async ({ files }) => expectSamplesToDeploy(await newScenario(), files),
       );
     });
 
