@@ -27,7 +27,7 @@ jobs:
       - uses: actions/checkout@d23441a48e516b6c34aea4fa41551a30e30af803 # v6.1.0
         with:
           persist-credentials: false
-          # The operator upgrade tests check out the previous release.
+          # The compatibility tests check out earlier releases.
           fetch-depth: 0
       - uses: ./.github/actions/setup
       - run: .ci/run

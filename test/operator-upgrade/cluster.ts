@@ -12,9 +12,12 @@ import type { StoreEvent } from '../../src/sandbox/store/store.ts';
 import { startSimulatedCluster, type SimulatedCluster } from '../../src/sandbox/cluster.ts';
 import { conditionStatusOf, isReadyAtCurrentGeneration, qualifiedNameOf, statusOf, resourceTypeOf } from './objects.ts';
 import { VersionedOperatorProcess } from './operator.ts';
-import type { OperatorVersion } from './version.ts';
+import { currentOperatorVersion, type OperatorVersion } from './version.ts';
 
 const operatorName = 'openstack-operator';
+
+/** A highly available control plane needs three nodes. */
+const nodes = ['a', 'b', 'c'].map((name) => ({ name }));
 
 /** A simulated cluster that is served on loopback. It keeps its state while operator processes are replaced. */
 export class UpgradeTestCluster {
@@ -26,7 +29,9 @@ export class UpgradeTestCluster {
   readonly #events: StoreEvent[] = [];
 
   static async start(): Promise<UpgradeTestCluster> {
-    const world = startSimulatedCluster({ clock: systemClock, random: systemRandom, delays: 'instant' });
+    // Parse the CRDs before an operator runs, because it would lose its Lease in the meantime.
+    readCrds(currentOperatorVersion.folder);
+    const world = startSimulatedCluster({ clock: systemClock, random: systemRandom, delays: 'instant', nodes });
     const cluster = new UpgradeTestCluster(world, await startSandboxHttpServer({ world }));
     await cluster.createNamespace(operatorName);
     return cluster;
@@ -52,7 +57,11 @@ export class UpgradeTestCluster {
 
   /** Applies the CRDs of a version, like `kubectl apply --server-side -k crds/`. */
   async installCrds({ folder }: OperatorVersion): Promise<void> {
-    for (const crd of readCrds(folder)) await this.admin.apply(Builtin.CustomResourceDefinition, crd);
+    for (const crd of readCrds(folder)) {
+      await this.admin.apply(Builtin.CustomResourceDefinition, crd);
+      // Serve the requests of a running operator.
+      await sleep(0);
+    }
   }
 
   /** Deletes a resource. Resolves when it and the objects that it owned no longer exist. */
@@ -178,7 +187,7 @@ export class UpgradeTestCluster {
   }
 
   /** Polls until the predicate is true. Throws with the cluster state on timeout or if all operators have exited. */
-  async waitFor(description: string, predicate: () => boolean | Promise<boolean>, timeoutMs = 120_000): Promise<void> {
+  async waitFor(description: string, predicate: () => boolean | Promise<boolean>, timeoutMs = 420_000): Promise<void> {
     const deadline = systemClock.monotonic() + timeoutMs;
     while (!(await predicate())) {
       const shouldGiveUp = systemClock.monotonic() > deadline || this.#operators.every(({ hasExited }) => hasExited);

@@ -12,7 +12,7 @@ const old = checkOutIncompatibleVersion();
 const reason = 'IncompatibleState';
 const services = { MariaDB: 'mariadb', Memcached: 'memcached', Keystone: 'keystone' };
 const loadServices = (version = currentOperatorVersion) =>
-  Object.values(services).map((name) => loadSampleManifest(name, {}, version));
+  Object.values(services).map((name) => loadSampleManifest(version, name));
 
 const operations: KubeObject[] = Object.entries({
   OpenStackBackup: backupSpec,
@@ -34,10 +34,10 @@ it('leaves the clouds and the retained data of version 0.2.0 unchanged, so that 
     };
     let operator = await install(old);
     for (const name of ['cloud', 'retained', 'deleted', 'no-status']) await cluster.createNamespace(name);
-    await cluster.apply('cloud', loadSampleManifest('controlplane-minimal', {}, old));
+    await cluster.apply('cloud', loadSampleManifest(old, 'controlplane-minimal'));
     await cluster.apply('retained', ...loadServices(old));
     for (const name of ['deleted', 'no-status'])
-      await cluster.apply(name, loadSampleManifest('mariadb', { deletionPolicy: 'Delete' }, old));
+      await cluster.apply(name, loadSampleManifest(old, 'mariadb', { deletionPolicy: 'Delete' }));
     await cluster.waitForSettled(operator);
     const removeServices = async () => {
       for (const [kind, name] of Object.entries(services).toReversed()) await cluster.remove(kind, 'retained', name);

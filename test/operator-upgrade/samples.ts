@@ -1,12 +1,15 @@
-import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { parse } from 'yaml';
 import type { KubeObject } from '../../src/kube/object.ts';
-import { currentOperatorVersion } from './version.ts';
+import { readManifests } from '../scenarios/samples.ts';
+import type { OperatorVersion } from './version.ts';
 
-/** Reads a sample manifest of an operator version and merges `spec` into it. */
-export function loadSampleManifest(name: string, spec: object = {}, { folder } = currentOperatorVersion): KubeObject {
-  const path = join(folder, 'samples', `${name}.yaml`);
-  const object = parse(readFileSync(path, 'utf8')) as KubeObject;
+/** Reads all objects in a sample of an operator version. */
+export function loadSampleManifests({ folder }: OperatorVersion, name: string): KubeObject[] {
+  return readManifests(join(folder, 'samples', `${name}.yaml`));
+}
+
+/** Reads the first object in a sample of an operator version, and merges `spec` into it. */
+export function loadSampleManifest(version: OperatorVersion, name: string, spec: object = {}): KubeObject {
+  const object = loadSampleManifests(version, name)[0]!;
   return { ...object, spec: { ...(object['spec'] as object | undefined), ...spec } };
 }

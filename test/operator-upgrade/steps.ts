@@ -18,23 +18,35 @@ export async function withUpgradeTestCluster(test: (cluster: UpgradeTestCluster)
 }
 
 /** Deploys the minimal control plane sample in a new namespace and waits until it is Ready. */
-export async function deployControlPlane(cluster: UpgradeTestCluster, namespace: string): Promise<void> {
+export async function deployControlPlane(
+  cluster: UpgradeTestCluster,
+  namespace: string,
+  version: OperatorVersion,
+): Promise<void> {
   await cluster.createNamespace(namespace);
-  await cluster.apply(namespace, loadSampleManifest('controlplane-minimal'));
+  await cluster.apply(namespace, loadSampleManifest(version, 'controlplane-minimal'));
   await cluster.waitForAllReady(namespace);
 }
 
 /** Deploys standalone services in a new namespace and waits until they are Ready. Some use `deletionPolicy: Delete`. */
-export async function deployStandaloneServices(cluster: UpgradeTestCluster, namespace: string): Promise<void> {
+export async function deployStandaloneServices(
+  cluster: UpgradeTestCluster,
+  namespace: string,
+  version: OperatorVersion,
+): Promise<void> {
   const deleteData = { deletionPolicy: 'Delete' };
   await cluster.createNamespace(namespace);
   await cluster.apply(
     namespace,
-    loadSampleManifest('mariadb', deleteData),
-    loadSampleManifest('memcached'),
-    loadSampleManifest('keystone', deleteData),
+    loadSampleManifest(version, 'mariadb', deleteData),
+    loadSampleManifest(version, 'memcached'),
+    loadSampleManifest(version, 'keystone', deleteData),
   );
-  await cluster.apply(namespace, loadSampleManifest('placement', deleteData), loadSampleManifest('barbican'));
+  await cluster.apply(
+    namespace,
+    loadSampleManifest(version, 'placement', deleteData),
+    loadSampleManifest(version, 'barbican'),
+  );
   await cluster.waitForAllReady(namespace);
 }
 

@@ -1,140 +1,62 @@
 // @module-tag gate
 // @module-tag data-safety
+/** The operator upgrade of the gate. `handover.test.ts` has the other cases. */
+import { createHash } from 'node:crypto';
 import { expect, it } from 'vitest';
-import type { StoreEvent } from '../../src/sandbox/store/store.ts';
-import { createCephKeySecrets } from '../support/ceph.ts';
-import { byTier } from '../support/tier.ts';
-import { findRepeatedWork, withoutRolloutEvents } from './disruptions.ts';
-import { loadSampleManifest } from './samples.ts';
-import {
-  deployControlPlane,
-  deployStandaloneServices,
-  replaceOperator,
-  replaceOperatorWithoutDisruption,
-  listRetainedObjects,
-  listCreatedObjects,
-  withUpgradeTestCluster,
-  findUpgradeDisruptions,
-} from './steps.ts';
-import { checkOutBaselineVersion, currentOperatorVersion, type OperatorVersion } from './version.ts';
+import { Builtin } from '../../src/kube/object.ts';
+import { cephKeySecrets } from '../support/ceph.ts';
+import { buildBackupSecrets } from '../support/reference-cloud.ts';
+import type { UpgradeTestCluster } from './cluster.ts';
+import { loadSampleManifest, loadSampleManifests } from './samples.ts';
+import { findUpgradeDisruptions, listCreatedObjects, replaceOperator, withUpgradeTestCluster } from './steps.ts';
+import { checkOutBaselineVersion, currentOperatorVersion } from './version.ts';
 
 const baseline = checkOutBaselineVersion();
+const namespace = 'cloud';
 
-/** The versions that the current one replaces. When the current version replaces itself, no Pod may restart. */
-const oldVersions = [...new Set([baseline, currentOperatorVersion])];
-
-const disruptionsExceptReadiness = (events: readonly StoreEvent[], old: OperatorVersion): string[] =>
-  findUpgradeDisruptions(events, old, currentOperatorVersion).filter(
-    (disruption) => !disruption.includes('was not Ready'),
+/** Returns a hash of each password, key and certificate, by `SECRET/KEY`. Secrets with an owner hold configuration. */
+function hashKeys(cluster: UpgradeTestCluster): Record<string, string> {
+  const secrets = cluster
+    .contents(namespace)
+    .filter(({ kind, metadata }) => kind === Builtin.Secret.kind && metadata.ownerReferences === undefined);
+  return Object.fromEntries(
+    secrets.flatMap(({ metadata, data }) =>
+      Object.entries((data ?? {}) as Record<string, string>).map(([key, value]) => [
+        `${metadata.name}/${key}`,
+        createHash('sha256').update(value).digest('hex'),
+      ]),
+    ),
   );
+}
 
-// These tests must not run concurrently. Their simulated API servers share this process, so the setup of one test would
-// delay the Lease renewals of another.
-it.each(oldVersions)('an upgrade from $name and a rollback rerun no Job and keep all data', (old) =>
+it('an upgrade of a highly available cloud with all services repeats no Job and changes no key', () =>
   withUpgradeTestCluster(async (cluster) => {
-    await cluster.installCrds(old);
-    let operator = cluster.startOperator(old);
-    await Promise.all([deployControlPlane(cluster, 'cloud'), deployStandaloneServices(cluster, 'kinds')]);
-    await cluster.waitForSettled(operator);
-
-    operator = await replaceOperatorWithoutDisruption(cluster, operator, currentOperatorVersion, { rolling: true });
-    const retained = listRetainedObjects(cluster, 'Barbican/barbican', 'kinds');
-    expect(retained.map(({ name }) => name)).toContain('Secret/kinds/barbican-kek');
-    await cluster.remove('Barbican', 'kinds', 'barbican');
-
-    // Downgrades the operator and recreates the deleted Barbican. The new operator version retained the Barbican's
-    // data, and the old version must adopt it.
-    operator = await replaceOperatorWithoutDisruption(cluster, operator, old);
-    let { eventCount } = cluster;
-    await cluster.apply('kinds', loadSampleManifest('barbican'));
-    await cluster.waitForAllReady();
-    expect(listRetainedObjects(cluster, 'Barbican/barbican', 'kinds')).toEqual(retained);
-    expect(listCreatedObjects('Job', cluster.eventsSince(eventCount))).toEqual([]);
-
-    // Upgrades again with all statuses cleared. The new version must resume from the old version's checkpoints
-    // (persisted records of completed Jobs).
-    eventCount = cluster.eventCount;
-    await replaceOperator(cluster, operator, currentOperatorVersion, { whileStopped: () => cluster.clearStatuses() });
-    expect(disruptionsExceptReadiness(cluster.eventsSince(eventCount), old)).toEqual([]);
-
-    await cluster.remove('Placement', 'kinds', 'placement');
-    // The operator creates the cleanup Jobs concurrently.
-    expect(listCreatedObjects('Job', cluster.eventsSince(eventCount)).toSorted()).toEqual([
-      'Job/kinds/placement-db-drop',
-      'Job/kinds/placement-endpoint-remove',
-    ]);
-    expect(listRetainedObjects(cluster, 'Placement/placement', 'kinds')).toEqual([]);
-  }),
-);
-
-it('an upgrade of a control plane with all services reruns no Job', () =>
-  withUpgradeTestCluster(async (cluster) => {
+    const loadControlPlane = (spec: object = {}) =>
+      loadSampleManifest(baseline, 'controlplane-all-services', { availability: 'HA', ...spec });
+    const [, schedule, site] = loadSampleManifests(baseline, 'controlplane-production');
+    // The account of the sample needs a public endpoint.
+    const accounts = [{ name: 'demo', project: 'demo', roles: ['member'] }];
+    const inventory = { ...site!, spec: { ...(site!['spec'] as object), accounts } };
+    const { schedule: _, keep: __, ...backup } = schedule!['spec'] as Record<string, unknown>;
     await cluster.installCrds(baseline);
-    const operator = cluster.startOperator(baseline);
-    await cluster.createNamespace('cloud');
-    await createCephKeySecrets(cluster.admin, 'cloud');
-    await cluster.apply('cloud', loadSampleManifest('controlplane-all-services', {}, baseline));
-    await cluster.waitForSettled(operator);
+    const old = cluster.startOperator(baseline);
+    await cluster.createNamespace(namespace);
+    await cluster.apply(namespace, ...cephKeySecrets, ...buildBackupSecrets(namespace), loadControlPlane(), inventory);
+    await cluster.waitForSettled(old);
+    await cluster.apply(namespace, { ...schedule!, kind: 'OpenStackBackup', spec: backup });
+    await cluster.waitForSettled(old);
+    const [keys, { eventCount }] = [hashKeys(cluster), cluster];
+    expect(Object.keys(keys)).toContainEqual(expect.stringMatching(/^cloud-barbican-kek\//));
+    expect(listCreatedObjects('Job', cluster.eventsSince(0))).toContain('Job/cloud/cloud-nova-db-sync');
 
-    const { eventCount } = cluster;
-    await replaceOperator(cluster, operator, currentOperatorVersion);
-    expect(listCreatedObjects('Job', cluster.eventsSince(eventCount))).toEqual([]);
-  }));
-
-/** The watch events at which the operator is killed, in the order in which they occur. */
-const killPoints = byTier({
-  gate: ['ADDED Secret/cloud/cloud-mariadb-root-password', 'ADDED Job/cloud/cloud-keystone-db-sync'],
-  nightly: [
-    'ADDED Secret/cloud/cloud-mariadb-root-password',
-    'ADDED Job/cloud/cloud-keystone-db-create',
-    'ADDED Job/cloud/cloud-keystone-db-sync',
-    'ADDED Pod/cloud/cloud-keystone-bootstrap-',
-    'ADDED Job/cloud/cloud-nova-cell-setup',
-    'ADDED StatefulSet/cloud/cloud-nova-compute',
-  ],
-});
-
-it('one version completes a deployment that the other started, and runs each Job once', () =>
-  withUpgradeTestCluster(async (cluster) => {
-    await cluster.createNamespace('cloud');
-    let [version, next] = [baseline, currentOperatorVersion];
-    await cluster.installCrds(version);
-    await cluster.apply('cloud', loadSampleManifest('controlplane-minimal'));
-    for (const killPoint of killPoints) {
-      await cluster.killAtEvent(cluster.startOperator(version), killPoint);
-      [version, next] = [next, version];
-      await cluster.installCrds(version);
-    }
-    await cluster.waitForSettled(cluster.startOperator(version));
-    expect(listCreatedObjects('Job', cluster.eventsSince(0))).toContain('Job/cloud/cloud-nova-cell-setup');
-    expect(findRepeatedWork(withoutRolloutEvents(cluster.eventsSince(0)))).toEqual([]);
-  }));
-
-it.each(oldVersions)('an upgrade from $name keeps a Job that is waiting for its image', (old) =>
-  withUpgradeTestCluster(async (cluster) => {
-    await cluster.installCrds(old);
-    const operator = cluster.startOperator(old);
-    await cluster.createNamespace('kinds');
-    await cluster.apply(
-      'kinds',
-      loadSampleManifest('mariadb'),
-      loadSampleManifest('memcached'),
-      loadSampleManifest('keystone'),
-    );
-    await cluster.waitForSettled(operator);
-    const image = cluster.imageOfJob('kinds', 'keystone-db-sync');
-    await cluster.apply('kinds', loadSampleManifest('keystone', { image: 'quay.io/openstack.kolla/keystone:missing' }));
-    await cluster.waitFor(
-      'the Job waits for its image',
-      () => cluster.reasonOf('Keystone', 'kinds', 'keystone') === 'ChangeHeld',
-    );
-
-    const { eventCount } = cluster;
-    const next = await replaceOperator(cluster, operator, currentOperatorVersion, { staysUnready: true });
-    expect(disruptionsExceptReadiness(cluster.eventsSince(eventCount), old)).toEqual([]);
-
-    await cluster.apply('kinds', loadSampleManifest('keystone'));
+    const next = await replaceOperator(cluster, old, currentOperatorVersion);
+    // The statuses may still be those of the old version. Only the new version can complete this edit.
+    await cluster.apply(namespace, loadControlPlane({ housekeeping: { retention: '744h' } }));
     await cluster.waitForSettled(next);
-    expect(cluster.imageOfJob('kinds', 'keystone-db-sync')).toBe(image);
-  }),
-);
+
+    const events = cluster.eventsSince(eventCount);
+    expect.soft(listCreatedObjects('Job', events), 'repeated Jobs').toEqual([]);
+    expect.soft(hashKeys(cluster), 'keys').toMatchObject(keys);
+    expect.soft(findUpgradeDisruptions(events, baseline, currentOperatorVersion)).toEqual([]);
+    expect(next.errors).toEqual([]);
+  }));

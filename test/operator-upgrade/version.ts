@@ -24,19 +24,17 @@ const repositoryRoot = join(import.meta.dirname, '..', '..');
 /** The version under test, which is the working tree. */
 export const currentOperatorVersion: OperatorVersion = { name: 'this version', folder: repositoryRoot };
 
-/** The first release that can be upgraded in place. */
-const firstUpgradableRelease = '0.3.0';
+/** The commit of version 0.3.0, the oldest release that users can upgrade in place. A later release does not replace it. */
+export const baselineCommit = 'fa362c82ed61b2163ecebdba5d4625ac6671f4d2';
 
 /**
- * Returns the operator version before the upgrade. Defaults to the previous release, or to this version if that release
- * cannot be upgraded in place. `UPGRADE_FROM` selects another Git revision. Throws if the clone lacks the version.
+ * Returns the operator version before the upgrade. Defaults to version 0.3.0. `UPGRADE_FROM` selects another Git
+ * revision. Throws if the clone lacks the version.
  */
 export function checkOutBaselineVersion(): OperatorVersion {
   const revision = process.env['UPGRADE_FROM'];
-  if (revision !== undefined) return checkOutOperatorVersion(git('rev-parse', `${revision}^{commit}`), revision);
-  const { version, commit } = findPreviousRelease();
-  if (version.localeCompare(firstUpgradableRelease, 'en', { numeric: true }) < 0) return currentOperatorVersion;
-  return checkOutOperatorVersion(commit, `version ${version}`);
+  if (revision === undefined) return checkOutOperatorVersion(baselineCommit, 'version 0.3.0');
+  return checkOutOperatorVersion(git('rev-parse', `${revision}^{commit}`).toString().trim(), revision);
 }
 
 /** Returns version 0.2.0, whose clouds cannot be upgraded in place. Throws if the clone lacks the version. */
@@ -44,50 +42,37 @@ export function checkOutIncompatibleVersion(): OperatorVersion {
   return checkOutOperatorVersion('50e30471a5c6a92a184062fecbde55bc321df326', 'version 0.2.0');
 }
 
-/**
- * Returns the release before this version, and the commit that added its heading to the changelog. The first heading
- * describes this version, whether it is released or not.
- */
-function findPreviousRelease(): { version: string; commit: string } {
-  // In a shallow clone, the oldest available commit appears to add every heading.
-  if (git('rev-parse', '--is-shallow-repository') === 'true') {
-    throw new Error('The operator upgrade tests need the full Git history. Run: git fetch --unshallow');
-  }
-  const version = git('show', 'HEAD:CHANGELOG.md').match(/(?<=^## )\S+/gm)?.[1];
-  if (version === undefined) throw new Error('CHANGELOG.md must have a heading of the form "## VERSION (DATE)".');
-  const [commit = ''] = git('log', '--reverse', '--format=%H', `-S## ${version} `, '--', 'CHANGELOG.md').split('\n');
-  return { version, commit };
-}
-
-function git(...args: string[]): string {
-  return execFileSync('git', args, { cwd: repositoryRoot, encoding: 'utf8' }).trim();
+function git(...args: string[]): Buffer {
+  return execFileSync('git', args, { cwd: repositoryRoot, maxBuffer: 2 ** 30 });
 }
 
 /** Extracts a commit into the cache and installs its dependencies. Throws if the clone does not contain the commit. */
 export function checkOutOperatorVersion(commit: string, name: string): OperatorVersion {
-  const versionsFolder = join(toolCacheDir, 'versions');
-  const folder = join(versionsFolder, commit);
-  if (!existsSync(folder)) extractCommit(commit, name, folder);
+  const folder = join(toolCacheDir, 'versions', commit);
+  if (!existsSync(folder)) cacheCommit(commit, folder);
   installDependencies(folder);
   return { name, folder };
 }
 
-function extractCommit(commit: string, name: string, folder: string): void {
-  if (!hasCommit(commit)) {
-    throw new Error(
-      `commit ${commit}, ${name}, is not in this clone: git fetch --unshallow, or git fetch origin ${commit}`,
-    );
-  }
+function cacheCommit(commit: string, folder: string): void {
   mkdirSync(dirname(folder), { recursive: true });
   // Extract to a temporary directory and rename it, so that an interrupted run leaves no partial tree.
   const tempFolder = mkdtempSync(`${folder}-`);
-  const tree = execFileSync('git', ['archive', '--format=tar', commit], { cwd: repositoryRoot, maxBuffer: 2 ** 30 });
-  execFileSync('tar', ['-x', '-C', tempFolder], { input: tree });
-  renameSync(tempFolder, folder);
+  try {
+    extractCommit(commit, tempFolder);
+    renameSync(tempFolder, folder);
+  } catch (error) {
+    rmSync(tempFolder, { recursive: true });
+    // Another test process may have extracted the same commit in the meantime.
+    if (!existsSync(folder)) throw error;
+  }
 }
 
-function hasCommit(commit: string): boolean {
-  return spawnSync('git', ['cat-file', '-e', `${commit}^{commit}`], { cwd: repositoryRoot }).status === 0;
+/** Writes the `paths` of a commit, or all of its files, to `folder`. Throws if the clone does not contain the commit. */
+export function extractCommit(commit: string, folder: string, ...paths: string[]): void {
+  if (spawnSync('git', ['cat-file', '-e', `${commit}^{commit}`], { cwd: repositoryRoot }).status !== 0)
+    throw new Error(`The commit ${commit} is not in this clone. Run: git fetch --unshallow`);
+  execFileSync('tar', ['-x', '-C', folder], { input: git('archive', '--format=tar', commit, ...paths) });
 }
 
 /**
