@@ -13,7 +13,7 @@ for archive in "$image_home"/{pause,servers,"$test_images",guest,operator}-*.tar
   [ ! -f "$marker" ] || continue
   images import "$archive" || die "could not import $archive"
   # All archives have the names in `names`. Since 2026.2, Kolla has keystone-api instead of keystone.
-  if [[ ${archive##*/} =~ ^kolla-([0-9.]+)- && ! ${BASH_REMATCH[1]} < 2026.2 ]]; then
+  if [[ ${archive##*/} =~ ^kolla-([0-9.]+)- && ${BASH_REMATCH[1]/./} -ge 20262 ]]; then
     image=quay.io/openstack.kolla/keystone:${BASH_REMATCH[1]}-ubuntu-noble
     images tag --force "$image" "${image/:/-api:}" || die "could not rename $image"
     images delete "$image"
