@@ -223,7 +223,7 @@ spec:
                   description: Name of a Secret whose key private.pem holds the RSA private key that decrypts the backup. Delete the Secret after the restore.
                 allowUnauthenticated:
                   default: false
-                  description: Whether to accept a backup without authentication, such as one of operator version 0.2.0. Any client with the public key and write access to the storage can forge such a backup. Defaults to false.
+                  description: Whether to accept a backup without authentication, such as one of operator version 0.1.0 or 0.2.0. Any client with the public key and write access to the storage can forge such a backup. Defaults to false.
                   type: boolean
                 backupCurrentState:
                   default: true

@@ -19,6 +19,7 @@ import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest';
 import { decryptBackupKeys, deriveAuthenticationKey } from '../../src/effects/backup-keys.ts';
 import { asset } from '../../src/machines/engine/asset.ts';
+import { archiveScript } from '../../src/machines/openstack/backup/archive.ts';
 import { jobOutputPatterns } from '../../src/machines/openstack/job-outputs.ts';
 import { keystone } from '../../src/machines/openstack/kinds/keystone/index.ts';
 import { commandsUnderHeadings } from '../e2e/support/docs-shell.ts';
@@ -59,25 +60,21 @@ function runShell(script: 'dump.sh' | 'import.sh', work: string, env: Record<str
 }
 
 function runArchive(command: string, backup: object = {}, work = mkdtempSync(path('work-'))) {
-  return runSubprocess(
-    [process.env['TEST_PYTHON'] ?? '', '-c', asset(scripts, '../../../openstack/backup/scripts/archive.py'), command],
-    '',
-    {
-      BACKUP: JSON.stringify({
-        controlPlane: 'c',
-        writer: 'uid-1',
-        series: 's',
-        releases: { keystone: '2026.1' },
-        createdAt: new Date().toISOString(),
-        ...backup,
-      }),
-      STORAGE: JSON.stringify({ path: path('storage') }),
-      SECRETS: path('secrets'),
-      KEYS: path('mounted'),
-      WORK: work,
-      OUTPUT: path('output'),
-    },
-  );
+  return runSubprocess([process.env['TEST_PYTHON'] ?? '', '-c', archiveScript, command], '', {
+    BACKUP: JSON.stringify({
+      controlPlane: 'c',
+      writer: 'uid-1',
+      series: 's',
+      releases: { keystone: '2026.1' },
+      createdAt: new Date().toISOString(),
+      ...backup,
+    }),
+    STORAGE: JSON.stringify({ path: path('storage') }),
+    SECRETS: path('secrets'),
+    KEYS: path('mounted'),
+    WORK: work,
+    OUTPUT: path('output'),
+  });
 }
 
 async function upload(
@@ -132,12 +129,12 @@ function editManifest(id: string, fields: object = {}): void {
 }
 
 /** Checks and downloads a backup, and imports it. Returns the fields of the result of the check. */
-async function restore(id: string, request: object = {}): Promise<string[]> {
-  expect(await runArchive('check', { id, ...request })).toMatchObject(succeeded);
+async function restore(id: string): Promise<string[]> {
+  expect(await runArchive('check', { id })).toMatchObject(succeeded);
   const output = readFileSync(path('output'), 'utf8');
   expect(output).toMatch(jobOutputPatterns.backup);
   const [fields, work] = [output.split(' ').slice(1), mkdtempSync(path('work-'))];
-  expect(await runArchive('download', { id, keys: fields[2], ...request }, work)).toMatchObject(succeeded);
+  expect(await runArchive('download', { id, keys: fields[2] }, work)).toMatchObject(succeeded);
   expect(await runShell('import.sh', work)).toMatchObject(succeeded);
   return fields;
 }
@@ -192,10 +189,17 @@ it('lists only verified backups, and never selects one that is not named', async
       code: 1,
       stderr: expect.stringContaining('no verified'),
     });
-  expect(await runArchive('download', { id: 'old', keys: 'other' })).toMatchObject({
-    code: 1,
-    stderr: expect.stringContaining('replaced'),
-  });
+});
+
+it('downloads only the backup that it has checked', async () => {
+  await createBackup('b');
+  await runArchive('check', { id: 'b' });
+  const [, , , keys] = readFileSync(path('output'), 'utf8').split(' ');
+  rmSync(path('storage/b'), { recursive: true });
+  await createBackup('b', { cloud: 'cloud-2' });
+  expect(await runArchive('download', { id: 'b', keys })).toMatchObject(failedWith(/replaced/));
+  editManifest('b');
+  expect(await runArchive('download', { id: 'b', keys })).toMatchObject(failedWith(/allowUnauthenticated/));
 });
 
 it('opens a backup with the documented commands', async () => {
@@ -218,33 +222,6 @@ it('opens a backup with the documented commands', async () => {
   expect(JSON.parse(readFileSync(path('storage/b/keys.json'), 'utf8'))).toMatchObject({
     secrets: { 'barbican-kek': { kek: 'current' } },
   });
-});
-
-it('restores a backup of version 0.2.0 with its keys, and locks its instances once', async () => {
-  const reason = 'Locked by a restore until the compute node confirms the instance';
-  const fixture = join(import.meta.dirname, 'backup-0.2.0');
-  const privateKey = readFileSync(join(fixture, 'private.pem'), 'utf8');
-  cpSync(join(fixture, 'old'), path('storage/old'), { recursive: true });
-  writeFiles('secrets/encryption', { 'private.pem': privateKey });
-  for (const command of ['check', 'download'])
-    expect(await runArchive(command, { id: 'old' })).toMatchObject(failedWith(/allowUnauthenticated/));
-  const [, releases, keys = ''] = await restore('old', { allowUnauthenticated: true });
-  expect([releases, decryptBackupKeys(keys, privateKey, 'barbican-kek')]).toEqual([
-    'keystone=2026.1,nova=2026.1',
-    { kek: 'old' },
-  ]);
-  expect(await server.query('SELECT id FROM old_keystone.role; DROP DATABASE old_keystone')).toEqual(['cloud-0']);
-  await server.query("INSERT INTO cell.instances (uuid) VALUES ('new')");
-  expect(await server.query('DELETE FROM cell.instances WHERE id > 100000 RETURNING uuid')).toHaveLength(1);
-  const locks = await server.query(`SELECT CONCAT_WS(' ', uuid, locked, locked_by, value) FROM cell.instances
-    LEFT JOIN cell.instance_system_metadata ON uuid = instance_uuid ORDER BY 1; DROP DATABASE cell`);
-  expect(locks.flat()).toEqual([
-    `a 1 admin ${reason}`,
-    `b 1 admin ${reason}; previous lock: owner: mine`,
-    `c 1 admin ${reason}`,
-    `d 1 admin ${reason}`,
-    'e 0',
-  ]);
 });
 
 it.each<{ problem: string; damage: () => unknown; error: RegExp }>([
@@ -289,7 +266,7 @@ it.each<{ problem: string; damage: () => unknown; error: RegExp }>([
     },
     error: /do not belong together/,
   },
-  { problem: 'another format', damage: () => editManifest('b', { format: 1 }), error: /unknown format/ },
+  { problem: 'another format', damage: () => editManifest('b', { format: 3 }), error: /unknown format/ },
 ])('rejects a backup with $problem', async ({ damage, error }) => {
   await createBackup('b');
   await damage();

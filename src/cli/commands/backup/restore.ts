@@ -61,7 +61,10 @@ export const restoreCommand: CommandDefinition<Flags> = {
       defaultKeySecret,
     ),
     new Option('--no-backup', 'Do not back up the current data first. You then cannot undo the restore.'),
-    new Option('--allow-unauthenticated', 'Accept a backup that could be forged, such as one of version 0.2.0'),
+    new Option(
+      '--allow-unauthenticated',
+      'Accept a backup that could be forged, such as one of version 0.1.0 or 0.2.0',
+    ),
     yesOption,
     timeoutOption,
   ],

@@ -1,6 +1,6 @@
 /** The container that runs `archive.py`, and the lists of releases in its output. */
 
-import { asset } from '../../engine/asset.ts';
+import { asset, withPythonModules } from '../../engine/asset.ts';
 import type { StoredResource } from '../../engine/status/stored-status.ts';
 import type { ContainerOptions, PodScheduling } from '../../resources/pods/pod-spec.ts';
 import { mysqlUid } from '../database/database.ts';
@@ -9,7 +9,10 @@ import type { BackupStorage } from './spec.ts';
 import { httpProxyEnv, type HttpProxy } from '../../resources/network/http-proxy.ts';
 import { sharedCABundle } from '../service/site-cas.ts';
 
-const archiveScript = asset(import.meta.url, 'scripts/archive.py');
+export const archiveScript = withPythonModules(
+  { old_formats: asset(import.meta.url, 'scripts/old_formats.py') },
+  asset(import.meta.url, 'scripts/archive.py'),
+);
 
 export const workDirectory = '/tmp';
 const secretsDirectory = '/etc/backup';

@@ -24,7 +24,7 @@ export const restoreSpec = z.strictObject({
     .boolean()
     .default(false)
     .describe(
-      'Whether to accept a backup without authentication, such as one of operator version 0.2.0. Any client with the public key and write access to the storage can forge such a backup. Defaults to false.',
+      'Whether to accept a backup without authentication, such as one of operator version 0.1.0 or 0.2.0. Any client with the public key and write access to the storage can forge such a backup. Defaults to false.',
     ),
   backupCurrentState: z
     .boolean()

@@ -30,6 +30,7 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import padding, rsa
 from cryptography.hazmat.primitives.ciphers.aead import ChaCha20Poly1305
 from cryptography.hazmat.primitives.kdf.hkdf import HKDF
+from old_formats import OLD_FORMATS
 
 FORMAT = 2
 DUMP_FILE, KEY_FILE = "databases.sql.gz.age", "keys.json.age"
@@ -166,28 +167,39 @@ def encrypt(source: Any, public_key: Any) -> Iterator[bytes]:
         yield cipher.encrypt(nonce, chunk, None)
 
 
-def read_age_header(source: Any, private_key: Any) -> ChaCha20Poly1305:
-    """Reads the header that `encrypt` writes, and returns the cipher of the payload. Raises ValueError if it differs."""
-    header = b""
-    while not header.endswith(b"\n---"):
-        if len(header) > 1024 or not (byte := source.read(1)):
+class CurrentFormat:
+    dump_file, key_file = DUMP_FILE, KEY_FILE
+    chunk_bytes = AGE_CHUNK_BYTES
+
+    def read_header(self, read: Callable[[int], bytes], private_key: Any) -> ChaCha20Poly1305:
+        """Reads the header that `encrypt` writes, and returns the payload's cipher. Raises ValueError if it differs."""
+        header = b""
+        while not header.endswith(b"\n---"):
+            if len(header) > 1024 or not (byte := read(1)):
+                raise ValueError("invalid header")
+            header += byte
+        _, _, *lines, _ = header.split(b"\n")
+        file_key = private_key.decrypt(base64.b64decode(b"".join(lines) + b"=="), oaep(AGE_VERSION + b"/ssh-rsa"))
+        mac = b" " + encode(hmac.digest(derive_key(file_key, b"", b"header"), header, "sha256")) + b"\n"
+        if not hmac.compare_digest(read(len(mac)), mac):
             raise ValueError("invalid header")
-        header += byte
-    _, _, *lines, _ = header.split(b"\n")
-    file_key = private_key.decrypt(base64.b64decode(b"".join(lines) + b"=="), oaep(AGE_VERSION + b"/ssh-rsa"))
-    mac = b" " + encode(hmac.digest(derive_key(file_key, b"", b"header"), header, "sha256")) + b"\n"
-    if not hmac.compare_digest(read_exactly(source, len(mac)), mac):
-        raise ValueError("invalid header")
-    return ChaCha20Poly1305(derive_key(file_key, read_exactly(source, 16), b"payload"))
+        return ChaCha20Poly1305(derive_key(file_key, read(16), b"payload"))
 
 
-def decrypt(source: Any, private_key: Any) -> Iterator[bytes]:
+FORMATS: dict[int, Any] = {**OLD_FORMATS, FORMAT: CurrentFormat()}
+
+
+def decrypt(source: Any, private_key: Any, backup_format: Any) -> Iterator[bytes]:
     try:
-        cipher = read_age_header(source, private_key)
-        for nonce, chunk in read_chunks(source, AGE_CHUNK_BYTES + TAG_BYTES):
+        cipher = backup_format.read_header(lambda size: read_exactly(source, size), private_key)
+        for nonce, chunk in read_chunks(source, backup_format.chunk_bytes + TAG_BYTES):
             yield cipher.decrypt(nonce, chunk, None)
     except (ValueError, InvalidTag):
         sys.exit("The backup is corrupt, because it cannot be decrypted. Restore another backup.")
+
+
+def decrypt_keys(key_file: bytes, private_key: Any, backup_format: Any) -> Any:
+    return json.loads(b"".join(decrypt(io.BytesIO(key_file), private_key, backup_format)))
 
 
 def fingerprint(public_key: Any) -> str:
@@ -219,7 +231,8 @@ def manifest_hmac(manifest: Any, key: bytes) -> str:
 
 
 def list_files(manifest: Any) -> list[str]:
-    return [KEY_FILE] if manifest.get("keysOnly") else [DUMP_FILE, KEY_FILE]
+    backup_format = FORMATS[manifest["format"]]
+    return [backup_format.key_file] if manifest.get("keysOnly") else [backup_format.dump_file, backup_format.key_file]
 
 
 def write_json(name: str, value: Any) -> None:
@@ -238,7 +251,10 @@ def read_manifests(names: set[str], file: str, warn: Callable[[str], None] = pri
         try:
             manifest = read_json(name) if name.endswith("/" + file) else {}
             if name == f"{manifest['id']}/{file}" and manifest["controlPlane"] == backup["controlPlane"]:
-                found.append((manifest["createdAt"], name, manifest))
+                old_format = OLD_FORMATS.get(manifest.get("format", FORMAT))
+                found.append(
+                    (manifest["createdAt"], name, old_format.convert_manifest(manifest) if old_format else manifest)
+                )
         except (ValueError, KeyError, TypeError, FileNotFoundError):
             continue
         except Exception as error:
@@ -411,7 +427,8 @@ def delete_backup(backup_id: str) -> None:
         storage.rename(f"{backup_id}/{MANIFEST}", f"{backup_id}/{UNVERIFIED}")
         names.add(f"{backup_id}/{UNVERIFIED}")
         print("Deleting backup", backup_id)
-    for name in (f"{backup_id}/{file}" for file in (DUMP_FILE, KEY_FILE, "partial", UNVERIFIED)):
+    files = [file for each in FORMATS.values() for file in (each.dump_file, each.key_file)]
+    for name in (f"{backup_id}/{file}" for file in (*files, "partial", UNVERIFIED)):
         if name in names:
             # Another backup can delete the same failed upload.
             with suppress(FileNotFoundError):
@@ -526,16 +543,17 @@ def authenticate(manifest: Any, private_key: Any) -> None:
             sys.exit(f"Backup {manifest['id']} was modified or forged, because its HMAC is wrong. Restore another one.")
     elif not backup.get("allowUnauthenticated"):
         sys.exit(
-            f"Backup {manifest['id']} is not authenticated, so it could be forged. If version 0.2.0 wrote it and you "
-            "trust the storage, create a restore with spec.allowUnauthenticated or --allow-unauthenticated."
+            f"Backup {manifest['id']} is not authenticated, so it could be forged. If version 0.1.0 or 0.2.0 wrote it "
+            "and you trust the storage, create a restore with spec.allowUnauthenticated or --allow-unauthenticated."
         )
 
 
-def read_dump(name: str, private_key: Any, output: Any) -> str:
+def read_dump(manifest: Any, private_key: Any, output: Any) -> str:
     """Returns the digest of the plain dump."""
     digest, inflater = hashlib.sha256(), zlib.decompressobj(wbits=31)
-    with storage.read(name) as source:
-        for chunk in decrypt(source, private_key):
+    backup_format = FORMATS[manifest["format"]]
+    with storage.read(f"{manifest['id']}/{backup_format.dump_file}") as source:
+        for chunk in decrypt(source, private_key, backup_format):
             digest.update(chunk)
             output.write(chunk)
             while chunk:
@@ -547,46 +565,60 @@ def read_dump(name: str, private_key: Any, output: Any) -> str:
     return digest.hexdigest()
 
 
-def read_backup(output: Any) -> tuple[Any, bytes]:
-    """Authenticates the requested backup and writes its dump to `output`. Returns the manifest and the key file."""
+def read_private_key() -> Any:
+    try:
+        return serialization.load_pem_private_key((secrets / "encryption/private.pem").read_bytes(), None)
+    except (ValueError, TypeError):
+        sys.exit("private.pem must be a private key without a passphrase.")
+
+
+def read_backup(private_key: Any, output: Any) -> tuple[Any, Any]:
+    """Authenticates the requested backup and writes its dump to `output`.
+
+    Returns the manifest and the decrypted key file, both as in the current format.
+    """
     names = storage.list()
     manifest = find_manifest(names)
     if manifest.get("keysOnly", False) != backup.get("keysOnly", False):
         contents, relation = ("only keys", "with") if manifest.get("keysOnly") else ("databases", "without")
         sys.exit(f"The backup contains {contents}. Restore it into a control plane {relation} spec.mariadb.external.")
-    if manifest["format"] != FORMAT:
+    if manifest["format"] not in FORMATS:
         sys.exit(f"Backup {manifest['id']} has an unknown format. Restore it with the operator version that wrote it.")
-    try:
-        private_key = serialization.load_pem_private_key((secrets / "encryption/private.pem").read_bytes(), None)
-    except (ValueError, TypeError):
-        sys.exit("private.pem must be a private key without a passphrase.")
+    backup_format = FORMATS[manifest["format"]]
     if fingerprint(private_key.public_key()) != manifest["publicKeySHA256"]:
         sys.exit(f"Backup {manifest['id']} was encrypted for another key. Store the matching key as private.pem.")
     authenticate(manifest, private_key)
     verify_checksums(manifest, names)
-    with storage.read(f"{manifest['id']}/{KEY_FILE}") as source:
+    with storage.read(f"{manifest['id']}/{backup_format.key_file}") as source:
         encrypted_keys = read_exactly(source, CHUNK_BYTES)
     # The storage can return other bytes for a second read. The key file in turn has the digest of the dump.
-    if hashlib.sha256(encrypted_keys).hexdigest() != manifest["sha256"][KEY_FILE]:
+    if hashlib.sha256(encrypted_keys).hexdigest() != manifest["sha256"][backup_format.key_file]:
         sys.exit("The backup was replaced in the storage while it was read. Restore another backup.")
-    keys = json.loads(b"".join(decrypt(io.BytesIO(encrypted_keys), private_key)))
-    digest = None if manifest.get("keysOnly") else read_dump(f"{manifest['id']}/{DUMP_FILE}", private_key, output)
-    if (keys["manifestSHA256"], keys.get("dumpSHA256")) != (manifest_digest(manifest), digest):
+    keys = decrypt_keys(encrypted_keys, private_key, backup_format)
+    dump_digest = None if manifest.get("keysOnly") else read_dump(manifest, private_key, output)
+    digests = {"manifestSHA256": manifest_digest(manifest), "dumpSHA256": dump_digest}
+    if manifest["format"] in OLD_FORMATS:
+        return manifest, backup_format.convert_keys(keys, digests)
+    if any(keys.get(name) != digest for name, digest in digests.items()):
         sys.exit("The backup was modified, because its files do not belong together. Restore another backup.")
-    return manifest, encrypted_keys
+    return manifest, keys
 
 
 def check() -> None:
+    private_key = read_private_key()
     with open(os.devnull, "wb") as output:
-        manifest, keys = read_backup(output)
-    Path(os.environ["OUTPUT"]).write_text(format_check_result(manifest, keys))
+        manifest, keys = read_backup(private_key, output)
+    # The keys are encrypted again, so that the operator needs only the reader of the current format.
+    key_file = b"".join(encrypt(io.BytesIO(serialize_without(keys)), private_key.public_key()))
+    Path(os.environ["OUTPUT"]).write_text(format_check_result(manifest, key_file))
 
 
 def download() -> None:
+    private_key = read_private_key()
     with (work / "databases.sql.gz").open("wb") as output:
-        _, keys = read_backup(output)
-    # The operator restores the keys that `check` has returned.
-    if base64.b64encode(keys).decode() != backup["keys"]:
+        _, keys = read_backup(private_key, output)
+    # The operator restores the keys that `check` has returned. They include the digests of the dump and the manifest.
+    if keys != decrypt_keys(base64.b64decode(backup["keys"]), private_key, FORMATS[FORMAT]):
         sys.exit("The backup was replaced in the storage after it was checked. Restore another backup.")
 
 
