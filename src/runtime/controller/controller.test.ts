@@ -83,6 +83,7 @@ async function enqueuedBy(
     get: (_: unknown, { name }: ObjectRef) => cached.find(({ metadata }) => metadata.name === name),
     listByComponent: () => cached,
     countByOwner: () => cached.length,
+    listByOwner: () => cached.filter(({ kind }) => kind === 'DaemonSet'),
   } as unknown as Caches;
   const context = {} as ReconcileContext;
   const waitUntilCacheTrusted = async (): Promise<boolean> => true;
@@ -285,6 +286,18 @@ describe('A change to a managed resource', () => {
     ]);
     expect(await enqueuedBy(Builtin.Pod, { old: newPod, origin: 'watch' })).toEqual([[keystoneKey], []]);
   });
+
+  it.each([
+    { nodes: 9, expected: [[keystoneKey], []] },
+    { nodes: 10, expected: [[], [keystoneKey]] },
+  ])(
+    'collects the events for a resource with a DaemonSet from 10 nodes on: $nodes nodes',
+    async ({ nodes, expected }) => {
+      const daemonSet = managedObject('DaemonSet', { desiredNumberScheduled: nodes });
+      const change = { new: managedObject('Pod', { phase: 'Failed' }), origin: 'watch' } as const;
+      expect(await enqueuedBy(Builtin.Pod, change, daemonSet)).toEqual(expected);
+    },
+  );
 });
 
 it('collects the events for a resource with 100 Pods, unless the resource itself changes', async () => {
