@@ -7,7 +7,6 @@ import { operatorConfigFromFlags, parseOperatorFlags, reportFatalError } from '.
 import { kinds } from './machines/index.ts';
 import { createLogReader } from './runtime/client/pod-log.ts';
 import { runOperator, type WebUiOptions } from './runtime/main.ts';
-import { disableWasmOptimizer } from './runtime/system.ts';
 
 // The bundle is not an ES module, so it cannot use a top-level `await`.
 void run()
@@ -16,7 +15,6 @@ void run()
 
 async function run(): Promise<number> {
   const flags = parseOperatorFlags(process.argv.slice(2));
-  disableWasmOptimizer();
   const planEntry = join(import.meta.dirname, `plan-main${extname(process.argv[1] ?? '')}`);
   const webUi: WebUiOptions = {
     address: { host: flags.webHost, port: flags.webPort },

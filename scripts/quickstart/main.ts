@@ -4,7 +4,7 @@ import { parseDurationMs, yesOption } from '../../src/cli/command.ts';
 import { addFlags, parseNamespace, reportFatalError } from '../../src/flags.ts';
 import { HttpKubeClient } from '../../src/runtime/client/client.ts';
 import { loadKubeConfig } from '../../src/runtime/client/kubeconfig.ts';
-import { disableWasmOptimizer, systemClock as clock } from '../../src/runtime/system.ts';
+import { systemClock as clock } from '../../src/runtime/system.ts';
 import { deployCloud, type DeployFlags } from './deploy.ts';
 import { fieldManager } from './installation.ts';
 import { removeInstallation } from './remove.ts';
@@ -47,7 +47,6 @@ async function main([action, ...args]: readonly string[]): Promise<number> {
   const { context, server } = access;
   if (context === undefined) throw new Error('This command needs a kubeconfig file. Set KUBECONFIG to its path.');
   console.log(`Context: ${context}\nServer:  ${server}\n`);
-  disableWasmOptimizer();
   const client = new HttpKubeClient(access, { clock, fieldManager, userAgent: 'quickstart' });
   try {
     return await run(client, { ...flags, context });

@@ -36,8 +36,8 @@ function after(ms: number, run: () => void): () => void {
 }
 
 /**
- * Stops V8 from optimizing WebAssembly. Call it before the first API request. The only WebAssembly module is the HTTP
- * parser of undici, and optimizing it costs about 10 MiB of resident memory.
+ * Stops V8 from optimizing WebAssembly. The only WebAssembly module is the HTTP parser of undici, and optimizing it
+ * costs about 10 MiB of resident memory.
  *
  * The flags are set at run time, because passing them on the command line would slow down the start. V8 rejects a code
  * cache that was created with different flags, including the cache for the built-in modules of Node.js.
@@ -48,9 +48,8 @@ export function disableWasmOptimizer(): void {
 
 /**
  * Makes V8 optimize only the most frequently called functions. In a process that is busy for a few seconds, optimizing
- * the others costs more CPU time than it saves. Includes `disableWasmOptimizer`.
+ * the others costs more CPU time than it saves.
  */
 export function tuneForShortRun(): void {
-  disableWasmOptimizer();
   setFlagsFromString('--invocation-count-for-maglev=5000 --invocation-count-for-turbofan=100000');
 }
