@@ -9,9 +9,10 @@ import { buildOperator } from './build-operator.ts';
 
 describe('the operator bundle', () => {
   const outdir = mkdtempSync(join(tmpdir(), 'operator-bundle-'));
-  let metafile: Metafile;
+  let metafile: Metafile, libraries: Metafile;
+  const listAllInputs = (): string[] => Object.keys({ ...metafile.inputs, ...libraries.inputs });
   beforeAll(async () => {
-    metafile = await buildOperator(outdir);
+    ({ bundle: metafile, libraries } = await buildOperator(outdir));
   });
   afterAll(() => rmSync(outdir, { recursive: true }));
 
@@ -25,7 +26,7 @@ describe('the operator bundle', () => {
     const { packages } = JSON.parse(readFileSync('package-lock.json', 'utf8')) as {
       packages: Record<string, { dev?: boolean }>;
     };
-    const isBundled = (folder: string) => Object.keys(metafile.inputs).some((path) => path.startsWith(`${folder}/`));
+    const isBundled = (folder: string) => listAllInputs().some((path) => path.startsWith(`${folder}/`));
     const bundled = Object.keys(packages).filter(isBundled);
     expect(bundled).toContain('node_modules/xstate');
     expect(bundled.filter((folder) => packages[folder]?.dev === true)).toEqual([]);
@@ -43,15 +44,17 @@ describe('the operator bundle', () => {
     expect(/listNamespacedPod|V1PodSpec/.test(readFileSync(join(outdir, 'bundle.js'), 'utf8'))).toBe(false);
   });
 
-  it.each(['@peculiar/x509', 'express', 'yaml'])('does not load %s at startup', (name) => {
-    const loaded = new Set(['src/main.ts']);
-    for (const file of loaded)
-      for (const { path, kind } of metafile.inputs[file]?.imports ?? [])
-        if (kind !== 'dynamic-import') loaded.add(path);
+  it.each(['@peculiar/x509', 'express', 'yaml', 'undici/lib'])('leaves %s to a separate file', (name) => {
     const isInPackage = (path: string): boolean => path.startsWith(`node_modules/${name}/`);
-    expect(loaded).toContain('src/runtime/operator.ts');
-    expect(Object.keys(metafile.inputs).some(isInPackage)).toBe(true);
-    expect([...loaded].filter(isInPackage)).toEqual([]);
+    expect(Object.keys(libraries.inputs).some(isInPackage)).toBe(true);
+    expect(Object.keys(metafile.inputs).filter(isInPackage)).toEqual([]);
+  });
+
+  it('loads none of these files at startup', () => {
+    const report = `process.on('exit', () => console.log(Object.keys(require.cache).filter((f) => f.endsWith('.cjs'))))`;
+    const script = `${report}; process.argv.splice(1, 0, 'operator.js'); import('./operator.js')`;
+    const output = execFileSync(process.execPath, ['-e', script, '--', '--version'], { cwd: outdir, encoding: 'utf8' });
+    expect(output).toBe(`${version}\n[]\n`);
   });
 
   it('contains only ASCII characters, which V8 stores in one byte each', () => {

@@ -4,9 +4,9 @@ import { buildOperator } from './build-operator.ts';
 import { buildKubectlPlugin } from './build-plugin.ts';
 
 rmSync('dist', { recursive: true, force: true });
-const metafile = await buildOperator('dist');
+const { bundle, libraries } = await buildOperator('dist');
 await buildKubectlPlugin('dist/kubectl-openstack');
 // The web UI serves these files at run time.
 for (const name of ['client.css', 'client.js']) cpSync(`src/web/generated/${name}`, `dist/generated/${name}`);
-for (const [path, { bytes }] of Object.entries(metafile.outputs))
+for (const [path, { bytes }] of Object.entries({ ...bundle.outputs, ...libraries.outputs }))
   console.log(`${path}  ${(bytes / 1024).toFixed(0)} KiB`);
