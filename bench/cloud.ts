@@ -12,6 +12,7 @@ import { parseScriptArgs } from '../test/support/script-args.ts';
 import { readCpuSeconds } from './cpu.ts';
 import { measureOperatorLatency, formatOperatorLatency } from './operator-latency.ts';
 import {
+  productionEnv,
   productionNodeArgs,
   createAndWaitForReady,
   buildOperatorBundle,
@@ -55,7 +56,7 @@ const realisticDelays = {
 };
 
 buildOperatorBundle(values.checkout);
-const operator = new OperatorProcess(productionNodeArgs(values.checkout));
+const operator = new OperatorProcess(productionNodeArgs(values.checkout), { env: productionEnv(values.checkout) });
 
 await withBenchCluster(
   async (harness) => {

@@ -17,7 +17,13 @@ const cwd = resolve(values.checkout);
 const read = (file: string): string => readFileSync(join(cwd, file), 'utf8');
 const entryPoint = /"start": ".* (\S+)"/.exec(read('package.json'))![1]!;
 const cacheHome = mkdtempSync(join(tmpdir(), 'bench-commands-'));
-const env = { ...process.env, NODE_COMPILE_CACHE: undefined, XDG_CACHE_HOME: cacheHome };
+// Node.js would parse additional CAs at each start.
+const env = {
+  ...process.env,
+  NODE_COMPILE_CACHE: undefined,
+  NODE_EXTRA_CA_CERTS: undefined,
+  XDG_CACHE_HOME: cacheHome,
+};
 const report = (label: string, seconds: number): void => console.log(`${label}: ${seconds.toFixed(3)} CPU-s`);
 
 try {

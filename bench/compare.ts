@@ -5,6 +5,7 @@
  *
  * Options: `--rounds 3`, `--clouds 20` and `--on`, which is `api` (a real API server with simulated nodes), `sandbox`
  * (as in `npm start`), `node` (a real node, which requires root), `nodes` (300 simulated compute nodes),
+ * `growth` (the reconciles for 100 new nodes), `keystones` (the idle operator and 20 Keystones on a real API server),
  * `simulation` (a deployment and an upgrade on virtual time),
  * `cost` (the reference cloud on a real node), `supervision` (idle Galera, HAProxy and OVN database Pods),
  * `web` (the web UI in Chromium), `startup` (the start of the operator
@@ -59,6 +60,18 @@ const benchmarks: Readonly<Record<string, Benchmark>> = {
       'grow from 100 to 300 nodes: CPU-s': /^300 nodes, join: ([\d.]+)/m,
       'add one node at 300: CPU-s': /^300 nodes, add one: ([\d.]+)/m,
       'peak MiB': /^300 nodes, add one: .*peak (\d+)/m,
+    },
+  },
+  growth: {
+    args: (folder) => ['bench/node-growth.ts', '--checkout', folder],
+    metrics: { 'reconciles from 0 to 100 nodes': /^total: (\d+)/m },
+  },
+  keystones: {
+    args: (folder) => ['bench/keystones.ts', '--checkout', folder],
+    metrics: {
+      'idle: resident MiB': /^idle: resident ([\d.]+)/m,
+      '20 Keystones: CPU-s': /^20 Keystones: ([\d.]+)/m,
+      '20 Keystones: requests': /^20 Keystones: .* (\d+) requests/m,
     },
   },
   simulation: {

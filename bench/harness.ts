@@ -35,6 +35,14 @@ export function productionNodeArgs(folder: string): string[] {
   return ['--max-old-space-size=192', ...flags, join(folder, 'dist', 'operator.js')];
 }
 
+/** Returns the environment variables of the operator image, such as the settings of the allocator. */
+export function productionEnv(folder: string): Record<string, string> {
+  const lines = readFileSync(join(folder, 'Dockerfile'), 'utf8').match(/^ENV .*/gm) ?? [];
+  const variables = [...lines.join(' ').matchAll(/(\w+)=(\S+)/g)].map(([, name = '', value = '']) => [name, value]);
+  // The image has no additional CAs, which Node.js would parse at the start.
+  return { NODE_EXTRA_CA_CERTS: '', ...Object.fromEntries(variables) };
+}
+
 /** Waits until the operator has listed all watched resources. */
 export async function waitForCacheSync({ url }: OperatorProcess): Promise<void> {
   while (!(await fetch(`${url}/readyz`)).ok) await sleep(50);

@@ -16,6 +16,7 @@ import {
   buildOperatorBundle,
   createAndWaitForReady,
   createSimulatedNamespace,
+  productionEnv,
   productionNodeArgs,
   sleep,
   waitForCacheSync,
@@ -32,6 +33,7 @@ const controlPlane = { namespace, name: 'cloud' };
 const operator = new OperatorProcess(productionNodeArgs(values.checkout), {
   leaderElect: values.operations === true,
   flags: ['--allow-privileged'],
+  env: productionEnv(values.checkout),
 });
 
 const nodeName = (index: number) =>

@@ -17,6 +17,7 @@ import {
   buildOperatorBundle,
   createAndWaitForReady,
   createSimulatedNamespace,
+  productionEnv,
   productionNodeArgs,
   sleep,
   withBenchCluster,
@@ -77,7 +78,8 @@ async function createPodCommand({ dir, kubeconfig, runKubectl }: RealCluster): P
 
 /** Starts the operator, calls `run` when the operator is ready, and then stops the operator. */
 async function withOperator([file = '', ...args]: readonly string[], run: (pid: number) => Promise<void>) {
-  const child = spawn(file, args, { stdio: ['ignore', 'ignore', 'inherit'] });
+  const env = { ...process.env, ...productionEnv(checkout) };
+  const child = spawn(file, args, { env, stdio: ['ignore', 'ignore', 'inherit'] });
   const exited = once(child, 'exit');
   try {
     while ((await fetch(`${url}/readyz`).catch(() => undefined))?.ok !== true) {

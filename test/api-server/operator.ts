@@ -21,6 +21,8 @@ interface OperatorOptions {
   readonly kubeconfig?: string;
   /** Additional command-line flags. */
   readonly flags?: readonly string[];
+  /** Additional environment variables. */
+  readonly env?: Readonly<Record<string, string>>;
   /** Restricts the operator to this namespace. */
   readonly watchNamespace?: string;
 }
@@ -61,7 +63,8 @@ export class OperatorProcess {
       'text',
       ...flags,
     ];
-    const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'pipe'] });
+    const env = { ...process.env, ...this.#options.env };
+    const child = spawn(process.execPath, args, { env, stdio: ['ignore', 'pipe', 'pipe'] });
     this.#child = child;
     this.#output = '';
     const appendOutput = (chunk: Buffer): void =>
