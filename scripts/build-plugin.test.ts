@@ -12,9 +12,25 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
+import { build } from 'esbuild';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ExitCode } from '../src/cli/command.ts';
 import { buildKubectlPlugin } from './build-plugin.ts';
+
+it('the bundle of status contains no definition of a kind', async () => {
+  const entryPoints = ['src/cli/status-main.ts'];
+  const { metafile } = await build({
+    entryPoints,
+    bundle: true,
+    packages: 'external',
+    platform: 'node',
+    write: false,
+    metafile: true,
+  });
+  const inputs = Object.keys(metafile.inputs);
+  expect(inputs).toContain('src/cli/commands/status.ts');
+  expect(inputs.filter((path) => path.startsWith('src/machines/openstack/kinds/'))).toEqual([]);
+});
 
 describe('the code cache of the kubectl plugin', () => {
   const folder = mkdtempSync(join(tmpdir(), 'plugin-bundle-'));
@@ -23,7 +39,7 @@ describe('the code cache of the kubectl plugin', () => {
     // The rules of the cache do not depend on the bundle, so a small program replaces the plugin.
     const program = `setImmediate(() => { console.log('done'); process.exitCode = process.argv.includes('fail') ? ${ExitCode.error} : 0; })`;
     writeFileSync(join(folder, 'main.js'), program);
-    return buildKubectlPlugin(plugin, join(folder, 'main.js'));
+    return buildKubectlPlugin(plugin, { main: join(folder, 'main.js'), status: join(folder, 'main.js') });
   });
   afterAll(() => rmSync(folder, { recursive: true }));
 
@@ -52,13 +68,22 @@ describe('the code cache of the kubectl plugin', () => {
   it('is extended once, by the first status query that reaches the cluster', () => {
     const { cacheHome, file } = createCache();
     const initial = statSync(file);
-    for (const arg of ['fail', '--help', '--watch']) runPlugin(cacheHome, ['status', arg]);
+    for (const arg of ['fail', '--help', '--watch']) runPlugin(cacheHome, ['why', arg]);
     expect(statSync(file).mtimeMs).toBe(initial.mtimeMs);
-    runPlugin(cacheHome, ['status']);
+    runPlugin(cacheHome, ['why']);
     const extended = statSync(file);
     expect(extended.size).toBeGreaterThan(initial.size);
     runPlugin(cacheHome, ['why']);
     expect(statSync(file).mtimeMs).toBe(extended.mtimeMs);
+  });
+
+  it('is separate for the bundle of status', () => {
+    const { cacheHome, file } = createCache();
+    const { mtimeMs } = statSync(file);
+    runPlugin(cacheHome, ['status']);
+    runPlugin(cacheHome);
+    expect(statSync(file).mtimeMs).toBe(mtimeMs);
+    expect(readdirSync(dirname(file))).toContain(basename(file).replace(/main$/, 'status'));
   });
 
   it('is replaced if other users can write to it', () => {

@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import { chmodSync, readFileSync } from 'node:fs';
+import { brotliCompressSync, constants } from 'node:zlib';
 import { build } from 'esbuild';
 import { bundleOptions } from './bundle-options.ts';
 
@@ -12,18 +13,11 @@ const nodeVersionCheck = readFileSync(new URL('require-node.cjs', import.meta.ur
 /**
  * Bundles `kubectl-openstack` into one executable file. The file works from any directory and requires only Node.js.
  */
-export async function buildKubectlPlugin(file: string, entryPoint = 'src/cli/main.ts'): Promise<void> {
-  const { outputFiles } = await build({
-    ...bundleOptions,
-    entryPoints: [entryPoint],
-    target: 'node26',
-    // The plugin prints no stack traces.
-    minifyIdentifiers: true,
-    banner: { js: '(function (require) {' },
-    footer: { js: '})' },
-    write: false,
-  });
-  const bundle = outputFiles.map(({ text }) => text).join('');
+export async function buildKubectlPlugin(
+  file: string,
+  entryPoints = { main: 'src/cli/main.ts', status: 'src/cli/status-main.ts' },
+): Promise<void> {
+  const [main, status] = await Promise.all([buildBundle(entryPoints.main), buildBundle(entryPoints.status)]);
   await build({
     entryPoints: ['scripts/launch-plugin.ts'],
     outfile: file,
@@ -37,9 +31,26 @@ export async function buildKubectlPlugin(file: string, entryPoint = 'src/cli/mai
       js: nodeVersionCheck + "var require = process.getBuiltinModule('node:module').createRequire(process.execPath);",
     },
     define: {
-      BUNDLE: JSON.stringify(bundle),
-      BUNDLE_HASH: JSON.stringify(createHash('sha256').update(bundle).digest('hex')),
+      MAIN_BUNDLE: JSON.stringify(main),
+      STATUS_BUNDLE: JSON.stringify(status),
+      BUILD_HASH: JSON.stringify(createHash('sha256').update(main).update(status).digest('hex')),
     },
   });
   chmodSync(file, 0o755);
+}
+
+/** Returns the bundle as Brotli in Base64. Each run parses the text of both bundles, which costs more than unpacking one. */
+async function buildBundle(entryPoint: string): Promise<string> {
+  const { outputFiles } = await build({
+    ...bundleOptions,
+    entryPoints: [entryPoint],
+    target: 'node26',
+    // The plugin prints no stack traces.
+    minifyIdentifiers: true,
+    banner: { js: '(function (require) {' },
+    footer: { js: '})' },
+    write: false,
+  });
+  const bundle = outputFiles.map(({ text }) => text).join('');
+  return brotliCompressSync(bundle, { params: { [constants.BROTLI_PARAM_QUALITY]: 5 } }).toString('base64');
 }

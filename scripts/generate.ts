@@ -29,6 +29,7 @@ import { renderPortReference } from '../src/codegen/port-reference.ts';
 import { updateApiImageTable } from './service-images.ts';
 import { renderCrdReference } from '../src/codegen/crd-reference.ts';
 import { renderConditionReasonsPage } from '../src/codegen/condition-reasons.ts';
+import { serializeKindOutline } from '../src/machines/engine/kind-outline.ts';
 import { kinds, openStackControlPlane } from '../src/machines/index.ts';
 import { renderMetricsReference } from '../src/runtime/server/metrics-reference.ts';
 import { systemClock } from '../src/runtime/system.ts';
@@ -143,6 +144,7 @@ files.set(
   'docs/reference/helm-values.md',
   renderHelmValues(readFileSync('charts/openstack-operator/values.yaml', 'utf8')),
 );
+files.set('src/cli/generated/kind-outlines.json', `[\n${kinds.map(serializeKindOutline).join(',\n')}\n]\n`);
 files.set('docs/reference/cli.md', await renderCliReference());
 files.set('docs/reference/runtime-patches.md', renderPatchReference());
 files.set('docs/reference/ports.md', renderPortReference(kinds));

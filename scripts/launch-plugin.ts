@@ -7,18 +7,23 @@ import * as fs from 'node:fs';
 import { homedir } from 'node:os';
 import { isAbsolute, join } from 'node:path';
 import { Script } from 'node:vm';
+import { brotliDecompressSync } from 'node:zlib';
 
-/** The text of the bundle and its SHA-256 hash. The build inlines both. */
-declare const BUNDLE: string, BUNDLE_HASH: string;
+/** The two compressed bundles and their SHA-256 hash. The build inlines them. */
+declare const MAIN_BUNDLE: string, STATUS_BUNDLE: string, BUILD_HASH: string;
 
+const isStatus = process.argv[2] === 'status';
+const buildName = `${BUILD_HASH}-${process.version}`;
 // V8 compares only the length of the source, so the name must identify the bundle.
-const cacheName = `${BUNDLE_HASH}-${process.version}`;
+const cacheName = `${buildName}.${isStatus ? 'status' : 'main'}`;
 const markerName = `${cacheName}.extended`;
 /** `ExitCode.error`. Importing it would add Commander to this launcher. */
 const errorExitCode = 3;
 
 const cachedData = tryCache(readCache);
-const script = new Script(BUNDLE, { filename: 'kubectl-openstack', cachedData });
+const packed = Buffer.from(isStatus ? STATUS_BUNDLE : MAIN_BUNDLE, 'base64');
+const source = brotliDecompressSync(packed, { chunkSize: 6 * packed.length }).toString();
+const script = new Script(source, { filename: 'kubectl-openstack', cachedData });
 const isMissing = cachedData === undefined || script.cachedDataRejected === true;
 const shouldExtend = isStatusQuery() && (isMissing || tryCache(isExtended) === false);
 // This stops the bundle from changing the V8 flags.
@@ -74,8 +79,10 @@ function writeCache(directory: string): boolean {
   fs.mkdirSync(directory, { recursive: true, mode: 0o700 });
   // With `sudo`, the directory can belong to the calling user.
   if (!isPrivate(fs.lstatSync(directory))) return false;
-  // Delete the caches of other versions.
-  for (const name of fs.readdirSync(directory)) if (/^[\da-f]{64}-v/.test(name)) fs.unlinkSync(join(directory, name));
+  // Delete the previous files of this bundle, and the caches of other versions.
+  for (const name of fs.readdirSync(directory))
+    if (name.startsWith(cacheName) || (/^[\da-f]{64}-v/.test(name) && !name.startsWith(`${buildName}.`)))
+      fs.unlinkSync(join(directory, name));
   const tempFile = join(directory, `${cacheName}.${process.pid}`);
   fs.writeFileSync(tempFile, script.createCachedData(), { mode: 0o600, flag: 'wx', flush: true });
   fs.renameSync(tempFile, join(directory, cacheName));

@@ -1,6 +1,8 @@
 /** The building blocks of a command. Each file in `commands/` exports one definition, and `run.ts` registers them. */
 import { InvalidArgumentError, Option, type Argument } from 'commander';
 import type { KubeClient } from '../kube/client.ts';
+import type { KindDefinition } from '../machines/engine/kind.ts';
+import type { KindOutline } from '../machines/engine/kind-outline.ts';
 import type { CliEnvironment } from './environment.ts';
 
 /** Exit codes of the kubectl plugin. */
@@ -25,8 +27,8 @@ export class CommandError extends Error {
 }
 
 /** The connection and arguments that are passed to every command. */
-export interface CommandContext {
-  readonly cli: CliEnvironment;
+export interface CommandContext<Kind extends KindOutline = KindDefinition> {
+  readonly cli: CliEnvironment<Kind>;
   readonly client: KubeClient;
   /** The namespace that the command works in. Undefined with `--all-namespaces`. */
   readonly namespace: string | undefined;
@@ -41,7 +43,7 @@ export interface CommandContext {
 }
 
 /** A command that connects to a cluster. `Flags` has one camel-case property for each entry of `options`. */
-export interface CommandDefinition<Flags = never> {
+export interface CommandDefinition<Flags = never, Kind extends KindOutline = KindDefinition> {
   readonly name: string;
   /** The command's one-line summary in the help. It starts with an imperative verb. */
   readonly summary: string;
@@ -53,12 +55,12 @@ export interface CommandDefinition<Flags = never> {
    */
   readonly examples: Readonly<Record<string, string>>;
   /** Runs the command and resolves to its exit code. */
-  readonly run: (context: CommandContext, flags: Flags) => Promise<number>;
+  readonly run: (context: CommandContext<Kind>, flags: Flags) => Promise<number>;
   /** A mode of the command that needs no cluster and no kubeconfig. */
   readonly offline?: {
     readonly isRequested: (flags: Flags) => boolean;
     readonly run: (
-      context: Pick<CommandContext, 'cli' | 'namespace' | 'hasNamespaceFlag'>,
+      context: Pick<CommandContext<Kind>, 'cli' | 'namespace' | 'hasNamespaceFlag'>,
       flags: Flags,
     ) => Promise<number>;
   };

@@ -1,4 +1,5 @@
 import { omitUndefined, type KubeObject } from '../kube/object.ts';
+import type { KindOutline } from '../machines/engine/kind-outline.ts';
 import { ifOpen, isIncident, listRuns, type Change } from '../machines/engine/status/run.ts';
 import { getControllerRef } from '../machines/engine/ownership.ts';
 import { readStoredStatus } from '../machines/engine/status/stored-status.ts';
@@ -126,7 +127,7 @@ function findRollback(entry: ResourceEntry, entries: readonly ResourceEntry[]): 
  * Returns one warning for each capability that the control plane lacks. A capability can be missing even when all
  * resources are Ready.
  */
-export function listMissingCapabilities(entries: readonly ResourceEntry[]): string[] {
+export function listMissingCapabilities(entries: readonly ResourceEntry<KindOutline>[]): string[] {
   return collectUniqueWarnings(entries).map(
     ({ resource, message }) => `${resource.kind}/${resource.metadata.name}: ${message}`,
   );

@@ -1,7 +1,7 @@
 import type { KubeClient } from '../kube/client.ts';
 import { isApiError } from '../kube/errors.ts';
 import { Builtin } from '../kube/object.ts';
-import type { KindDefinition } from '../machines/engine/kind.ts';
+import type { KindOutline } from '../machines/engine/kind-outline.ts';
 import { getOperatorOf } from '../machines/engine/operator-definition.ts';
 import { CommandError, ExitCode } from './command.ts';
 
@@ -11,7 +11,7 @@ import { CommandError, ExitCode } from './command.ts';
  */
 export async function explainEmptyResult(
   client: KubeClient,
-  kinds: readonly KindDefinition[],
+  kinds: readonly KindOutline[],
   namespace: string | undefined,
 ): Promise<CommandError> {
   const { application, installation, root } = getOperatorOf(kinds);
@@ -43,7 +43,7 @@ export async function explainEmptyResult(
  */
 async function countResourcesByNamespace(
   client: KubeClient,
-  kinds: readonly KindDefinition[],
+  kinds: readonly KindOutline[],
 ): Promise<ReadonlyMap<string, number> | 'crdsMissing'> {
   const countsByNamespace = new Map<string, number>();
   const results = await Promise.all(

@@ -3,10 +3,11 @@ import type { ContainerRef, LogReader } from '../kube/pod-log.ts';
 import type { KubeClient } from '../kube/client.ts';
 import type { Clock } from '../kube/clock.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
+import type { KindOutline } from '../machines/engine/kind-outline.ts';
 
 /** The external dependencies of the kubectl plugin: cluster access, kubectl, the terminal and the clock. */
-export interface CliEnvironment {
-  readonly kinds: readonly KindDefinition[];
+export interface CliEnvironment<Kind extends KindOutline = KindDefinition> {
+  readonly kinds: readonly Kind[];
   readonly connect: (options: {
     kubeconfig?: string | undefined;
     context?: string | undefined;

@@ -1,4 +1,5 @@
 import { sanitizeForTerminal } from '../kube/sanitize.ts';
+import type { KindOutline } from '../machines/engine/kind-outline.ts';
 import type { SuggestedAction } from '../diagnosis/advice.ts';
 import {
   describeState,
@@ -40,7 +41,7 @@ export function pluralize(count: number, noun: string): string {
 
 /** Formats the output of `kubectl openstack status`: a summary line and one row for each resource. */
 export function formatStatusTable(
-  entries: readonly ResourceEntry[],
+  entries: readonly ResourceEntry<KindOutline>[],
   now: number,
   { withNamespace, isWide }: TableLayout,
 ): string {
@@ -58,7 +59,7 @@ export function formatStatusTable(
 }
 
 /** Formats the checks of each control plane, with the result of each service. */
-export function formatChecks(entries: readonly ResourceEntry[]): string {
+export function formatChecks(entries: readonly ResourceEntry<KindOutline>[]): string {
   const blocks = entries.flatMap(({ cr, summary }) => {
     const checks = summarizeChecks(cr, summary.health);
     if (checks === undefined) return [];
@@ -72,7 +73,7 @@ export function formatChecks(entries: readonly ResourceEntry[]): string {
 const availabilityLabels = { True: 'yes', False: 'no', Unknown: '?' } as const;
 
 /** Summarizes how many resources are Ready. Resources with unknown health are counted separately. */
-function formatHeadline(entries: readonly ResourceEntry[]): string {
+function formatHeadline(entries: readonly ResourceEntry<KindOutline>[]): string {
   const summaries = entries.map(({ summary }) => summary);
   const known = summaries.filter(({ health }) => health !== 'unknown');
   const [ready, total] = [countReadyResources(known), summaries.length];
@@ -124,7 +125,7 @@ export function formatDiagnosis(diagnosis: ResourceDiagnosis, now: number): stri
 /** Formats one block for each root cause, including the resources that it blocks. */
 export function formatRootCauses(
   roots: readonly ResourceDiagnosis[],
-  entries: readonly ResourceEntry[],
+  entries: readonly ResourceEntry<KindOutline>[],
   now: number,
 ): string {
   if (roots.length === 0) return `${formatHeadline(entries)}\n`;
@@ -328,15 +329,15 @@ export function formatDependencyTree(tree: DependencyTree, indent = ''): string 
 
 /** Formats one timestamped line for each resource that changed or was deleted between two listings. */
 export function formatStatusChanges(
-  before: readonly ResourceEntry[],
-  after: readonly ResourceEntry[],
+  before: readonly ResourceEntry<KindOutline>[],
+  after: readonly ResourceEntry<KindOutline>[],
   now: number,
   withNamespace: boolean,
 ): string {
   const at = new Date(now).toISOString().slice(11, 19);
   const formatName = ({ namespace, kind, name }: ResourceSummary): string =>
     `${withNamespace ? `${namespace}  ` : ''}${kind}/${name}`;
-  const formatLine = ({ summary }: ResourceEntry): string =>
+  const formatLine = ({ summary }: ResourceEntry<KindOutline>): string =>
     `${healthGlyphs[summary.health]} ${formatName(summary)}  ${describeState(summary)}${summary.waitingFor === undefined ? '' : `  ${summary.waitingFor}`}`;
   const previousLines = new Set(before.map(formatLine));
   const remainingKeys = new Set(after.map(({ summary }) => formatResourceKey(summary)));

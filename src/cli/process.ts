@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import type { KindDefinition } from '../machines/engine/kind.ts';
+import type { KindOutline } from '../machines/engine/kind-outline.ts';
 import { HttpKubeClient } from '../runtime/client/client.ts';
 import { loadKubeConfig } from '../runtime/client/kubeconfig.ts';
 import { createLogReader } from '../runtime/client/pod-log.ts';
@@ -11,10 +11,10 @@ import type { CliEnvironment } from './environment.ts';
 import { connectToPod, execAttached } from './pod-streams.ts';
 
 /** Calls `run` with the standard streams and the kubeconfig of this process, and then closes the API client. */
-export async function runInProcess(
-  kinds: readonly KindDefinition[],
+export async function runInProcess<Kind extends KindOutline>(
+  kinds: readonly Kind[],
   userAgent: string,
-  run: (cli: CliEnvironment) => Promise<number>,
+  run: (cli: CliEnvironment<Kind>) => Promise<number>,
 ): Promise<number> {
   // A reader such as `head` may close the pipe early. Exit silently, with the code that SIGPIPE would cause.
   process.stdout.on('error', (error: NodeJS.ErrnoException) => {

@@ -2,20 +2,22 @@
 import { Command, CommanderError } from 'commander';
 import { isApiError } from '../kube/errors.ts';
 import { sanitizeForTerminal } from '../kube/sanitize.ts';
+import type { KindDefinition } from '../machines/engine/kind.ts';
+import type { KindOutline } from '../machines/engine/kind-outline.ts';
 import { UsageError } from '../usage-error.ts';
 import { CommandError, ExitCode, type CommandDefinition } from './command.ts';
 import type { CliEnvironment } from './environment.ts';
 
-export interface Program {
+export interface Program<Kind extends KindOutline = KindDefinition> {
   /** The words that start the tool, such as `kubectl openstack`. */
   readonly name: string;
   readonly description: string;
   /** Enables `--version`. */
   readonly version?: string;
   /** The commands, by their heading in the help. */
-  readonly commandGroups: Readonly<Record<string, readonly CommandDefinition[]>>;
+  readonly commandGroups: Readonly<Record<string, readonly CommandDefinition<never, Kind>[]>>;
   /** Adds commands that need no connection from the program. */
-  readonly extend: (root: Command, cli: CliEnvironment, setExitCode: (code: number) => void) => void;
+  readonly extend?: (root: Command, cli: CliEnvironment<Kind>, setExitCode: (code: number) => void) => void;
 }
 
 const exitCodeHelp = `
@@ -33,7 +35,11 @@ export interface GlobalFlags {
 }
 
 /** Runs one command line. Prints errors instead of throwing them, and resolves to the exit code. */
-export async function runProgram(program: Program, args: readonly string[], cli: CliEnvironment): Promise<number> {
+export async function runProgram<Kind extends KindOutline>(
+  program: Program<Kind>,
+  args: readonly string[],
+  cli: CliEnvironment<Kind>,
+): Promise<number> {
   let exitCode: number = ExitCode.success;
   let helpCommand = program.name;
   const root = createRootCommand(program, cli, (code) => (exitCode = code));
@@ -57,7 +63,11 @@ export async function runProgram(program: Program, args: readonly string[], cli:
   }
 }
 
-function createRootCommand(program: Program, cli: CliEnvironment, setExitCode: (code: number) => void): Command {
+function createRootCommand<Kind extends KindOutline>(
+  program: Program<Kind>,
+  cli: CliEnvironment<Kind>,
+  setExitCode: (code: number) => void,
+): Command {
   const root = new Command(program.name)
     .description(program.description)
     .option(
@@ -99,11 +109,16 @@ function createRootCommand(program: Program, cli: CliEnvironment, setExitCode: (
       });
     }
   }
-  program.extend(root, cli, setExitCode);
+  program.extend?.(root, cli, setExitCode);
   return root;
 }
 
-async function connect(program: Program, cli: CliEnvironment, flags: GlobalFlags, args: readonly string[]) {
+async function connect<Kind extends KindOutline>(
+  program: Program<Kind>,
+  cli: CliEnvironment<Kind>,
+  flags: GlobalFlags,
+  args: readonly string[],
+) {
   const cluster = {
     ...(flags.kubeconfig === undefined ? {} : { kubeconfig: flags.kubeconfig }),
     ...(flags.context === undefined ? {} : { context: flags.context }),
@@ -126,7 +141,7 @@ async function connect(program: Program, cli: CliEnvironment, flags: GlobalFlags
   return { client: connection.client, namespace, args, kubectlFlags, capture };
 }
 
-function formatExamples({ name }: Program, examples: CommandDefinition['examples']): string {
+function formatExamples({ name }: Pick<Program, 'name'>, examples: CommandDefinition['examples']): string {
   const lines = Object.entries(examples).map(([purpose, args]) => `  # ${purpose}\n  ${name} ${args}`);
   return lines.length === 0 ? '' : `\nExamples:\n${lines.join('\n\n')}`;
 }

@@ -2,6 +2,7 @@ import type { StoredResource } from '../machines/engine/status/stored-status.ts'
 import type { KubeClient } from '../kube/client.ts';
 import { isApiError } from '../kube/errors.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
+import type { KindOutline } from '../machines/engine/kind-outline.ts';
 import { UsageError } from '../usage-error.ts';
 import { sortSummaries, summarizeResource, type ResourceSummary } from '../diagnosis/summary.ts';
 import { isControlledBy } from '../diagnosis/owned.ts';
@@ -10,8 +11,8 @@ import { listPaginated } from './pagination.ts';
 import { maskIncompatibleStatus } from '../machines/engine/state-version.ts';
 
 /** A custom resource that was read from the cluster, with its kind definition and a summary of its status. */
-export interface ResourceEntry {
-  readonly kind: KindDefinition;
+export interface ResourceEntry<Kind extends KindOutline = KindDefinition> {
+  readonly kind: Kind;
   readonly cr: StoredResource;
   readonly summary: ResourceSummary;
 }
@@ -20,12 +21,12 @@ export interface ResourceEntry {
  * Lists the custom resources of all installed kinds. An undefined `namespace` selects all namespaces. If `now` is
  * given, a resource with an outdated status gets the health `unknown`.
  */
-export async function listCustomResources(
+export async function listCustomResources<Kind extends KindOutline>(
   client: KubeClient,
-  kinds: readonly KindDefinition[],
+  kinds: readonly Kind[],
   namespace: string | undefined,
   now?: number,
-): Promise<ResourceEntry[]> {
+): Promise<ResourceEntry<Kind>[]> {
   const lists = await Promise.all(kinds.map((kind) => listResourcesOfKind(client, kind, namespace, now)));
   const entries = lists.flat();
   const bySummary = new Map(entries.map((entry) => [entry.summary, entry]));
@@ -35,12 +36,12 @@ export async function listCustomResources(
   ).flatMap((summary) => bySummary.get(summary) ?? []);
 }
 
-async function listResourcesOfKind(
+async function listResourcesOfKind<Kind extends KindOutline>(
   client: KubeClient,
-  kind: KindDefinition,
+  kind: Kind,
   namespace: string | undefined,
   now: number | undefined,
-): Promise<ResourceEntry[]> {
+): Promise<ResourceEntry<Kind>[]> {
   try {
     const listOptions = { limit: 500, ...(namespace === undefined ? {} : { namespace }) };
     const crs = await Array.fromAsync(listPaginated(client, kind.type, listOptions), (cr) =>
@@ -59,11 +60,11 @@ async function listResourcesOfKind(
  *
  * @throws UsageError if the arguments match no resource or more than one.
  */
-export function selectResourceByArgs(
-  kinds: readonly KindDefinition[],
-  entries: readonly ResourceEntry[],
+export function selectResourceByArgs<Kind extends KindOutline>(
+  kinds: readonly Kind[],
+  entries: readonly ResourceEntry<Kind>[],
   args: readonly string[],
-): ResourceEntry {
+): ResourceEntry<Kind> {
   const [kindOrName = '', name = ''] = args.length === 1 ? (args[0] ?? '').split('/') : args;
   if (kindOrName === '' || args.length > 2) throw new UsageError('Specify one custom resource as KIND/NAME.');
   const isNameOnly = name === '' && !isKindName(kinds, kindOrName);
@@ -73,7 +74,7 @@ export function selectResourceByArgs(
   const matches = candidates.filter(({ summary }) => resourceName === '' || summary.name === resourceName);
   if (matches.length === 1 && matches[0] !== undefined) return matches[0];
 
-  const formatNames = (subset: readonly ResourceEntry[]): string =>
+  const formatNames = (subset: readonly ResourceEntry<Kind>[]): string =>
     subset.map(({ summary }) => `${summary.kind.toLowerCase()}/${summary.name}`).join(', ');
   const resourceArgument = args.join(' ');
   if (new Set(matches.map(({ summary }) => summary.namespace)).size > 1)
@@ -114,14 +115,14 @@ export function selectResourceOfKind(
  * Resolves a kind name such as `Keystone`, `keystone` or `keystones` to its definition. Throws `UsageError` for an
  * unknown kind.
  */
-export function resolveKindName(kinds: readonly KindDefinition[], kindOrName: string): KindDefinition {
+export function resolveKindName<Kind extends KindOutline>(kinds: readonly Kind[], kindOrName: string): Kind {
   const found = kinds.find((kind) => isKindName([kind], kindOrName));
   if (found !== undefined) return found;
   const validKinds = kinds.map(({ declaration }) => declaration.kind.toLowerCase()).join(', ');
   throw new UsageError(`Unknown kind '${kindOrName}'. Valid kinds are: ${validKinds}.`);
 }
 
-function isKindName(kinds: readonly KindDefinition[], kindOrName: string): boolean {
+function isKindName(kinds: readonly KindOutline[], kindOrName: string): boolean {
   return kinds.some(({ declaration: { kind, plural, shortNames = [] } }) =>
     [kind.toLowerCase(), plural, ...shortNames].includes(kindOrName.toLowerCase()),
   );

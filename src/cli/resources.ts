@@ -1,5 +1,6 @@
 /** Reads and selects the custom resources that a command works on. */
 import { Argument } from 'commander';
+import type { KindOutline } from '../machines/engine/kind-outline.ts';
 import { refOf } from '../kube/object.ts';
 import { selectResourceByArgs, type ResourceEntry } from './resource-entries.ts';
 import { CommandError, ExitCode, toJson, type CommandContext } from './command.ts';
@@ -26,10 +27,10 @@ type OutputFormat = 'text' | 'wide' | 'json' | 'file';
  *
  * @throws CommandError if there are no resources.
  */
-export async function loadResources(
-  context: CommandContext,
+export async function loadResources<Kind extends KindOutline>(
+  context: CommandContext<Kind>,
   format: OutputFormat,
-): ReturnType<typeof listWithStaleness> {
+): ReturnType<typeof listWithStaleness<Kind>> {
   const { cli, client, namespace } = context;
   const result = await listWithStaleness(client, cli, namespace);
   (format === 'text' || format === 'wide' ? cli.print : cli.printError)(result.warnings);
@@ -51,10 +52,10 @@ export async function loadResource(
 }
 
 /** Returns the resource that the arguments name, or all resources if there are no arguments. */
-export function selectResources(
-  { cli, args }: CommandContext,
-  all: readonly ResourceEntry[],
-): readonly ResourceEntry[] {
+export function selectResources<Kind extends KindOutline>(
+  { cli, args }: CommandContext<Kind>,
+  all: readonly ResourceEntry<Kind>[],
+): readonly ResourceEntry<Kind>[] {
   return args.length === 0 || all.length === 0 ? all : [selectResourceByArgs(cli.kinds, all, args)];
 }
 
@@ -86,7 +87,7 @@ export function resourceDisplayName({ summary }: ResourceEntry): string {
  * Returns the exit code that reflects the health of the resources. It is 0 only if every resource is known to be Ready
  * now.
  */
-export function exitCodeForResources(entries: readonly ResourceEntry[]): number {
+export function exitCodeForResources(entries: readonly ResourceEntry<KindOutline>[]): number {
   const codes = entries.map(({ summary: { health, ready, stalled } }) => {
     if (stalled || health === 'failed' || health === 'actionRequired') return ExitCode.failing;
     return ready === 'True' && health !== 'unknown' && health !== 'active' ? ExitCode.success : ExitCode.incomplete;

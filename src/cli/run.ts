@@ -1,7 +1,7 @@
 /** The `kubectl openstack` command line. */
-import { version } from '../version.ts';
 import type { CliEnvironment } from './environment.ts';
 import type { CommandDefinition } from './command.ts';
+import { pluginIdentity } from './plugin-identity.ts';
 import { runProgram, type Program } from './program.ts';
 import { adoptCommand } from './commands/adopt.ts';
 import { auditCommand } from './commands/backup/audit.ts';
@@ -63,9 +63,7 @@ const commandGroups: Readonly<Record<string, readonly CommandDefinition[]>> = {
 };
 
 const program: Program = {
-  name: 'kubectl openstack',
-  description: 'Inspect, troubleshoot and operate OpenStack control planes that openstack-operator manages.',
-  version,
+  ...pluginIdentity,
   commandGroups,
   extend: addCompletionCommands,
 };

@@ -1,4 +1,5 @@
 import type { KubeClient } from '../kube/client.ts';
+import type { KindOutline } from '../machines/engine/kind-outline.ts';
 import { reconcileGracePeriodMs } from '../diagnosis/summary.ts';
 import { getOperatorOf } from '../machines/engine/operator-definition.ts';
 import type { CliEnvironment } from './environment.ts';
@@ -12,12 +13,12 @@ import { formatOperatorDownWarning, formatLeaseForbiddenWarning } from './format
  *
  * @returns The resources, the warning text to print, and the oldest Lease renewal time among the running operators.
  */
-export async function listWithStaleness(
+export async function listWithStaleness<Kind extends KindOutline>(
   client: KubeClient,
-  { kinds, clock }: CliEnvironment,
+  { kinds, clock }: CliEnvironment<Kind>,
   namespace: string | undefined,
 ): Promise<{
-  readonly all: readonly ResourceEntry[];
+  readonly all: readonly ResourceEntry<Kind>[];
   readonly warnings: string;
   readonly lastHeartbeat: string | undefined;
 }> {
@@ -25,7 +26,7 @@ export async function listWithStaleness(
   const all = await listCustomResources(client, kinds, namespace, clock.now());
   // Find the operators to check, and skip new resources. A new resource still lacks the annotation that names its
   // operator's namespace.
-  const isNew = ({ cr: { metadata } }: ResourceEntry): boolean =>
+  const isNew = ({ cr: { metadata } }: ResourceEntry<Kind>): boolean =>
     clock.now() - Date.parse(metadata.creationTimestamp ?? '') < reconcileGracePeriodMs;
   const operatorNamespaces = new Set(
     all.filter((entry) => !isNew(entry)).map(({ cr }) => getOperatorNamespace(operator, cr)),
@@ -49,7 +50,7 @@ export async function listWithStaleness(
       );
     }),
   );
-  const isOperatorDown = ({ cr }: ResourceEntry): boolean =>
+  const isOperatorDown = ({ cr }: ResourceEntry<Kind>): boolean =>
     ['unresponsive', 'notFound'].includes(healthByNamespace.get(getOperatorNamespace(operator, cr))?.state ?? '');
   return {
     all: all.map((entry) =>

@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { type KubeObject, type Condition, omitUndefined } from '../kube/object.ts';
-import type { KindDefinition } from '../machines/engine/kind.ts';
+import type { KindOutline } from '../machines/engine/kind-outline.ts';
 import { workflowStates } from '../machines/engine/machine/state-value.ts';
 import { getControllerRef } from '../machines/engine/ownership.ts';
 import { blockerCategories } from '../machines/engine/status/blocker-category.ts';
@@ -84,7 +84,7 @@ export type ResourceSummary = z.infer<typeof ResourceSummary>;
  * Summarizes a custom resource, even if its status is missing or malformed. Pass `now` (epoch milliseconds) to detect
  * an overdue reconcile. The health becomes `unknown` if a spec change waits longer than `reconcileGracePeriodMs`.
  */
-export function summarizeResource(kind: KindDefinition, cr: StoredResource, now?: number): ResourceSummary {
+export function summarizeResource(kind: KindOutline, cr: StoredResource, now?: number): ResourceSummary {
   const status = readStoredStatus(cr);
   const { metadata } = cr;
   const { ready, available, stalled, readyGeneration, reason } = summarizeConditions(cr, status);
@@ -135,7 +135,7 @@ export function summarizeResource(kind: KindDefinition, cr: StoredResource, now?
   };
 }
 
-function listWorkflowStates(kind: KindDefinition, status: CustomResourceStatus | undefined): string[] | undefined {
+function listWorkflowStates(kind: KindOutline, status: CustomResourceStatus | undefined): string[] | undefined {
   return status && kind.plan.workflows && workflowStates(status.machine.value);
 }
 
@@ -303,10 +303,7 @@ function matchesSearch({ kind, namespace, name, waitingFor = '' }: ResourceSumma
 }
 
 /** Sorts by kind (in the order of `kinds`), then by namespace and name. */
-export function sortSummaries(
-  kinds: readonly KindDefinition[],
-  summaries: readonly ResourceSummary[],
-): ResourceSummary[] {
+export function sortSummaries(kinds: readonly KindOutline[], summaries: readonly ResourceSummary[]): ResourceSummary[] {
   return summaries
     .map((summary) => ({ summary, key: sortKeyOf(kinds, summary) }))
     .sort((a, b) => (a.key < b.key ? -1 : 1))
@@ -314,7 +311,7 @@ export function sortSummaries(
 }
 
 function sortKeyOf(
-  kinds: readonly KindDefinition[],
+  kinds: readonly KindOutline[],
   { kind, namespace, name }: ReturnType<typeof parseResourceKey>,
 ): string {
   const index = kinds.findIndex(({ type }) => type.kind === kind);
@@ -326,7 +323,7 @@ function sortKeyOf(
  * even if that key's resource was deleted. Pass the returned `next` as `after` to get the next page.
  */
 export function paginateSummaries(
-  kinds: readonly KindDefinition[],
+  kinds: readonly KindOutline[],
   list: readonly ResourceSummary[],
   limit: number,
   after: string | undefined,

@@ -1,6 +1,6 @@
 import type { KubeObject } from '../kube/object.ts';
 import { invalidAnnotationEvents } from '../machines/engine/request-annotations.ts';
-import type { KindDefinition } from '../machines/engine/kind.ts';
+import type { KindOutline } from '../machines/engine/kind-outline.ts';
 import { getControllerRef } from '../machines/engine/ownership.ts';
 import { ROTATION_PENDING } from '../machines/engine/password-rotation.ts';
 import { checksConditionType } from '../machines/engine/status/checks.ts';
@@ -15,7 +15,7 @@ export const specWarningReasons: ReadonlySet<string> = new Set(['InsecureOptions
  * a pending rotation, risky settings, outdated servers, invalid annotations and a silent monitor. The cause of a failed
  * check is included if the resource reports another fault first.
  */
-export function getResourceWarnings(kind: KindDefinition, cr: KubeObject): string[] {
+export function getResourceWarnings(kind: KindOutline, cr: KubeObject): string[] {
   const { conditions = [], cause } = readStoredStatus(cr) ?? {};
   // A general failure usually repeats the outage of a component, unless it is the reason for the unavailability.
   const isExplained = (reason: string): boolean =>
@@ -43,7 +43,7 @@ export function getResourceWarnings(kind: KindDefinition, cr: KubeObject): strin
  * repeats the warnings of its children. Each message is attributed to the first resource that reports it.
  */
 export function collectUniqueWarnings(
-  resources: readonly { readonly kind: KindDefinition; readonly cr: KubeObject }[],
+  resources: readonly { readonly kind: KindOutline; readonly cr: KubeObject }[],
 ): { readonly resource: KubeObject; readonly message: string }[] {
   const seen = new Set<string>();
   return resources.flatMap(({ kind, cr }) =>

@@ -1,4 +1,5 @@
 import { Option } from 'commander';
+import type { KindOutline } from '../../machines/engine/kind-outline.ts';
 import { sleep } from '../../kube/clock.ts';
 import { UsageError } from '../../usage-error.ts';
 import { listMissingCapabilities } from '../diagnosis.ts';
@@ -15,7 +16,7 @@ import {
   formatStatusTable,
 } from '../format.ts';
 
-export const statusCommand: CommandDefinition<{ output: 'text' | 'wide' | 'json'; watch?: true }> = {
+export const statusCommand: CommandDefinition<{ output: 'text' | 'wide' | 'json'; watch?: true }, KindOutline> = {
   name: 'status',
   summary: 'Show the state and health of each custom resource',
   description:
@@ -56,8 +57,8 @@ export const statusCommand: CommandDefinition<{ output: 'text' | 'wide' | 'json'
 };
 
 async function watchUntilReady(
-  context: CommandContext,
-  initial: readonly ResourceEntry[],
+  context: CommandContext<KindOutline>,
+  initial: readonly ResourceEntry<KindOutline>[],
   warning: string,
 ): Promise<number> {
   const { cli, client, namespace } = context;

@@ -1,6 +1,6 @@
 import type { KubeObject } from '../../kube/object.ts';
 import type { EventSpec } from './managed-resource.ts';
-import type { KindDefinition } from './kind.ts';
+import type { KindOutline } from './kind-outline.ts';
 import { hasMultipleRotationTargets } from './render-context.ts';
 import type { AnnotationFormat, OperatorDefinition } from './operator-definition.ts';
 import { dataAcceptancePattern, pauseRequestPattern } from './annotations.ts';
@@ -43,13 +43,13 @@ const listAnnotationFormats = ({
 ];
 
 /** Returns the valid targets of the `rotate` annotation for a kind, such as `db-password`. */
-export function listRotationTargets({ managedResources }: Pick<KindDefinition, 'managedResources'>): string[] {
+export function listRotationTargets({ managedResources }: Pick<KindOutline, 'managedResources'>): string[] {
   return [...new Set(managedResources.flatMap(({ rotationTargets = [] }) => rotationTargets))];
 }
 
 /** Returns warning Events for annotations that are ignored because they are invalid. Each message includes the fix. */
 export function invalidAnnotationEvents(
-  kind: Pick<KindDefinition, 'managedResources' | 'type' | 'operator'>,
+  kind: Pick<KindOutline, 'managedResources' | 'type' | 'operator'>,
   { metadata }: KubeObject,
 ): EventSpec[] {
   const { managedResources, type } = kind;
@@ -73,7 +73,7 @@ export function invalidAnnotationEvents(
 }
 
 function validateRotationRequest(
-  kind: Pick<KindDefinition, 'managedResources' | 'type' | 'operator'>,
+  kind: Pick<KindOutline, 'managedResources' | 'type' | 'operator'>,
   request: string | undefined,
 ): string | undefined {
   // Return early if there is no `rotate` annotation, which is the common case. This avoids listing the rotation targets

@@ -1,4 +1,4 @@
-import type { KindDefinition } from '../kind.ts';
+import type { KindOutline } from '../kind-outline.ts';
 import { findLeadingWorkflow, type WorkflowActivity } from '../workflow.ts';
 import type { CustomResourceStatus } from './stored-status.ts';
 
@@ -35,7 +35,7 @@ export interface HealthAssessment {
  * Returns the health of a custom resource. The status (and therefore `kubectl get`, the metrics and GitOps tools), the
  * CLI and the web UI all get it from this function.
  */
-export function assessHealth({ plan }: KindDefinition, input: HealthInput): HealthAssessment {
+export function assessHealth({ plan }: KindOutline, input: HealthInput): HealthAssessment {
   const { state, workflows, isPaused } = input;
   if (state !== 'Progressing') return { label: state.split('.')[0] ?? state, health: healthWithoutChange(input) };
   const activity = findLeadingWorkflow(plan, workflows)?.activity ?? 'Progressing';

@@ -1,0 +1,15 @@
+/**
+ * The entry point of the built plugin for `kubectl openstack status`. It loads neither the other commands nor the
+ * definitions of the kinds, which would take longer than the command itself (ADR 25).
+ */
+import { kindOutlines } from './kind-outlines.ts';
+import { statusCommand } from './commands/status.ts';
+import { pluginIdentity } from './plugin-identity.ts';
+import { runInProcess } from './process.ts';
+import { runProgram } from './program.ts';
+
+const program = { ...pluginIdentity, commandGroups: { '': [statusCommand] } };
+
+void runInProcess(kindOutlines, 'kubectl-openstack', (cli) => runProgram(program, process.argv.slice(2), cli)).then(
+  (code) => (process.exitCode = code),
+);
