@@ -1172,7 +1172,7 @@ spec:
                               items:
                                 type: string
                                 maxLength: 2048
-                              description: Internal. Capabilities that the held spec would remove.
+                              description: Internal. Capabilities that the held spec would remove. Empty if the spec only waits for a backup.
                           required:
                             - value
                             - losses

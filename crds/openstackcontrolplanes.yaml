@@ -146,7 +146,7 @@ spec:
                       - release
                       - tag
                 backupBeforeUpgrade:
-                  description: If set, an upgrade of spec.release starts only when a recent backup exists. An empty object ({}) is enough to require it.
+                  description: Settings of the backup that precedes an upgrade of OpenStack, MariaDB, RabbitMQ or OVN. An upgrade always waits for a recent backup, or for the annotation openstack.k8s.io/approve-change.
                   type: object
                   properties:
                     maxAge:
@@ -158,7 +158,7 @@ spec:
                           message: the value must be a duration from 1m to 168h. Use whole numbers with the units h, m and s
                       description: Maximum age of the latest backup when the upgrade starts. Defaults to 1h. Must be a duration from 1m to 168h.
                     scheduleRef:
-                      description: Name of an OpenStackBackupSchedule of this control plane. If set, that schedule creates the backup as soon as an upgrade needs one. If omitted, the upgrade waits until a backup exists.
+                      description: Name of an OpenStackBackupSchedule of this control plane. That schedule creates the backup as soon as an upgrade needs one. Defaults to the schedule of this control plane, if it has exactly one.
                       type: string
                       maxLength: 63
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -7444,7 +7444,7 @@ spec:
                               items:
                                 type: string
                                 maxLength: 2048
-                              description: Internal. Capabilities that the held spec would remove.
+                              description: Internal. Capabilities that the held spec would remove. Empty if the spec only waits for a backup.
                           required:
                             - value
                             - losses

@@ -31,7 +31,6 @@ spec:
     - name: default
       tunnelInterface: eth2
   housekeeping: { schedule: '0 3 * * *', retention: 720h }
-  backupBeforeUpgrade: { maxAge: 1h, scheduleRef: nightly }
   ovnNetwork: {}
   neutron:
     # Replace with a DNS server that instances can reach.
@@ -43,6 +42,7 @@ spec:
   heat: {}
   horizon: {}
 ---
+# This schedule also creates the backup that each upgrade waits for.
 apiVersion: openstack.k8s.io/v1alpha1
 kind: OpenStackBackupSchedule
 metadata:

@@ -37,10 +37,10 @@ const annotations: Readonly<Record<keyof typeof Annotation, Entry>> = {
       'Applies changes that these checks would [hold](../concepts/held-changes.md). On a control plane, it covers all components.',
   },
   approveChange: {
-    on: 'A control plane, or a Nova or OVNNetwork without one',
-    value: 'The value that `kubectl openstack plan` or the `ChangeHeld` message shows',
+    on: 'A control plane, or a component without one',
+    value: 'The value that `kubectl openstack plan` or the status message shows',
     description:
-      '[Approves one edit](../concepts/held-changes.md#approve-a-lasting-loss) that deletes data or removes a capability. The value has no effect on later edits.',
+      '[Approves one edit](../concepts/held-changes.md#approve-a-lasting-loss) that deletes data, removes a capability, or [upgrades without a backup](../operate/upgrade.md#backup-before-an-upgrade). The value has no effect on later edits.',
   },
   reconcileAt: { on: anyResource, value: newValue, description: 'Triggers an immediate reconcile.' },
   retry: {

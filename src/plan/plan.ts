@@ -11,12 +11,13 @@ import {
 } from '../machines/engine/status/stored-status.ts';
 import { recordAt, recordsAt } from '../sandbox/json.ts';
 import { applyDryRunResults, type ApplyTarget } from './apply.ts';
+import { approveAndRun, listApprovals } from './approvals.ts';
 import { getAvailability } from './capabilities.ts';
 import type { ClusterCopy } from './cluster-copy.ts';
 import { compareObjects } from './differences.ts';
 import { describeObject, isTracked, withRemovals, type Change } from './manifests.ts';
 import { Recorder } from './recorder.ts';
-import { listLastingLosses, PlanError, type Finding, type Plan } from './schema.ts';
+import { isBackupApproval, listLastingLosses, PlanError, type Finding, type Plan } from './schema.ts';
 import { describeIgnoredObjects, isOwnResource } from './selection.ts';
 import { Simulation, type AppliedChange } from './simulation.ts';
 
@@ -54,7 +55,9 @@ export async function createPlan(
     if (hasUnavailableApi(simulation))
       warnings.push('An API is already unavailable. The plan lists only additional downtime.');
 
-    const { elapsedMs, effects, approvals } = await simulateChange(simulation, recorder, baseline !== undefined);
+    const isOffline = baseline !== undefined;
+    const { runMs, backup } = await runPastBackupWait(simulation, recorder, earlierGenerations, isOffline);
+    const { elapsedMs, effects, approvals } = await summarizeChange(simulation, recorder, runMs, isOffline);
     const targets = new Set(changes.map(({ object }) => describeObject(object)));
     const allHolds = listHolds(simulation);
     const isOwn = ({ owners }: Hold): boolean => owners.some((name) => targets.has(name));
@@ -71,8 +74,10 @@ export async function createPlan(
       namespace: copy.namespace,
       ...(isEstimated && { estimatedSeconds: Math.round(elapsedMs / 1000) }),
       changes: applied.flatMap(describeChange),
-      holds: holds.map(({ resource, object, reason, message }) => ({ resource, object, reason, message })),
-      approvals,
+      holds: [...backup.holds.filter((hold) => !isAmong(holds, hold)), ...holds].map(
+        ({ resource, object, reason, message }) => ({ resource, object, reason, message }),
+      ),
+      approvals: [...backup.approvals, ...approvals],
       ...effects,
       security: listNewRisks(simulation, applied),
       assumptions: [...simulation.assumptions.used],
@@ -91,15 +96,44 @@ export async function createPlan(
 }
 
 /**
- * Runs the change. If the copy has no real Nodes, the simulated operator cannot judge a loss of nodes. The simulation
+ * Runs the change. An upgrade that waits for a backup starts with the next backup, so the plan reports the wait and
+ * then also runs the upgrade. A plan without a cluster cannot know the backups, and reports no wait.
+ */
+async function runPastBackupWait(
+  simulation: Simulation,
+  recorder: Recorder,
+  earlier: ReturnType<typeof listGenerations>,
+  isOffline: boolean,
+) {
+  const firstMs = await simulation.run(recorder);
+  const generations = listGenerations(simulation);
+  const approvals = listApprovals(simulation).filter(
+    (approval) => isBackupApproval(approval) && generations.get(approval.resource) !== earlier.get(approval.resource),
+  );
+  const holds = listHolds(simulation).filter(({ owners }) =>
+    approvals.some(({ resource }) => owners.includes(resource)),
+  );
+  const runMs = firstMs + ((await approveAndRun(simulation, approvals, recorder)) ?? 0);
+  if (isOffline && approvals.length > 0)
+    simulation.warnings.add(
+      'The plan assumes a recent backup. Without one, the upgrade waits for a backup or an approval.',
+    );
+  return { runMs, backup: isOffline ? { holds: [], approvals: [] } : { holds, approvals } };
+}
+
+/**
+ * Returns the effects of the change. If the copy has no real Nodes, the simulated operator cannot judge a loss of nodes. The simulation
  * then approves a held change, and the plan omits the capabilities that depend on nodes.
  */
-async function simulateChange(simulation: Simulation, recorder: Recorder, isOffline: boolean) {
-  const elapsedMs = await simulation.run(recorder);
+async function summarizeChange(simulation: Simulation, recorder: Recorder, elapsedMs: number, isOffline: boolean) {
   const approvals = listApprovals(simulation);
   if (!simulation.copy.unknownKinds.includes('Node'))
     return { elapsedMs, effects: recorder.summarize(simulation.listObjects()), approvals };
-  const approvedMs = await approveAndRun(simulation, recorder);
+  const approvedMs = await approveAndRun(
+    simulation,
+    approvals.filter((each) => !isBackupApproval(each)),
+    recorder,
+  );
   const { capabilities, ...effects } = recorder.summarize(simulation.listObjects());
   const needsApproval = approvals.length > 0 && effects.deletedData.length > 0;
   if (needsApproval)
@@ -111,24 +145,6 @@ async function simulateChange(simulation: Simulation, recorder: Recorder, isOffl
     effects: { ...effects, capabilities: capabilities.filter(({ type }) => type !== 'Nodes') },
     approvals: needsApproval && !isOffline ? approvals : [],
   };
-}
-
-function listApprovals(simulation: Simulation): Plan['approvals'] {
-  const annotation = getOperatorOf(simulation.kinds).annotations.approveChange;
-  return simulation.listUnready().flatMap((cr) => {
-    const approval = getStoredRevision(cr)?.approval;
-    return approval === undefined ? [] : { resource: describeObject(cr), annotation, ...approval };
-  });
-}
-
-/** Approves the held changes, and runs them. Resolves to undefined if no change waits for an approval. */
-async function approveAndRun(simulation: Simulation, recorder?: Recorder): Promise<number | undefined> {
-  const changes = listApprovals(simulation).map(({ resource, annotation, value }): Change => {
-    const { apiVersion, kind, metadata } = simulation.listUnready().find((cr) => describeObject(cr) === resource)!;
-    const annotations = { [annotation]: value };
-    return { verb: 'patch', object: { apiVersion, kind, metadata: { name: metadata.name, annotations } } };
-  });
-  return simulation.apply(changes).length === 0 ? undefined : await simulation.run(recorder);
 }
 
 function listNewRisks({ kinds }: Simulation, applied: readonly AppliedChange[]): Finding[] {
@@ -310,7 +326,7 @@ async function tryRevert(
   if (findings.length === updates.length) return findings;
   await simulation.run();
   // A revert that needs an approval is still possible.
-  await approveAndRun(simulation);
+  await approveAndRun(simulation, listApprovals(simulation));
   const holds = listHolds(simulation).filter((hold) => !isAmong(known, hold));
   const releases = listReleases(simulation);
   if (findings.length + holds.length === 0)

@@ -21,7 +21,7 @@ export const Plan = z.object({
   holds: z.array(Finding.extend({ reason: z.string() })).describe('Why the change does not complete'),
   approvals: z
     .array(z.object({ resource, annotation: z.string(), value: z.string(), losses: z.array(z.string()) }))
-    .describe('Annotations that release this change, which is held because of the losses'),
+    .describe('Annotations that release this change. Without losses, the change only waits for a backup'),
   capabilities: z
     .array(
       Capability.pick({ name: true, type: true }).extend({
@@ -54,6 +54,9 @@ export type Plan = z.infer<typeof Plan>;
 export function listLastingLosses({ capabilities }: Pick<Plan, 'capabilities'>): Plan['capabilities'] {
   return capabilities.filter(({ before, after, lost }) => after < before || lost.length > 0);
 }
+
+/** Returns true if a backup releases the change as well as this approval does. */
+export const isBackupApproval = ({ losses }: Pick<Plan['approvals'][number], 'losses'>): boolean => losses.length === 0;
 
 /** Thrown if no plan is possible. The message names each problem and is shown to the user. */
 export class PlanError extends Error {}

@@ -3,7 +3,7 @@ import { formatDuration } from '../diagnosis/duration.ts';
 import { withoutNodeName } from '../diagnosis/children.ts';
 import type { OperatorDefinition } from '../machines/engine/operator-definition.ts';
 import { describeLoss } from '../machines/engine/status/capability.ts';
-import { listLastingLosses, type Finding, type Plan } from './schema.ts';
+import { isBackupApproval, listLastingLosses, type Finding, type Plan } from './schema.ts';
 
 export type PlanSection = { readonly title: string } & (
   | { readonly format: 'table'; readonly columns: readonly string[]; readonly rows: readonly (readonly string[])[] }
@@ -29,7 +29,8 @@ export function summarizePlan(
   plan: Plan,
   { impacts = {} }: OperatorDefinition,
 ): { headline: string; facts: [string, string][] } {
-  const isIncomplete = plan.holds.length > 0 && plan.result !== 'Held';
+  const backupWaits = plan.approvals.filter(isBackupApproval).length;
+  const isIncomplete = plan.holds.length > backupWaits && plan.result !== 'Held';
   const headline = `${headlines[plan.result]}${isIncomplete ? ' It would not complete.' : ''}`;
   if (plan.result === 'NoChange') return { headline, facts: [] };
   const workloads = Array.from(
@@ -43,6 +44,7 @@ export function summarizePlan(
   const heldLosses = plan.approvals.flatMap(({ losses }) => losses);
   const isFinal = plan.irreversible.length + plan.deletedData.length > 0;
   const facts = {
+    ...(backupWaits > 0 && { 'Waits for': 'a backup or an approval' }),
     Workloads: workloads.join(', ') || 'unchanged',
     Jobs: `${plan.jobs.length} to run`,
     'API downtime': [...apis].join(', ') || 'none',
@@ -138,9 +140,10 @@ function collapsePerNodeRows(rows: readonly string[][]): string[][] {
   });
 }
 
-function formatApproval({ resource, annotation, value }: Plan['approvals'][number]): string[] {
+function formatApproval({ resource, annotation, value, losses }: Plan['approvals'][number]): string[] {
+  const purpose = isBackupApproval({ losses }) ? 'upgrade without a backup' : 'accept the loss';
   return [
-    `# To accept the loss, add this annotation to ${resource}. It approves only this change.`,
+    `# To ${purpose}, add this annotation to ${resource}. It approves only this change.`,
     '  metadata:',
     '    annotations:',
     `+     ${annotation}: '${value}'`,

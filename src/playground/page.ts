@@ -38,7 +38,13 @@ import { renderMachineTab } from '../web/pages/tabs/machine.ts';
 import type { ResourceTabContext } from '../web/pages/tabs/tab.ts';
 import { formatManifest, type EditedResource } from './manifest.ts';
 import { computeLabel, isCordoned, site, type NodeDrainer } from './nodes.ts';
-import { listExampleEdits, listFaultScenarios, listOperations, type ControlPlane } from './scenarios.ts';
+import {
+  findUpgradeApproval,
+  listExampleEdits,
+  listFaultScenarios,
+  listOperations,
+  type ControlPlane,
+} from './scenarios.ts';
 
 export interface Workbench {
   readonly world: SimulatedCluster;
@@ -223,8 +229,20 @@ async function renderLiveDiagram(page: PageRequest, machines: ReturnType<typeof 
         ${pinned ? html`<a class="follow" href="${linkTo(page)}">Follow the activity</a>` : html`<span class="note follow">Following the activity</span>`}
       </div>
       <p id="message">${linkifyResourceNames(context, authorizer, shown.cr, tab.diagnosis.message)}</p>
+      ${renderBackupChoice(machines)}
     </section>
     ${renderMachineTab(tab, diagramWidth)}`;
+}
+
+/** Offers the two ways to start an upgrade that waits for a backup, unless a backup is already running. */
+function renderBackupChoice([cloud, ...others]: readonly ResourceWithSummary[]): Html | undefined {
+  const isBackingUp = others.some(({ summary }) => summary.kind === 'OpenStackBackup' && summary.health === 'active');
+  if (cloud === undefined || findUpgradeApproval(cloud.cr) === undefined || isBackingUp) return undefined;
+  const [backUp, approve] = ['Back up and upgrade', 'Upgrade without a backup'];
+  return html`<div class="toolbar" id="backup-choice" role="group" aria-label="Start the upgrade">
+    ${renderAction('back-up-and-upgrade', 'start', 'backup', backUp, backUp)}
+    ${renderAction('approve-upgrade', 'approve', '', approve, approve)}
+  </div>`;
 }
 
 /** Renders the latest transitions of all state machines, newest first. Each links to its position in the replay. */

@@ -1,9 +1,11 @@
 /** The faults, edits and operations that the workbench offers with one click. */
 import type { KubeObject } from '../kube/object.ts';
+import { getStoredRevision } from '../machines/engine/revision.ts';
 import type { StoredResource } from '../machines/engine/status/stored-status.ts';
 import { Annotation } from '../machines/openstack/operator.ts';
 import { allowedUpgradeTargets, defaultRelease } from '../machines/openstack/upgrade/releases.ts';
 import { getResourceIdentity } from '../diagnosis/keys.ts';
+import { isBackupApproval } from '../plan/schema.ts';
 import type { SimulatedCluster } from '../sandbox/cluster.ts';
 import { requireStateMachine, type WebContext } from '../web/context.ts';
 import { findNewestBackup, startBackup, startRestore } from './backups.ts';
@@ -62,6 +64,12 @@ interface Operation extends Scenario {
   /** The reason why the operation cannot start, such as `Enable TLS first`. Undefined if it can start. */
   readonly unavailable?: string | undefined;
   readonly start: () => Promise<KubeObject | undefined>;
+}
+
+/** Returns the value of `approve-change` if an upgrade of the control plane waits for a backup. */
+export function findUpgradeApproval(controlPlane: ControlPlane): string | undefined {
+  const { approval } = getStoredRevision(controlPlane) ?? {};
+  return approval && isBackupApproval(approval) ? approval.value : undefined;
 }
 
 /** Returns the operations on a control plane that are not an edit of its spec. */

@@ -156,9 +156,19 @@ async function runWorkflow(action: string, value: string, workflow: string, reso
 
 const findExample = (title: string) => listExampleEdits(controlPlane()).find((edit) => edit.title.startsWith(title));
 
-it('upgrades the control plane', async () => {
-  await runWorkflow('apply', manifest(findExample('Upgrade')?.spec), 'Upgrade');
-  expect(findExample('Upgrade')).toBeUndefined();
+it.each([
+  ['start', 'backup'],
+  ['approve', ''],
+])('upgrades the control plane only after the action %s %s', async (action, value) => {
+  cloud.stopBackups();
+  expect(await post('approve')).toBe(409);
+  expect(await post('apply', manifest(findExample('Upgrade')?.spec))).toBe(200);
+  await waitFor(() => controlPlane().status?.cause?.reason === 'BackupRequired');
+  const choice = /id="backup-choice".*?<\/div>/s;
+  expect(choice.exec(await read('/workbench'))?.[0]).toContain(`data-action="${action}" value="${value}"`);
+  await runWorkflow(action, value, 'Upgrade');
+  expect([controlPlane().status?.['release'], findExample('Upgrade')]).toEqual(['2026.2', undefined]);
+  expect(await read('/workbench')).not.toMatch(choice);
 });
 
 it('rotates the CA only while TLS is enabled', async () => {

@@ -2,10 +2,12 @@ import { join } from 'node:path';
 import { json, type Express, type NextFunction, type Request, type Response } from 'express';
 import * as z from 'zod';
 import { isApiError } from '../kube/errors.ts';
-import { openStackOperator } from '../machines/openstack/operator.ts';
+import { refOf } from '../kube/object.ts';
+import { Annotation, openStackOperator } from '../machines/openstack/operator.ts';
 import { html } from '../markup/html.ts';
 import { readClusterCopy } from '../plan/cluster-copy.ts';
 import { withoutServerFields } from '../plan/manifests.ts';
+import { isBackupApproval } from '../plan/schema.ts';
 import { listPlanSections } from '../plan/sections.ts';
 import type { SimulatedCluster } from '../sandbox/cluster.ts';
 import type { SkippableClock } from '../sandbox/skippable-clock.ts';
@@ -18,10 +20,10 @@ import { withQuery } from '../web/pages/components.ts';
 import { renderPlanSection, renderPlanSummary } from '../web/pages/tabs/preview.ts';
 import { createProcessPlanner } from '../web/plan-process.ts';
 import type { WebUiExtension } from '../web/web.ts';
-import { writeManifest, type EditedResource } from './manifest.ts';
+import { manager, writeManifest, type EditedResource } from './manifest.ts';
 import { deploySite, NodeDrainer, site } from './nodes.ts';
 import { controlPlaneKind, findControlPlane, path, renderWorkbench, skipMinutes, type Workbench } from './page.ts';
-import { listOperations } from './scenarios.ts';
+import { findUpgradeApproval, listOperations } from './scenarios.ts';
 
 /**
  * Creates the workbench, a web UI page on which sandbox users edit a control plane, inject faults and skip ahead in
@@ -82,7 +84,21 @@ function listActions({ world, clock, drainer }: Workbench, context: WebContext):
           ${renderPlanSection(section)}
         </details>`;
       });
-      return { problems, plan: html`${renderPlanSummary(plan, openStackOperator)}${sections}`.text };
+      const advice =
+        plan.approvals.some(isBackupApproval) &&
+        html`<p class="note">After you apply the edit, you can back up or approve the upgrade with one click.</p>`;
+      return { problems, plan: html`${renderPlanSummary(plan, openStackOperator)}${advice}${sections}`.text };
+    },
+    approve: (_, requireCloud) => {
+      const { api, type, live } = requireCloud();
+      const value = findUpgradeApproval(live);
+      if (value === undefined) throw new HttpProblemError(409, 'Nothing to approve', 'No upgrade waits for a backup.');
+      api.mergePatch(
+        type,
+        refOf(live),
+        { metadata: { annotations: { [Annotation.approveChange]: value } } },
+        { manager },
+      );
     },
     inject: (fault) => world.faults.inject(fault),
     clear: (fault) => void world.faults.clear(fault === '' ? undefined : fault),

@@ -44,6 +44,7 @@ async function planAndRun(spec: unknown, verb: 'apply' | 'delete' = 'apply', ann
   const plan = Plan.parse(JSON.parse(stdout));
   // The approval is applied together with the change.
   const [approval] = plan.approvals;
+  if (approval?.losses.length === 0) expect(plan.holds).toMatchObject([{ reason: 'BackupRequired' }]);
   if (approval !== undefined && !(approval.annotation in annotations))
     return await planAndRun(spec, verb, { [approval.annotation]: approval.value });
   await expectPlanToComeTrue(testClusterEnv('KUBECONFIG'), plan, () => kubectl(verb, '-f', file, '--wait=false'), 300);
@@ -100,7 +101,6 @@ const changes: readonly (readonly [string, Plan['result'], object])[] = [
   ['an upgrade of Keystone', 'Disruptive', { keystone: { release: '2026.2' } }],
   ['a rollback of Keystone', 'Change', { keystone: { release: '2026.1' } }],
   ['the default release of Keystone', 'Change', { keystone: { release: null } }],
-  ['an upgrade without the required backup', 'Held', { release: '2026.2', backupBeforeUpgrade: {} }],
   ['an upgrade', 'Disruptive', { release: '2026.2' }],
   ['APIs without TLS', 'Disruptive', { tls: { enabled: false } }],
   ['TLS', 'Disruptive', { tls: { enabled: true } }],

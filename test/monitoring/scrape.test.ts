@@ -13,6 +13,7 @@ import type { KubeObject, Pod, Service } from '../../src/kube/object.ts';
 import { SandboxProcess } from '../kubectl/sandbox.ts';
 import { releaseNamespace, renderMonitoring } from './chart-objects.ts';
 import { kubeletVolumeMetrics, monitorMetrics, prometheusTool } from './prometheus.ts';
+import { recordBackupArgs } from '../support/upgrade-backup.ts';
 
 const { job, ruleFile, rules, dashboard, operatorMonitor, rabbitmqMonitor, podMonitor } = renderMonitoring();
 const namespace = 'openstack';
@@ -33,6 +34,7 @@ beforeAll(async () => {
   // The quantile of the reconcile time is undefined unless the operator reconciles after the first scrape.
   await vi.waitUntil(async () => (await queryValues(`up{job="${job}"}`)).includes(1), polling);
   await sandbox.sendFaultRequest('PUT', 'job-hang:cloud-glance-db-sync');
+  await kubectl(...recordBackupArgs(namespace));
   await patchControlPlane({ release: '2026.1' });
 });
 afterAll(async () => {

@@ -18,6 +18,7 @@ import { getPath, isConditionTrue, parseOwnerAnnotation, type InvariantContext }
 import type { ScenarioContext, SimulationWorkload } from './workload.ts';
 import { cachedCrdFor } from '../support/test-cluster.ts';
 import { API_GROUP, API_VERSION } from '../../src/machines/openstack/operator.ts';
+import { backUpBeforeUpgrades } from '../support/upgrade-backup.ts';
 
 export interface SimulationOptions {
   readonly seed: number;
@@ -60,6 +61,7 @@ export async function runSimulation(
   const clock = new VirtualClock();
   const random = seededRandom(options.seed);
   const world = startSimulatedCluster({ clock, random, ...workload.world });
+  backUpBeforeUpgrades(world);
   const violations: string[] = [];
   const reportViolation = (invariant: string, message: string): void => {
     const violation = `${invariant}: ${message}`;

@@ -21,6 +21,7 @@ import {
 } from '../../src/testing/test-cluster.ts';
 import { compareWithUncached } from './cache-comparison.ts';
 import { shareDeployment } from './reconcile-count.ts';
+import { backUpBeforeUpgrades } from './upgrade-backup.ts';
 
 export { cachedCrdFor, conditionOf, isReady, namespace, silentLogger };
 
@@ -35,6 +36,8 @@ export interface TestCluster extends BaseCluster {
    * messages of the custom resources that are not Ready.
    */
   readonly waitFor: (condition: () => boolean, limitMs?: number) => Promise<void>;
+  /** Ends the backups that precede each upgrade by default. See `backUpBeforeUpgrades`. */
+  readonly stopBackups: () => void;
   /** Kills all operators that `start` has started, and stops the cluster. */
   readonly stop: () => void;
 }
@@ -63,6 +66,7 @@ function withTestHelpers(cluster: BaseCluster, kinds: TestClusterOptions['kinds'
         .map((cr) => `${cr.kind}/${cr.metadata.name}: ${conditionOf(cr, 'Ready')?.message}`);
       throw new Error([`timed out waiting for ${String(condition)}`, ...causes].join('\n'));
     },
+    stopBackups: backUpBeforeUpgrades(world),
     stop: () => {
       for (const operator of operators) operator.kill();
       world.stop();

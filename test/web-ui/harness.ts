@@ -26,6 +26,7 @@ import { createWorkbench } from '../../src/playground/workbench.ts';
 import { SkippableClock } from '../../src/sandbox/skippable-clock.ts';
 import { silentLogger } from '../support/test-cluster.ts';
 import { API_GROUP, API_VERSION, defaultOperatorConfig } from '../../src/machines/openstack/operator.ts';
+import { backUpBeforeUpgrades } from '../support/upgrade-backup.ts';
 
 const chromiumPath = process.env['CHROMIUM'] ?? '/usr/bin/chromium';
 
@@ -134,6 +135,7 @@ export class WebUiHarness {
       })),
       speed: () => 20,
     });
+    backUpBeforeUpgrades(world);
     const admin = world.client({ manager: 'kubectl' });
     for (const name of ['openstack', 'operator'])
       await admin.create(Builtin.Namespace, { apiVersion: 'v1', kind: 'Namespace', metadata: { name } });

@@ -61,7 +61,8 @@ async function playScenes(): Promise<void> {
   await page.locator('#plan .facts').waitFor();
   await hold(2);
   await click('Apply');
-  await idle.waitFor({ state: 'detached' });
+  await page.locator('#backup-choice').waitFor();
+  await click('Back up and upgrade');
   await recordUntil(idle, 5);
 
   await click('Crash Keystone', 'switch');

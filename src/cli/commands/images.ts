@@ -2,10 +2,11 @@ import { Option } from 'commander';
 import type { KubeObject } from '../../kube/object.ts';
 import { podTemplateImages } from '../../machines/engine/images.ts';
 import type { OperatorConfig } from '../../machines/engine/operator-definition.ts';
-import type { StoredResource } from '../../machines/engine/status/stored-status.ts';
 import { backupImages } from '../../machines/openstack/backup/images.ts';
 import { Annotation, defaultOperatorConfig } from '../../machines/openstack/operator.ts';
 import { explainMissingPin } from '../../machines/openstack/pods/image-tags.ts';
+import { approveAndRun, listApprovals } from '../../plan/approvals.ts';
+import { isBackupApproval } from '../../plan/schema.ts';
 import { createEmptyCopy } from '../../plan/cluster-copy.ts';
 import { describeObject } from '../../plan/manifests.ts';
 import type { Simulation } from '../../plan/simulation.ts';
@@ -88,8 +89,9 @@ async function deploy(simulation: Simulation, manifests: readonly KubeObject[]):
   // A restore cannot complete without its storage.
   const skipped = simulation.kinds.flatMap(({ type, plan }) => (plan.operation ? type.kind : []));
   const objects = manifests.filter(({ kind }) => !skipped.includes(kind));
-  simulation.apply(objects.map((object) => ({ verb: 'apply', object: withoutWaits(object) })));
+  simulation.apply(objects.map((object) => ({ verb: 'apply', object: withoutPause(object) })));
   await simulation.run();
+  await approveAndRun(simulation, listApprovals(simulation).filter(isBackupApproval));
   const names = new Set(objects.map(describeObject));
   const problems = simulation
     .listUnready()
@@ -101,11 +103,9 @@ async function deploy(simulation: Simulation, manifests: readonly KubeObject[]):
     );
 }
 
-/** Removes the settings that make the operator wait for a user. */
-function withoutWaits(object: StoredResource<{ backupBeforeUpgrade: object }>): KubeObject {
+function withoutPause(object: KubeObject): KubeObject {
   const { [Annotation.paused]: _, ...annotations } = object.metadata.annotations ?? {};
-  const { backupBeforeUpgrade, ...spec } = object.spec ?? {};
-  return { ...object, metadata: { ...object.metadata, annotations }, ...(backupBeforeUpgrade && { spec }) };
+  return { ...object, metadata: { ...object.metadata, annotations } };
 }
 
 /** All other Pods that start on demand, such as those of `verify` and `shell`, reuse the image of a workload. */

@@ -10,6 +10,7 @@ import type { KindDefinition } from './kind.ts';
 import type { ExternalWatch, HoldReport, Observation } from './managed-resource.ts';
 import { createRenderContext } from './observe.ts';
 import { getControllerRef } from './ownership.ts';
+import type { RenderContext } from './render-context.ts';
 import { maxListedLosses, type RequiredApproval } from './status/accepted-revision.ts';
 import { describeLoss, listLostMembers, type Capability } from './status/capability.ts';
 
@@ -29,18 +30,21 @@ const allNodes = { type: Builtin.Node };
  * Compares the capabilities that the accepted and the newest spec give the same cluster. A failed node therefore cannot
  * cause a hold. A child resource is not checked, because its parent has checked the edit. Without an accepted spec,
  * only the stored data is compared with the newest spec.
+ *
+ * @param risks The other risks that the same approval accepts. They are listed with the losses.
  */
 export function checkLosses(
   kind: KindDefinition,
   cr: CustomResource<unknown>,
   acceptedSpec: object | string | undefined,
   cluster: ClusterSnapshot,
+  risks: readonly string[],
 ): LossCheck {
   const { capabilities, predictCapabilities } = kind.plan;
   const isChild = getControllerRef(cr)?.apiVersion === cr.apiVersion;
   if (capabilities === undefined || predictCapabilities === undefined || isChild) return { watches: [] };
-  const [key, value] = [kind.operator.annotations.approveChange, computeApproval(cr)];
-  if (cr.metadata.annotations?.[key] === value) return { watches: [] };
+  const subject = { operator: kind.operator, cr };
+  if (isApproved(subject)) return { watches: [] };
 
   const scopeOf = (spec: CustomResource<unknown>['spec']) =>
     createRenderContext(kind, { ...cr, spec }, cluster, cluster.checkpoint);
@@ -53,16 +57,35 @@ export function checkLosses(
     return { watches, blocker: toBlocker(kind, cr, hold, watches) };
   }
   const before = accepted ? predictCapabilities(accepted) : existing;
-  const losses = listLosses(
+  const lost = listLosses(
     before.filter(({ name }) => existing.some((each) => each.name === name)),
     predictCapabilities(scopeOf(cr.spec)),
-  ).slice(0, maxListedLosses);
-  if (losses.length === 0) return { watches };
+  );
+  if (lost.length === 0) return { watches };
+  const losses = [...lost.slice(0, maxListedLosses - risks.length), ...risks];
   const message =
     `A change is held because it would cause a lasting loss. ${losses.join('. ')}. Correct or revert the change. ` +
-    `To apply it anyway, annotate ${cr.kind}/${cr.metadata.name} with ${key}=${value}`;
+    `To apply it anyway, ${describeApproval(subject)}`;
   const hold = { health: 'blocked', stalled: true, reason: 'ChangeHeld', message } as const;
-  return { watches, blocker: toBlocker(kind, cr, hold, watches), approval: { value, losses } };
+  return { watches, blocker: toBlocker(kind, cr, hold, watches), approval: { value: computeApproval(cr), losses } };
+}
+
+type ApprovalSubject = Pick<RenderContext<unknown>, 'operator' | 'cr'>;
+
+/** Returns true if the annotation `approve-change` approves the current spec. */
+export function isApproved({ operator, cr }: ApprovalSubject): boolean {
+  const value = cr.metadata.annotations?.[operator.annotations.approveChange];
+  return value !== undefined && value === computeApproval(cr);
+}
+
+/** Returns the instruction "annotate KIND/NAME with KEY=VALUE", which approves the current spec. */
+export function describeApproval({ operator, cr }: ApprovalSubject): string {
+  return `annotate ${cr.kind}/${cr.metadata.name} with ${operator.annotations.approveChange}=${computeApproval(cr)}`;
+}
+
+/** Returns the risks of the waits that an approval would end. */
+export function listApprovalRisks(resources: readonly ObservedResource[]): string[] {
+  return [...new Set(resources.flatMap(({ observation }) => observation.approvalRisk ?? []))];
 }
 
 function listLosses(accepted: readonly Capability[], newest: readonly Capability[]): string[] {
@@ -81,7 +104,7 @@ function listLosses(accepted: readonly Capability[], newest: readonly Capability
  * Returns the value that approves this spec at this generation. A plan can compute it before the edit is applied. Each
  * later edit has another generation, even if it repeats this one. The value is not a credential, so it needs no key.
  */
-function computeApproval({ metadata: { uid, generation }, spec }: CustomResource<unknown>): string {
+export function computeApproval({ metadata: { uid, generation }, spec }: CustomResource<unknown>): string {
   const sortKeys = (_: string, value: unknown) =>
     isObject(value) ? Object.fromEntries(Object.entries(value).toSorted(([a], [b]) => (a < b ? -1 : 1))) : value;
   return `${generation}-${unkeyedHash(JSON.stringify([uid, spec], sortKeys))}`;

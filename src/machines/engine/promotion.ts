@@ -1,6 +1,6 @@
 /** Decides whether the operator reconciles the newest spec or the accepted revision (ADR 9). */
 
-import { checkLosses, heldState } from './approval.ts';
+import { checkLosses, computeApproval, heldState, listApprovalRisks } from './approval.ts';
 import { applyCheckpointPatches, isProvisioned } from './checkpoint.ts';
 import type { ClusterSnapshot } from './cluster-snapshot.ts';
 import type { CustomResource } from './custom-resource.ts';
@@ -46,7 +46,8 @@ function observeSelectedSpec(
   const { resources, ...newest } = observeSpec(kind, cr, cluster, cache);
   // The spec of an operation is immutable.
   if (kind.plan.operation !== undefined) return newest;
-  const [stored, revision] = [findRevision(kind.operator, cr), createRevision(cluster.digest, cr)];
+  const approval = listApprovalRisks(resources).length > 0 && { approval: { value: computeApproval(cr), losses: [] } };
+  const [stored, revision] = [findRevision(kind.operator, cr), { ...createRevision(cluster.digest, cr), ...approval }];
   if (newest.machineInput.lifecycle === 'deleting') return { ...newest, revision: stored };
   if (revision.spec === stored?.spec) return { ...newest, revision };
   return observeEdit(kind, cr, cluster, cache, { resources, observed: newest, stored, revision });
@@ -70,7 +71,7 @@ function observeEdit(
 ): ObservedState {
   const acceptedSpec = readAcceptedSpec({ digest: cluster.digest, operator: kind.operator }, cr);
   const spec = acceptedSpec && parseSpec(kind, acceptedSpec);
-  const losses = checkLosses(kind, cr, spec, cluster);
+  const losses = checkLosses(kind, cr, spec, cluster, listApprovalRisks(resources));
   const newest = { ...observed, watches: [...observed.watches, ...losses.watches] };
   const promoted = isProvisioned(newest.checkpoint, cr) ? { ...newest, revision } : newest;
   const refusal = resources.find(({ observation }) => observation.refusesSpec === true);
@@ -79,7 +80,7 @@ function observeEdit(
   if (blocker === undefined) return promoted;
   // Without a revision, the holds of the single resources still keep the running Pods.
   if (stored === undefined || typeof spec !== 'object') return holdDeletions(kind, newest, losses.blocker);
-  const { approval } = losses;
+  const { approval = revision.approval } = losses;
   const outdated = { spec: stored.spec, signature: stored.signature, isOutdated: true, ...(approval && { approval }) };
   // The result of the check arrives within this reconcile, so rendering the accepted revision would be wasted.
   if (blocker.observation.changeHold?.health === 'progressing')
@@ -88,7 +89,7 @@ function observeEdit(
   const { resources: kept, ...accepted } = observeSpec(
     kind,
     { ...cr, spec },
-    { ...cluster, newestChecks, isAwaitingApproval: approval !== undefined },
+    { ...cluster, newestChecks, isAwaitingApproval: losses.approval !== undefined },
     cache?.nested,
   );
   // A refusal that also applies to the accepted revision is not caused by the edit.
@@ -213,6 +214,6 @@ export function holdInvalidSpec(kind: KindDefinition, accepted: ObservedState): 
 
 /** A workflow that only shows the wait for an approval is not a fault of the accepted revision. */
 function isSettled({ steps, activeWorkflows = [] }: MachineInput, revision?: AcceptedRevision): boolean {
-  const running = activeWorkflows.filter(({ state }) => revision?.approval === undefined || state !== heldState);
+  const running = activeWorkflows.filter(({ state }) => !revision?.approval?.losses.length || state !== heldState);
   return running.length === 0 && Object.values(steps).every(isStepSettled);
 }

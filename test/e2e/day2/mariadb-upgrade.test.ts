@@ -16,6 +16,7 @@ import {
   applyMariaDB,
 } from '../support/galera.ts';
 import { waitForReadyMembers } from '../support/cluster-members.ts';
+import { recordBackupArgs } from '../../support/upgrade-backup.ts';
 
 /** Upgrades Kolla's MariaDB 10.11 to 11.8 under write load, as a single server and as a Galera cluster. */
 
@@ -65,6 +66,7 @@ async function expectVersion(version: string, pod: string): Promise<void> {
 it('upgrades a single server automatically', async () => {
   expect(await runWithWriteLoad()).toMatchObject({ lost: 0, failed: 0 });
   await expectVersion(oldVersion, 'm-0');
+  await kubectl(recordBackupArgs(galeraNamespace));
   const writeStats = await runWithWriteLoad(async () => {
     await applyMariaDB(image(newVersion));
     await waitFor('the new version', 240, async () =>
@@ -82,6 +84,7 @@ it('upgrades a Galera cluster one member at a time', async () => {
   await deploySingleMariaDB(image(oldVersion));
   await scaleToGaleraCluster(image(oldVersion));
   for (const pod of galeraMemberPods) await expectVersion(oldVersion, pod);
+  await kubectl(recordBackupArgs(galeraNamespace));
   const { failed } = await injectFaultUnderWriteLoad(() => scaleToGaleraCluster(image(newVersion)));
   console.log(`  Galera cluster: ${failed} failed`);
   for (const pod of galeraMemberPods) await expectVersion(newVersion, pod);
@@ -105,6 +108,7 @@ it('does not start the old version on upgraded data when the image is reverted d
   const versionFile = '/var/lib/mysql/server-version';
   const inMember = (script: string) => kubectl(['exec', '-n', galeraNamespace, 'm-1', '--', 'sh', '-ec', script]);
   await inMember(`rm -f ${versionFile}; mkfifo ${versionFile}`);
+  await kubectl(recordBackupArgs(galeraNamespace));
   await setImage(image(newVersion).image);
   await waitFor('m-1 to start with the new image', 240, async () =>
     (await inMember('mariadbd --version').catch(() => '')).includes(`Ver ${newVersion}.`),

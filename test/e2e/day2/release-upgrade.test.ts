@@ -1,7 +1,7 @@
 import { beforeAll, beforeEach, expect, it } from 'vitest';
 import { allowedUpgradeTargets, defaultRelease } from '../../../src/machines/openstack/upgrade/releases.ts';
 import { dumpClusterState } from '../support/dump.ts';
-import { getObject, listObjects, waitFor } from '../support/kubectl.ts';
+import { getObject, kubectl, listObjects, waitFor } from '../support/kubectl.ts';
 import { expectRecoveryFrom } from '../support/disruption.ts';
 import {
   controlPlaneNamespace,
@@ -13,6 +13,7 @@ import {
 import { patchControlPlaneSpec } from '../support/control-plane.ts';
 import { watchStates, type StateWatch } from '../support/workflow-states.ts';
 import { deployControlPlaneWithTraffic } from './harness.ts';
+import { recordBackupArgs } from '../../support/upgrade-backup.ts';
 
 /**
  * Upgrades a control plane one release at a time, under continuous requests. The first upgrade is also rolled back
@@ -85,6 +86,7 @@ async function changeRelease(
     expectRecoveryFrom({
       description: `from ${from} to ${to}${order.length < services.length ? ', without Nova' : ''}`,
       change: async () => {
+        await kubectl(recordBackupArgs(controlPlaneNamespace));
         await patchControlPlaneSpec({ release: to, ...spec });
         for (const service of order) {
           await waitFor(`${service} to have spec.release ${to}`, 400, () => hasTargetRelease(service));

@@ -33,6 +33,7 @@ import {
   runOnHypervisor,
   waitForMigrationCertificates,
 } from './libvirt.ts';
+import { recordBackupArgs } from '../../support/upgrade-backup.ts';
 
 interface Guest {
   readonly id: string;
@@ -398,6 +399,7 @@ describe('Instances on two compute nodes', () => {
     'keep running during an upgrade to %s, and can then migrate',
     async (release) => {
       await expectNoReboot([first, second], async () => {
+        await kubectl(recordBackupArgs(namespace));
         await rollOut('libvirt', () => patchSpec({ release }), 1200);
         expect(await getObject(namespace, 'oscp', cloudName)).toMatchObject({ status: { release } });
         await liveMigrate(first);
@@ -409,6 +411,7 @@ describe('Instances on two compute nodes', () => {
   it.runIf(isInNightlySample('OVN upgrade')).each(additionalTestedReleases.slice(-1))(
     'keep running during an upgrade of OVN to the images of %s, which follows the order that OVN requires',
     async (release) => {
+      await kubectl(recordBackupArgs(namespace));
       await expectNoReboot([first, second], () => rollOut('northd', () => patchSpec({ ovnNetwork: { release } })));
       // OVN supports only this upgrade order: ovn-controller, the databases, and then ovn-northd.
       const stages = ['controller', 'nb-db, sb-db', 'northd'];

@@ -16,6 +16,7 @@ import {
 import { runClusterScript } from '../support/node.ts';
 import { bootGuest, createFloatingIP, createRoutedNetwork, type SiteCloud } from './cloud.ts';
 import { dig } from './dns.ts';
+import { recordBackupArgs } from '../../support/upgrade-backup.ts';
 
 const balancers = 'load-balancer/v2/lbaas/loadbalancers';
 const page = 'I am a server\n';
@@ -65,6 +66,7 @@ export function describeLifecycle(getCloud: () => SiteCloud): void {
 
     it('is served throughout an upgrade to the next release', { timeout: 3_600_000 }, async () => {
       const [next = ''] = allowedUpgradeTargets(defaultRelease);
+      await kubectl(recordBackupArgs(namespace));
       await patchControlPlaneSpec({ release: next });
       const failures: string[] = [];
       const isUpgraded = async () => {

@@ -64,6 +64,7 @@ import { expectAuditedShares, expectNoStuckShareAfterRollout, expectWorkingShare
 import { expectRequestInLogs, expectShellCleanupAfter, expectSignedInUi, expectWorkingShell } from './tools.ts';
 import { createImage, createServer, createWorkload, readSecret } from './workloads.ts';
 import { expectNoPlaintextCredentials } from './plaintext.ts';
+import { recordBackupArgs } from '../../support/upgrade-backup.ts';
 
 let cloud: ReferenceCloud;
 /** The sample has no Manila, because the tutorial does not require a CephFS file system. */
@@ -348,6 +349,7 @@ describe('The reference cloud', () => {
       { rabbitmq: { release: '2026.2' } },
       ...(restartsAllPods ? [{ podLabels: { team: 'a' } }] : []),
     ])('applies %j as planned', async (spec) => {
+    if ('rabbitmq' in spec) await kubectl(recordBackupArgs(namespace));
     expect((await applyAsPlanned(spec)).workloads).not.toEqual([]);
   });
 

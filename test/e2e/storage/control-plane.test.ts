@@ -20,6 +20,7 @@ import {
 } from '../support/minimal-control-plane.ts';
 import { expectIndependentBackends } from './backends.ts';
 import { keystoneWithFastHashes, runTempest } from '../support/tempest.ts';
+import { recordBackupArgs } from '../../support/upgrade-backup.ts';
 
 const [glance, cinder] = ['glance/cloud-glance', 'cinder/cloud-cinder'];
 const wrongKey = 'AQAAAAAAAAAAABAAd3Jvbmcga2V5ICAgICAgIA==';
@@ -211,6 +212,7 @@ describe('A control plane on Ceph', () => {
   it('upgrades without a failed upload or download', hours(1), async () => {
     const [release] = allowedUpgradeTargets(defaultRelease);
     await expectNoFailedTransfer(async () => {
+      await kubectl(recordBackupArgs(namespace));
       await patchControlPlaneSpec({ release });
       await waitUntilReady(800);
     });

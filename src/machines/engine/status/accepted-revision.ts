@@ -10,7 +10,7 @@ const RequiredApproval = z.object({
   losses: z
     .array(z.string().max(2048))
     .max(maxListedLosses)
-    .describe('Internal. Capabilities that the held spec would remove.'),
+    .describe('Internal. Capabilities that the held spec would remove. Empty if the spec only waits for a backup.'),
 });
 export type RequiredApproval = z.output<typeof RequiredApproval>;
 

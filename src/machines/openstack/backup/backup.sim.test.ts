@@ -134,7 +134,7 @@ describe('OpenStackBackup', () => {
     await patch('OpenStackControlPlane', 'c', { spec: { release: '2026.1', backupBeforeUpgrade: {} } });
     await clock.advance(5 * minute);
     expect(cr('Keystone', 'c-keystone')?.spec?.release).toBe('2025.2');
-    expect(controlPlane()?.status?.waitingFor).toContain('spec.backupBeforeUpgrade');
+    expect(reasonOf(controlPlane())).toBe('BackupRequired');
     await apply('OpenStackBackup', 'b', backupSpec);
     await until(() => cr('Keystone', 'c-keystone')?.spec?.release === '2026.1');
   });
@@ -249,6 +249,16 @@ describe('OpenStackBackupSchedule', () => {
     await until(() => controlPlane()?.status?.['release'] === '2026.1' && isReady(controlPlane()));
     await clock.advance(5 * minute);
     expect(names('OpenStackBackup')).toHaveLength(1);
+  });
+
+  it('creates the backup for an upgrade if it is the only schedule', async () => {
+    const { apply, cr, names, patch, until, stopBackups } = await startCloud();
+    stopBackups();
+    await apply('OpenStackBackupSchedule', 's', { ...backupSpec, schedule: '0 0 1 7 *' });
+    await patch('OpenStackControlPlane', 'c', { spec: { release: '2026.1' } });
+    await until(() => cr('Keystone', 'c-keystone')?.spec?.release === '2026.1');
+    expect(names('OpenStackBackup')).toHaveLength(1);
+    expect(cr('MariaDB', 'c-mariadb')?.status).toHaveProperty('lastBackupTime');
   });
 
   it('creates another backup if the first one expires before the services are upgraded', async () => {

@@ -7,6 +7,7 @@ import { buildManagedObject, getControllerRef } from '../../engine/ownership.ts'
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { buildCapability, type Capability } from '../../engine/status/capability.ts';
 import type { StoredResource } from '../../engine/status/stored-status.ts';
+import { selectUpgradeSchedule } from '../upgrade/backup-wait.ts';
 import { waitingForBackupState } from '../../openstack/upgrade/upgrade-workflow.ts';
 import { buildDeleteAction } from '../../resources/delete-action.ts';
 import { cronScheduleField, latestScheduledTime, nextScheduledTime } from '../../resources/jobs/schedule.ts';
@@ -78,12 +79,11 @@ const isWaitingForBackup = (scope: Scope): boolean =>
 
 /** Returns an ID of the upgrade that waits for a backup from this schedule, or undefined if there is none. */
 function findWaitingUpgrade(scope: Scope): string | undefined {
-  const controlPlane: StoredResource<{ backupBeforeUpgrade?: { scheduleRef?: string } }> | undefined =
-    getControlPlane(scope);
-  const { metadata, spec: { backupBeforeUpgrade } = {} } = controlPlane ?? {};
-  const id = `${metadata?.uid}/${metadata?.generation}`;
+  const controlPlane = getControlPlane(scope);
+  if (controlPlane === undefined || !isWaitingForBackup(scope) || isKeysOnly(scope)) return undefined;
+  const id = `${controlPlane.metadata.uid}/${controlPlane.metadata.generation}`;
   const isNew = upgradeEntry.read(scope.checkpoint) !== id;
-  return backupBeforeUpgrade?.scheduleRef === scope.name && isWaitingForBackup(scope) && isNew ? id : undefined;
+  return isNew && selectUpgradeSchedule(scope, controlPlane) === scope.name ? id : undefined;
 }
 
 /** Returns the name suffix of the backup that is due, or undefined. `newest` belongs to the last created backup. */

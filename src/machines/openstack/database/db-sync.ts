@@ -1,4 +1,5 @@
 import { Builtin } from '../../../kube/object.ts';
+import { holdForBackup } from '../upgrade/backup-wait.ts';
 import {
   invalidateJobRun,
   isInvalidatedForNewData,
@@ -131,10 +132,17 @@ export function dbSyncJob<Spec extends ImageSpec & DatabaseSpec>(
     observe: (scope) => {
       const observation =
         observeSchemaRollback(scope, baseJob, options) ?? clearPendingUpgrade(scope, baseJob.observe(scope));
-      if (observation.action?.verb !== 'create' || !isUpgrade(scope)) return observation;
+      if (!isUpgrade(scope)) return observation;
+      const desired = desiredRelease(scope);
+      const isPending =
+        desired > (schemaRelease(scope.checkpoint) ?? '') && targetReleaseEntry.read(scope.checkpoint) !== desired;
+      const checked = isPending
+        ? holdForBackup(scope, observation, scope.dependency('database').object, `to release ${desired}`)
+        : observation;
+      if (checked.action?.verb !== 'create') return checked;
       // Save the target release before creating the migration Job, because the schema may be at the old or the new
       // release as soon as the Job exists.
-      return withWriteAheadEntries(observation, targetReleaseEntry.write(desiredRelease(scope)));
+      return withWriteAheadEntries(checked, targetReleaseEntry.write(desired));
     },
   };
 }

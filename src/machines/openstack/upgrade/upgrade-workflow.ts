@@ -23,7 +23,7 @@ type Predicate<Spec> = (scope: RenderContext<Spec>) => boolean;
 
 /** The name of the upgrade workflow. It is the same for all custom resource kinds. */
 export const upgradeWorkflowName = 'Upgrade';
-/** The state of a control plane's `Change` workflow while `spec.backupBeforeUpgrade` is not satisfied. */
+/** The state of a control plane's `Change` workflow while an upgrade waits for a backup or an approval. */
 export const waitingForBackupState = 'WaitingForBackup';
 
 /** The state in which the operator refuses to deploy the requested release. */

@@ -5,6 +5,7 @@ import { recordAt } from '../../../../sandbox/json.ts';
 import { Label } from '../../../engine/annotations.ts';
 import { isResourceNotReady } from '../../../engine/status/dependencies.ts';
 import { Annotation } from '../../operator.ts';
+import { recordBackup } from '../../../../../test/support/upgrade-backup.ts';
 
 const order = ['MariaDB', 'RabbitMQ', 'Memcached', 'OVNNetwork', 'Keystone', 'Glance', 'Placement', 'Neutron', 'Nova'];
 const upTo = (kind: string) => order.slice(0, order.indexOf(kind) + 1);
@@ -25,6 +26,7 @@ async function startCloud() {
     cloud,
     get,
     waitFor,
+    backUp: () => recordBackup(cluster.world),
     waitForReady: () => waitFor(() => !isResourceNotReady(cloud()) && cloud().status?.state === 'Ready'),
     settle: () => cluster.clock.advance(900_000),
     change: (changes: object) => patch('OpenStackControlPlane', 'c', { spec: changes }),
@@ -137,14 +139,14 @@ it('passes a failed component if the order is skipped', async () => {
 });
 
 it('applies only a repair while the release of one service waits for a backup', async () => {
-  const { change, labeled, waitFor, waitForReady, breakPods, settle, get, cloud } = await startCloud();
+  const { change, labeled, waitFor, waitForReady, breakPods, settle, get, cloud, backUp } = await startCloud();
   breakPods('Glance', undefined);
   await waitFor(() => get('Glance').status?.state === 'Degraded');
   await change({ ...label('a'), glance: { release: '2026.2' }, backupBeforeUpgrade: {} });
   await settle();
   expect([labeled('a'), isReady(get('Glance')), get('Glance').spec?.release]).toEqual([['Glance'], true, '2026.1']);
   expect(cloud().status).toMatchObject({ workflows: [{ name: 'Change', state: 'WaitingForBackup' }] });
-  await change({ backupBeforeUpgrade: null });
+  backUp();
   await waitForReady();
   expect([labeled('a'), get('Glance').spec?.release]).toEqual([order, '2026.2']);
 });
@@ -154,9 +156,10 @@ it.each([
   ['Keystone has the release already', { keystone: { release: null } }, { keystone: { release: '2026.2' } }],
 ])('upgrades nothing without a backup if %s', async (_, edit, earlierEdit) => {
   const { change, waitForReady, settle, get } = await startCloud();
-  await change({ ...earlierEdit, backupBeforeUpgrade: null });
+  await change(earlierEdit);
   await waitForReady();
-  await change({ ...edit, release: '2026.2', backupBeforeUpgrade: {} });
+  await settle();
+  await change({ ...edit, release: '2026.2', backupBeforeUpgrade: { maxAge: '1m' } });
   await settle();
   expect(['Glance', 'Nova'].map((kind) => get(kind).spec?.release)).toEqual(['2026.1', '2026.1']);
 });

@@ -222,7 +222,7 @@ export function defineChange(
         ],
       },
       [waitingForBackupState]: {
-        description: 'The edit includes an upgrade, which starts as soon as a recent backup exists.',
+        description: 'The edit includes an upgrade, which starts as soon as a recent backup or an approval exists.',
         transitions: [{ guard: 'backup exists or not required', target: updatingState(entries[0]?.kind ?? '') }],
       },
       ...Object.fromEntries(updatingStates),

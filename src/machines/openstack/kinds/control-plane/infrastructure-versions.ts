@@ -92,9 +92,12 @@ export function listRequestedServerUpgrades(scope: Scope): StoredResource[] {
       image === undefined ? toServerVersion(server, release) : serverVersionOfImage(server, image);
     if (live === undefined || externalServerOf(live) !== undefined) return [];
     const requested = sectionOf(scope.cr.spec, section);
-    const [from, to] = [versionOf(live.spec), versionOf(requested)];
-    const isUnknown = (from === undefined || to === undefined) && requested?.image !== live.spec?.image;
-    return isUnknown || isOlderVersion(from, to) ? live : [];
+    const isUpgradeOf = ({ spec }: StoredResource): boolean => {
+      const [from, to] = [versionOf(spec), versionOf(requested)];
+      return from === undefined || to === undefined ? requested?.image !== spec?.image : isOlderVersion(from, to);
+    };
+    // The revert of a held or refused spec returns to the accepted revision, which is no upgrade.
+    return isUpgradeOf(live) && isUpgradeOf(scope.getCustomResource(kind, live.metadata.name) ?? live) ? live : [];
   });
 }
 

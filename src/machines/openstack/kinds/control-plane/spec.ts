@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { defaultMaxBackupAge } from '../../upgrade/backup-wait.ts';
 import type { KindDefinition } from '../../../engine/kind.ts';
 import { clusterEnabledFields } from '../../service/availability.ts';
 import { cephClusterField } from '../../ceph/spec.ts';
@@ -81,16 +82,16 @@ const cloudFields = (services: readonly OpenStackServiceKind[]) => ({
       maxAge: durationField(
         { min: '1m', max: '168h' },
         'Maximum age of the latest backup when the upgrade starts. Defaults to 1h.',
-      ).default('1h'),
+      ).default(defaultMaxBackupAge),
       scheduleRef: objectNameField('an OpenStackBackupSchedule', 63)
         .optional()
         .describe(
-          'Name of an OpenStackBackupSchedule of this control plane. If set, that schedule creates the backup as soon as an upgrade needs one. If omitted, the upgrade waits until a backup exists.',
+          'Name of an OpenStackBackupSchedule of this control plane. That schedule creates the backup as soon as an upgrade needs one. Defaults to the schedule of this control plane, if it has exactly one.',
         ),
     })
     .optional()
     .describe(
-      'If set, an upgrade of spec.release starts only when a recent backup exists. An empty object ({}) is enough to require it.',
+      'Settings of the backup that precedes an upgrade of OpenStack, MariaDB, RabbitMQ or OVN. An upgrade always waits for a recent backup, or for the annotation openstack.k8s.io/approve-change.',
     ),
   availability: z
     .enum(['Single', 'HA'])

@@ -7,7 +7,7 @@ import { claimLock, checkLock } from '../../../engine/lock.ts';
 import { dependencyNotReady, isSettled } from '../../../engine/status/dependencies.ts';
 import { readStatusCheckpoint, type StoredResource } from '../../../engine/status/stored-status.ts';
 import { defineWorkflow, type Workflow, type WorkflowGuard, type WorkflowState } from '../../../engine/workflow.ts';
-import { describeExternalBackup, lastBackupTime } from '../../database/backup-time.ts';
+import { describeExternalBackup } from '../../database/backup-time.ts';
 import { useDatabaseLock } from '../../database/database-lock.ts';
 import {
   isSchemaCompatible,
@@ -23,7 +23,14 @@ import { releaseRejectedState, rollbackStatePrefix, upgradeWorkflowName } from '
 import { mariadb } from '../mariadb/index.ts';
 import { findUpgradingServer, listRequestedServerUpgrades } from './infrastructure-versions.ts';
 import { type ControlPlaneSpec, sectionOf } from './spec.ts';
-import { durationToSeconds } from '../../../../kube/time.ts';
+import { isProvisioned } from '../../../engine/checkpoint.ts';
+import {
+  awaitsBackup,
+  describeBackupWait,
+  isBackupRequired,
+  selectUpgradeSchedule,
+} from '../../upgrade/backup-wait.ts';
+import { hasBeenDeployed } from './component-resource.ts';
 import { isOlderVersion } from '../../upgrade/downgrade-guard.ts';
 import { defineEntry, addEntries } from '../../../engine/checkpoint-entry.ts';
 
@@ -80,6 +87,8 @@ interface ServiceProgress {
   /** True if the service is not Ready because of a fault. A planned change, such as a TLS migration, is not a fault. */
   readonly isFailing: boolean;
   readonly isAtTarget: boolean;
+  /** True if the service has not received the target release, which would change its data irreversibly. */
+  readonly needsBackup: boolean;
   /** True if the service refuses to return to the target release. */
   readonly rejectsRollback: boolean;
   /**
@@ -119,22 +128,27 @@ export function defineControlPlaneUpgrade(
   );
   const kinds = services.map(({ type }) => type.kind);
   const irreversibleKind = services.find(({ service }) => service.rollback === 'until-first-pod')?.type.kind;
-  const listUnsaved = cachedPerContext((scope: Scope) =>
-    isBackupMissing(scope) ? [...listRequestedServerUpgrades(scope), ...listOwnUpgrades(scope, services, inputs)] : [],
-  );
+  const isBackupMissing = (scope: Scope): boolean =>
+    !isFirstDeployment(scope, services, inputs) &&
+    isBackupRequired(scope, getMariaDB(scope), scope.cr.spec.backupBeforeUpgrade?.maxAge);
+  const listUnsaved = cachedPerContext((scope: Scope) => {
+    const requested = [...listRequestedServerUpgrades(scope), ...listOwnUpgrades(scope, services, inputs)];
+    return requested.length > 0 && isBackupMissing(scope) ? requested : [];
+  });
   const findBackupWait = cachedPerContext((scope: Scope) => {
-    if (!isBackupMissing(scope)) return undefined;
     const [target, [unsaved], progress] = [inputs.targetRelease(scope), listUnsaved(scope), listProgress(scope)];
     // The backup precedes the first service that changes. Earlier services can have the release already.
-    const starting = startedEntry.read(scope.checkpoint) === target ? progress.slice(0, 1) : progress;
+    // After the loss of the status, only the first service shows whether the upgrade has started.
+    const mayHaveStarted = startedEntry.read(scope.checkpoint) === target || scope.checkpoint.release === undefined;
+    const starting = mayHaveStarted ? progress.slice(0, 1) : progress;
     const isRollback = progress.some(({ pending }) => pending === 'rollback');
-    if (!isRollback && starting.some(({ pending, isAtTarget }) => pending && !isAtTarget))
-      return describeBackupWait(scope, `to release ${target}`);
-    return unsaved && describeBackupWait(scope, `of ${unsaved.kind}`);
+    if (!isRollback && starting.some(({ needsBackup }) => needsBackup) && isBackupMissing(scope))
+      return reportBackupWait(scope, `to release ${target}`);
+    return unsaved && reportBackupWait(scope, `of ${unsaved.kind}`);
   });
   const findHeldVersion = cachedPerContext((scope: Scope, kind: string): HeldVersion | undefined => {
     const live = listUnsaved(scope).find((each) => each.kind === kind);
-    return live === undefined ? findLockedServer(scope, kind) : { live, wait: describeBackupWait(scope, `of ${kind}`) };
+    return live === undefined ? findLockedServer(scope, kind) : { live, wait: reportBackupWait(scope, `of ${kind}`) };
   });
   const workflow = buildWorkflow(services, irreversibleKind, listProgress, { ...inputs, findBackupWait });
   const laterKinds = kinds.slice(kinds.findIndex((kind) => kind === irreversibleKind) + 1);
@@ -147,9 +161,10 @@ export function defineControlPlaneUpgrade(
     recordSettledRelease: (resource) => ({
       ...resource,
       observe: (scope) => {
-        const observation = resource.observe(scope);
+        const isWaiting = findBackupWait(scope) !== undefined;
+        const observation = { ...resource.observe(scope), ...(isWaiting && awaitsBackup) };
         const [isIdle, target] = [scope.workflowState(workflow) === 'Idle', inputs.targetRelease(scope)];
-        if (isIdle && findBackupWait(scope) !== undefined) return observation;
+        if (isIdle && isWaiting) return observation;
         const isUpgrading = listProgress(scope).some(({ pending, isAtTarget }) => pending === 'upgrade' && isAtTarget);
         const started = isIdle || isUpgrading ? startedEntry.write(isIdle ? undefined : target) : {};
         const patch = addEntries(observation.checkpointPatch, started);
@@ -238,36 +253,56 @@ function findInfrastructureHold(
   };
 }
 
-function describeBackupWait(scope: Scope, subject: string): Omit<UpgradeHold, 'currentRelease'> {
-  const { maxAge, scheduleRef: name } = scope.cr.spec.backupBeforeUpgrade ?? {};
-  const wait = `The upgrade ${subject} is waiting for a backup that is at most ${maxAge} old (spec.backupBeforeUpgrade)`;
-  const required = { reason: 'BackupRequired', involvedObject: { kind: scope.kind, name: scope.name } };
-  const advice = describeExternalBackup(scope.getCustomResource('MariaDB', managedResourceName(scope, 'mariadb')));
-  if (name === undefined) return { ...required, message: `${wait}. ${advice ?? 'Create an OpenStackBackup'}` };
-  const kind = 'OpenStackBackupSchedule';
+const getMariaDB = (scope: Scope) =>
+  scope.lookup.get(mariadb.type, { namespace: scope.namespace, name: managedResourceName(scope, 'mariadb') });
+
+function reportBackupWait(scope: Scope, subject: string): Omit<UpgradeHold, 'currentRelease'> {
+  const report = (
+    advice: string,
+    reason = 'BackupRequired',
+    involvedObject = { kind: scope.kind, name: scope.name },
+  ) => ({
+    reason,
+    message: describeBackupWait(scope, subject, advice, scope.cr.spec.backupBeforeUpgrade?.maxAge),
+    involvedObject,
+  });
+  // The schedule of an external server stores only the keys.
+  const external = describeExternalBackup(getMariaDB(scope));
+  if (external !== undefined) return report(external);
+  const [kind, name] = ['OpenStackBackupSchedule', selectUpgradeSchedule(scope, scope.cr)];
+  if (name === undefined) return report('Create an OpenStackBackup');
   const schedule: StoredResource<{ controlPlaneRef: string; suspend: boolean }> | undefined = scope.getCustomResource(
     kind,
     name,
   );
   if (schedule?.spec?.controlPlaneRef !== scope.name)
-    return {
-      ...required,
-      message: `${wait}. This control plane has no ${kind}/${name}. Create it, or correct scheduleRef`,
-    };
-  if (schedule.spec.suspend === true) {
-    const message = `${wait}. ${kind}/${name} is suspended. Set its spec.suspend to false, or create an OpenStackBackup`;
-    return { ...required, reason: 'ScheduleSuspended', message };
-  }
-  return { reason: 'Waiting', message: `${wait}. ${kind}/${name} creates it`, involvedObject: { kind, name } };
+    return report(
+      `This control plane has no ${kind}/${name}. Create it, or correct spec.backupBeforeUpgrade.scheduleRef`,
+    );
+  if (schedule.spec.suspend === true)
+    return report(
+      `${kind}/${name} is suspended. Set its spec.suspend to false, or create an OpenStackBackup`,
+      'ScheduleSuspended',
+    );
+  return report(`${kind}/${name} creates it`, 'Waiting', { kind, name });
 }
 
-/** Returns true if `spec.backupBeforeUpgrade` is set and no recent backup exists. */
-function isBackupMissing(scope: Scope): boolean {
-  const { maxAge } = scope.cr.spec.backupBeforeUpgrade ?? {};
-  if (maxAge === undefined) return false;
-  const { type } = mariadb;
-  const live = scope.lookup.get(type, { namespace: scope.namespace, name: managedResourceName(scope, 'mariadb') });
-  return !(live !== undefined && scope.now - lastBackupTime(live, scope.now) <= durationToSeconds(maxAge) * 1000);
+/** Returns true until each required service has been Ready. The cloud has no data to lose before then. */
+function isFirstDeployment(scope: Scope, services: readonly OpenStackServiceKind[], inputs: UpgradeInputs): boolean {
+  if (isProvisioned(scope.checkpoint, scope.cr)) return false;
+  const required = services.filter(({ service }) => service.controlPlane.isRequired === true);
+  return required.map((kind) => inputs.getService(scope, kind)).some((live) => !live || !hasBeenDeployed(live));
+}
+
+/**
+ * Returns true if a release that a service has not received yet would migrate its database, or pass its point of no
+ * return. A return to the current release after a rejected rollback does neither.
+ */
+function changesData(live: StoredResource, kind: OpenStackServiceKind, release: string): boolean {
+  const isNewer = isOlderVersion(requestedRelease(live.spec ?? {}), release);
+  if (!isNewer || kind.plan.dependencies?.['database'] === undefined) return false;
+  const { apiRelease = '', schema = '' } = readUpgradeStatus(live, kind);
+  return schema < release || (kind.service.rollback === 'until-first-pod' && apiRelease < release);
 }
 
 /** Returns the services whose own `release` or `image` requests a newer release than their specs have. */
@@ -276,7 +311,7 @@ function listOwnUpgrades(scope: Scope, services: readonly OpenStackServiceKind[]
     const live = inputs.followsTarget(scope, kind) ? undefined : inputs.getService(scope, kind);
     const requested =
       requestedRelease(sectionOf(scope.cr.spec, kind.service.name) ?? {}) ?? inputs.targetRelease(scope);
-    return live !== undefined && isOlderVersion(requestedRelease(live.spec ?? {}), requested) ? live : [];
+    return live !== undefined && changesData(live, kind, requested) ? live : [];
   });
 }
 
@@ -315,6 +350,7 @@ function observeService(scope: Scope, kind: OpenStackServiceKind, inputs: Upgrad
     isReady,
     isFailing,
     isAtTarget,
+    needsBackup: changesData(live, kind, target),
     rejectsRollback,
     pending,
   };

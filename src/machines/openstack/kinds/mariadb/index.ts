@@ -5,6 +5,7 @@ import { Builtin, omitUndefined } from '../../../../kube/object.ts';
 import type { FileTemplates } from '../../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
 import { mariadbAccountFiles } from './accounts.ts';
+import { requireBackupForUpgrade } from './upgrade.ts';
 import { preventDowngrade } from '../../upgrade/downgrade-guard.ts';
 import { diskSpaceProbeScript } from '../../../resources/pods/disk-space-probe.ts';
 import { generatedSecret, passwordGenerator } from '../../../resources/data/secret.ts';
@@ -96,7 +97,7 @@ const server = clusterableServer<Spec, 'galeraEnabled'>({
 const serverCertificate = defineServerCertificate<Spec>(isExternal);
 
 const checked = withImageCheck(
-  preventDowngrade(lockRestart(server.workload), { image }),
+  requireBackupForUpgrade(preventDowngrade(lockRestart(server.workload), { image }), image),
   configSecret<Spec>({ id: 'config', files: renderConfigFiles }),
 );
 
