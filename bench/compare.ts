@@ -76,7 +76,10 @@ const benchmarks: Readonly<Record<string, Benchmark>> = {
   },
   simulation: {
     args: (folder) => ['bench/simulation.ts', '--checkout', folder],
-    metrics: { 'deployment and upgrade: CPU-s': /^upgrade: .* ([\d.]+) in total/m },
+    metrics: {
+      'deployment and upgrade: CPU-s': /^upgrade: .* ([\d.]+) in total/m,
+      'warm: CPU-s': /^warm upgrade: .* ([\d.]+) in total/m,
+    },
   },
   cost: {
     args: (folder) => ['bench/cloud-cost.ts', '--checkout', folder],
