@@ -221,6 +221,7 @@ export default defineConfig({
           page('API conventions', '/contributing/api-conventions'),
           page('Model-based tests', '/contributing/model-testing'),
           page('Simulation tests', '/contributing/simulation'),
+          page('The fault catalog', '/contributing/faults'),
           page('Architecture decision records', '/adr/'),
         ],
       },

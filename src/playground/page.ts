@@ -9,12 +9,8 @@ import { Builtin, type KubeObject } from '../kube/object.ts';
 import { html, type Html } from '../markup/html.ts';
 import type { SimulatedCluster } from '../sandbox/cluster.ts';
 import { listComponentNames } from '../sandbox/faults/components.ts';
-import {
-  cephExitCodes,
-  faultDescriptions,
-  faultTargetPlaceholder,
-  type FaultName,
-} from '../sandbox/faults/fault-spec.ts';
+import { faultDescriptions, faultTargetPlaceholder, type FaultName } from '../sandbox/faults/fault-spec.ts';
+import { cephExitCodes } from '../sandbox/faults/service-faults.ts';
 import { recordAt } from '../sandbox/json.ts';
 import { unfinishedPodsOnNode } from '../sandbox/nodes/node-faults.ts';
 import type { SkippableClock } from '../sandbox/skippable-clock.ts';

@@ -16,7 +16,8 @@ import { startReplicaSetController } from './controllers/replicaset.ts';
 import { startScheduler } from './controllers/scheduler.ts';
 import { startStatefulSetController } from './controllers/statefulset.ts';
 import { startVolumeController } from './controllers/volumes.ts';
-import { SandboxFaultInjector } from './faults/faults.ts';
+import type { FaultControls } from './faults/fault.ts';
+import { SandboxFaultInjector } from './faults/injector.ts';
 import { importObjects } from './import.ts';
 import type { PodBehavior } from './nodes/behavior.ts';
 import { createDelaySampler, type SimulationDelays, INSTANT_DELAYS, REALISTIC_DELAYS } from './nodes/delays.ts';
@@ -45,13 +46,9 @@ export interface SimulatedClusterSnapshot {
 }
 
 /** An in-process Kubernetes cluster with an API server, controllers and nodes. */
-export interface SimulatedCluster {
-  readonly api: SandboxApi;
+export interface SimulatedCluster extends FaultControls {
   readonly client: (options?: SandboxClientOptions) => KubeClient;
-  /** Overrides the behavior of matching Pods, including running ones, until the returned function is called. */
-  readonly overridePodBehavior: (match: (pod: KubeObject) => boolean, behavior: PodBehavior) => () => void;
   readonly kubelet: Pick<Kubelet, 'loadedCertificates'>;
-  readonly monitor: Pick<MonitorSimulator, 'controller'>;
   /** Starts and stops injected faults. */
   readonly faults: SandboxFaultInjector;
   readonly snapshot: () => SimulatedClusterSnapshot;
@@ -71,13 +68,20 @@ export interface SimulatedCluster {
 /** Starts an API server with its controllers and nodes, and creates the default StorageClass `standard`. */
 export function startSimulatedCluster(options: SimulatedClusterOptions): SimulatedCluster {
   const api = new SandboxApi(options);
-  const delayFactor = (): number => faults.delayFactor;
+  let delayFactor = 1;
   const { speed = () => 1 } = options;
-  const delay = createDelaySampler(resolveDelays(options.delays), options.random, () => speed() / delayFactor());
+  const delay = createDelaySampler(resolveDelays(options.delays), options.random, () => speed() / delayFactor);
   const controllerDelayMs = (): number => delay('controller');
   const kubelet = new Kubelet(api, delay, options.behavior);
   const monitor = new MonitorSimulator(api, options.monitorChecksPods === true, options.isCopy === true);
-  const faults = new SandboxFaultInjector(api, kubelet, monitor);
+  const controls: FaultControls = {
+    api,
+    monitor,
+    overridePodBehavior: (match, behavior) => kubelet.overridePodBehavior(match, behavior),
+    disconnectNode: (name) => kubelet.disconnectNode(name),
+    setDelayFactor: (factor) => void (delayFactor = factor),
+  };
+  const faults = new SandboxFaultInjector(controls);
   const controllers = [
     startNamespaceController(api, controllerDelayMs),
     startCrdController(api, controllerDelayMs),
@@ -98,11 +102,9 @@ export function startSimulatedCluster(options: SimulatedClusterOptions): Simulat
   ];
   api.create(Builtin.StorageClass, STANDARD_STORAGE_CLASS);
   return {
-    api,
+    ...controls,
     client: (clientOptions) => createSandboxClient(api, clientOptions),
-    overridePodBehavior: (match, behavior) => kubelet.overridePodBehavior(match, behavior),
     kubelet,
-    monitor,
     faults,
     snapshot: () => ({ api: api.snapshot(), kubelet: kubelet.snapshot() }),
     restore: (snapshot) => {

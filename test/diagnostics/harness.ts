@@ -7,10 +7,12 @@ import { kinds } from '../../src/machines/index.ts';
 import { createLogger } from '../../src/runtime/server/log.ts';
 import { crdTablePrinter } from '../../src/sandbox/http/tables/table-custom.ts';
 import type { SimulatedCluster } from '../../src/sandbox/cluster.ts';
+import { toComponentTarget } from '../../src/sandbox/faults/pod-faults.ts';
 import { loopbackAuthenticator } from '../../src/web/access/access.ts';
+import { faultCatalog } from '../faults/catalog.ts';
 import { conditionOf, isReady, namespace, createTestCluster, type TestCluster } from '../support/test-cluster.ts';
 import { startTestWebServer } from '../support/web-server.ts';
-import type { FaultTestCase } from './faults.ts';
+import type { FaultTestCase } from './cases.ts';
 
 /**
  * Everything that users can see about one custom resource: its status, kubectl output, web page, Events, logs and
@@ -157,10 +159,11 @@ export async function injectFault({ cloud }: DiagnosticsHarness, faultCase: Faul
   const { admin, world } = cloud;
   const pods = listAffectedPods(world, faultCase);
   const node = String((pods[0]?.['spec'] as { nodeName?: string } | undefined)?.nodeName);
-  const faultName = faultCase.fault.replace('COMPONENT', faultCase.component).replace('NODE', node);
-  const { [faultName]: begin = () => (world.faults.inject(faultName), () => void world.faults.clear(faultName)) } =
-    manualFaults(world);
-  const end = begin();
+  const fault = faultCatalog[faultCase.fault];
+  const end =
+    fault.appliesTo === 'Pods'
+      ? fault.inject(world, toComponentTarget(fault, faultCase.target ?? faultCase.component))
+      : fault.inject(world, faultCase.target ?? (fault.appliesTo === 'node' ? node : ''));
   if (faultCase.trigger === 'delete-pods') {
     for (const { metadata } of pods) await admin.delete(Builtin.Pod, metadata);
   } else if (faultCase.trigger === 'change-image') {
@@ -186,15 +189,6 @@ export function listAffectedPods(world: SimulatedCluster, { component }: FaultTe
     const { 'app.kubernetes.io/instance': instance, 'app.kubernetes.io/component': podComponent } = labels;
     return `${instance}-${podComponent}` === component;
   });
-}
-
-/** Faults that use the ordinary Kubernetes API and therefore need no sandbox support. */
-function manualFaults({ api }: SimulatedCluster): Readonly<Record<string, () => () => void>> {
-  const cordon = (unschedulable: boolean): void => {
-    for (const { metadata } of api.store.list(Builtin.Node))
-      api.update(Builtin.Node, metadata, (node) => ({ ...node, spec: { ...(node['spec'] as object), unschedulable } }));
-  };
-  return { cordon: () => (cordon(true), () => cordon(false)) };
 }
 
 /** Reduces HTML to the text that is visible in a browser. */

@@ -17,9 +17,10 @@ import {
   hasLabels,
   type ModelCluster,
   type ComponentSelector,
+  modelPodFaults,
   type PodFault,
 } from '../../src/testing/model/cluster.ts';
-import { ignoreNotFound } from '../../src/testing/model/tampering.ts';
+import { ignoreNotFound } from '../../src/testing/model/fault-target.ts';
 import {
   defaultOperatorConfig,
   MANAGED_BY,
@@ -28,9 +29,6 @@ import {
 } from '../../src/machines/openstack/operator.ts';
 
 const timeoutMs = 180_000;
-
-/** The Pod annotation that makes the simulated nodes apply each fault. */
-const faultAnnotations: Readonly<Record<PodFault, string>> = { hang: 'hang', fail: 'fail', neverReady: 'never-ready' };
 
 /**
  * Returns a function that opens a test cluster on a real API server with controllers and simulated nodes. Each test
@@ -316,7 +314,7 @@ class NamespacedCluster implements ModelCluster {
 
 function annotationsFor(fault: PodFault | undefined, prefix: string): Record<string, string | null> {
   return Object.fromEntries(
-    Object.entries(faultAnnotations).map(([name, annotation]) => [
+    Object.entries(modelPodFaults).map(([name, { annotation }]) => [
       `${prefix}${annotation}`,
       name === fault ? 'true' : null,
     ]),

@@ -69,7 +69,7 @@ function workloadsFor(cluster: ClusterFixture): SimulationWorkload[] {
    * faults. Returns a function that lets the Pod recover.
    */
   const breakFirstMember = async (ctx: ScenarioContext): Promise<() => void> => {
-    const restorePods = ctx.setPodBehavior(`${statefulSet}-0`, { neverReady: true });
+    const restorePods = ctx.injectPodFault(`${statefulSet}-0`, 'pod-not-ready');
     await ctx.advanceTime(maxObservationDelayMs);
     return restorePods;
   };

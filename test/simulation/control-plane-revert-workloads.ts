@@ -1,5 +1,4 @@
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
-import type { PodBehavior } from '../../src/sandbox/nodes/behavior.ts';
 import { cloudFixtures, componentKindNames, deployControlPlane } from './control-plane-workloads.ts';
 import { revertedJobDiffIds } from './may-differ.ts';
 import type { DeletionPropagation, ScenarioContext, SimulationWorkload } from './workload.ts';
@@ -21,17 +20,22 @@ interface ImageTarget {
   readonly readyResource: string;
 }
 
-const imagePullFailure: PodBehavior = { imageMissing: true };
-const slowJob: PodBehavior = { runMs: 60_000 };
+const jobFaults = ['image-missing', 'pod-slow'] as const;
 
-function revertWorkload(name: string, target: ImageTarget, job: string, behavior: PodBehavior): SimulationWorkload {
+function revertWorkload(
+  name: string,
+  target: ImageTarget,
+  job: string,
+  fault: (typeof jobFaults)[number],
+): SimulationWorkload {
+  const isSlow = fault === 'pod-slow';
   const id = `${target.resourceName}-${job}`;
   const hasNewJob = (ctx: ScenarioContext, old: KubeObject | undefined): boolean => {
     const found = ctx.find(Builtin.Job, id);
     return found !== undefined && found.metadata.uid !== old?.metadata.uid;
   };
   return {
-    name: `${name} reverted while ${job} ${behavior === slowJob ? 'runs' : 'cannot pull its image'}`,
+    name: `${name} reverted while ${job} ${isSlow ? 'runs' : 'cannot pull its image'}`,
     kinds: target.kinds,
     // The number of Job runs may differ from the fault-free run. The revert can interrupt a Job at any stage, and that
     // stage determines whether the Job reruns.
@@ -40,10 +44,10 @@ function revertWorkload(name: string, target: ImageTarget, job: string, behavior
     setup: target.setup,
     run: async (ctx) => {
       const old = ctx.find(Builtin.Job, id);
-      const restorePods = ctx.setPodBehavior(job, behavior);
+      const restorePods = ctx.injectPodFault(job, fault, isSlow ? { runMs: 60_000 } : {});
       await target.setImage(ctx, target.image);
       await ctx.waitFor(`Job/${id} is recreated`, () => hasNewJob(ctx, old));
-      if (behavior === slowJob) await ctx.waitFor(`Job/${id} runs`, () => isJobRunning(ctx, id));
+      if (isSlow) await ctx.waitFor(`Job/${id} runs`, () => isJobRunning(ctx, id));
       else await ctx.advanceTime(20_000);
       await target.setImage(ctx, null);
       await ctx.advanceTime(90_000);
@@ -115,12 +119,12 @@ function orphanDeletionWorkload(
 }
 
 export const cloudRevertWorkloads: readonly SimulationWorkload[] = [
-  ...[imagePullFailure, slowJob].flatMap((behavior) => [
-    revertWorkload('glance image', glance, 'db-sync', behavior),
-    revertWorkload('nova image', nova, 'db-sync', behavior),
-    revertWorkload('control plane image', controlPlaneKeystone, 'db-sync', behavior),
+  ...jobFaults.flatMap((fault) => [
+    revertWorkload('glance image', glance, 'db-sync', fault),
+    revertWorkload('nova image', nova, 'db-sync', fault),
+    revertWorkload('control plane image', controlPlaneKeystone, 'db-sync', fault),
   ]),
-  revertWorkload('nova image', nova, 'online-migrations', slowJob),
+  revertWorkload('nova image', nova, 'online-migrations', 'pod-slow'),
   orphanDeletionWorkload('Retain'),
   orphanDeletionWorkload('Delete'),
 ];

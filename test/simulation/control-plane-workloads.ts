@@ -184,7 +184,7 @@ const specialWorkloads: readonly SimulationWorkload[] = [
       );
       // Blocks the db-sync Jobs until the operator has observed the rollback. Without this, a delayed watch could let
       // the upgrade reach Nova, whose schema cannot be rolled back.
-      const resume = ctx.setPodBehavior('db-sync', { hang: true });
+      const resume = ctx.injectPodFault('db-sync', 'job-hang');
       await ctx.patch(controlPlane, 'cloud', { spec: { release: '2026.1' } });
       await ctx.waitFor('the operator has observed the rollback', () => {
         const resource = ctx.find(ctx.typeOf(controlPlane), 'cloud');
@@ -224,7 +224,7 @@ const specialWorkloads: readonly SimulationWorkload[] = [
       ctx.check('the progress omits the shared OVNNetwork', readStatusField(ctx, 'progress') === '8/8');
       // Switches back to the control plane's own OVNNetwork and keeps it unready. Neutron and Placement are deployed
       // after the OVNNetwork, but the operator must update them anyway.
-      const restorePods = ctx.setPodBehavior('nb-db', { neverReady: true });
+      const restorePods = ctx.injectPodFault('nb-db', 'pod-not-ready');
       const revertedSpec = { ovnNetwork: {}, neutron: { ovnRef: null }, placement: { replicas: 2 } };
       await ctx.patch(controlPlane, 'cloud', { spec: revertedSpec });
       await ctx.waitFor(
@@ -327,7 +327,7 @@ const upgradeDuringMigration: SimulationWorkload = {
   setup: async (ctx) => buildLifecycleWorkloads(nova)[1]?.setup?.(ctx),
   run: async (ctx) => {
     const image = (tag: string) => ({ spec: { image: `quay.io/openstack.kolla/nova-api:2026.1-${tag}` } });
-    const restorePods = ctx.setPodBehavior('online-migrations', { runMs: 60_000 });
+    const restorePods = ctx.injectPodFault('online-migrations', 'pod-slow', { runMs: 60_000 });
     await ctx.patch('Nova', 'nova', image('newer'));
     await ctx.waitFor('data is being migrated', () => isJobRunning(ctx, 'nova-online-migrations'));
     await ctx.patch('Nova', 'nova', image('newest'));

@@ -5,6 +5,7 @@ import { Builtin, type KubeObject } from '../../src/kube/object.ts';
 import { selectorLabels } from '../../src/machines/engine/ownership.ts';
 import { kinds } from '../../src/machines/index.ts';
 import { hasLabels } from '../../src/testing/model/cluster.ts';
+import { faultCatalog } from '../faults/catalog.ts';
 import { conditionOf, isReady, createTestCluster } from '../support/test-cluster.ts';
 import { byTier } from '../support/tier.ts';
 
@@ -29,7 +30,7 @@ it(`records one outage with few writes for each of ${count} resources that lose 
   events.clear();
 
   const labels = selectorLabels({ kind: 'MariaDB', name: 'mariadb' }, 'server');
-  const restorePods = cloud.world.overridePodBehavior((pod) => hasLabels(pod, labels), { crash: true });
+  const restorePods = faultCatalog['pod-crash'].inject(cloud.world, { matches: (pod) => hasLabels(pod, labels) });
   await cloud.clock.advance(30_000);
   const duringOutage = all();
   await cloud.clock.advance(570_000);

@@ -1,5 +1,6 @@
 import { Builtin, type ResourceType } from '../../src/kube/object.ts';
 import { Label } from '../../src/machines/engine/annotations.ts';
+import { faultCatalog } from '../faults/catalog.ts';
 import { existenceDiffIds, revertCounterDiffIds } from './may-differ.ts';
 import { getPath, isConditionTrue } from './invariant-context.ts';
 import type { UserAction, ScenarioContext, SimulationWorkload } from './workload.ts';
@@ -34,21 +35,25 @@ function edit(type: ResourceType, name: string, patch: object): UserAction {
   };
 }
 
+async function deleteObject(ctx: ScenarioContext, type: ResourceType, name: string): Promise<void> {
+  const object = ctx.find(type, name);
+  if (object !== undefined) await faultCatalog['object-deleted'].inject(ctx.userClient, { type, object });
+}
+
 /** Deletes the Jobs that the operator has recorded as succeeded. The operator must not run them again. */
 async function deleteRecordedJobs(ctx: ScenarioContext): Promise<void> {
   const checkpoint = ctx.find(Builtin.Secret, 'keystone-db-password')?.metadata.annotations?.[Annotation.record];
   for (const id of jobs) {
     const isRecorded = getPath(JSON.parse(checkpoint ?? '{}'), 'jobs', id) !== undefined;
     if (isRecorded && isConditionTrue(ctx.find(Builtin.Job, `keystone-${id}`), 'Complete'))
-      await ctx.remove(Builtin.Job, `keystone-${id}`);
+      await deleteObject(ctx, Builtin.Job, `keystone-${id}`);
   }
 }
 
 async function deleteEveryStatus(ctx: ScenarioContext): Promise<void> {
   for (const kind of kinds) {
     const type = ctx.typeOf(kind);
-    for (const resource of ctx.list(type))
-      await ctx.userClient.replace(type, { ...resource, status: {} }, { subresource: 'status' });
+    for (const object of ctx.list(type)) await faultCatalog['status-lost'].inject(ctx.userClient, { type, object });
   }
 }
 
@@ -56,7 +61,7 @@ const userActions: readonly UserAction[] = [
   ...deletedObjects.map(
     ([type, name]): UserAction =>
       (ctx) =>
-        ctx.remove(type, name),
+        deleteObject(ctx, type, name),
   ),
   ...deployments.flatMap((name) => [
     edit(Builtin.Deployment, name, { spec: { replicas: 7 } }),

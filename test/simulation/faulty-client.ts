@@ -1,7 +1,6 @@
 import type { KubeClient } from '../../src/kube/client.ts';
 import type { KubeObject, ResourceType } from '../../src/kube/object.ts';
-import type { SimulatedRequest, RequestVerb } from './faults.ts';
-import type { SimulatedNetwork } from './network.ts';
+import type { RequestVerb, SimulatedNetwork, SimulatedRequest } from './network.ts';
 import type { SimulatedProcess } from './process.ts';
 import { watchWithFaults } from './watch-faults.ts';
 

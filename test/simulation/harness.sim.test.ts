@@ -68,16 +68,16 @@ describe('the simulation', () => {
       size: 2,
       faultProfile: {
         // The standby never receives the event with the new image. Then the leader pauses and loses its lease.
-        event: (_, process) => (process === 'operator-2' && deliveredEvents++ === 0 ? 'silent' : undefined),
+        event: (_, process) => (process === 'operator-2' && deliveredEvents++ === 0 ? 'watch-stop' : undefined),
         request: ({ verb, type, process }) =>
           process.identity === 'operator-1' && verb === 'apply' && type.kind === 'Deployment'
-            ? 'pause after'
+            ? 'operator-pause-after'
             : undefined,
         latencyMs: () => 1,
         lagMs: () => 0,
       },
     });
-    expect(report.faults.map(({ fault }) => fault)).toEqual(['silent', 'pause after']);
+    expect(report.faults.map(({ fault }) => fault)).toEqual(['watch-stop', 'operator-pause-after']);
     expect(report.violations).toEqual([]);
     // Expects one deletion and two creations of the db-sync Job. The Job for the new image replaces the old Job exactly
     // once.

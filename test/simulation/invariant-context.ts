@@ -4,7 +4,7 @@ import { Label } from '../../src/machines/engine/annotations.ts';
 import type { KindDefinition } from '../../src/machines/engine/kind.ts';
 import type { SandboxApi } from '../../src/sandbox/api/api.ts';
 import type { StoreEvent } from '../../src/sandbox/store/store.ts';
-import type { SimulatedRequest } from './faults.ts';
+import type { SimulatedRequest } from './network.ts';
 import { fakeReleaseName } from '../support/fake-release.ts';
 import { MANAGED_BY } from '../../src/machines/openstack/operator.ts';
 

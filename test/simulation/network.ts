@@ -1,13 +1,44 @@
 import { ApiError } from '../../src/kube/errors.ts';
 import type { Clock } from '../../src/kube/clock.ts';
+import type { ResourceType } from '../../src/kube/object.ts';
+import {
+  requestFailures,
+  toApiError,
+  type RequestFailure,
+  type RequestFaultName,
+  type WatchEventFaultName,
+} from '../../src/sandbox/faults/connection-faults.ts';
 import type { ObjectStore } from '../../src/sandbox/store/store.ts';
-import { apiErrorForFault, type WatchEventFault, type SimulatedRequest, type RequestFault } from './faults.ts';
-import type { DelayedRequests } from './workload.ts';
+import { faultCatalog } from '../faults/catalog.ts';
+import type { SimulatedProcess } from './process.ts';
+
+export type RequestVerb = 'get' | 'list' | 'watch' | 'create' | 'apply' | 'replace' | 'mergePatch' | 'delete';
+
+/**
+ * An API request from an operator process. `number` is its sequence number, which starts at 1 when fault injection
+ * begins. Earlier requests have the number 0.
+ */
+export interface SimulatedRequest {
+  readonly number: number;
+  readonly process: SimulatedProcess;
+  readonly verb: RequestVerb;
+  readonly type: ResourceType;
+  readonly namespace: string;
+  readonly name: string;
+  readonly body: unknown;
+}
+
+/** API requests that are held until the test scenario delivers them to the server. */
+export interface DelayedRequests {
+  count(): number;
+  /** Delivers the delayed requests to the server and stops delaying new ones. */
+  deliver(): void;
+}
 
 /** Determines the faults and delays between the operator processes and the API server. */
 export interface FaultProfile {
-  request(request: SimulatedRequest): RequestFault | undefined;
-  event(number: number, process: string): WatchEventFault | undefined;
+  request(request: SimulatedRequest): RequestFaultName | undefined;
+  event(number: number, process: string): WatchEventFaultName | undefined;
   /** Returns the time between sending a request and its effect on the server. */
   latencyMs(): number;
   /** Returns the time between a change and the delivery of its watch event. */
@@ -29,6 +60,8 @@ export interface RequestObserver {
  * during the pause.
  */
 const pauseMs = 25_000;
+/** The time after which the operator stops waiting for a response. */
+const requestTimeoutMs = 30_000;
 
 /** Carries API requests on virtual time, numbers them, and injects the faults of a `FaultProfile`. */
 export class SimulatedNetwork {
@@ -48,7 +81,7 @@ export class SimulatedNetwork {
   events = 0;
   /** Number of requests that were sent but have not reached the server yet. */
   pending = 0;
-  readonly faults: { readonly at: string; readonly fault: RequestFault | WatchEventFault }[] = [];
+  readonly faults: { readonly at: string; readonly fault: RequestFaultName | WatchEventFaultName }[] = [];
   readonly log: SimulatedRequest[] = [];
   steps = 0;
   /** The number of etcd restores so far. Requests and resourceVersions from before the latest restore are invalid. */
@@ -63,7 +96,7 @@ export class SimulatedNetwork {
   }
 
   /** Assigns a number to a request and selects its fault, if any. */
-  send(request: Omit<SimulatedRequest, 'number'>): { request: SimulatedRequest; fault: RequestFault | undefined } {
+  send(request: Omit<SimulatedRequest, 'number'>): { request: SimulatedRequest; fault: RequestFaultName | undefined } {
     this.steps += 1;
     const numbered: SimulatedRequest = { ...request, number: this.areFaultsEnabled ? ++this.requests : 0 };
     if (this.areFaultsEnabled) this.log.push(numbered);
@@ -74,7 +107,7 @@ export class SimulatedNetwork {
   }
 
   /** Assigns a number to a watch event and returns its fault, if any. */
-  deliver(identity: string, description: string): WatchEventFault | undefined {
+  deliver(identity: string, description: string): WatchEventFaultName | undefined {
     this.steps += 1;
     if (!this.areFaultsEnabled) return undefined;
     this.events += 1;
@@ -118,61 +151,51 @@ export class SimulatedNetwork {
 
   async #executeWithFault<T>(
     request: SimulatedRequest,
-    fault: RequestFault | undefined,
+    fault: RequestFaultName | undefined,
     run: () => Promise<T>,
   ): Promise<T> {
     const { process } = request;
     const description = describeRequest(request);
     const latency = this.faultProfile?.latencyMs() ?? 1;
-    if (fault === undefined && this.#delay?.matches(request) === true) {
-      this.faults.push({ at: description, fault: 'late' });
-      this.#delay.deliveries.push(() => void this.#processAfter(0, request, run).catch(() => undefined));
-      return process.receive(this.#after(latency, () => Promise.reject(apiErrorForFault('unsent', description))));
+    const execute = (afterMs = latency): Promise<T> => this.#processAfter(afterMs, request, run);
+    const fail = (failure: RequestFailure, afterMs?: number): Promise<T> => {
+      const reject = (): Promise<T> => Promise.reject(toApiError(failure, description));
+      const waitMs = failure.reason === 'Timeout' ? requestTimeoutMs : afterMs;
+      return process.receive(waitMs === undefined ? reject() : this.#after(waitMs, reject));
+    };
+    if (fault === undefined) {
+      if (this.#delay?.matches(request) !== true) return process.receive(execute());
+      this.faults.push({ at: description, fault: 'api-reset-late' });
+      this.#delay.deliveries.push(() => void execute(0).catch(() => undefined));
+      return fail(requestFailures.refused, latency);
     }
-    switch (fault) {
-      case 'unsent':
-      case 'conflict':
-      case 'expired':
-      case 'forbidden':
-      case 'invalid':
-      case 'throttled':
-      case 'broken':
-      case 'unavailable':
-        return process.receive(this.#after(latency, () => Promise.reject(apiErrorForFault(fault, description))));
-      case 'unanswered':
-        await this.#processAfter(latency, request, run).catch(() => undefined);
-        return process.receive(Promise.reject(new ApiError('Network', `${description}: the connection was reset`)));
-      case 'late':
-        void this.#processAfter(2_000, request, run).catch(() => undefined);
-        return process.receive(Promise.reject(new ApiError('Network', `${description}: the connection was reset`)));
-      case 'very late':
-        void this.#processAfter(33_000, request, run).catch(() => undefined);
-        return process.receive(
-          this.#after(30_000, () => Promise.reject(new ApiError('Timeout', `${description}: the request timed out`))),
-        );
-      case 'slow': {
-        const response = this.#processAfter(latency, request, run);
-        response.catch(() => undefined);
-        return process.receive(this.#after(5_000, () => response));
+    const { effect } = faultCatalog[fault];
+    switch (effect.type) {
+      case 'reject':
+        return fail(effect.failure, latency);
+      case 'lose response': {
+        const execution = execute(effect.executesAfterMs).catch(() => undefined);
+        if (effect.executesAfterMs === undefined) await execution;
+        return fail(effect.failure);
       }
-      case 'crash before':
-        process.kill();
-        return process.receive(Promise.reject(new Error('the process has crashed')));
-      case 'crash after': {
-        const response = this.#processAfter(latency, request, run);
+      case 'delay response': {
+        const response = execute();
+        response.catch(() => undefined);
+        return process.receive(this.#after(effect.ms, () => response));
+      }
+      case 'crash': {
         const die = (): void => process.kill();
+        if (effect.when === 'before') {
+          die();
+          return process.receive(Promise.reject(new Error('the process has crashed')));
+        }
+        const response = execute();
         response.then(die, die);
         return process.receive(response);
       }
-      case 'pause before': {
+      case 'pause':
         process.pause(pauseMs);
-        return process.receive(this.#processAfter(pauseMs + latency, request, run));
-      }
-      case 'pause after':
-        process.pause(pauseMs);
-        return process.receive(this.#processAfter(latency, request, run));
-      case undefined:
-        return process.receive(this.#processAfter(latency, request, run));
+        return process.receive(execute(effect.when === 'before' ? pauseMs + latency : latency));
     }
   }
 

@@ -1,5 +1,5 @@
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
-import type { PodBehavior } from '../../src/sandbox/nodes/behavior.ts';
+import type { PodFaultDetails, PodFaultName } from '../../src/sandbox/faults/pod-faults.ts';
 import { checkpointFieldDiffIds, jobRunDiffIds, recreationDiffIds, revertedJobDiffIds } from './may-differ.ts';
 import { getPath, isConditionTrue } from './invariant-context.ts';
 import type { UserAction, ScenarioContext, SimulationWorkload } from './workload.ts';
@@ -80,12 +80,12 @@ async function bringUp(ctx: ScenarioContext): Promise<void> {
 }
 
 /**
- * The stage at which a test reverts a change. `behavior` holds the Job's Pod in that stage, so that the test can detect
+ * The stage at which a test reverts a change. `fault` holds the Job's Pod in that stage, so that the test can detect
  * the stage.
  */
 interface RevertPoint {
   readonly name: string;
-  readonly behavior?: PodBehavior;
+  readonly fault?: readonly [PodFaultName, PodFaultDetails?];
   readonly isReached: (progress: ChangeProgress) => boolean;
 }
 
@@ -109,13 +109,13 @@ const jobRevertPoints: readonly RevertPoint[] = [
   { name: 'before its Job exists', isReached: ({ isOldJobDeleted }) => isOldJobDeleted },
   {
     name: 'while its image cannot be pulled',
-    behavior: { imageMissing: true },
+    fault: ['image-missing'],
     isReached: (progress) =>
       phaseOf(progress) === 'Pending' && getPath(progress.pod, 'status', 'containerStatuses') !== undefined,
   },
   {
     name: 'while its Job runs',
-    behavior: { runMs: 60_000 },
+    fault: ['pod-slow', { runMs: 60_000 }],
     isReached: (progress) => phaseOf(progress) === 'Running',
   },
   { name: 'after its Pod succeeds', isReached: (progress) => phaseOf(progress) === 'Succeeded' },
@@ -182,8 +182,7 @@ function revertWorkload(change: Change, point: RevertPoint, disruption = noDisru
     setup: bringUp,
     run: async (ctx) => {
       const old = observeProgress(ctx, change, undefined);
-      const restorePods =
-        point.behavior === undefined ? () => {} : ctx.setPodBehavior(change.job ?? '', point.behavior);
+      const restorePods = point.fault === undefined ? () => {} : ctx.injectPodFault(change.job ?? '', ...point.fault);
       await change.apply(ctx);
       await ctx.waitFor(`the change reaches the revert point ${point.name}`, () =>
         point.isReached(observeProgress(ctx, change, old)),

@@ -185,8 +185,7 @@ const specialWorkloads: readonly SimulationWorkload[] = [
       );
       const data = ctx.find(Builtin.Secret, 'keystone-db-password')?.['data'] as { password: string } | undefined;
       const password = Buffer.from(data?.password ?? '', 'base64').toString();
-      const restorePods = ctx.setPodBehavior('db-sync', {
-        exitCode: 1,
+      const restorePods = ctx.injectPodFault('db-sync', 'job-fail', {
         log: `denied: keystone identified by ${password}`,
       });
       await ctx.waitFor('the Job failed for the second time', () => {
@@ -232,7 +231,7 @@ const specialWorkloads: readonly SimulationWorkload[] = [
 async function runOutage(ctx: ScenarioContext): Promise<void> {
   const status = () =>
     (ctx.find(ctx.typeOf('Keystone'), 'keystone')?.['status'] ?? {}) as Partial<CustomResourceStatus>;
-  const restorePods = ctx.setPodBehavior('api', { neverReady: true });
+  const restorePods = ctx.injectPodFault('api', 'pod-not-ready');
   await ctx.advanceTime(500_000);
   const available = status().conditions?.find(({ type }) => type === 'Available');
   ctx.check('Keystone is not Available while no API Pod is ready', available?.status === 'False');

@@ -5,6 +5,7 @@ import { kinds as allKinds } from '../../src/machines/index.ts';
 import type { StoreEvent } from '../../src/sandbox/store/store.ts';
 import { seededRandom } from '../../src/sandbox/test-fixtures.ts';
 import { startSimulatedCluster, type SimulatedCluster } from '../../src/sandbox/cluster.ts';
+import { faultCatalog } from '../faults/catalog.ts';
 import {
   OperatorReplicas,
   operatorNamespace,
@@ -301,12 +302,11 @@ function createScenarioContext(
     },
     check,
     operator,
-    setPodBehavior: (target, behavior) => {
-      if (Object.keys(behavior).some((field) => !field.endsWith('Ms'))) onPodOverride();
-      return world.overridePodBehavior(
-        ({ metadata }) => [metadata.name, metadata.labels?.[Label.component]].includes(target),
-        behavior,
-      );
+    injectPodFault: (target, fault, details) => {
+      if (fault !== 'pod-slow') onPodOverride();
+      const matches = ({ metadata }: KubeObject) =>
+        [metadata.name, metadata.labels?.[Label.component]].includes(target);
+      return faultCatalog[fault].inject(world, { matches, details });
     },
     waitForReady: async (...ids) =>
       waitFor(`${ids.join(', ')} is Ready`, () => ids.every((id) => isReady(resource(id)))),

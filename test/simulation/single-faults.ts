@@ -1,10 +1,5 @@
-import {
-  watchEventFaults,
-  processPauseFaults,
-  requestFaultsFor,
-  type WatchEventFault,
-  type RequestFault,
-} from './faults.ts';
+import type { RequestFaultName, WatchEventFaultName } from '../../src/sandbox/faults/connection-faults.ts';
+import { watchEventFaults, processPauseFaults, requestFaultsFor } from './faults.ts';
 import type { FaultProfile } from './network.ts';
 import type { SimulationReport } from './simulation.ts';
 import type { SimulationWorkload } from './workload.ts';
@@ -18,7 +13,7 @@ export interface SingleFault {
   readonly hasStandby: boolean;
   readonly target: 'request' | 'event';
   readonly number: number;
-  readonly fault: RequestFault | WatchEventFault;
+  readonly fault: RequestFaultName | WatchEventFaultName;
 }
 
 /**
@@ -49,8 +44,8 @@ export function enumerateSingleFaults(
 export function singleFaultProfile({ target, number, fault }: SingleFault): FaultProfile {
   const isTarget = (candidate: string, position: number): boolean => candidate === target && position === number;
   return {
-    request: (request) => (isTarget('request', request.number) ? (fault as RequestFault) : undefined),
-    event: (position) => (isTarget('event', position) ? (fault as WatchEventFault) : undefined),
+    request: (request) => (isTarget('request', request.number) ? (fault as RequestFaultName) : undefined),
+    event: (position) => (isTarget('event', position) ? (fault as WatchEventFaultName) : undefined),
     latencyMs: () => 1,
     lagMs: () => 0,
   };

@@ -2,7 +2,8 @@ import { inspect } from 'node:util';
 import { seededRandom } from '../../src/sandbox/test-fixtures.ts';
 import { isGate } from '../support/tier.ts';
 import { simulationCampaigns, type CampaignName, type CampaignSampleSize } from './campaigns.ts';
-import { processPauseFaults, type RequestFault, type WatchEventFault } from './faults.ts';
+import type { RequestFaultName, WatchEventFaultName } from '../../src/sandbox/faults/connection-faults.ts';
+import { processPauseFaults } from './faults.ts';
 import { enumerateSingleFaults, singleFaultProfile, type SingleFault } from './single-faults.ts';
 import type { BugInjection } from './operator-replicas.ts';
 import type { InjectedBug } from './injected-bugs/bug.ts';
@@ -138,7 +139,11 @@ export async function runAndDescribeFailure(trial: SimulationTrial, bug?: Inject
  * The faults that can delay a write. The API server may execute the write after the operator has stopped waiting for
  * it.
  */
-const lateWriteFaults = new Set<RequestFault | WatchEventFault>(['late', 'very late', ...processPauseFaults]);
+const lateWriteFaults = new Set<RequestFaultName | WatchEventFaultName>([
+  'api-reset-late',
+  'api-timeout-late',
+  ...processPauseFaults,
+]);
 
 const baselines = {
   single: new Map<SimulationWorkload, Promise<SimulationReport>>(),

@@ -1,8 +1,8 @@
 import type { KubeClient, WatchEvent, WatchOptions } from '../../src/kube/client.ts';
-import { ApiError } from '../../src/kube/errors.ts';
 import { qualifiedResourceName, type KubeObject, type ResourceType } from '../../src/kube/object.ts';
 import { sleep } from '../../src/kube/clock.ts';
-import { apiErrorForFault } from './faults.ts';
+import { requestFailures, toApiError } from '../../src/sandbox/faults/connection-faults.ts';
+import { faultCatalog } from '../faults/catalog.ts';
 import type { SimulatedNetwork } from './network.ts';
 import type { SimulatedProcess } from './process.ts';
 
@@ -28,13 +28,14 @@ export async function* watchWithFaults<T extends KubeObject>(
   if (process.isDead) await hangForever();
   const { request, fault } = network.send({ process, verb: 'watch', type, namespace: '', name: '', body: undefined });
   await process.receive(sleep(process.clock, network.faultProfile?.latencyMs() ?? 1, signal));
-  if (fault === 'crash before') {
+  const effect = fault && faultCatalog[fault].effect;
+  if (effect?.type === 'crash') {
     process.kill();
     await hangForever();
   }
-  if (fault !== undefined && isRejection(fault)) throw apiErrorForFault(fault, `watch ${resource} (${request.number})`);
+  if (effect?.type === 'reject') throw toApiError(effect.failure, `watch ${resource} (${request.number})`);
   if (Number(options.resourceVersion) < (oldestVersions.get(stream) ?? 0))
-    throw apiErrorForFault('expired', `watch ${resource}`);
+    throw toApiError(requestFailures.expired, `watch ${resource}`);
   const abortController = new AbortController();
   const stop = (): void => abortController.abort();
   if (signal?.aborted === true) stop();
@@ -51,19 +52,21 @@ export async function* watchWithFaults<T extends KubeObject>(
         continue;
       }
       const { name, resourceVersion } = event.object.metadata;
-      switch (network.deliver(process.identity, `${event.type} ${type.kind}/${name}`)) {
-        case 'cut':
-          throw new ApiError('Network', `watch ${resource}: the connection was reset`);
-        case 'lost':
+      const eventFault = network.deliver(process.identity, `${event.type} ${type.kind}/${name}`);
+      const eventEffect = eventFault && faultCatalog[eventFault].effect;
+      switch (eventEffect?.type) {
+        case 'disconnect':
+          throw toApiError(requestFailures.reset, `watch ${resource}`);
+        case 'expire':
           oldestVersions.set(stream, Number(resourceVersion));
           return;
-        case 'delayed':
-          await sleep(process.clock, 3_000, signal);
+        case 'delay':
+          await sleep(process.clock, eventEffect.ms, signal);
           break;
-        case 'duplicated':
+        case 'repeat':
           yield event;
           break;
-        case 'silent':
+        case 'silence':
           await new Promise<void>((resolve) => signal?.addEventListener('abort', () => resolve(), { once: true }));
           return;
         case 'crash':
@@ -78,12 +81,6 @@ export async function* watchWithFaults<T extends KubeObject>(
     signal?.removeEventListener('abort', stop);
     stop();
   }
-}
-
-function isRejection(fault: string): fault is Parameters<typeof apiErrorForFault>[0] {
-  return ['unsent', 'forbidden', 'invalid', 'throttled', 'broken', 'unavailable', 'expired', 'conflict'].includes(
-    fault,
-  );
 }
 
 /** Returns a promise that never settles, because a dead process must not continue. */

@@ -1,8 +1,8 @@
 import type { KubeClient } from '../../src/kube/client.ts';
 import type { KubeObject, ResourceType } from '../../src/kube/object.ts';
-import type { PodBehavior } from '../../src/sandbox/nodes/behavior.ts';
+import type { PodFaultDetails, PodFaultName } from '../../src/sandbox/faults/pod-faults.ts';
 import type { SimulatedClusterOptions } from '../../src/sandbox/cluster.ts';
-import type { SimulatedRequest } from './faults.ts';
+import type { DelayedRequests, SimulatedRequest } from './network.ts';
 
 /** The API that a test scenario uses to act as a user, inspect the cluster and advance virtual time. */
 export interface ScenarioContext {
@@ -20,11 +20,8 @@ export interface ScenarioContext {
   find(type: ResourceType, name: string): KubeObject | undefined;
   /** Lists all objects of a type. Namespaced types are listed in the namespace `cloud`. */
   list(type: ResourceType): readonly KubeObject[];
-  /**
-   * Overrides the behavior of the Pods whose name or component label is `target`. Returns a function that removes the
-   * override.
-   */
-  setPodBehavior(target: string, behavior: PodBehavior): () => void;
+  /** Injects a fault into the Pods whose name or component label is `target`. Returns its repair. */
+  injectPodFault(target: string, fault: PodFaultName, details?: PodFaultDetails): () => void;
   /** Advances virtual time until the condition is true. A timeout fails the run. */
   waitFor(description: string, condition: () => boolean): Promise<void>;
   /** Waits until all resources, given as `Kind/name`, are Ready at their current generation. */
@@ -57,13 +54,6 @@ export interface ScenarioContext {
    * Takes a snapshot of the API server's state. Returns a function that restores it while the operator keeps running.
    */
   snapshotEtcd(): () => void;
-}
-
-/** API requests that are held until the test scenario delivers them to the server. */
-export interface DelayedRequests {
-  count(): number;
-  /** Delivers the delayed requests to the server and stops delaying new ones. */
-  deliver(): void;
 }
 
 export type DeletionPropagation = 'Background' | 'Foreground' | 'Orphan';

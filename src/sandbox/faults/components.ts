@@ -1,5 +1,6 @@
 import { Builtin, type KubeObject } from '../../kube/object.ts';
 import type { SandboxApi } from '../api/api.ts';
+import { isPodFinished } from '../controllers/pods.ts';
 import { recordAt } from '../json.ts';
 
 /**
@@ -7,7 +8,7 @@ import { recordAt } from '../json.ts';
  * matches that component in every service. The long name, such as `keystone-api`, matches it in one service. Returns an
  * empty list if the component label is missing.
  */
-export function componentNamesFromLabels(labels: KubeObject['metadata']['labels'] = {}): readonly string[] {
+function componentNamesFromLabels(labels: KubeObject['metadata']['labels'] = {}): readonly string[] {
   const { 'app.kubernetes.io/component': name, 'app.kubernetes.io/instance': instance } = labels;
   return name === undefined ? [] : [name, `${instance}-${name}`];
 }
@@ -19,4 +20,15 @@ export function listComponentNames(api: SandboxApi): (readonly string[])[] {
     .flatMap((type) => api.store.list(type))
     .map((object) => recordAt(object, 'spec', 'template', 'metadata')['labels'] as Record<string, string> | undefined);
   return [...podLabels, ...templateLabels].map(componentNamesFromLabels).filter((names) => names.length > 0);
+}
+
+/** Selects the first `times` Pods of some components. It skips a Pod that has already finished when it is first seen. */
+export function matchComponents(components: readonly string[], times = Infinity): (pod: KubeObject) => boolean {
+  const affected = new Set<string>();
+  return (pod) => {
+    const { labels, uid = '' } = pod.metadata;
+    if (!componentNamesFromLabels(labels).some((name) => components.includes(name))) return false;
+    if (affected.size < times && !isPodFinished(pod)) affected.add(uid);
+    return affected.has(uid);
+  };
 }

@@ -1,5 +1,5 @@
 import { faultDescriptions } from '../faults/fault-spec.ts';
-import type { SandboxFaultInjector } from '../faults/faults.ts';
+import type { SandboxFaultInjector } from '../faults/injector.ts';
 import { resourceNotServedError, StatusError } from '../status-errors.ts';
 
 const FAULTS_PATH = '/sandbox/faults';

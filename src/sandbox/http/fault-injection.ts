@@ -1,8 +1,9 @@
 import { sleep } from '../../kube/clock.ts';
 import type { SandboxApi } from '../api/api.ts';
-import type { FaultName } from '../faults/fault-spec.ts';
-import type { SandboxFaultInjector } from '../faults/faults.ts';
+import type { RequestFailure, RequestType } from '../faults/connection-faults.ts';
+import type { SandboxFaultInjector } from '../faults/injector.ts';
 import { StatusError } from '../status-errors.ts';
+import { isTrueQueryValue } from './options.ts';
 import type { ResourceRequest, ResourceResponse } from './resource-handlers.ts';
 
 /** API faults affect only clients whose User-Agent has this prefix, so kubectl keeps working. */
@@ -16,26 +17,25 @@ export async function handleWithApiFaults(
   handleRequest: () => Promise<ResourceResponse>,
 ): Promise<ResourceResponse> {
   if (call.userAgent?.startsWith(FAULT_TARGET_USER_AGENT) !== true) return handleRequest();
-  const shouldInject = (name: FaultName): boolean => api.random.fraction() < faults.rateOf(name);
-  if (shouldInject('api-timeout-before')) return hangUntilDisconnect(call);
-  if (shouldInject('api-500'))
-    throw new StatusError('ServerError', 'Internal error occurred: simulated error (sandbox fault api-500)', 500);
-  if (shouldInject('api-429')) {
-    const message = 'Simulated rate limit (sandbox fault api-429)';
-    throw new StatusError('TooManyRequests', message, 429, { retryAfterSeconds: 1 });
-  }
-  const isWrite = call.method === 'PUT' || call.method === 'PATCH' || call.method === 'POST';
-  if (isWrite && shouldInject('api-409')) {
-    throw new StatusError(
-      'Conflict',
-      'Operation cannot be fulfilled: simulated conflict (sandbox fault api-409)',
-      409,
-      {},
-    );
-  }
+  const fault = faults.pickRequestFault(requestTypeOf(call));
+  if (fault?.effect.type === 'reject') return failRequest(call, fault.name, fault.effect.failure);
   const reply = await handleRequest();
-  if (reply.events !== undefined) return { ...reply, events: injectWatchFaults(api, faults, call, reply.events) };
-  return shouldInject('api-timeout-after') ? hangUntilDisconnect(call) : reply;
+  if (fault?.effect.type === 'lose response') return failRequest(call, fault.name, fault.effect.failure);
+  return reply.events === undefined ? reply : { ...reply, events: injectWatchFaults(api, faults, call, reply.events) };
+}
+
+function requestTypeOf({ method, target, query }: ResourceRequest): RequestType {
+  if (method !== 'GET') return 'write';
+  if (isTrueQueryValue(query.get('watch'))) return 'watch';
+  return target.name === undefined ? 'list' : 'get';
+}
+
+/** Returns the error response. If the failure has none, such as a timeout, the request stays unanswered. */
+function failRequest(call: ResourceRequest, name: string, failure: RequestFailure): Promise<never> {
+  const { reason, code, message, retryAfterMs } = failure;
+  if (code === undefined) return hangUntilDisconnect(call);
+  const details = retryAfterMs === undefined ? {} : { retryAfterSeconds: retryAfterMs / 1000 };
+  return Promise.reject(new StatusError(reason, `${message} (sandbox fault ${name})`, code, details));
 }
 
 async function* injectWatchFaults(
@@ -48,7 +48,7 @@ async function* injectWatchFaults(
   const finished = new AbortController();
   const waitForWatchDrop = async (): Promise<'dropped'> => {
     do await sleep(api.clock, 2000, AbortSignal.any([signal, finished.signal]));
-    while (faults.rateOf('watch-drop') === 0 && !signal.aborted && !finished.signal.aborted);
+    while (!faults.hasWatchEffect('disconnect') && !signal.aborted && !finished.signal.aborted);
     return 'dropped';
   };
   const dropped = waitForWatchDrop();
@@ -56,11 +56,9 @@ async function* injectWatchFaults(
     for (;;) {
       const next = await Promise.race([iterator.next(), dropped]);
       if (next === 'dropped' || next.done === true) return;
-      // The `watch-stop` fault silences the watch: it stays open until the client disconnects, but delivers no more
-      // events.
-      if (faults.rateOf('watch-stop') > 0) return await hangUntilDisconnect({ signal });
+      if (faults.hasWatchEffect('silence')) return await hangUntilDisconnect({ signal });
       yield next.value as object;
-      if (faults.rateOf('watch-repeat') > 0) yield next.value as object;
+      if (faults.hasWatchEffect('repeat')) yield next.value as object;
     }
   } finally {
     finished.abort();

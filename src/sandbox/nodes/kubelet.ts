@@ -5,7 +5,8 @@ import { recordWarningEvent } from '../controllers/events.ts';
 import { isPodFinished, isPodReady, isSidecar, isTerminating } from '../controllers/pods.ts';
 import { isJsonEqual, recordAt, recordsAt } from '../json.ts';
 import { objectStoreKey } from '../store/store.ts';
-import { behaviorFromAnnotations, type PodBehavior, hasReadinessOrStartupProbe, runsToCompletion } from './behavior.ts';
+import { behaviorFromAnnotations } from './annotations.ts';
+import { type PodBehavior, hasReadinessOrStartupProbe, runsToCompletion } from './behavior.ts';
 import {
   exitContainer,
   isContainerTransitionDue,

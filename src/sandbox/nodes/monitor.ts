@@ -5,13 +5,16 @@ import { toKubernetesTime } from '../../kube/time.ts';
 import type { SandboxApi } from '../api/api.ts';
 import { SimulatedController, type RequeueHandle } from '../controllers/controller.ts';
 import { getPodPhase, isPodReady, isTerminating } from '../controllers/pods.ts';
-import type { CloudFaultName } from '../faults/fault-spec.ts';
 import { recordAt, recordsAt, type JsonObject } from '../json.ts';
 
-/** A fault inside OpenStack, which no Pod shows. */
-interface CloudFault {
-  readonly name: CloudFaultName;
-  readonly service: string;
+/** The symptoms of a fault inside OpenStack, which no Pod shows. */
+export interface MonitoredFault {
+  readonly fails: (check: Pick<Check, 'service' | 'name'>) => boolean;
+  readonly failure: Failure;
+  /** The changed Keystone object, which the monitor reports when the checks count as failed. */
+  readonly drift?: { readonly service: string; readonly reason: string; readonly object: string };
+  /** The fault ends when one of these Jobs of the service succeeds. */
+  readonly repairedBy?: { readonly service: string; readonly jobs: readonly string[] };
 }
 
 interface Check {
@@ -42,28 +45,8 @@ const labelOf = ({ metadata }: KubeObject, name: string) => metadata.labels?.[`a
 const isApiPod = (pod: KubeObject): boolean => ['api', 'server', 'web'].includes(labelOf(pod, 'component'));
 const isServing = (pod: KubeObject): boolean => isPodReady(pod) && !isTerminating(pod);
 
-function describeFault({ name, service }: CloudFault, check: Pick<Check, 'service' | 'name'>): Failure | undefined {
-  const isAffected = check.service === service && check.name !== 'catalog';
-  const failures: Record<CloudFaultName, [isFailing: boolean, cause: string, message: string]> = {
-    'database-read-only': [check.name === 'write', 'DatabaseReadOnly', 'The database is read-only'],
-    'broker-alarm': [check.name === 'queue', 'BrokerAlarm', 'RabbitMQ blocks publishers because of a memory alarm'],
-    'account-disabled': [isAffected, 'AccountDisabled', `The user ${service} is disabled`],
-    'service-errors': [isAffected, 'ServerError', 'The API returned HTTP 500'],
-    'endpoint-deleted': [
-      check.service === service && check.name === 'catalog',
-      'EndpointMissing',
-      `The catalog has no public endpoint of ${service}`,
-    ],
-  };
-  const [isFailing, cause, message] = failures[name];
-  return isFailing ? { cause, message } : undefined;
-}
-
-function listDrift({ name, service }: CloudFault, since: string, now: number): object[] {
-  if (now < Date.parse(since) + failedAfterMs) return [];
-  if (name === 'account-disabled') return [{ service, reason: 'Disabled', object: `user ${service}`, since }];
-  if (name !== 'endpoint-deleted') return [];
-  return [{ service, reason: 'EndpointMissing', object: `public endpoint of ${service}`, since }];
+function listDrift({ drift }: MonitoredFault, since: string, now: number): object[] {
+  return drift === undefined || now < Date.parse(since) + failedAfterMs ? [] : [{ ...drift, since }];
 }
 
 /** Returns a JSON document of the ConfigMap. It is empty if a user has damaged it. */
@@ -84,7 +67,7 @@ export class MonitorSimulator {
   /** The results of the real monitors, by the namespace and the name of their ConfigMap. */
   readonly #copiedResults = new Map<string, unknown>();
   /** The active faults, with their start times in RFC 3339 format. */
-  readonly #faults = new Map<CloudFault, string>();
+  readonly #faults = new Map<MonitoredFault, string>();
 
   /**
    * @param checksPods If true, the checks of a service also fail while it has no ready API Pod.
@@ -100,14 +83,14 @@ export class MonitorSimulator {
         object.metadata.name.endsWith('-monitor-result') ? [object.metadata.namespace] : [],
       )
       .on(Builtin.Pod, ({ object, previous }) => {
-        const hasRepaired = this.#repairEndpoint(object, previous);
+        const hasRepaired = this.#repairByJob(object, previous);
         const isWatched = labelOf(object, 'component') === 'monitor' || (checksPods && isApiPod(object));
         return hasRepaired || isWatched ? [object.metadata.namespace] : [];
       });
   }
 
   /** Starts a fault in all clouds. Returns a function that ends it. */
-  inject(fault: CloudFault): () => void {
+  inject(fault: MonitoredFault): () => void {
     const refresh = (): void => {
       for (const { metadata } of this.#api.store.list(Builtin.Namespace)) this.controller.add(metadata.name);
     };
@@ -119,12 +102,13 @@ export class MonitorSimulator {
     };
   }
 
-  /** A successful registration Job recreates the endpoints of its service. */
-  #repairEndpoint(pod: KubeObject, previous: KubeObject | undefined): boolean {
+  /** Ends the fault that the Pod has repaired. Returns false if there is none. */
+  #repairByJob(pod: KubeObject, previous: KubeObject | undefined): boolean {
     const fault = [...this.#faults.keys()].find(
-      ({ name, service }) => name === 'endpoint-deleted' && service === labelOf(pod, 'name'),
+      ({ repairedBy }) =>
+        repairedBy?.service === labelOf(pod, 'name') && repairedBy.jobs.includes(labelOf(pod, 'component')),
     );
-    if (fault === undefined || !['endpoint-create', 'bootstrap'].includes(labelOf(pod, 'component'))) return false;
+    if (fault === undefined) return false;
     const hasSucceeded = getPodPhase(pod) === 'Succeeded' && getPodPhase(previous ?? pod) !== 'Succeeded';
     return hasSucceeded && this.#faults.delete(fault);
   }
@@ -179,7 +163,7 @@ export class MonitorSimulator {
     const failure =
       isDown && check.name !== 'catalog'
         ? { cause: 'Unreachable', message: 'The API does not accept connections' }
-        : [...this.#faults.keys()].flatMap((fault) => describeFault(fault, check) ?? [])[0];
+        : this.#faults.keys().find(({ fails }) => fails(check))?.failure;
     const last = previous.find(({ service, name }) => service === check.service && name === check.name);
     const isSameOutcome = last !== undefined && (last['status'] === 'Passed') === (failure === undefined);
     const since = isSameOutcome ? String(last['since']) : toKubernetesTime(now);

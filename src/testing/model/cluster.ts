@@ -3,14 +3,20 @@ import { type KubeObject, type ResourceType, ofType } from '../../kube/object.ts
 import type { KindDefinition } from '../../machines/engine/kind.ts';
 import { loadDigestFunction } from '../../runtime/digest.ts';
 import type { Operator } from '../../runtime/operator.ts';
-import type { PodBehavior } from '../../sandbox/nodes/behavior.ts';
+import { podFaults } from '../../sandbox/faults/pod-faults.ts';
 import { type OperatorConfig, getOperatorOf } from '../../machines/engine/operator-definition.ts';
 import { namespace, createTestCluster } from '../test-cluster.ts';
 import type { ObjectChange } from '../report/trace.ts';
 import { observeChanges } from './recording.ts';
 
-/** A failure mode that a test can inject into Pods. */
-export type PodFault = 'hang' | 'fail' | 'neverReady';
+/** The Pod faults of the catalog that every model cluster supports, by their names in the library. */
+export const modelPodFaults = {
+  hang: podFaults['job-hang'],
+  fail: podFaults['job-fail'],
+  neverReady: podFaults['pod-not-ready'],
+};
+
+export type PodFault = keyof typeof modelPodFaults;
 
 /** The labels that select the Pods of one managed resource. */
 export type ComponentSelector = Readonly<Record<string, string>>;
@@ -50,12 +56,6 @@ export interface ModelCluster {
   close(): Promise<void>;
 }
 
-const podBehaviors: Readonly<Record<PodFault, PodBehavior>> = {
-  hang: { hang: true },
-  fail: { exitCode: 1 },
-  neverReady: { neverReady: true },
-};
-
 const timeoutMs = 15 * 60_000;
 
 /** Opens an in-process simulated cluster that runs on virtual time. */
@@ -92,7 +92,7 @@ export async function openSandboxCluster(kinds: readonly KindDefinition[]): Prom
         .list(type, namespace)
         .flatMap((object) => (hasLabels(object, labels) ? (ofType(type, object) ?? []) : [])),
     injectPodFault: (component, fault) => {
-      const removeFault = world.overridePodBehavior((pod) => hasLabels(pod, component), podBehaviors[fault]);
+      const removeFault = modelPodFaults[fault].inject(world, { matches: (pod) => hasLabels(pod, component) });
       return Promise.resolve(() => Promise.resolve(removeFault()));
     },
     waitFor: (predicate) => clock.advanceUntil(predicate, timeoutMs),

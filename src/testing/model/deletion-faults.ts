@@ -2,22 +2,22 @@ import { Builtin } from '../../kube/object.ts';
 import type { ManagedResource } from '../../machines/engine/managed-resource.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
 import type { DeletionStep, StepProgress } from '../../machines/engine/machine/machine-input.ts';
+import { objectFaults } from '../../sandbox/faults/object-faults.ts';
 import type { PodFault } from './cluster.ts';
 import type { FaultTiming } from './graph.ts';
-import * as tampering from './tampering.ts';
-import type { FaultTarget, UndoFault } from './tampering.ts';
+import { getLiveObject, injectObjectFault, type FaultTarget } from './fault-target.ts';
 import {
   injectResourcePodFault,
   describeManagedResource,
   isCustomResource,
   persistentFault,
-  withoutCheckpointEntry,
   workloadKinds,
   type ActiveFault,
   type StepBlocker,
   type InjectableFault,
 } from './faults.ts';
-import { buildCustomResource, hasDeletionPolicy } from './specs.ts';
+import { resourceFaults } from './resource-faults.ts';
+import { hasDeletionPolicy } from './specs.ts';
 
 const isStoppable = (kind: KindDefinition, resource: ManagedResource<unknown>): boolean =>
   [...workloadKinds, Builtin.Job.kind].includes(resource.type.kind) || isCustomResource(kind, resource);
@@ -30,7 +30,7 @@ export function deletionStepBlocker(kind: KindDefinition, step: DeletionStep): S
   if (step !== 'Unreferenced' && !hasDeletionPolicy(kind)) return undefined;
   switch (step) {
     case 'Unreferenced':
-      return { progress: 'blocked', inject: createReferrer };
+      return { progress: 'blocked', inject: resourceFaults['referrer-added'].inject };
     case 'Stopped':
       return finalizerBlocker(kind.managedResources.filter((resource) => isStoppable(kind, resource)));
     case 'CleanedUp': {
@@ -68,7 +68,7 @@ export function deletionFaults(kind: KindDefinition): InjectableFault[] {
   const cleanUp = findCleanUpJob(kind);
   return [
     deletionFault('Unreferenced', 'blocked', 'after', 'another resource refers to it', async (target) =>
-      persistentFault(await createReferrer(target)),
+      persistentFault(await resourceFaults['referrer-added'].inject(target)),
     ),
     deletionFault('Stopped', 'working', 'after', 'a workload is restored from a backup', async (target) => {
       const resource = kind.managedResources.find(
@@ -76,7 +76,9 @@ export function deletionFaults(kind: KindDefinition): InjectableFault[] {
       );
       const backup = target.backups.get(resource?.id ?? '');
       if (resource === undefined || backup === undefined) throw new Error('there is no workload backup to restore');
-      return persistentFault(await tampering.restoreWithFinalizer(target.cluster, resource.type, backup));
+      return persistentFault(
+        await objectFaults['object-restored'].inject(target.cluster.client, { type: resource.type, object: backup }),
+      );
     }),
     ...(cleanUp === undefined ? [] : cleanUpFaults(cleanUp)),
   ];
@@ -85,7 +87,7 @@ export function deletionFaults(kind: KindDefinition): InjectableFault[] {
 function cleanUpFaults(resource: ManagedResource<unknown>): InjectableFault[] {
   const rerunWith = (fault: PodFault) => async (target: FaultTarget) => {
     const undo = await injectResourcePodFault(target, resource, fault);
-    await tampering.rewriteCheckpoint(target, resource, (checkpoint) => withoutCheckpointEntry(checkpoint, resource));
+    await resourceFaults['checkpoint-entry-lost'].inject(target, resource);
     return persistentFault(undo);
   };
   const failJob = async (target: FaultTarget) =>
@@ -137,20 +139,10 @@ function finalizerBlocker(resources: readonly ManagedResource<unknown>[]): StepB
   return {
     progress: 'working',
     inject: async (target) => {
-      for (const resource of resources) {
-        const live = tampering.getLiveObject(target, resource);
-        if (live !== undefined) return await tampering.addBlockingFinalizer(target.cluster, resource.type, live);
-      }
-      return () => Promise.resolve();
+      const resource = resources.find((candidate) => getLiveObject(target, candidate) !== undefined);
+      return resource === undefined
+        ? () => Promise.resolve()
+        : await injectObjectFault(target, resource, 'finalizer-added');
     },
   };
-}
-
-/** Creates a custom resource that refers to the target. Returns a function that deletes it. */
-async function createReferrer({ cluster, name }: FaultTarget): Promise<UndoFault> {
-  const kind = cluster.kinds.find(({ declaration }) => declaration.kind === 'Referrer');
-  if (kind === undefined) throw new Error('the Referrer kind is not installed');
-  const ref = { namespace: cluster.namespace, name: 'referrer' };
-  await cluster.client.create(kind.type, buildCustomResource(kind, ref.namespace, ref.name, { target: name }));
-  return () => tampering.ignoreNotFound(cluster.client.delete(kind.type, ref));
 }

@@ -1,16 +1,16 @@
 import { Builtin } from '../../kube/object.ts';
 import type { ManagedResource } from '../../machines/engine/managed-resource.ts';
-import { applyCheckpointPatches, type Checkpoint } from '../../machines/engine/checkpoint.ts';
 import type { StepProgress } from '../../machines/engine/machine/machine-input.ts';
 import { selectorLabels } from '../../machines/engine/ownership.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
+import type { AsyncRepair } from '../../sandbox/faults/fault.ts';
 import type { PodFault } from './cluster.ts';
 import type { StepChange, FaultTiming } from './graph.ts';
-import type { FaultTarget, UndoFault } from './tampering.ts';
+import type { FaultTarget } from './fault-target.ts';
 import { emptyRenderContext } from './observed.ts';
 import { buildCustomResource, kindOfManagedResource } from './specs.ts';
 
-/** A reversible fault that causes one change in the progress of a step. */
+/** A use of the fault catalog, with the change in the progress of a step that the model test expects. */
 export interface InjectableFault {
   readonly change: StepChange;
   readonly timing: FaultTiming;
@@ -21,7 +21,7 @@ export interface InjectableFault {
 
 /** A fault that has been injected. */
 export interface ActiveFault {
-  readonly undo: UndoFault;
+  readonly undo: AsyncRepair;
   /**
    * True if the fault lasts until `undo` is called. False if the operator repairs the fault immediately. The test then
    * checks only the resulting transitions.
@@ -42,16 +42,18 @@ export interface StepBlocker {
   readonly progress: StepProgress;
   /** Spec fields that the custom resource must be created with. */
   readonly spec?: object;
-  inject(target: FaultTarget): Promise<UndoFault>;
+  inject(target: FaultTarget): Promise<AsyncRepair>;
 }
 
 /** Returns an active fault that lasts until `undo` is called. */
-export function persistentFault(undo: UndoFault): ActiveFault {
+export function persistentFault(undo: AsyncRepair): ActiveFault {
   return { undo, isPersistent: true };
 }
 
-/** An active fault that the operator repairs automatically. */
-export const transientFault: ActiveFault = { undo: () => Promise.resolve(), isPersistent: false };
+/** Returns an active fault that the operator repairs automatically. */
+export function transientFault(undo: AsyncRepair): ActiveFault {
+  return { undo, isPersistent: false };
+}
 
 export const workloadKinds: readonly string[] = [Builtin.Deployment.kind, Builtin.StatefulSet.kind];
 
@@ -95,7 +97,7 @@ export function injectResourcePodFault(
   { cluster, kind, name }: Pick<FaultTarget, 'cluster' | 'kind' | 'name'>,
   resource: ManagedResource<unknown>,
   fault: PodFault,
-): Promise<UndoFault> {
+): Promise<AsyncRepair> {
   const nestedKind = kindOfManagedResource(resource, cluster.kinds);
   if (nestedKind === undefined)
     return cluster.injectPodFault(selectorLabels({ kind: kind.declaration.kind, name }, resource.id), fault);
@@ -111,26 +113,4 @@ export function injectResourcePodFault(
 /** Formats a managed resource by kind and ID, for example `Job 'db-sync'`. */
 export function describeManagedResource(resource: ManagedResource<unknown>): string {
   return `${resource.type.kind} '${resource.id}'`;
-}
-
-/**
- * Returns a copy of the checkpoint (the operator's record of completed work). The copy omits the entries for
- * `resource`.
- */
-export function withoutCheckpointEntry(checkpoint: Checkpoint, resource: ManagedResource<unknown>): Checkpoint {
-  return applyCheckpointPatches(checkpoint, {
-    jobs: { [resource.id]: undefined },
-    completed: { [resource.id]: undefined },
-  });
-}
-
-/**
- * Makes a Job appear outdated. Returns a copy of the checkpoint (the operator's record of completed Jobs) with
- * different inputs for that Job.
- */
-export function withStaleJobInputs(checkpoint: Checkpoint, resource: ManagedResource<unknown>): Checkpoint {
-  const inputs = Object.keys(checkpoint.jobs[resource.id] ?? {}).map((input) => [input, 'something else']);
-  return applyCheckpointPatches(checkpoint, {
-    jobs: { [resource.id]: Object.fromEntries(inputs) as Record<string, string> },
-  });
 }

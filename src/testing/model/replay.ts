@@ -14,8 +14,9 @@ import { getTransitionHistory } from '../../machines/engine/status/run.ts';
 import { isOutageTransition } from '../../machines/engine/status/status.ts';
 import { readStoredStatus, type StoredResource } from '../../machines/engine/status/stored-status.ts';
 import { firstPodStatusDelayMs } from '../../machines/resources/clustering/cluster-members.ts';
+import type { AsyncRepair } from '../../sandbox/faults/fault.ts';
 import type { ModelCluster } from './cluster.ts';
-import { isSameStepChange, type FaultCatalog } from './fault-catalog.ts';
+import { isSameStepChange, type FaultSelection } from './fault-selection.ts';
 import {
   transitionName,
   isRepeatedStep,
@@ -24,23 +25,9 @@ import {
   type ModelPath,
   type FaultTiming,
 } from './graph.ts';
-import {
-  toBackupManifest,
-  ignoreNotFound,
-  getLiveObject,
-  restoreStoredState,
-  rewriteCheckpoint,
-  type FaultTarget,
-  type UndoFault,
-  patchTargetSpec,
-} from './tampering.ts';
-import {
-  injectResourcePodFault,
-  isCustomResource,
-  isWorkload,
-  withoutCheckpointEntry,
-  type InjectableFault,
-} from './faults.ts';
+import { ignoreNotFound, getLiveObject, type FaultTarget, patchTargetSpec } from './fault-target.ts';
+import { injectResourcePodFault, isCustomResource, isWorkload, type InjectableFault } from './faults.ts';
+import { resourceFaults } from './resource-faults.ts';
 import { observeLiveCluster } from './observed.ts';
 import {
   buildCustomResource,
@@ -86,7 +73,7 @@ export interface ReplayResult {
 
 export interface ReplaySubject {
   readonly kind: KindDefinition;
-  readonly faultCatalog: FaultCatalog;
+  readonly faultSelection: FaultSelection;
   /** Additional spec fields for the custom resource under test. */
   readonly spec: object;
   readonly invariants: Readonly<Record<string, Invariant>>;
@@ -144,7 +131,7 @@ class PathReplayer {
    * For each step, the functions that undo its active faults, oldest first. This includes the faults that block the
    * step.
    */
-  readonly #undoByStep = new Map<string, UndoFault[]>();
+  readonly #undoByStep = new Map<string, AsyncRepair[]>();
 
   constructor(subject: ReplaySubject, cluster: ModelCluster, preferredFault: InjectableFault | undefined) {
     this.#subject = subject;
@@ -170,24 +157,24 @@ class PathReplayer {
    */
   async setUp(path: ModelPath): Promise<void> {
     const { cluster, kind, name } = this.#target;
-    const { faultCatalog } = this.#subject;
+    const { faultSelection } = this.#subject;
     this.log.push('the custom resource is created, with a fault that blocks each step');
     await this.#prepareCluster();
     for (const step of kind.stepNames) await this.#blockStep(step);
     const hasDeletionSteps = path.segments.some((segment) => segment.change.field === 'deletion');
     const policy = hasDeletionSteps && hasDeletionPolicy(kind) ? { deletionPolicy: 'Delete' } : {};
     const spec = kind.stepNames
-      .map((step) => faultCatalog.blockerFor(step)?.spec ?? {})
+      .map((step) => faultSelection.blockerFor(step)?.spec ?? {})
       .reduce(mergeSpecs, { ...this.#subject.spec, ...policy });
     await cluster.client.create(
       kind.type,
       buildCustomResource(kind, cluster.namespace, name, spec as Readonly<Record<string, unknown>>),
     );
     const { state } = path.start;
-    const firstBlocked = kind.stepNames.find((step) => faultCatalog.initialProgress(step) !== 'done');
+    const firstBlocked = kind.stepNames.find((step) => faultSelection.initialProgress(step) !== 'done');
     const isBlocked = (observedState: ObservedState) =>
       firstBlocked === undefined ||
-      observedState.machineInput.steps[firstBlocked]?.progress === faultCatalog.initialProgress(firstBlocked);
+      observedState.machineInput.steps[firstBlocked]?.progress === faultSelection.initialProgress(firstBlocked);
     await this.#waitFor(`settled in ${state}`, () => this.#isSettledIn(state, isBlocked));
   }
 
@@ -340,7 +327,7 @@ class PathReplayer {
         else this.#registerUndo('health', await this.#failMainWorkload());
         return true;
       case 'stored':
-        await restoreStoredState(this.#target, change.value);
+        await resourceFaults['state-restored'].inject(this.#target, change.value);
         return true;
       case 'step':
       case 'deletion': {
@@ -348,7 +335,7 @@ class PathReplayer {
           await this.#releaseStep(change.step);
           return true;
         }
-        const candidates = this.#subject.faultCatalog.faults.filter(
+        const candidates = this.#subject.faultSelection.faults.filter(
           (candidate) => candidate.timing === timing && isSameStepChange(candidate.change, change),
         );
         const fault = candidates.find((candidate) => candidate === this.#preferredFault) ?? candidates[0];
@@ -363,7 +350,7 @@ class PathReplayer {
     }
   }
 
-  async #failMainWorkload(): Promise<UndoFault> {
+  async #failMainWorkload(): Promise<AsyncRepair> {
     const { cluster, kind } = this.#target;
     const workload = mainResourceWithPods(kind);
     const { replicas = 1 } = ofType(Builtin.StatefulSet, getLiveObject(this.#target, workload))?.spec ?? {};
@@ -377,12 +364,12 @@ class PathReplayer {
     for (const resource of this.#subject.kind.managedResources) {
       const live = resource.verb === 'require' ? undefined : getLiveObject(this.#target, resource);
       if (live?.metadata.annotations?.[this.#subject.kind.operator.annotations.owner] !== undefined)
-        this.#target.backups.set(resource.id, toBackupManifest(live));
+        this.#target.backups.set(resource.id, live);
     }
   }
 
   async #blockStep(step: string): Promise<void> {
-    const blocker = this.#subject.faultCatalog.blockerFor(step);
+    const blocker = this.#subject.faultSelection.blockerFor(step);
     if (blocker !== undefined) this.#registerUndo(step, await blocker.inject(this.#target));
   }
 
@@ -391,7 +378,7 @@ class PathReplayer {
     this.#undoByStep.delete(step);
   }
 
-  #registerUndo(step: string, undo: UndoFault): void {
+  #registerUndo(step: string, undo: AsyncRepair): void {
     this.#undoByStep.getOrInsert(step, []).push(undo);
   }
 
@@ -476,13 +463,13 @@ function mainResourceWithPods(kind: KindDefinition) {
  * Starts a rollout that does not finish until the returned function is called. The rollout belongs to the main
  * workload of the resource, or of its first component.
  */
-async function holdRollout(target: FaultTarget): Promise<UndoFault> {
+async function holdRollout(target: FaultTarget): Promise<AsyncRepair> {
   const resource = mainResourceWithPods(target.kind);
   const kind = kindOfManagedResource(resource, target.cluster.kinds);
   if (kind !== undefined) return await holdRollout({ ...target, kind, name: `${target.name}-${resource.id}` });
   await target.cluster.stopOperator();
   const undo = await injectResourcePodFault(target, resource, 'neverReady');
-  await rewriteCheckpoint(target, resource, (checkpoint) => withoutCheckpointEntry(checkpoint, resource));
+  await resourceFaults['checkpoint-entry-lost'].inject(target, resource);
   return undo;
 }
 

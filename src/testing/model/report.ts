@@ -2,7 +2,7 @@ import { toCoverageKey } from '../../diagram/coverage.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
 import type { MachineTransition } from '../../machines/engine/machine/machine.ts';
 import { type ModelCluster, openSandboxCluster } from './cluster.ts';
-import { buildFaultCatalog } from './fault-catalog.ts';
+import { selectFaults } from './fault-selection.ts';
 import {
   transitionName,
   describeModelTransition,
@@ -115,13 +115,13 @@ export async function runModelTest(definition: ModelKind, options: ModelOptions 
   const { kind, kinds } = withFixtures(definition, options.kinds ?? [definition], spec, objects);
   const roots = [...kinds.filter(({ type }) => objects.some((object) => object.kind === type.kind)), kind];
   const involved = [...new Set(roots.flatMap((root) => requiredKinds(root, kinds))), defineReferrerKind(kind)];
-  const faultCatalog = buildFaultCatalog(kind, kinds);
-  const model = buildPathModel(kind, faultCatalog);
-  const subject = { kind, faultCatalog, spec, objects, invariants: options.invariants ?? {} };
+  const faultSelection = selectFaults(kind, kinds);
+  const model = buildPathModel(kind, faultSelection);
+  const subject = { kind, faultSelection, spec, objects, invariants: options.invariants ?? {} };
   const replay = async (plan: ReplayPlan) => await replayPath(subject, plan, await open(involved));
   const pathPlans = model.paths.map((path) => ({ path }));
   const restorePlans = model.restorePaths.map((path) => ({ path }));
-  const faultPlans = faultCatalog.faults.flatMap((preferredFault) => {
+  const faultPlans = faultSelection.faults.flatMap((preferredFault) => {
     const path = model.pathTo(preferredFault.change, preferredFault.timing);
     return path === undefined ? [] : [{ path, preferredFault }];
   });
@@ -129,7 +129,7 @@ export async function runModelTest(definition: ModelKind, options: ModelOptions 
     .filter(({ path }) => path.segments.every(({ change }) => change.value !== 'deleting'))
     .flatMap((plan) => (options.specChanges ?? []).map((specChange) => ({ ...plan, specChange })));
   const scenarioPlans = listScenarios(kind, options).map((scenario) => ({
-    path: emptyPath(kind, faultCatalog),
+    path: emptyPath(kind, faultSelection),
     scenario,
   }));
   const only = findSelectedPlan(
@@ -170,7 +170,7 @@ export async function runModelTest(definition: ModelKind, options: ModelOptions 
   const unreachable =
     options.unreachable ??
     model.transitions
-      .filter(({ from }) => from.startsWith('Deleting.') || !faultCatalog.hasPods)
+      .filter(({ from }) => from.startsWith('Deleting.') || !faultSelection.hasPods)
       .map(transitionName)
       .filter((name) => !reachable.has(name));
   const accountedFor = new Set([...taken, ...transitionsOn(skipped), ...unreachable]);
@@ -186,7 +186,7 @@ export async function runModelTest(definition: ModelKind, options: ModelOptions 
     unreachable: describeUncovered(false),
     coverageErrors: [
       ...model.transitions
-        .filter((transition) => !accountedFor.has(transitionName(transition)) && !needsPods(faultCatalog, transition))
+        .filter((transition) => !accountedFor.has(transitionName(transition)) && !needsPods(faultSelection, transition))
         .map((transition) => `${describeModelTransition(transition)} was not taken and is not listed as unreachable`),
       ...unreachable
         .filter((name) => reachable.has(name) || !existing.has(name))
@@ -198,7 +198,7 @@ export async function runModelTest(definition: ModelKind, options: ModelOptions 
     shortestFailure: shortest && formatFailure(kind, shortest, command),
     reportFile: writeModelReport(kind, replays, shortest, { command, reportDir }),
     faults: { used: new Set(replays.flatMap((item) => item.injectedFaults)).size, all: faultPlans.length },
-    unsupportedFaults: faultCatalog.unsupportedFaults,
+    unsupportedFaults: faultSelection.unsupportedFaults,
     coverage: {
       byClusterChange: toCoverageKeys(
         model.transitions.filter((transition) => covered.has(transitionName(transition))),

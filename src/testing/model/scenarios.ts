@@ -4,11 +4,12 @@ import type { KindDefinition } from '../../machines/engine/kind.ts';
 import type { ManagedResource } from '../../machines/engine/managed-resource.ts';
 import { selectorLabels } from '../../machines/engine/ownership.ts';
 import type { StoredResource } from '../../machines/engine/status/stored-status.ts';
+import { objectFaults } from '../../sandbox/faults/object-faults.ts';
 import { conditionOf, isReady } from '../test-cluster.ts';
 import type { ModelCluster } from './cluster.ts';
+import { getCustomResource, injectObjectFault, patchTargetSpec, type FaultTarget } from './fault-target.ts';
 import { describeManagedResource, injectResourcePodFault } from './faults.ts';
 import { observeLiveCluster } from './observed.ts';
-import { deleteLiveObject, getCustomResource, patchTargetSpec, type FaultTarget } from './tampering.ts';
 
 /** A fault that lasts until a user ends it. */
 export interface LastingCondition {
@@ -168,7 +169,7 @@ function operationScenario(title: string, act: (driver: ScenarioDriver) => Promi
 async function loseStatus(target: FaultTarget): Promise<void> {
   const { cluster, kind } = target;
   await cluster.stopOperator();
-  await cluster.client.replace(kind.type, { ...getCustomResource(target), status: {} }, { subresource: 'status' });
+  await objectFaults['status-lost'].inject(cluster.client, { type: kind.type, object: getCustomResource(target) });
   await cluster.startOperator();
 }
 
@@ -184,7 +185,7 @@ const disruptions: Readonly<
 > = {
   'the operator restarts': ({ target: { cluster } }) => cluster.stopOperator().then(() => cluster.startOperator()),
   'the status is lost': ({ target }) => loseStatus(target),
-  'the Job is deleted': ({ target }, job) => deleteLiveObject(target, job),
+  'the Job is deleted': ({ target }, job) => injectObjectFault(target, job, 'object-deleted'),
   'the custom resource is paused and resumed': async ({ target, waitFor }) => {
     await setPaused(target, 'true');
     await waitFor('became Paused', () => stateOf(target) === 'Paused');

@@ -1,16 +1,15 @@
 import type { ManagedResource } from '../../machines/engine/managed-resource.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
 import type { StepProgress } from '../../machines/engine/machine/machine-input.ts';
+import type { AsyncRepair } from '../../sandbox/faults/fault.ts';
 import type { ModelCluster } from './cluster.ts';
 import type { FaultTiming } from './graph.ts';
-import * as tampering from './tampering.ts';
-import type { FaultTarget, UndoFault } from './tampering.ts';
+import { getLiveObject, injectObjectFault, renderContextOfTarget, type FaultTarget } from './fault-target.ts';
 import {
   injectResourcePodFault,
   describeManagedResource,
   findFirstWorkload,
   type ActiveFault,
-  withStaleJobInputs,
   type StepBlocker,
   isCustomResource,
   isWorkload,
@@ -18,9 +17,9 @@ import {
   type InjectableFault,
   transientFault,
   stallingFaultFor,
-  withoutCheckpointEntry,
 } from './faults.ts';
 import { emptyRenderContext } from './observed.ts';
+import { resourceFaults } from './resource-faults.ts';
 import { buildCustomResource, kindOfManagedResource, findReferencePatch, defaultDependenciesOf } from './specs.ts';
 import { isReady } from '../test-cluster.ts';
 
@@ -43,7 +42,7 @@ export interface StepFaultTargets {
 interface DependencyOutage {
   readonly description: string;
   /** Starts the outage, and resolves when the dependency is no longer Ready. */
-  readonly inject: (cluster: ModelCluster) => Promise<UndoFault>;
+  readonly inject: (cluster: ModelCluster) => Promise<AsyncRepair>;
 }
 
 export function listStepFaultTargets(kind: KindDefinition, kinds: readonly KindDefinition[]): StepFaultTargets[] {
@@ -122,24 +121,15 @@ export function blockerForStep({
   if (isPrerequisite) return undefined;
   if (stallable !== undefined) return { progress: 'working', inject: (target) => stall(target, stallable) };
   const conflicting = resources.find(({ verb }) => verb === 'generate' || verb === 'apply');
-  if (conflicting !== undefined) {
-    return {
-      progress: 'failed',
-      inject: (target) =>
-        tampering.createConflictingObject(
-          target,
-          conflicting,
-          emptyRenderContext(kind, buildCustomResource(kind, target.cluster.namespace, target.name)),
-        ),
-    };
-  }
+  if (conflicting !== undefined)
+    return { progress: 'failed', inject: (target) => resourceFaults['name-taken'].inject(target, conflicting) };
   for (const resource of resources) {
     const patches = resource.verb === 'require' ? findReferencePatch(kind, resource, 'nowhere') : undefined;
     if (patches === undefined) continue;
     return {
       progress: 'blocked',
       spec: patches.set,
-      inject: (target) => Promise.resolve(() => tampering.patchTargetSpec(target, patches.unset)),
+      inject: (target) => resourceFaults['reference-missing'].inject(target, resource),
     };
   }
   return undefined;
@@ -230,10 +220,9 @@ export function faultsAfterCompletion({
               // Secret. Once that PVC exists, the operator refuses to regenerate the Secret.
               for (const claim of claimsUpTo(kind, kind.stepNames.indexOf(step) + 1))
                 await waitForCreation(target, claim);
-              if (isIrreplaceable(target, resource))
-                return persistentFault(await tampering.deleteWithBackup(target, resource));
-              await tampering.deleteLiveObject(target, resource);
-              return transientFault;
+              return isIrreplaceable(target, resource)
+                ? persistentFault(await injectObjectFault(target, resource, 'object-lost'))
+                : transientFault(await injectObjectFault(target, resource, 'object-deleted'));
             }),
             foreignOwnerFault(defineFault, resource),
           ];
@@ -257,10 +246,9 @@ export function faultsAfterCompletion({
               ? []
               : [
                   stuckTerminatingFault(defineFault, resource),
-                  defineFault('todo', `${describeManagedResource(resource)} is deleted`, async (target) => {
-                    await tampering.deleteLiveObject(target, resource);
-                    return transientFault;
-                  }),
+                  defineFault('todo', `${describeManagedResource(resource)} is deleted`, async (target) =>
+                    transientFault(await injectObjectFault(target, resource, 'object-deleted')),
+                  ),
                 ]),
           ];
         case 'claim':
@@ -304,28 +292,26 @@ function faultFactory(step: string, timing: FaultTiming): FaultFactory {
   });
 }
 
-async function stall(target: FaultTarget, resource: ManagedResource<unknown>): Promise<UndoFault> {
+async function stall(target: FaultTarget, resource: ManagedResource<unknown>): Promise<AsyncRepair> {
   const undo = await injectResourcePodFault(target, resource, stallingFaultFor(target.kind, resource) ?? 'hang');
   // If the stalled resource is a child custom resource, wait until it is no longer Ready. Its status reflects the Pod
   // fault after a short delay.
   if (isCustomResource(target.kind, resource) && target.cluster.get(target.kind.type, target.name) !== undefined)
-    await target.cluster.waitFor(() => !isReady(tampering.getLiveObject(target, resource)));
+    await target.cluster.waitFor(() => !isReady(getLiveObject(target, resource)));
   return undo;
 }
 
 function foreignOwnerFault(defineFault: FaultFactory, resource: ManagedResource<unknown>): InjectableFault {
   return defineFault('failed', `${describeManagedResource(resource)} has a foreign owner`, async (target) => {
     await waitForCreation(target, resource);
-    return persistentFault(await tampering.assignForeignOwner(target, resource));
+    return persistentFault(await resourceFaults['owner-foreign'].inject(target, resource));
   });
 }
 
 function stuckTerminatingFault(defineFault: FaultFactory, resource: ManagedResource<unknown>): InjectableFault {
   return defineFault('todo', `${describeManagedResource(resource)} is stuck terminating`, async (target) => {
-    const live = await waitForCreation(target, resource);
-    const undo = await tampering.addBlockingFinalizer(target.cluster, resource.type, live);
-    await tampering.deleteLiveObject(target, resource);
-    return persistentFault(undo);
+    await waitForCreation(target, resource);
+    return persistentFault(await injectObjectFault(target, resource, 'object-terminating'));
   });
 }
 
@@ -342,14 +328,10 @@ function missingReferenceFaults(
     defineFault(
       'blocked',
       `spec.${patches.field} names a ${resource.type.kind} that does not exist`,
-      async (target) => {
-        await tampering.patchTargetSpec(target, patches.set);
-        return {
-          undo: () => tampering.patchTargetSpec(target, patches.unset),
-          isPersistent: true,
-          releasesBlocker: true,
-        };
-      },
+      async (target) => ({
+        ...persistentFault(await resourceFaults['reference-missing'].inject(target, resource)),
+        releasesBlocker: true,
+      }),
     ),
   ];
 }
@@ -360,8 +342,8 @@ function staleJobFault(defineFault: FaultFactory, resource: ManagedResource<unkn
     `${describeManagedResource(resource)} has stale inputs in the checkpoint`,
     async (target) => {
       const undo = await stall(target, resource);
-      await tampering.rewriteCheckpoint(target, resource, (checkpoint) => withStaleJobInputs(checkpoint, resource));
-      return { undo, isPersistent: false };
+      await resourceFaults['checkpoint-stale'].inject(target, resource);
+      return transientFault(undo);
     },
   );
 }
@@ -371,11 +353,11 @@ function lostCheckpointFault(
   resource: ManagedResource<unknown>,
   progress: StepProgress,
   description: string,
-  injectFaults: (target: FaultTarget) => Promise<readonly UndoFault[]>,
+  injectFaults: (target: FaultTarget) => Promise<readonly AsyncRepair[]>,
 ): InjectableFault {
   return defineFault(progress, `${description}, and its checkpoint entry is lost`, async (target) => {
     const undos = await injectFaults(target);
-    await tampering.rewriteCheckpoint(target, resource, (checkpoint) => withoutCheckpointEntry(checkpoint, resource));
+    await resourceFaults['checkpoint-entry-lost'].inject(target, resource);
     return persistentFault(async () => {
       for (const undo of undos.toReversed()) await undo();
     });
@@ -392,11 +374,9 @@ function claimsUpTo(kind: KindDefinition, index: number): ManagedResource<unknow
  * Waits until the operator has created the Kubernetes object for `resource`. A step creates its objects even while its
  * Pods are stalled, so this also works for a blocked step.
  */
-async function waitForCreation(target: FaultTarget, resource: ManagedResource<unknown>) {
-  await target.cluster.waitFor(() => tampering.getLiveObject(target, resource) !== undefined);
-  const live = tampering.getLiveObject(target, resource);
-  if (live === undefined) throw new Error(`${describeManagedResource(resource)} was never created`);
-  return live;
+async function waitForCreation(target: FaultTarget, resource: ManagedResource<unknown>): Promise<void> {
+  if (!(await target.cluster.waitFor(() => getLiveObject(target, resource) !== undefined)))
+    throw new Error(`${describeManagedResource(resource)} was never created`);
 }
 
 /**
@@ -404,7 +384,7 @@ async function waitForCreation(target: FaultTarget, resource: ManagedResource<un
  * from the cache and evaluates the managed resource.
  */
 function isIrreplaceable(target: FaultTarget, resource: ManagedResource<unknown>): boolean {
-  const scope = tampering.renderContextOfTarget(target);
+  const scope = renderContextOfTarget(target);
   const name = resource.name(scope);
   const { lookup } = scope;
   const get: typeof lookup.get = (type, ref) =>

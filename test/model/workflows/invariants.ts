@@ -3,7 +3,7 @@ import type { Clock } from '../../../src/kube/clock.ts';
 import type { KindDefinition } from '../../../src/machines/engine/kind.ts';
 import type { SandboxApi } from '../../../src/sandbox/api/api.ts';
 import type { StoreEvent } from '../../../src/sandbox/store/store.ts';
-import type { SimulatedRequest } from '../../simulation/faults.ts';
+import type { SimulatedRequest } from '../../simulation/network.ts';
 import type { InvariantChecker, InvariantContext } from '../../simulation/invariant-context.ts';
 import { createInvariantCheckers } from '../../simulation/invariants.ts';
 import { Annotation } from '../../../src/machines/openstack/operator.ts';

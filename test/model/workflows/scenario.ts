@@ -2,7 +2,7 @@ import type { KubeClient } from '../../../src/kube/client.ts';
 import type { KubeObject, ResourceType } from '../../../src/kube/object.ts';
 import type { RenderContext } from '../../../src/machines/engine/render-context.ts';
 import type { StoredResource } from '../../../src/machines/engine/status/stored-status.ts';
-import type { PodBehavior } from '../../../src/sandbox/nodes/behavior.ts';
+import type { PodFaultDetails, PodFaultName } from '../../../src/sandbox/faults/pod-faults.ts';
 import type { SimulatedNode } from '../../../src/sandbox/nodes/nodes.ts';
 import type { OperatorConfig } from '../../../src/machines/engine/operator-definition.ts';
 
@@ -18,8 +18,8 @@ export interface ScenarioCluster {
   create(kind: string, name: string, spec: object): Promise<void>;
   /** Sends a JSON merge patch to the custom resource of a kind. */
   patch(kind: string, patch: object): Promise<void>;
-  /** Overrides the behavior of the current and future Pods whose names match, for ten virtual minutes. */
-  failPods(names: RegExp, behavior: PodBehavior): void;
+  /** Injects a fault into the current and future Pods whose names match, for ten virtual minutes. */
+  failPods(names: RegExp, fault: PodFaultName, details?: PodFaultDetails): void;
   /** Makes a node unreachable for ten virtual minutes. */
   loseNode(name: string): void;
   /** Starts a sandbox fault, such as `database-read-only`, for ten virtual minutes. */

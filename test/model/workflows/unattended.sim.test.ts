@@ -1,16 +1,14 @@
 // @module-tag data-safety
 import { describe, expect, it } from 'vitest';
 import { Builtin } from '../../../src/kube/object.ts';
+import { faultCatalog } from '../../faults/catalog.ts';
 import { createTestCa } from '../../support/certificates.ts';
 import { namespace } from '../../support/test-cluster.ts';
 import { byTier } from '../../support/tier.ts';
 import type { LastingCondition } from './conditions.ts';
-import { badEdit, cloudWith, conditions, type Availability } from './scenarios/conditions.ts';
+import { cloudWith, conditions, missingPassword, type Availability } from './scenarios/conditions.ts';
 import { replayUnattended } from './unattended.ts';
 import type { WorkflowRun } from './workflow-run.ts';
-
-const missingPassword = (section: string) =>
-  badEdit({ [section]: { database: { secretName: 'missing' } } }, { [section]: { database: null } }, /Secret\/missing/);
 
 const allConditions = {
   ...conditions,
@@ -68,9 +66,10 @@ describe('a broken cloud keeps its certificates, its backups and its size for 40
         await run.finish();
       },
       start: async (run) => {
-        await run.admin.delete(Builtin.Secret, metadata);
-        const end = await lostNode.start(run);
-        return () => Promise.all([create(run), end(run)]);
+        const object = await run.admin.get(Builtin.Secret, metadata);
+        const restore = await faultCatalog['object-lost'].inject(run.admin, { type: Builtin.Secret, object });
+        const end = lostNode.start(run);
+        return () => restore().then(end);
       },
     });
     expect(result).toEqual({ expired: [], hasBackups: true, problems: [] });

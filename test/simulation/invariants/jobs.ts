@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { Builtin, type KubeObject } from '../../../src/kube/object.ts';
 import { Label } from '../../../src/machines/engine/annotations.ts';
 import type { KindDefinition } from '../../../src/machines/engine/kind.ts';
-import type { SimulatedRequest } from '../faults.ts';
+import type { SimulatedRequest } from '../network.ts';
 import {
   getPath,
   findStoredObject,

@@ -1,5 +1,5 @@
 import { Builtin, qualifiedResourceName, type KubeObject } from '../../../src/kube/object.ts';
-import type { SimulatedRequest } from '../faults.ts';
+import type { SimulatedRequest } from '../network.ts';
 import { operatorNamespace, secondOperatorNamespace } from '../operator-replicas.ts';
 import { getPath, writeVerbs, type InvariantChecker, type InvariantContext } from '../invariant-context.ts';
 

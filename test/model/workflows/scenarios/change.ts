@@ -58,7 +58,7 @@ export const changeScenarios: readonly WorkflowScenario[] = [
     workflow,
     title: 'edit that breaks a check of the monitor',
     start: (cluster) => {
-      cluster.failPods(/placement-api/, { readyAfterMs: 120_000 });
+      cluster.failPods(/placement-api/, 'pod-slow', { readyAfterMs: 120_000 });
       // A check that is already failing does not pause an edit.
       cluster.later((later) => later.injectFault('service-errors:placement'), 10_000);
       return edit({ placement: { podLabels: { team: 'a' } }, nova: { podLabels: { team: 'a' } } })(cluster);

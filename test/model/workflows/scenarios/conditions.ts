@@ -1,8 +1,8 @@
-/** The lasting faults of a cloud with compute nodes, the operations to run during them, and the expected outcomes. */
+/** The lasting faults that a cloud with compute nodes gets from the catalog, the operations to run during them, and the expected outcomes. */
 
 import { Builtin, type KubeObject } from '../../../../src/kube/object.ts';
 import { Label } from '../../../../src/machines/engine/annotations.ts';
-import { rejectionExitCode } from '../../../../src/machines/openstack/service/check-job.ts';
+import { faultCatalog } from '../../../faults/catalog.ts';
 import { getPath } from '../../../simulation/invariant-context.ts';
 import { backupSpec, confirmRestore, restoreSpec } from '../../../support/backup-cloud.ts';
 import { sampledInterval } from '../../../support/cache-comparison.ts';
@@ -61,48 +61,32 @@ const listPods = (run: WorkflowRun, prefix: string) =>
   run.list(Builtin.Pod).filter(({ metadata }) => metadata.name.startsWith(prefix) && !metadata.deletionTimestamp);
 const isComputeAgent = ({ metadata }: KubeObject) => metadata.labels?.[Label.component] === 'compute-node';
 
-export function badEdit(change: object, revert: object, blocker: RegExp, setUp?: (run: WorkflowRun) => unknown) {
-  const start = async (run: WorkflowRun) => {
-    setUp?.(run);
-    await edit(run, change);
-    return () => edit(run, revert);
-  };
-  return { start, blocker };
-}
+const cloudOf = (run: WorkflowRun) => ({ world: run.world, admin: run.admin, controlPlane: run.cr(controlPlane) });
+const hasName = (prefix: string, { metadata }: KubeObject) => metadata.name.startsWith(prefix);
 
-const missingImage = (section: string, image: string, release?: string) =>
-  badEdit(
-    { [section]: { image: `quay.io/openstack.kolla/${image}`, release } },
-    { [section]: { image: null, ...(release && { release: null }) } },
-    /spec\.image/,
-    ({ world }) =>
-      world.overridePodBehavior((pod) => JSON.stringify(pod['spec']).includes(image), { imageMissing: true }),
-  );
+const heldSelector = (section: string): LastingCondition => ({
+  start: (run) => faultCatalog['selector-unmatched'].inject(cloudOf(run), section),
+  blocker: /role=contrl/,
+});
 
-function injectFault(specOf: (run: WorkflowRun) => string, blocker: RegExp): LastingCondition {
-  const start = (run: WorkflowRun) => {
-    const spec = specOf(run);
-    run.world.faults.inject(spec);
-    return () => run.world.faults.clear(spec);
-  };
-  return { start, blocker };
-}
+const heldImage = (target: { section: string; image: string; release?: string }): LastingCondition => ({
+  start: (run) => faultCatalog['image-unknown'].inject(cloudOf(run), target),
+  blocker: /spec\.image/,
+});
 
-/** The nova-compute service on n3 cannot register a new release, so the Job that checks the releases fails. */
-function withOutdatedService({ start, blocker }: LastingCondition): LastingCondition {
-  const failure = { exitCode: 1, terminationMessage: 'nova-compute has not started with the new release on: n3' };
-  return {
-    blocker,
-    start: async (run) => {
-      const register = run.world.overridePodBehavior((pod) => pod.metadata.name.includes('compute-versions'), failure);
-      const end = await start(run);
-      return () => {
-        register();
-        return end(run);
-      };
-    },
-  };
-}
+export const missingPassword = (section: string): LastingCondition => ({
+  start: (run) => faultCatalog['password-missing'].inject(cloudOf(run), section),
+  blocker: /Secret\/missing/,
+});
+
+/** A fault of the compute node n3, whose nova-compute service then cannot register a new release. */
+const brokenComputeNode = (inject: (run: WorkflowRun) => () => void): LastingCondition => ({
+  start: (run) => {
+    const repairs = [faultCatalog['compute-outdated'].inject(run.world, 'n3'), inject(run)];
+    return () => repairs.forEach((repair) => repair());
+  },
+  blocker: /n3/,
+});
 
 const addStorageNode = ({ admin }: WorkflowRun, name: string) =>
   admin.create(Builtin.Node, {
@@ -120,74 +104,65 @@ const lostStorageNode: LastingCondition = {
   },
   start: async (run) => {
     await addStorageNode(run, 's2');
-    run.world.faults.inject('node-lost:s1');
-    return () => run.world.faults.clear('node-lost:s1');
+    return faultCatalog['node-lost'].inject(run.world, 's1');
   },
   blocker: /Pod\/c-(cinder|manila)/,
 };
 
-const typo = { nodeSelector: { role: 'contrl' } };
-const unrelatedGroup = (name: string) => ({
-  name,
-  selector: { matchLabels: { [`${name}-a`]: 'x', [`${name}-b`]: 'x' } },
-});
-const rejection = { exitCode: rejectionExitCode, terminationMessage: "option '[DEFAULT] debug' is not a boolean" };
-
 export const conditions = {
-  'a held Keystone selector': badEdit({ keystone: typo }, { keystone: { nodeSelector: null } }, /role=contrl/),
-  'a held Nova selector': badEdit({ nova: typo }, { nova: onControlNodes }, /role=contrl/),
-  'a rejected Keystone option': badEdit(
-    { keystone: { extraConfig: [{ file: 'keystone.conf', section: 'DEFAULT', key: 'debug', value: 'maybe' }] } },
-    { keystone: { extraConfig: null } },
-    /extraConfig/,
-    ({ world }) => world.overridePodBehavior(({ metadata }) => metadata.name.includes('config-check'), rejection),
-  ),
-  'a held MariaDB image': missingImage('mariadb', 'mariadb-server:missing'),
-  // The API server accepts these selectors, but the operator does not.
-  'an invalid spec': badEdit(
-    { nodeGroups: Array.from({ length: 8 }, (_, index) => unrelatedGroup(`g${index}`)) },
-    { nodeGroups: null },
-    /label keys/,
-  ),
+  'a held Keystone selector': heldSelector('keystone'),
+  'a held Nova selector': heldSelector('nova'),
+  'a rejected Keystone option': {
+    start: (run) => faultCatalog['option-rejected'].inject(cloudOf(run), 'keystone'),
+    blocker: /extraConfig/,
+  },
+  'a held MariaDB image': heldImage({ section: 'mariadb', image: 'mariadb-server:missing' }),
+  'an invalid spec': {
+    start: (run) => faultCatalog['node-groups-invalid'].inject(cloudOf(run)),
+    blocker: /label keys/,
+  },
   'a missing Secret': {
     start: async ({ admin }) => {
-      const ref = { namespace, name: 'c-barbican-kek' };
-      const { metadata, ...secret } = await admin.get(Builtin.Secret, ref);
-      const { labels: secretLabels = {}, annotations = {} } = metadata;
-      await admin.delete(Builtin.Secret, ref);
-      return () => admin.create(Builtin.Secret, { ...secret, metadata: { ...ref, labels: secretLabels, annotations } });
+      const object = await admin.get(Builtin.Secret, { namespace, name: 'c-barbican-kek' });
+      return faultCatalog['object-lost'].inject(admin, { type: Builtin.Secret, object });
     },
     blocker: /c-barbican-kek|Pod\/c-barbican-api-\S+ to be replaced/,
   },
-  'rejected Pod creation': injectFault(() => 'webhook-dead', /dead\.sandbox\.example/),
-  'a lost compute node': withOutdatedService(injectFault(() => 'node-lost:n3', /n3/)),
+  'rejected Pod creation': {
+    start: ({ world }) => faultCatalog['webhook-dead'].inject(world, 'pods'),
+    blocker: /dead\.sandbox\.example/,
+  },
+  'a lost compute node': brokenComputeNode(({ world }) => faultCatalog['node-lost'].inject(world, 'n3')),
   // The node runs an API, but no server whose loss would stop a cloud without high availability.
-  'a lost control node': injectFault((run) => {
-    const busy = ['c-mariadb-0', 'c-rabbitmq-0'].flatMap((prefix) => listPods(run, prefix).map(nodeOf));
-    const nodes = ['c-keystone-api', 'c-nova-', 'c-placement-api'].flatMap((name) => listPods(run, name).map(nodeOf));
-    return `node-lost:${nodes.find((node) => node.length === 1 && !busy.includes(node))}`;
-  }, /Pod\/c-/),
-  'a broken node agent': withOutdatedService({
-    start: ({ world }) =>
-      world.overridePodBehavior((pod) => isComputeAgent(pod) && nodeOf(pod) === 'n3', { neverReady: true }),
-    blocker: /n3/,
-  }),
+  'a lost control node': {
+    start: (run) => {
+      const busy = ['c-mariadb-0', 'c-rabbitmq-0'].flatMap((prefix) => listPods(run, prefix).map(nodeOf));
+      const nodes = ['c-keystone-api', 'c-nova-', 'c-placement-api'].flatMap((name) => listPods(run, name).map(nodeOf));
+      return faultCatalog['node-lost'].inject(
+        run.world,
+        nodes.find((node) => node.length === 1 && !busy.includes(node)) ?? '',
+      );
+    },
+    blocker: /Pod\/c-/,
+  },
+  'a broken node agent': brokenComputeNode(({ world }) =>
+    faultCatalog['pod-not-ready'].inject(world, { matches: (pod) => isComputeAgent(pod) && nodeOf(pod) === 'n3' }),
+  ),
   'a broken network agent': {
     start: ({ world }) =>
-      world.overridePodBehavior((pod) => pod.metadata.name.startsWith('c-ovn-controller') && nodeOf(pod) === 'n3', {
-        crash: true,
+      faultCatalog['pod-crash'].inject(world, {
+        matches: (pod) => hasName('c-ovn-controller', pod) && nodeOf(pod) === 'n3',
       }),
     blocker: /OVNNetwork\/c-ovn|Node\/n3/,
   },
   'a crashing Barbican': {
-    start: ({ world }) =>
-      world.overridePodBehavior(({ metadata }) => metadata.name.startsWith('c-barbican-api'), { crash: true }),
+    start: ({ world }) => faultCatalog['pod-crash'].inject(world, { matches: (pod) => hasName('c-barbican-api', pod) }),
     blocker: /Barbican\/c-barbican|Pod\/c-barbican-api/,
   },
   'a rolled-back migration': {
     prepare: async (run) => {
       const isMigration = ({ metadata }: { metadata: { name: string } }) => metadata.name.includes('glance-db-sync');
-      const repair = run.world.overridePodBehavior(isMigration, { exitCode: 1 });
+      const repair = faultCatalog['job-fail'].inject(run.world, { matches: isMigration });
       await edit(run, { release: newRelease });
       await run.waitFor(() => run.cr('Glance').status?.machine?.attempts !== undefined, 1_800_000);
       await run.act(() => edit(run, { release: oldRelease }));
@@ -199,9 +174,13 @@ export const conditions = {
     blocker: /Glance/,
   },
   // A restore stops this service, unlike MariaDB.
-  'a held Barbican image': missingImage('barbican', `barbican-api:${oldRelease}-missing`, oldRelease),
-  'a held Cinder selector': badEdit({ cinder: typo }, { cinder: { nodeSelector: null } }, /role=contrl/),
-  'a held Manila selector': badEdit({ manila: typo }, { manila: { nodeSelector: null } }, /role=contrl/),
+  'a held Barbican image': heldImage({
+    section: 'barbican',
+    image: `barbican-api:${oldRelease}-missing`,
+    release: oldRelease,
+  }),
+  'a held Cinder selector': heldSelector('cinder'),
+  'a held Manila selector': heldSelector('manila'),
   'a lost storage node': lostStorageNode,
 } satisfies Record<string, LastingCondition>;
 

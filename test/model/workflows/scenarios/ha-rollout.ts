@@ -23,7 +23,7 @@ export const haRolloutScenarios: readonly WorkflowScenario[] = [
     start: (cluster) => cluster.patch(kind, { spec: { availability: 'HA' } }),
     // After the start, the CRD rejects a return to Single, so the workflow cannot be canceled.
     actions: {
-      'the database fails': (cluster) => cluster.failPods(/-mariadb-0$/, { neverReady: true }),
+      'the database fails': (cluster) => cluster.failPods(/-mariadb-0$/, 'pod-not-ready'),
       'a user resets the availability of a service': (cluster) =>
         cluster.patch('Keystone', { spec: { availability: null } }),
     },

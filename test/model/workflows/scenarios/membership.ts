@@ -23,7 +23,7 @@ export const membershipScenarios: readonly WorkflowScenario[] = clusters.flatMap
   const specWith = clusteredSpecByKind[kind]!;
   const scaleTo = (members: number) => (cluster: ScenarioCluster) => cluster.patch(kind, { spec: specWith(members) });
   const fail = (ordinals: string) => (cluster: ScenarioCluster) =>
-    cluster.failPods(new RegExp(`${statefulSet}-[${ordinals}]$`), { neverReady: true });
+    cluster.failPods(new RegExp(`${statefulSet}-[${ordinals}]$`), 'pod-not-ready');
   const update: ScenarioAction = (cluster) =>
     cluster.patch(kind, { spec: { tolerations: [{ key: 'example.com/dedicated', operator: 'Exists' }] } });
   /** Runs the actions at intervals of 15 minutes, which is enough for each change to complete. */

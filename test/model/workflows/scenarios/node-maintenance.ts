@@ -40,7 +40,7 @@ export const nodeMaintenanceScenarios: readonly WorkflowScenario[] = [
       uncordon,
       'an instance cannot move': (cluster) =>
         patchNode(cluster, { metadata: { annotations: { 'sim/stuck-instances': '1' } } }),
-      'the Job fails': (cluster) => cluster.failPods(/node-maintenance/, { exitCode: 1 }),
+      'the Job fails': (cluster) => cluster.failPods(/node-maintenance/, 'job-fail'),
     },
     statusOnlyMutants: {
       'Migrating → Blocked removed': onlyReports,

@@ -124,7 +124,7 @@ export const rolloutScenarios: readonly WorkflowScenario[] = [
     ...withGateways,
     title: 'changes while Open vSwitch fails',
     start: (cluster) => {
-      cluster.failPods(/-ovs-/, { neverReady: true });
+      cluster.failPods(/-ovs-/, 'pod-not-ready');
       cluster.later(change('OVNNetwork', { nodeGroups: [{ ...gateways, availabilityZone: 'a' }] }), 30_000);
       cluster.later(change('OVNNetwork', { nodeGroups: [gateways] }), 60_000);
       cluster.later(setLabel('OVNNetwork', 'gateways'), 180_000);

@@ -141,7 +141,7 @@ const failedUpgrade = inCloud({
     return isRollingBack ? 'RollingBack' : status?.state === 'Degraded' ? 'Degraded' : 'Idle';
   },
   start: (cluster) => {
-    cluster.failPods(/-placement-db-sync/, { exitCode: 1 });
+    cluster.failPods(/-placement-db-sync/, 'job-fail');
     cluster.later((later) => later.patch(controlPlane, { spec: { release: '2025.2' } }), 9 * 60_000);
     return upgrade.start(cluster);
   },

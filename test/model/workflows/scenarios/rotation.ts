@@ -31,7 +31,7 @@ function passwordScenarios(kind: string): WorkflowScenario[] {
   const whileUnready =
     (action: ScenarioAction): ScenarioAction =>
     (cluster) => {
-      cluster.failPods(new RegExp(`^${cluster.cr(kind).metadata.name}-(api|server|0)`), { neverReady: true });
+      cluster.failPods(new RegExp(`^${cluster.cr(kind).metadata.name}-(api|server|0)`), 'pod-not-ready');
       cluster.later(action, 60_000);
     };
   return [
@@ -69,7 +69,7 @@ function credentialScenarios(kind: string): WorkflowScenario[] {
       ...common,
       title: 'rotation of app-credential while Memcached is not Ready',
       start: (cluster) => {
-        cluster.failPods(/^memcached/, { neverReady: true });
+        cluster.failPods(/^memcached/, 'pod-not-ready');
         cluster.later(start, 60_000);
       },
     },

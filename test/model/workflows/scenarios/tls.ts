@@ -67,7 +67,7 @@ export const tlsScenarios: readonly WorkflowScenario[] = [
     title: 'enabling TLS while a service is not Ready',
     specs: withoutTls,
     start: (cluster) => {
-      cluster.failPods(/-glance-api-/, { neverReady: true });
+      cluster.failPods(/-glance-api-/, 'pod-not-ready');
       cluster.later(enable, 60_000);
     },
     actions: { disable },
@@ -78,7 +78,7 @@ export const tlsScenarios: readonly WorkflowScenario[] = [
     title: 'disabling TLS while a service is not Ready',
     specs: withTls,
     start: (cluster) => {
-      cluster.failPods(/-glance-api-/, { neverReady: true });
+      cluster.failPods(/-glance-api-/, 'pod-not-ready');
       cluster.later(disable, 60_000);
     },
   },

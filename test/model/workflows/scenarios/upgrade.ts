@@ -57,7 +57,7 @@ const rollbackDuringNovaMigration = (kind: string): WorkflowScenario => ({
   ...upgradeAndRollback(kind),
   title: "rollback during Nova's schema migration",
   start: (cluster) => {
-    cluster.failPods(/nova-db-sync/, { runMs: 8 * minuteMs });
+    cluster.failPods(/nova-db-sync/, 'pod-slow', { runMs: 8 * minuteMs });
     cluster.later(setRelease(kind, oldRelease), 5 * minuteMs);
     return setRelease(kind, newRelease)(cluster);
   },
@@ -107,7 +107,7 @@ const withSlowAgents = (scenario: WorkflowScenario): WorkflowScenario => ({
   ...scenario,
   title: `${scenario.title} and slow agents`,
   start: (cluster) => {
-    cluster.failPods(/metadata-agent/, { readyAfterMs: minuteMs });
+    cluster.failPods(/metadata-agent/, 'pod-slow', { readyAfterMs: minuteMs });
     return scenario.start(cluster);
   },
 });
@@ -124,7 +124,7 @@ const slowLibvirtScenario: WorkflowScenario = {
   nodes: [{ name: 'control' }, { name: 'compute', labels: { 'openstack.k8s.io/compute': `${namespace}.nova` } }],
   settings: { allowPrivileged: true },
   start: inSequence(allowPrivilegedPods, (cluster) => {
-    cluster.failPods(/libvirt/, { readyAfterMs: 2 * minuteMs });
+    cluster.failPods(/libvirt/, 'pod-slow', { readyAfterMs: 2 * minuteMs });
     return setRelease('Nova', newRelease)(cluster);
   }),
   statusOnlyMutants: {
@@ -138,7 +138,7 @@ const failureAfterRejectionScenario: WorkflowScenario = {
   title: 'failure of a service after a rejected rollback',
   specs: { [controlPlane]: { release: newRelease } },
   start: (cluster) => {
-    cluster.later((later) => later.failPods(/-glance-api-/, { neverReady: true }), minuteMs);
+    cluster.later((later) => later.failPods(/-glance-api-/, 'pod-not-ready'), minuteMs);
     cluster.later(setRelease(controlPlane, newRelease), 2 * minuteMs);
     return setRelease(controlPlane, oldRelease)(cluster);
   },

@@ -5,8 +5,8 @@ import type { FaultCapabilities, StepChange, FaultTiming } from './graph.ts';
 import { describeManagedResource, hasPods, type StepBlocker, type InjectableFault } from './faults.ts';
 import { faultsAfterCompletion, faultsBeforeCompletion, listStepFaultTargets, blockerForStep } from './step-faults.ts';
 
-/** All faults that the model tests can inject into a kind, derived from its definition. */
-export interface FaultCatalog extends FaultCapabilities {
+/** The faults of the catalog that the model tests inject into a kind, with their expected effects. */
+export interface FaultSelection extends FaultCapabilities {
   readonly faults: readonly InjectableFault[];
   /** The step progress changes that no fault can cause. Each entry gives the reason. */
   readonly unsupportedFaults: readonly string[];
@@ -17,7 +17,7 @@ export interface FaultCatalog extends FaultCapabilities {
  * Derives the injectable faults from a kind's definition, including the faults that block each step. `kinds` must
  * include all dependencies of `kind`.
  */
-export function buildFaultCatalog(kind: KindDefinition, kinds: readonly KindDefinition[]): FaultCatalog {
+export function selectFaults(kind: KindDefinition, kinds: readonly KindDefinition[]): FaultSelection {
   // An operation never repeats a step, so these faults do not apply to it. See `scenarios.ts`.
   const steps = kind.plan.operation ? [] : listStepFaultTargets(kind, kinds);
   const blockers = new Map<string, StepBlocker | undefined>([

@@ -1,10 +1,16 @@
+import type { clusterFaults } from '../../src/sandbox/faults/cluster-faults.ts';
+import type { FaultName } from '../../src/sandbox/faults/fault-spec.ts';
+import type { PodFaultName } from '../../src/sandbox/faults/pod-faults.ts';
+
 /**
  * A test case that injects a fault into one service of a Ready control plane. It includes the diagnosis that the
  * operator must report, written by hand.
  */
 export interface FaultTestCase {
-  /** The name of the sandbox fault, or `cordon`, which marks every node unschedulable. */
-  readonly fault: string;
+  /** The name of the fault in the catalog. */
+  readonly fault: PodFaultName | keyof typeof clusterFaults;
+  /** The target of the fault. Defaults to `component` for a fault of Pods, and to its node for a fault of a node. */
+  readonly target?: string;
   /** Selects the affected Pods, in the form `INSTANCE-COMPONENT`. */
   readonly component: string;
   /** Set if the fault affects only new Pods. The test triggers it by deleting the Pods or by changing the image. */
@@ -25,21 +31,21 @@ export interface FaultTestCase {
 
 export const faultTestCases: readonly FaultTestCase[] = [
   {
-    fault: 'pod-not-ready:COMPONENT',
+    fault: 'pod-not-ready',
     component: 'cloud-keystone-api',
     kind: 'Keystone',
     object: 'Pod/cloud-keystone-api-',
     reason: 'Degraded',
   },
   {
-    fault: 'pod-crash:COMPONENT',
+    fault: 'pod-crash',
     component: 'cloud-nova-conductor',
     kind: 'Nova',
     object: 'Pod/cloud-nova-conductor-',
     reason: 'CrashLoopBackOff',
   },
   {
-    fault: 'pod-oom:COMPONENT',
+    fault: 'pod-oom',
     component: 'cloud-glance-api',
     kind: 'Glance',
     object: 'Pod/cloud-glance-api-',
@@ -47,7 +53,7 @@ export const faultTestCases: readonly FaultTestCase[] = [
     expectedText: 'OOMKilled',
   },
   {
-    fault: 'pod-evicted:COMPONENT',
+    fault: 'pod-evicted',
     component: 'cloud-rabbitmq-server',
     kind: 'RabbitMQ',
     object: 'Pod/cloud-rabbitmq-0',
@@ -55,7 +61,7 @@ export const faultTestCases: readonly FaultTestCase[] = [
     expectedText: 'untolerated taint',
   },
   {
-    fault: 'image-missing:COMPONENT',
+    fault: 'image-missing',
     component: 'cloud-placement-api',
     trigger: 'delete-pods',
     kind: 'Placement',
@@ -64,7 +70,7 @@ export const faultTestCases: readonly FaultTestCase[] = [
     expectedText: 'quay.io/openstack.kolla/placement-api',
   },
   {
-    fault: 'cordon',
+    fault: 'nodes-cordoned',
     component: 'cloud-mariadb-server',
     trigger: 'delete-pods',
     kind: 'MariaDB',
@@ -73,14 +79,15 @@ export const faultTestCases: readonly FaultTestCase[] = [
     expectedText: 'unschedulable',
   },
   {
-    fault: 'node-lost:NODE',
+    fault: 'node-lost',
     component: 'cloud-mariadb-server',
     kind: 'MariaDB',
     object: 'Pod/cloud-mariadb-0',
     reason: 'PodStuckTerminating',
   },
   {
-    fault: 'volume-lost:data-cloud-rabbitmq-0',
+    fault: 'volume-lost',
+    target: 'data-cloud-rabbitmq-0',
     component: 'cloud-rabbitmq-server',
     kind: 'RabbitMQ',
     object: 'PersistentVolumeClaim/data-cloud-rabbitmq-0',
@@ -105,7 +112,8 @@ export const faultTestCases: readonly FaultTestCase[] = [
     expectedText: 'failed calling webhook',
   },
   {
-    fault: 'job-fail:cloud-placement-db-sync',
+    fault: 'job-fail',
+    target: 'cloud-placement-db-sync',
     component: 'cloud-placement-api',
     trigger: 'change-image',
     kind: 'Placement',
@@ -113,7 +121,8 @@ export const faultTestCases: readonly FaultTestCase[] = [
     reason: 'JobFailed',
   },
   {
-    fault: 'job-hang:cloud-glance-db-sync',
+    fault: 'job-hang',
+    target: 'cloud-glance-db-sync',
     component: 'cloud-glance-api',
     trigger: 'change-image',
     kind: 'Glance',
@@ -127,7 +136,7 @@ export const faultTestCases: readonly FaultTestCase[] = [
  * Faults that affect the operator but not OpenStack users. They must cause no outage, Event or warning about a
  * resource.
  */
-export const operatorOnlyFaults: readonly string[] = [
+export const operatorOnlyFaults: readonly FaultName[] = [
   'slow',
   'api-409',
   'api-410',
