@@ -44,6 +44,15 @@ it('lists the images before and after an upgrade, for the flags of the operator'
   );
 });
 
+it('lists the images of an upgrade that would wait for a backup', async () => {
+  const from = writeManifest('MariaDB', { release: '2025.1' }, 'old.yaml');
+  const { code, lines } = await run('--from', from, '-f', writeManifest('MariaDB', { release: '2026.1' }));
+  expect([code, lines]).toEqual([
+    0,
+    ['2025.1', '2026.1'].map((tag) => expect.stringContaining(`mariadb-server:${tag}`)),
+  ]);
+});
+
 it('assumes that the Secrets and ConfigMaps of overrides exist', async () => {
   const overrides = [{ env: { TZ: 'UTC' }, files: [{ secretName: 'a' }, { configMapName: 'b' }] }];
   expect(await run('-f', writeManifest('Memcached', { overrides }), '--operator-flags', '--allowed-env=TZ')).toEqual({
