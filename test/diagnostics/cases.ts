@@ -134,17 +134,6 @@ export const faultTestCases: readonly FaultTestCase[] = [
 
 /**
  * Faults that affect the operator but not OpenStack users. They must cause no outage, Event or warning about a
- * resource.
+ * resource. The faults of requests and watches do not reach an in-process client, so test/simulation covers them.
  */
-export const operatorOnlyFaults: readonly FaultName[] = [
-  'slow',
-  'api-409',
-  'api-410',
-  'api-429',
-  'api-500',
-  'api-timeout-before',
-  'api-timeout-after',
-  'watch-stop',
-  'watch-drop',
-  'watch-repeat',
-];
+export const operatorOnlyFaults: readonly FaultName[] = ['slow', 'api-410'];
