@@ -1,11 +1,8 @@
 /** Runs the quickstart against a real API server with simulated nodes. Each test continues from the previous one. */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { dirname } from 'node:path';
-import { afterAll, beforeAll, expect, it, onTestFailed, onTestFinished, vi } from 'vitest';
+import { afterAll, beforeAll, expect, it } from 'vitest';
 import { startBareCluster, type BareCluster } from '../support/real-cluster.ts';
+import { startCommand } from './command.ts';
 
-const polling = { timeout: 600_000, interval: 500 };
 let cluster: BareCluster;
 let initialObjects: string;
 
@@ -14,31 +11,7 @@ const listObjects = (): string => kubectl('get namespaces,crds,clusterroles,clus
 const readLeader = (): string =>
   kubectl('get lease openstack-operator -n openstack-operator -o jsonpath={.spec.holderIdentity}');
 
-/** Starts a command in its own process group, as a terminal does. */
-function start(line: string) {
-  const PATH = `${process.cwd()}/bin:${dirname(cluster.kubectl)}:${process.env['PATH']}`;
-  const env = { ...process.env, PATH, KUBECONFIG: cluster.kubeconfig };
-  const child = spawn('sh', ['-c', `exec ${line}`], { env, detached: true });
-  let output = '';
-  for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => (output += String(chunk)));
-  const result = once(child, 'close').then(() => ({ code: child.exitCode, output }));
-  const hasExited = (): boolean => child.exitCode !== null || child.signalCode !== null;
-  const pressCtrlC = () => {
-    if (!hasExited()) process.kill(-child.pid!, 'SIGINT');
-    return result;
-  };
-  onTestFailed(() => console.log(`$ ${line}\n${output}`));
-  onTestFinished(async () => {
-    await pressCtrlC();
-  });
-  const waitFor = async (pattern: RegExp): Promise<string> => {
-    await vi.waitUntil(() => pattern.test(output) || hasExited(), polling);
-    expect(output).toMatch(pattern);
-    return pattern.exec(output)![0];
-  };
-  return { result, pressCtrlC, waitFor };
-}
-
+const start = (line: string) => startCommand(line, cluster);
 const deploy = (flags = '--yes') => start(`npm run quickstart -- ${flags}`);
 const remove = (flags = '--yes') => start(`npm run quickstart:remove -- ${flags}`);
 const failure = (text: string) => ({ code: 1, output: expect.stringContaining(text) });
