@@ -2,11 +2,12 @@ import { globSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { supportedReleases } from '../../src/machines/openstack/upgrade/releases.ts';
+import { useBaselineTree } from '../compatibility/baseline.ts';
 import { readDocumentedCommands } from '../e2e/support/docs-shell.ts';
 import { pythonPathForRelease } from './package-options.ts';
 import { runSubprocess } from './subprocess.ts';
 
-const documentedCommands = globSync('docs/**/*.md')
+const documentedCommands = globSync(['.', useBaselineTree()].map((tree) => join(tree, 'docs/**/*.md')))
   .flatMap((page) => readDocumentedCommands(page).map(({ text }) => text))
   .filter((text) => text.startsWith('openstack '));
 

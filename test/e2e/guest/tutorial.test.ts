@@ -7,6 +7,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest';
 import { parseAllDocuments } from 'yaml';
+import { useSampledTree } from '../../compatibility/baseline.ts';
 import { spawnKubectlPlugin } from '../../support/plugin.ts';
 import { RealCeph } from '../../support/real-ceph.ts';
 import { waitForDaemonSetReady } from '../support/cluster.ts';
@@ -35,7 +36,8 @@ import {
   runInOpenVSwitch,
 } from './cloud.ts';
 
-const tutorial = 'docs/tutorials/deploy-a-cloud.md';
+const tree = useSampledTree();
+const tutorial = join(tree, 'docs/tutorials/deploy-a-cloud.md');
 const namespace = 'openstack';
 const [controlNode, computeNode] = ['node1', 'node2'];
 const [controlLabel = '', networkLabel = '', computeLabel = ''] =
@@ -57,12 +59,15 @@ beforeAll(async () => {
 
   const ceph = new RealCeph();
   const clientFolder = dirname(runClusterScript('python.sh', 'test/e2e/gateway/requirements.txt'));
-  shell = await createDocsShell({
-    'kubectl-openstack': `exec ${join(process.cwd(), 'bin/kubectl-openstack')} "$@"`,
-    ceph: `exec /usr/bin/ceph --conf ${ceph.control('up')} "$@"`,
-    openstack: `OS_CACERT=${gatewayCaFile} exec ip netns exec oso-external ${clientFolder}/openstack "$@"`,
-    ssh: 'exec ip netns exec oso-outside /usr/bin/ssh -o UserKnownHostsFile=/dev/null "$@"',
-  });
+  shell = await createDocsShell(
+    {
+      'kubectl-openstack': `exec ${join(process.cwd(), 'bin/kubectl-openstack')} "$@"`,
+      ceph: `exec /usr/bin/ceph --conf ${ceph.control('up')} "$@"`,
+      openstack: `OS_CACERT=${gatewayCaFile} exec ip netns exec oso-external ${clientFolder}/openstack "$@"`,
+      ssh: 'exec ip netns exec oso-outside /usr/bin/ssh -o UserKnownHostsFile=/dev/null "$@"',
+    },
+    tree,
+  );
   adaptSample(ceph, await serveGuestImage());
 });
 afterAll(() => shell?.close());

@@ -1,5 +1,5 @@
 import { execFileSync, spawn } from 'node:child_process';
-import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { toolPath } from '../../support/tools.ts';
@@ -95,8 +95,9 @@ export interface DocsShell {
  * Copies the repository to a temporary directory and starts a local image registry. Call `close` to remove both.
  *
  * @param wrappers Shell scripts that provide further commands, by command name.
+ * @param tree The source tree that provides the samples.
  */
-export async function createDocsShell(wrappers: Readonly<Record<string, string>> = {}): Promise<DocsShell> {
+export async function createDocsShell(wrappers: Readonly<Record<string, string>> = {}, tree = '.'): Promise<DocsShell> {
   const home = mkdtempSync(join(tmpdir(), 'reader-'));
   const bin = join(home, 'bin');
   const checkout = join(home, 'openstack-operator');
@@ -107,6 +108,7 @@ export async function createDocsShell(wrappers: Readonly<Record<string, string>>
   }
   const copy = `git ls-files -z --cached --others --exclude-standard | xargs -0 cp --parents -Pt "${checkout}"`;
   execFileSync('bash', ['-c', copy]);
+  cpSync(join(tree, 'samples'), join(checkout, 'samples'), { recursive: true });
   const registryProcess = spawn(toolPath('registry'), ['serve', 'test/e2e/support/registry.yml'], {
     env: {
       ...process.env,

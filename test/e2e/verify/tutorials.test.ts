@@ -1,14 +1,16 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { useSampledTree } from '../../compatibility/baseline.ts';
 import { uninstallOperator } from '../support/cluster.ts';
 import { dumpClusterState } from '../support/dump.ts';
 import { waitFor } from '../support/kubectl.ts';
 import { commandsUnderHeadings, helmInstallCommands, createDocsShell, type DocsShell } from '../support/docs-shell.ts';
 
+const tree = useSampledTree();
 let shell: DocsShell;
 
 beforeAll(async () => {
   await uninstallOperator();
-  shell = await createDocsShell();
+  shell = await createDocsShell({}, tree);
 });
 afterAll(() => shell?.close());
 
@@ -16,11 +18,11 @@ it('the documented commands install, verify, use, diagnose, repair and delete a 
   onTestFailed,
 }) => {
   onTestFailed(async () => console.log(await dumpClusterState(['openstack'])), 120_000);
-  const firstTutorial = 'docs/tutorials/first-control-plane.md';
+  const firstTutorial = `${tree}/docs/tutorials/first-control-plane.md`;
   const commands = [
     ...helmInstallCommands(),
     ...commandsUnderHeadings(firstTutorial, 'Create the control plane', 'Verify the control plane'),
-    ...commandsUnderHeadings('docs/tutorials/diagnose-a-failure.md', 'Diagnose an invalid image'),
+    ...commandsUnderHeadings(`${tree}/docs/tutorials/diagnose-a-failure.md`, 'Diagnose an invalid image'),
     ...commandsUnderHeadings(firstTutorial, 'Clean up'),
   ];
   const start = Date.now();

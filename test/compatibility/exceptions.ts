@@ -1,0 +1,26 @@
+/** The changes that break something that the documentation of version 0.3.0 describes. See CONTRIBUTING.md. */
+
+export interface Exception {
+  /** The words of the changelog, under "Breaking changes", that tell users what to do. */
+  readonly upgradeStep: string;
+  /**
+   * That step, applied to the samples, documents and examples of version 0.3.0. Each edit replaces all occurrences of
+   * `from`. The list is empty if no file that the tests run is affected.
+   */
+  readonly edits: readonly { readonly file: string; readonly from: string; readonly to: string }[];
+}
+
+export const exceptions: Readonly<Record<string, Exception>> = {
+  'an upgrade waits for a backup or an approval': {
+    upgradeStep: 'create or record a backup before you change a release, or set the annotation `approve-change`',
+    edits: [],
+  },
+  'OpenStack 2026.2 uses the image keystone-api': {
+    upgradeStep: 'Build or mirror `keystone-api`',
+    edits: [],
+  },
+  'a kubeconfig takes precedence over the ServiceAccount of a Pod': {
+    upgradeStep: 'To keep using the ServiceAccount in such a Pod, remove the file and the flag',
+    edits: [],
+  },
+};
