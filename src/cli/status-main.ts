@@ -2,11 +2,15 @@
  * The entry point of the built plugin for `kubectl openstack status`. It loads neither the other commands nor the
  * definitions of the kinds, which would take longer than the command itself (ADR 25).
  */
-import { kindOutlines } from './kind-outlines.ts';
+import { disableTurbofan } from '../runtime/system.ts';
 import { statusCommand } from './commands/status.ts';
+import { kindOutlines } from './kind-outlines.ts';
 import { pluginIdentity } from './plugin-identity.ts';
 import { runInProcess } from './process.ts';
 import { runProgram } from './program.ts';
+
+// As in `main.ts`, the flags must not change before the code cache is written.
+if (process.env['WRITE_CODE_CACHE'] !== 'true') queueMicrotask(disableTurbofan);
 
 const program = { ...pluginIdentity, commandGroups: { '': [statusCommand] } };
 

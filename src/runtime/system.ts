@@ -53,3 +53,8 @@ export function disableWasmOptimizer(): void {
 export function tuneForShortRun(): void {
   setFlagsFromString('--invocation-count-for-maglev=5000 --invocation-count-for-turbofan=100000');
 }
+
+/** Turns off the highest tier of V8's compilers, which costs a tenth of the CPU time of a command such as `status`. */
+export function disableTurbofan(): void {
+  setFlagsFromString('--no-turbofan');
+}
