@@ -78,7 +78,7 @@ const benchmarks: Readonly<Record<string, Benchmark>> = {
     args: (folder) => ['bench/simulation.ts', '--checkout', folder],
     metrics: {
       'deployment and upgrade: CPU-s': /^upgrade: .* ([\d.]+) in total/m,
-      'warm: CPU-s': /^warm upgrade: .* ([\d.]+) in total/m,
+      'warm: CPU-s': /^mean of the warm runs: ([\d.]+)/m,
     },
   },
   cost: {
