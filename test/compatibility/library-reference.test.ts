@@ -16,7 +16,10 @@ const otherSpans = [
   '<custom resource>-<id>',
 ];
 
-describe.each(['kinds', 'changes', 'model', 'processes'])('%s', (section) => import(`./library/${section}.ts`));
+describe('kinds', () => import('./library/kinds.ts'));
+describe('changes', () => import('./library/changes.ts'));
+describe('model', () => import('./library/model.ts'));
+describe('processes', () => import('./library/processes.ts'));
 
 it('the tests exercise exactly the names in the reference', () => {
   const documented = new Set([...reference.matchAll(/`([^`]+)`/g)].map(([, name]) => name));
