@@ -65,7 +65,7 @@ function setReachable(name: string, isReachable: boolean): void {
   kubectl('label', '--overwrite', 'node', name, `type=${isReachable ? 'kwok' : 'lost'}`);
 }
 
-it('rolls out all DaemonSets past a lost node, counts the node, and updates it when it returns', async () => {
+it('rolls out all DaemonSets and a new password past a lost node, counts the node, and updates it when it returns', async () => {
   const scene = await startControlPlane();
   const generations = () =>
     Promise.all(daemonSets.map(async (name) => templateGeneration(await scene.getOrThrow('DaemonSet', name))));
@@ -92,6 +92,11 @@ it('rolls out all DaemonSets past a lost node, counts the node, and updates it w
       return valueAtPath(await scene.getOrThrow('OpenStackControlPlane', 'c'), 'status.computes') === count;
     });
 
+  const readPassword = async () =>
+    valueAtPath(await scene.getOrThrow('Secret', 'c-nova-service-password'), 'data.password');
+  const oldPassword = await readPassword();
+  const oldJobUid = (await scene.getOrThrow('Job', 'c-nova-endpoint-create')).metadata.uid;
+
   setReachable(lost, false);
   kubectl('wait', '--for=condition=Ready=Unknown', `node/${lost}`, '--timeout=180s');
   await scene.patch('Nova', 'c-nova', { metadata: { annotations: { [Annotation.rotate]: 'service-password=1' } } });
@@ -100,6 +105,18 @@ it('rolls out all DaemonSets past a lost node, counts the node, and updates it w
     spec: { ovnNetwork: { podLabels }, neutron: { podLabels }, nova: { podLabels } },
   });
   await waitForUpdateOn(reachable);
+  await scene.waitFor(
+    'the new password is set in Keystone although a node is lost',
+    async () => {
+      const [nova, job] = [await scene.getOrThrow('Nova', 'c-nova'), await scene.get('Job', 'c-nova-endpoint-create')];
+      const isRerun = job?.metadata.uid !== oldJobUid && conditionOf(job, 'Complete')?.status === 'True';
+      return isRerun && !JSON.stringify(valueAtPath(nova, 'status.workflows') ?? []).includes('PasswordRotation');
+    },
+    TIMEOUT_SECONDS,
+  );
+  const newPassword = await readPassword();
+  expect(newPassword).not.toBe(oldPassword);
+  expect(conditionOf(await scene.getOrThrow('Nova', 'c-nova'), 'RotationPending')).toBeUndefined();
   await scene.waitForReady('OpenStackControlPlane', 'c', TIMEOUT_SECONDS);
   await waitForComputeCount('3/4');
   for (const type of ['ComputesAvailable', 'ChassisAvailable']) {
@@ -126,6 +143,7 @@ it('rolls out all DaemonSets past a lost node, counts the node, and updates it w
   await waitForUpdateOn(nodes);
   await waitForComputeCount('4/4');
   await scene.waitForReady('OpenStackControlPlane', 'c');
+  expect(await readPassword()).toBe(newPassword);
   expect(
     valueAtPath(await scene.getOrThrow('DaemonSet', 'c-nova-compute'), 'spec.updateStrategy.rollingUpdate'),
   ).toMatchObject({
