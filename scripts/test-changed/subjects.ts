@@ -10,7 +10,7 @@ const kinds = `${os}/kinds`;
 export const subjects: readonly (readonly [sources: string, ...tests: string[]])[] = [
   // The engine
   ['src/{machines/{engine,resources},effects,runtime/{cache,controller,queue}}/**', 'simulation/*', 'scenarios/*'],
-  ['src/machines/engine/**', 'model/**/*.sim', 'diagnostics/*', 'operator-upgrade/*'],
+  ['src/machines/engine/**', 'model/**/*.sim', 'diagnostics/*', 'operator-upgrade/*', 'compatibility/*'],
   ['src/machines/resources/clustering/**', 'model/clusters.sim', 'e2e/ha/{galera-scaling,scaling}'],
   ['src/machines/resources/data/**', 'e2e/day2/data'],
   ['src/machines/resources/network/**', 'e2e/ip-families/*'],
@@ -21,17 +21,17 @@ export const subjects: readonly (readonly [sources: string, ...tests: string[]])
   ['src/machines/engine/{checkpoint,state-version}.ts', 'e2e/install/{move-from-0.2.0,operator-upgrade}'],
 
   // The tools
-  ['src/cli/**', 'kubectl/*'],
+  ['src/cli/**', 'kubectl/*', 'compatibility/tutorials'],
   ['src/cli/commands/{verify,evacuate}/**', 'e2e/verify/verify'],
   ['src/{diagnosis,diagram,markup,playground,web}/**', 'web-ui/*'],
   ['src/diagnosis/**', 'diagnostics/*', 'api-server/outage-reporting'],
   ['src/plan/**', 'api-server/plan*'],
   ['src/{sandbox/**,sandbox-main.ts}', 'kubectl/*', 'scenarios/*', 'diagnostics/*'],
-  ['{src/{library,testing}/**,src/index.ts,examples/**}', 'model/custom-kind.sim'],
+  ['{src/{library,testing}/**,src/index.ts,examples/**}', 'compatibility/*', 'model/custom-kind.sim'],
   ['examples/redis/**', 'e2e/library/redis'],
 
   // OpenStack
-  [`${os}/**`, 'model/kinds.sim', 'scenarios/reference-cloud.sim', 'operator-upgrade/upgrade'],
+  [`${os}/**`, 'model/kinds.sim', 'scenarios/reference-cloud.sim', 'compatibility/deployments'],
   [`${os}/**/*.{py,sh}`, 'config-escaping/assets'],
   [`${os}/backup/**`, 'e2e/{day2/backup,operations/operations,storage/restore}'],
   [`${os}/ceph/**`, 'ceph-check/*', 'e2e/storage/control-plane'],
@@ -80,7 +80,7 @@ export const subjects: readonly (readonly [sources: string, ...tests: string[]])
   // Installation and documentation
   ['{charts,config}/**', 'helm-chart/*', 'manifest-scans/*', 'api-server/admission-policy', 'e2e/install/install'],
   ['{scripts/monitoring,config/monitoring}/**', 'monitoring/*'],
-  ['scripts/quickstart/**', 'kubectl/quickstart'],
+  ['scripts/quickstart/**', '{compatibility,kubectl}/quickstart'],
   ['samples/**', 'kubectl/control-plane', 'operator-upgrade/upgrade'],
   ['docs/{configure,operate,secure}/**', 'kubectl/how-to-configure', 'config-escaping/documented-commands'],
   ['docs/tutorials/**', 'kubectl/tutorials'],

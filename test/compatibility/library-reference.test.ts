@@ -16,10 +16,10 @@ const otherSpans = [
   '<custom resource>-<id>',
 ];
 
-describe('kinds', () => import('./library/kinds.ts'));
-describe('changes', () => import('./library/changes.ts'));
-describe('model', () => import('./library/model.ts'));
-describe('processes', () => import('./library/processes.ts'));
+describe('kinds', async () => void (await import('./library/kinds.ts')));
+describe('changes', async () => void (await import('./library/changes.ts')));
+describe('model', async () => void (await import('./library/model.ts')));
+describe('processes', async () => void (await import('./library/processes.ts')));
 
 it('the tests exercise exactly the names in the reference', () => {
   const documented = new Set([...reference.matchAll(/`([^`]+)`/g)].map(([, name]) => name));
