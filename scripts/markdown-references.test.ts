@@ -1,7 +1,7 @@
 import { existsSync, globSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { isGateTest } from '../test/support/test-tags.ts';
+import { gateOption, isGateFile } from '../test/support/test-tags.ts';
 import { collectReferences } from './test-changed/references.ts';
 
 const pages = globSync(['*.md', '{cluster,docs,findings,src,test}/**/*.md'], {
@@ -76,14 +76,15 @@ describe('the page of guarantees', () => {
   /** The test files of the gate, and their helpers. */
   const gateFiles = new Set(
     globSync('{src,test}/**/*.test.ts')
-      .filter(isGateTest)
+      .filter(isGateFile)
       .flatMap((test) => [...collectReferences(test)].filter((path) => path === test || !path.endsWith('.test.ts'))),
   );
 
   /** Returns true if the gate runs the file, and no condition skips the test or a `describe` block around it. */
   function isRunByGate(title: string, path: string): boolean {
-    if (!gateFiles.has(path)) return false;
     const code = readFileSync(path, 'utf8');
+    const afterTitle = code.slice(code.indexOf(title)).replace(/^[^']*',\s*/, '');
+    if (!gateFiles.has(path) && !afterTitle.startsWith(gateOption)) return false;
     const calls = [...code.slice(0, code.indexOf(title)).matchAll(/^( *)(?:it|describe)\w*\s*(\.\w+)?/gm)];
     let depth = Infinity;
     return calls.toReversed().every(([, indent = '', modifier = '']) => {

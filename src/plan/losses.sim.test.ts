@@ -1,4 +1,3 @@
-// @module-tag gate
 // @module-tag data-safety
 import { describe, expect, it } from 'vitest';
 import { backupSpec, startCloud } from '../../test/support/backup-cloud.ts';
@@ -20,29 +19,33 @@ const lossesOf = (plan: Plan) =>
   Object.fromEntries(listLastingLosses(plan).map(({ name, before, after }) => [name, [before, after]]));
 
 describe('an edit that causes a lasting loss', () => {
-  it('is held if a selector matches no gateway, and is applied with the approval of its plan', async () => {
-    const site = await startSite();
-    const readHarm = observeHarm(site);
-    const patch = { nodeGroups: [typo, computeGroup, defaultGroup] };
-    const plan = await site.plan(patch);
-    expect(plan).toMatchObject({ result: 'Held', workloads: [], capabilities: [] });
-    expect(formatPlanAsText(plan, openStackOperator)).toMatch(/Needs approval: +Gateways of physnet1: 3 → 0/);
+  it(
+    'is held if a selector matches no gateway, and is applied with the approval of its plan',
+    { tags: 'gate' },
+    async () => {
+      const site = await startSite();
+      const readHarm = observeHarm(site);
+      const patch = { nodeGroups: [typo, computeGroup, defaultGroup] };
+      const plan = await site.plan(patch);
+      expect(plan).toMatchObject({ result: 'Held', workloads: [], capabilities: [] });
+      expect(formatPlanAsText(plan, openStackOperator)).toMatch(/Needs approval: +Gateways of physnet1: 3 → 0/);
 
-    await site.apply(patch);
-    expect(readHarm()).toMatchObject({ interrupted: [], lost: [] });
-    expect(conditionOf(site.controlPlane(), 'Stalled')).toMatchObject({ status: 'True', reason: 'ChangeHeld' });
-    expect(site.controlPlane().status).toMatchObject({
-      workflows: [{ name: 'Change', state: 'Held' }],
-      machine: { revision: { isReady: true } },
-      capabilities: expect.arrayContaining([{ name: 'Gateways of physnet1', type: 'Nodes', count: 3 }]),
-    });
+      await site.apply(patch);
+      expect(readHarm()).toMatchObject({ interrupted: [], lost: [] });
+      expect(conditionOf(site.controlPlane(), 'Stalled')).toMatchObject({ status: 'True', reason: 'ChangeHeld' });
+      expect(site.controlPlane().status).toMatchObject({
+        workflows: [{ name: 'Change', state: 'Held' }],
+        machine: { revision: { isReady: true } },
+        capabilities: expect.arrayContaining([{ name: 'Gateways of physnet1', type: 'Nodes', count: 3 }]),
+      });
 
-    await site.apply({}, approvalOf(plan));
-    expect(readHarm().lost).toContain('gateway physnet1 1');
-    expect(isReady(site.controlPlane())).toBe(true);
-  });
+      await site.apply({}, approvalOf(plan));
+      expect(readHarm().lost).toContain('gateway physnet1 1');
+      expect(isReady(site.controlPlane())).toBe(true);
+    },
+  );
 
-  it('deletes data only with an approval, which approves no later edit', async () => {
+  it('deletes data only with an approval, which approves no later edit', { tags: 'gate' }, async () => {
     const site = await startSite();
     const hasCinder = () => site.cr('Cinder', 'c-cinder') !== undefined;
     const approval = approvalOf(await site.plan({ cinder: null }));

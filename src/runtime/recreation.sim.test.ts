@@ -1,4 +1,3 @@
-// @module-tag gate
 import { describe, expect, it } from 'vitest';
 import {
   conditionOf,
@@ -64,14 +63,19 @@ describe('a deleted child of a control plane with deletionPolicy Delete', () => 
     ...children.map((kind) => ({ kind, propagation: 'Background' as const, profile: 'default', spec: basic })),
     ...children.map((kind) => ({ kind, propagation: 'Background' as const, profile: 'HA', spec: highlyAvailable })),
     { kind: 'Glance', propagation: 'Orphan' as const, profile: 'default', spec: basic },
-  ])('$kind is recreated without a new Pod or Job ($propagation, $profile)', async ({ kind, propagation, spec }) => {
-    const { cloud, created } = await start(spec);
-    const data = dataOf(cloud);
-    await deleteAndAwait(cloud, kind, propagation);
-    expect(dataOf(cloud)).toEqual(data);
-    expect(created).toEqual({ Job: [], Pod: [] });
-    for (const object of workloads(cloud)) expect(object.metadata.ownerReferences).toEqual([getControllerRef(object)]);
-  });
+  ])(
+    '$kind is recreated without a new Pod or Job ($propagation, $profile)',
+    { tags: 'gate' },
+    async ({ kind, propagation, spec }) => {
+      const { cloud, created } = await start(spec);
+      const data = dataOf(cloud);
+      await deleteAndAwait(cloud, kind, propagation);
+      expect(dataOf(cloud)).toEqual(data);
+      expect(created).toEqual({ Job: [], Pod: [] });
+      for (const object of workloads(cloud))
+        expect(object.metadata.ownerReferences).toEqual([getControllerRef(object)]);
+    },
+  );
 
   it.each(children)('%s is recreated with its data after a foreground deletion', async (kind) => {
     const { cloud, created } = await start(basic);

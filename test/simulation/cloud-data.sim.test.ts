@@ -1,4 +1,3 @@
-// @module-tag gate
 // @module-tag data-safety
 import { describeCampaign } from './suite.ts';
 

@@ -1,4 +1,3 @@
-// @module-tag gate
 // @module-tag data-safety
 import { describe, expect, it } from 'vitest';
 import {
@@ -335,7 +334,7 @@ describe('OpenStackRestore', () => {
     expect(cr('MariaDB', 'c-mariadb')?.metadata.annotations).not.toHaveProperty([Annotation.restore]);
   });
 
-  it('imports only once if the operator restarts and the status is lost in every state', async () => {
+  it('imports only once if the operator restarts and the status is lost in every state', { tags: 'gate' }, async () => {
     const cloud = await startCloud();
     const { admin, clock, cr, job, override, restartOperator, typeOf, until } = cloud;
     const restore = () => cr('OpenStackRestore', 'r');
@@ -366,7 +365,7 @@ describe('OpenStackRestore', () => {
     expect([listPods(cloud, databaseClients), readKeys(cloud)]).toEqual([pods, keys]);
   });
 
-  it('keeps the services stopped after a failed import, until another restore succeeds', async () => {
+  it('keeps the services stopped after a failed import, until another restore succeeds', { tags: 'gate' }, async () => {
     const cloud = await startCloud();
     const { admin, clock, cr, override, typeOf, until } = cloud;
     override('check', checkOutput());

@@ -1,4 +1,3 @@
-// @module-tag gate
 // @module-tag data-safety
 /** Restores backups that the simulated Jobs have stored, so that the keys, times and writers are those of the cloud. */
 
@@ -57,7 +56,7 @@ async function rotate({ clock, controlPlane, patch, until }: Cloud, service: str
 const readSecret = ({ get }: Cloud, name: string) => get(Builtin.Secret, name)?.data ?? {};
 
 describe('the confirmation of a restore', () => {
-  it('is required, and is not valid for a recreated restore', async () => {
+  it('is required, and is not valid for a recreated restore', { tags: 'gate' }, async () => {
     const cloud = await startCloud();
     const { admin, apply, clock, cr, job, names, typeOf, until } = cloud;
     cloud.override('check', { terminationMessage: `${checkOutput().terminationMessage} barbican-kek` });
@@ -534,7 +533,7 @@ it('an interrupted restore that a GitOps tool recreates does not block the next 
 });
 
 describe('the keys of a restored cloud', () => {
-  it('are retained when they are replaced, and return with the undo backup', async () => {
+  it('are retained when they are replaced, and return with the undo backup', { tags: 'gate' }, async () => {
     const cloud = await startCloud();
     await backUp(cloud);
     const original = readKeys(cloud);

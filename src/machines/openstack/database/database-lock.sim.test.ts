@@ -18,7 +18,7 @@ async function startImport(): Promise<Cloud> {
 }
 
 describe('The database lock', () => {
-  it('names the restore that delays an upgrade', async () => {
+  it('names the restore that delays an upgrade', { tags: 'gate' }, async () => {
     const cloud = await startImport();
     await patchSpec(cloud, { release: '2026.1' });
     await cloud.until(() => cloud.controlPlane()?.status?.locks !== undefined);

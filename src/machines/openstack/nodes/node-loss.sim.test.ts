@@ -1,4 +1,3 @@
-// @module-tag gate
 /** Rollouts whose change disconnects the nodes that it reaches. */
 import { afterEach, expect, it } from 'vitest';
 import {
@@ -197,30 +196,34 @@ it.each([
   { edit: 'a new group', before: [], after: [rack('a', 'n1', 'n2', 'n3')] },
   { edit: 'a wider selector', before: [rack('a', 'n9')], after: [rack('a', 'n1', 'n2', 'n3', 'n9')] },
   { edit: 'a renamed group', before: [rack('b', 'n1', 'n2', 'n3')], after: [rack('a', 'n1', 'n2', 'n3')] },
-])('$edit that disconnects its first node gets no other node until the revert', async ({ before, after }) => {
-  cloud = await startComputeCluster();
-  const daemonSets = ['', '-a', '-b'].map((suffix) => `c-ovn-controller${suffix}`);
-  const listWorking = () => daemonSets.flatMap(cloud.podsOf).filter(isReady).map(nodeOf).sort();
-  const settle = async (groups: readonly object[]) => {
-    await cloud.change({ nodeGroups: groups.length === 0 ? null : groups });
-    await cloud.clock.advance(5000);
-    await cloud.waitFor(() => isReady(cloud.controlPlane()) && listWorking().length === 4);
-  };
-  await settle(before);
-  const { lost, pass } = disconnectNodes('c-ovn-controller-a', () => true);
-  await cloud.change({ nodeGroups: after });
-  await pass();
-  await cloud.withOperatorStopped(() => cloud.change({ nodeGroups: after }));
-  await pass();
-  expectStoppedAt(lost);
-  expect(listWorking()).toEqual(['n2', 'n3', 'n4']);
+])(
+  '$edit that disconnects its first node gets no other node until the revert',
+  { tags: 'gate' },
+  async ({ before, after }) => {
+    cloud = await startComputeCluster();
+    const daemonSets = ['', '-a', '-b'].map((suffix) => `c-ovn-controller${suffix}`);
+    const listWorking = () => daemonSets.flatMap(cloud.podsOf).filter(isReady).map(nodeOf).sort();
+    const settle = async (groups: readonly object[]) => {
+      await cloud.change({ nodeGroups: groups.length === 0 ? null : groups });
+      await cloud.clock.advance(5000);
+      await cloud.waitFor(() => isReady(cloud.controlPlane()) && listWorking().length === 4);
+    };
+    await settle(before);
+    const { lost, pass } = disconnectNodes('c-ovn-controller-a', () => true);
+    await cloud.change({ nodeGroups: after });
+    await pass();
+    await cloud.withOperatorStopped(() => cloud.change({ nodeGroups: after }));
+    await pass();
+    expectStoppedAt(lost);
+    expect(listWorking()).toEqual(['n2', 'n3', 'n4']);
 
-  await cloud.change({ nodeGroups: before.length === 0 ? null : before });
-  await cloud.clock.advance(30_000);
-  lost.get('n1')?.();
-  await settle(before);
-  expect(cloud.podsOf('c-ovn-controller-a')).toEqual([]);
-});
+    await cloud.change({ nodeGroups: before.length === 0 ? null : before });
+    await cloud.clock.advance(30_000);
+    lost.get('n1')?.();
+    await settle(before);
+    expect(cloud.podsOf('c-ovn-controller-a')).toEqual([]);
+  },
+);
 
 it('renames one-node groups one at a time, and stops at the first disconnected node', async () => {
   cloud = await startComputeCluster();

@@ -1,4 +1,3 @@
-// @module-tag gate
 // @module-tag data-safety
 import { expect, it, onTestFinished } from 'vitest';
 import { createCephKeySecrets, testCeph } from '../../../../test/support/ceph.ts';
@@ -105,16 +104,20 @@ it.each([
   },
   { store: 'bucket', kind: 'Glance', spec: { s3 }, pods: ['db-sync', 's3-check'] },
   { store: 'pool', kind: 'Glance', spec: { ceph: testCeph, rbd: {} }, pods: ['ceph-check', 'db-sync'] },
-])('a copy with restored Secrets uses the $store only after a takeover', async ({ kind, spec, pods }) => {
-  const service = await deploy([kind, 'service', spec]);
-  await service.recreate({ isCopy: true });
-  await service.untilHeld();
-  expect(new Set(service.listComponents().filter((each) => !usesNoStore.test(each)))).toEqual(
-    new Set(['db-create', ...pods]),
-  );
-  await service.confirm();
-  await service.untilReady();
-});
+])(
+  'a copy with restored Secrets uses the $store only after a takeover',
+  { tags: 'gate' },
+  async ({ kind, spec, pods }) => {
+    const service = await deploy([kind, 'service', spec]);
+    await service.recreate({ isCopy: true });
+    await service.untilHeld();
+    expect(new Set(service.listComponents().filter((each) => !usesNoStore.test(each)))).toEqual(
+      new Set(['db-create', ...pods]),
+    );
+    await service.confirm();
+    await service.untilReady();
+  },
+);
 
 it('a deleted copy does not drop databases in the name of the original', async () => {
   const service = await deploy(['Barbican', 'service', { mariadbRef: 'external' }]);
@@ -172,46 +175,55 @@ it.each([
     edit: { notifications: { external: { secretName: 'foreign' } } },
   },
   { change: 'the URL in its Secret', kind: 'Heat', spec: { messageQueue: { secretName } } },
-])('a running service keeps its configuration if $change selects a foreign store', async ({ kind, spec, edit }) => {
-  const service = await deploy([kind, 'service', spec]);
-  const { admin, get, world, until } = service;
-  const annotate = (annotations: object) => service.patch(kind, 'service', { metadata: { annotations } });
-  const readConfig = () => readFiles(get(Builtin.Secret, 'service-config'));
-  const readPolicy = () => get(Builtin.NetworkPolicy, 'service-egress')?.spec;
-  const readUID = (job: string) => get(Builtin.Job, `service-${job}`)?.metadata.uid;
-  const usesStore = (pod: KubeObject) => /-(claim|check)$/.test(pod.metadata.labels?.[Label.component] ?? '');
-  const isRejected = (pod: KubeObject) =>
-    usesStore(pod) && listClaims(pod).length > 0 && !listClaims(pod).includes(otherID);
-  const failure = { exitCode, log: `The store belongs to the installation ${otherID}`, crash: true, neverReady: true };
-  const [egress, generation] = [readPolicy()?.egress, get(Builtin.Deployment, 'service-api')?.metadata.generation];
-  const runningPods = service.listPods().map(({ metadata }) => metadata.uid);
-  world.overridePodBehavior((pod) => isRejected(pod) && !runningPods.includes(pod.metadata.uid), failure);
+])(
+  'a running service keeps its configuration if $change selects a foreign store',
+  { tags: 'gate' },
+  async ({ kind, spec, edit }) => {
+    const service = await deploy([kind, 'service', spec]);
+    const { admin, get, world, until } = service;
+    const annotate = (annotations: object) => service.patch(kind, 'service', { metadata: { annotations } });
+    const readConfig = () => readFiles(get(Builtin.Secret, 'service-config'));
+    const readPolicy = () => get(Builtin.NetworkPolicy, 'service-egress')?.spec;
+    const readUID = (job: string) => get(Builtin.Job, `service-${job}`)?.metadata.uid;
+    const usesStore = (pod: KubeObject) => /-(claim|check)$/.test(pod.metadata.labels?.[Label.component] ?? '');
+    const isRejected = (pod: KubeObject) =>
+      usesStore(pod) && listClaims(pod).length > 0 && !listClaims(pod).includes(otherID);
+    const failure = {
+      exitCode,
+      log: `The store belongs to the installation ${otherID}`,
+      crash: true,
+      neverReady: true,
+    };
+    const [egress, generation] = [readPolicy()?.egress, get(Builtin.Deployment, 'service-api')?.metadata.generation];
+    const runningPods = service.listPods().map(({ metadata }) => metadata.uid);
+    world.overridePodBehavior((pod) => isRejected(pod) && !runningPods.includes(pod.metadata.uid), failure);
 
-  await admin.create(Builtin.Secret, foreignSecret);
-  if (edit === undefined)
-    await admin.mergePatch(Builtin.Secret, refOf(secret), { stringData: { transport_url: foreignUrl } });
-  else {
-    const { metadata } = await service.apply(kind, 'service', { ...spec, ...edit });
-    await annotate({ [Annotation.acceptStorageChange]: String(metadata.generation) });
-  }
-  await until(() => conditionOf(service.cr(kind, 'service'), 'Ready')?.reason === 'StoreInUse');
-  expect(readConfig()).not.toMatch(foreignAddress);
-  expect(get(Builtin.Deployment, 'service-api')?.metadata.generation).toBe(generation);
-  expect(readPolicy()?.egress).toEqual(egress);
-  const claim = service.listComponents().find((each) => each.endsWith('-claim'));
-  expect(readPolicy()?.podSelector?.matchExpressions).toMatchObject([
-    { operator: 'NotIn', values: expect.arrayContaining([claim]) },
-  ]);
+    await admin.create(Builtin.Secret, foreignSecret);
+    if (edit === undefined)
+      await admin.mergePatch(Builtin.Secret, refOf(secret), { stringData: { transport_url: foreignUrl } });
+    else {
+      const { metadata } = await service.apply(kind, 'service', { ...spec, ...edit });
+      await annotate({ [Annotation.acceptStorageChange]: String(metadata.generation) });
+    }
+    await until(() => conditionOf(service.cr(kind, 'service'), 'Ready')?.reason === 'StoreInUse');
+    expect(readConfig()).not.toMatch(foreignAddress);
+    expect(get(Builtin.Deployment, 'service-api')?.metadata.generation).toBe(generation);
+    expect(readPolicy()?.egress).toEqual(egress);
+    const claim = service.listComponents().find((each) => each.endsWith('-claim'));
+    expect(readPolicy()?.podSelector?.matchExpressions).toMatchObject([
+      { operator: 'NotIn', values: expect.arrayContaining([claim]) },
+    ]);
 
-  const revocation = readUID('app-credential-revoke');
-  await annotate({ [Annotation.rotate]: 'app-credential=1' });
-  await until(() => ![revocation, undefined].includes(readUID('app-credential-revoke')));
-  expect(readConfig()).not.toMatch(foreignAddress);
+    const revocation = readUID('app-credential-revoke');
+    await annotate({ [Annotation.rotate]: 'app-credential=1' });
+    await until(() => ![revocation, undefined].includes(readUID('app-credential-revoke')));
+    expect(readConfig()).not.toMatch(foreignAddress);
 
-  await annotate({ [Annotation.takeOverFrom]: otherID });
-  await service.untilReady();
-  expect(readConfig()).toMatch(foreignAddress);
-});
+    await annotate({ [Annotation.takeOverFrom]: otherID });
+    await service.untilReady();
+    expect(readConfig()).toMatch(foreignAddress);
+  },
+);
 
 it.skipIf(isGate)(
   'the compute nodes keep their configuration if the Secret of Nova names a foreign broker',

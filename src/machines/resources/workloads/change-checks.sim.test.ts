@@ -1,4 +1,3 @@
-// @module-tag gate
 import { createHash } from 'node:crypto';
 import { expect, it, onTestFinished } from 'vitest';
 import { cephKeySecrets, testCeph } from '../../../../test/support/ceph.ts';
@@ -80,15 +79,19 @@ it.each([
     { ovnNetwork: { image: 'quay.io/openstack.kolla/ovn-nb-db-server:missing' } },
     { ovnNetwork: { image: null } },
   ],
-])('names spec.%s and stops no Pod when %j is applied and reverted', async (field, change, revert) => {
-  const { hold, message, cloud, patch, untilReady, stopped } = await startCloud();
-  await hold(change);
-  expect(message()).toContain(`spec.${field}`);
-  expect(['Stalled', 'Available'].map((type) => conditionOf(cloud(), type)?.status)).toEqual(['True', 'True']);
-  await patch(revert);
-  await untilReady();
-  expect(stopped).toEqual([]);
-});
+])(
+  'names spec.%s and stops no Pod when %j is applied and reverted',
+  { tags: 'gate' },
+  async (field, change, revert) => {
+    const { hold, message, cloud, patch, untilReady, stopped } = await startCloud();
+    await hold(change);
+    expect(message()).toContain(`spec.${field}`);
+    expect(['Stalled', 'Available'].map((type) => conditionOf(cloud(), type)?.status)).toEqual(['True', 'True']);
+    await patch(revert);
+    await untilReady();
+    expect(stopped).toEqual([]);
+  },
+);
 
 it.each([
   ['scheduling', hugeDatabase],
@@ -131,7 +134,7 @@ it.each([hugeDatabase, missingImage])(
   },
 );
 
-it.each([hugeDatabase, missingImage])('recovers from deletions while %j is held', async (change) => {
+it.each([hugeDatabase, missingImage])('recovers from deletions while %j is held', { tags: 'gate' }, async (change) => {
   const { hold, admin, get, until, clock, cloud, deleteDatabasePod } = await startCloud();
   await hold(change);
   await deleteDatabasePod();
@@ -143,18 +146,22 @@ it.each([hugeDatabase, missingImage])('recovers from deletions while %j is held'
   expect(get(Builtin.StatefulSet, 'cloud-mariadb')?.metadata.generation).toBe(1);
 });
 
-it.each([hugeDatabase, missingImage])('renews the certificate of the database while %j is held', async (change) => {
-  const { hold, get, clock, until, cloud, message, restartOperator } = await startCloud();
-  const read = () => get(Builtin.Secret, 'cloud-mariadb-tls')?.data?.['tls.crt'];
-  const before = read();
-  await hold(change);
-  await restartOperator(() => clock.advance(70 * 24 * 3_600_000));
-  await until(() => read() !== before);
-  await clock.advance(600_000);
-  expect(get(Builtin.StatefulSet, 'cloud-mariadb')?.metadata.generation).toBe(1);
-  expect(conditionOf(cloud(), 'Available')?.status, message()).toBe('True');
-  expect(conditionOf(cloud(), 'Stalled')?.message).toContain(Annotation.skipChecks);
-});
+it.each([hugeDatabase, missingImage])(
+  'renews the certificate of the database while %j is held',
+  { tags: 'gate' },
+  async (change) => {
+    const { hold, get, clock, until, cloud, message, restartOperator } = await startCloud();
+    const read = () => get(Builtin.Secret, 'cloud-mariadb-tls')?.data?.['tls.crt'];
+    const before = read();
+    await hold(change);
+    await restartOperator(() => clock.advance(70 * 24 * 3_600_000));
+    await until(() => read() !== before);
+    await clock.advance(600_000);
+    expect(get(Builtin.StatefulSet, 'cloud-mariadb')?.metadata.generation).toBe(1);
+    expect(conditionOf(cloud(), 'Available')?.status, message()).toBe('True');
+    expect(conditionOf(cloud(), 'Stalled')?.message).toContain(Annotation.skipChecks);
+  },
+);
 
 it('recreates a deleted workload from the accepted revision', async () => {
   const { hold, admin, get, clock, cloud, message } = await startCloud();

@@ -1,4 +1,3 @@
-// @module-tag gate
 import { expect, it, onTestFinished } from 'vitest';
 import { conditionOf, createReadyCluster, isReady, namespace } from '../../../../../test/support/test-cluster.ts';
 import { recordAt } from '../../../../sandbox/json.ts';
@@ -69,27 +68,31 @@ it('adds and removes a label one component at a time', async () => {
   }
 });
 
-it.each(['MariaDB', 'Glance'])('stops at a failure of %s, and reverts that component first', async (kind) => {
-  const { change, waitFor, waitForReady, labeled, breakPods, settle, restartOperator, cloud } = await startCloud();
-  breakPods(kind, 'a');
-  await change(label('a'));
-  await waitFor(() => labeled('a').includes(kind));
-  await restartOperator();
-  await settle();
-  expect(labeled('a')).toEqual(upTo(kind));
-  expect(cloud().status).toMatchObject({
-    cause: { kind },
-    workflows: [{ name: 'Change', state: `Updating${kind}` }],
-    services: order.map((each) =>
-      each === kind ? { change: 'Accepted' } : each === 'Nova' ? { change: 'Queued' } : {},
-    ),
-  });
-  await change(label(null));
-  await waitFor(() => !labeled('a').includes(kind));
-  expect(labeled('a')).toEqual(upTo(kind).slice(1, -1));
-  await waitForReady();
-  expect(labeled('a')).toEqual([]);
-});
+it.each(['MariaDB', 'Glance'])(
+  'stops at a failure of %s, and reverts that component first',
+  { tags: 'gate' },
+  async (kind) => {
+    const { change, waitFor, waitForReady, labeled, breakPods, settle, restartOperator, cloud } = await startCloud();
+    breakPods(kind, 'a');
+    await change(label('a'));
+    await waitFor(() => labeled('a').includes(kind));
+    await restartOperator();
+    await settle();
+    expect(labeled('a')).toEqual(upTo(kind));
+    expect(cloud().status).toMatchObject({
+      cause: { kind },
+      workflows: [{ name: 'Change', state: `Updating${kind}` }],
+      services: order.map((each) =>
+        each === kind ? { change: 'Accepted' } : each === 'Nova' ? { change: 'Queued' } : {},
+      ),
+    });
+    await change(label(null));
+    await waitFor(() => !labeled('a').includes(kind));
+    expect(labeled('a')).toEqual(upTo(kind).slice(1, -1));
+    await waitForReady();
+    expect(labeled('a')).toEqual([]);
+  },
+);
 
 it('stops if a component fails after it was Ready with the change', async () => {
   const { change, labeled, waitFor, waitForReady, breakPods, settle } = await startCloud();

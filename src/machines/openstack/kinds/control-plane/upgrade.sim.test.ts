@@ -1,4 +1,3 @@
-// @module-tag gate
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import {
   conditionOf,
@@ -83,7 +82,7 @@ describe('A control plane upgrade', () => {
     await waitForRelease('2026.1');
   });
 
-  it('rejects an unsupported upgrade path without changing any workload', async () => {
+  it('rejects an unsupported upgrade path without changing any workload', { tags: 'gate' }, async () => {
     await applyRelease('2026.2');
     await waitFor(() => conditionOf(service('Keystone'), 'Stalled')?.reason === 'IncompatibleRelease');
     expect(conditionOf(service('Keystone'), 'Stalled')?.message).toEqual(

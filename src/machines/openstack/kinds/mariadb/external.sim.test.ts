@@ -1,4 +1,3 @@
-// @module-tag gate
 import { describe, expect, it, onTestFinished } from 'vitest';
 import {
   backupSpec,
@@ -290,7 +289,7 @@ describe('A control plane with an external database', () => {
     expect([readKeys(), get(Builtin.Job, 'r-import')]).toEqual([original, undefined]);
   });
 
-  it('is BackedUp only while a backup contains the current keys', async () => {
+  it('is BackedUp only while a backup contains the current keys', { tags: 'gate' }, async () => {
     const { admin, apply, clock, cr, patch, until } = await start(controlPlane);
     const reason = () => conditionOf(cr('OpenStackControlPlane', name), 'BackedUp')?.reason;
     const annotate = (kind: string, annotations: object) =>

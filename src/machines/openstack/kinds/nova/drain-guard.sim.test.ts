@@ -1,4 +1,3 @@
-// @module-tag gate
 // @module-tag data-safety
 import { describe, expect, it, onTestFinished } from 'vitest';
 import {
@@ -80,6 +79,7 @@ const specs = [
 describe.each(everyNthInGate(specs.length, specs))('with $title', ({ spec }) => {
   it.each(everyNthInGate(2, Object.entries(drainTools)))(
     'a drain by %s finishes only when no instances remain',
+    { tags: 'gate' },
     async (_, tool) => {
       const cloud = await startCloud(spec);
       const finishes = cloud.startDrain(tool);

@@ -1,4 +1,3 @@
-// @module-tag gate
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import {
   networkNodeLabel,
@@ -38,7 +37,7 @@ beforeEach(async () => {
 });
 afterEach(() => cloud.stop());
 
-it('keeps the agents and the drain guards of a tainted compute node', async () => {
+it('keeps the agents and the drain guards of a tainted compute node', { tags: 'gate' }, async () => {
   const before = listPods().map(({ metadata }) => metadata.uid);
   const taints = [
     ...recordsAt(cloud.world.api.get(Builtin.Node, { name: 'n1' }), 'spec', 'taints'),
@@ -55,15 +54,19 @@ it('keeps the agents and the drain guards of a tainted compute node', async () =
   expect([isDrained(), deregistration()]).toEqual([false, undefined]);
 });
 
-it('names a labeled node whose Pods cannot be created, and deregisters it only without its labels', async () => {
-  cloud.world.faults.inject('webhook-dead');
-  await deletePods();
-  expect(['ComputesAvailable', 'ChassisAvailable'].map(condition)).toMatchObject([lacksAgent, lacksAgent]);
-  expect(deregistration()).toBeUndefined();
-  cloud.world.faults.clear('webhook-dead');
-  await patchNode({ metadata: { labels: { 'openstack.k8s.io/compute': null, [networkNodeLabel]: null } } });
-  await expectDeregistration(true);
-});
+it(
+  'names a labeled node whose Pods cannot be created, and deregisters it only without its labels',
+  { tags: 'gate' },
+  async () => {
+    cloud.world.faults.inject('webhook-dead');
+    await deletePods();
+    expect(['ComputesAvailable', 'ChassisAvailable'].map(condition)).toMatchObject([lacksAgent, lacksAgent]);
+    expect(deregistration()).toBeUndefined();
+    cloud.world.faults.clear('webhook-dead');
+    await patchNode({ metadata: { labels: { 'openstack.k8s.io/compute': null, [networkNodeLabel]: null } } });
+    await expectDeregistration(true);
+  },
+);
 
 it('assigns zones and deregisters a host while nova-compute is broken on another node', async () => {
   cloud.breakCompute('n4');
