@@ -1,4 +1,3 @@
-// @module-tag nightly
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { expect, it } from 'vitest';
