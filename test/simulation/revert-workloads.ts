@@ -177,7 +177,11 @@ function revertWorkload(change: Change, point: RevertPoint, disruption = noDisru
     kinds,
     // The number of Job runs may differ from the fault-free run. The operator can observe the revert at any stage of
     // the change. That stage determines whether the Job reruns.
-    mayDiffer: { always: change.job === undefined ? [] : revertedJobDiffIds(`keystone-${change.job}`) },
+    mayDiffer: {
+      always: change.job === undefined ? [] : revertedJobDiffIds(`keystone-${change.job}`),
+      // A request that timed out can create the check again after its retry has finished. The operator must delete it.
+      afterLateWrite: change === imageChange ? jobRunDiffIds('keystone-image-check') : [],
+    },
     ignoreGenerations: true,
     setup: bringUp,
     run: async (ctx) => {
