@@ -11,7 +11,7 @@ import {
 } from '../machines/engine/status/stored-status.ts';
 import { recordAt, recordsAt } from '../sandbox/json.ts';
 import { applyDryRunResults, type ApplyTarget } from './apply.ts';
-import { approveAndRun, listApprovals } from './approvals.ts';
+import { approveAndRun, listApprovals, watchWaitingUpgrades } from './approvals.ts';
 import { getAvailability } from './capabilities.ts';
 import type { ClusterCopy } from './cluster-copy.ts';
 import { compareObjects } from './differences.ts';
@@ -48,6 +48,7 @@ export async function createPlan(
     const earlierHolds = listHolds(simulation);
     const earlierGenerations = listGenerations(simulation);
     const earlierReleases = listReleases(simulation);
+    const listStartedUpgrades = watchWaitingUpgrades(simulation);
     const { applied, warnings } = target
       ? await applyDryRunResults(simulation, changes, target)
       : { applied: simulation.apply(changes), warnings: [] as string[] };
@@ -56,9 +57,9 @@ export async function createPlan(
       warnings.push('An API is already unavailable. The plan lists only additional downtime.');
 
     const isOffline = baseline !== undefined;
-    const { runMs, backup } = await runPastBackupWait(simulation, recorder, earlierGenerations, isOffline);
-    const { elapsedMs, effects, approvals } = await summarizeChange(simulation, recorder, runMs, isOffline);
     const targets = new Set(changes.map(({ object }) => describeObject(object)));
+    const { runMs, backup } = await runPastBackupWait(simulation, recorder, targets, isOffline);
+    const { elapsedMs, effects, approvals } = await summarizeChange(simulation, recorder, runMs, isOffline);
     const allHolds = listHolds(simulation);
     const isOwn = ({ owners }: Hold): boolean => owners.some((name) => targets.has(name));
     // An earlier problem matters only if it belongs to a resource in the manifests, and can delay the change.
@@ -86,6 +87,7 @@ export async function createPlan(
     for (const { object, action } of plan.changes)
       if (action === 'delete' && holds.some(({ owners }) => owners.includes(object)))
         plan.irreversible.push({ resource: object, object, message: 'A pending deletion cannot be canceled' });
+    plan.irreversible.push(...listStartedUpgrades());
     plan.irreversible.push(...(await tryRevert(simulation, applied, [...earlierHolds, ...allHolds], earlierReleases)));
     plan.holds.push(...(checks?.holds ?? []));
     plan.warnings.push(...(checks?.warnings ?? []));
@@ -102,14 +104,11 @@ export async function createPlan(
 async function runPastBackupWait(
   simulation: Simulation,
   recorder: Recorder,
-  earlier: ReturnType<typeof listGenerations>,
+  targets: ReadonlySet<string>,
   isOffline: boolean,
 ) {
   const firstMs = await simulation.run(recorder);
-  const generations = listGenerations(simulation);
-  const approvals = listApprovals(simulation).filter(
-    (approval) => isBackupApproval(approval) && generations.get(approval.resource) !== earlier.get(approval.resource),
-  );
+  const approvals = listApprovals(simulation).filter((each) => isBackupApproval(each) && targets.has(each.resource));
   const holds = listHolds(simulation).filter(({ owners }) =>
     approvals.some(({ resource }) => owners.includes(resource)),
   );

@@ -156,3 +156,28 @@ describe.each<[string, string, object]>([
     await resource.untilReady();
   });
 });
+
+it('a plan shows that an upgrade that already waits cannot be undone, unless the change withdraws it', async () => {
+  const { admin, clock, cr, edit, expectWait } = await start(
+    await createReadyCluster(keystoneStack),
+    'Keystone',
+    'keystone',
+  );
+  await edit({ release });
+  const annotations = { [Annotation.approveChange]: await expectWait() };
+  const options = { namespace, operatorNamespace: 'operator', settings: defaultOperatorConfig, time: clock.now() };
+  const copy = await readClusterCopy(admin, kinds, options);
+  const plan = (metadata: object, spec: object) => {
+    const { apiVersion, kind } = cr('Keystone', 'keystone')!;
+    const object = { apiVersion, kind, metadata: { namespace, name: 'keystone', ...metadata }, spec };
+    return createPlan(kinds, { copy, changes: [{ verb: 'patch', object }] });
+  };
+  const upgrade = {
+    result: 'Disruptive',
+    irreversible: [{ resource: 'Keystone/keystone' }],
+    jobs: expect.arrayContaining([expect.objectContaining({ object: 'Job/keystone-db-sync' })]),
+  };
+  expect(await plan({}, { release })).toMatchObject({ ...upgrade, holds: [{ reason: 'BackupRequired' }] });
+  expect(await plan({ annotations }, { release })).toMatchObject({ ...upgrade, holds: [] });
+  expect(await plan({}, { release: '2026.1' })).toMatchObject({ irreversible: [], holds: [], jobs: [] });
+});
