@@ -18,7 +18,7 @@ export const backupRunbook: Readonly<Record<string, RunbookEntry>> = {
   BackupRequired: {
     requiresUserAction: true,
     description:
-      'The upgrade has not started, because it cannot be undone without a recent backup. Run `kubectl openstack backup`, or record the time of a backup that another tool has made. To upgrade without a backup, set the annotation that the message shows. Any new backup starts the upgrade, so set the previous release again if it must not start unattended.',
+      'The upgrade has not started, because it cannot be undone without a recent backup. Create an OpenStackBackup, or record the time of a backup that another tool has made. If the cloud has a schedule or an earlier backup, `kubectl openstack backup` creates one. To upgrade without a backup, set the annotation that the message shows. Any new backup starts the upgrade, so set the previous release again if it must not start unattended.',
     commands: ['kubectl -n $NS get openstackbackups,openstackbackupschedules'],
     docsPage: 'operate/backup.md',
   },
