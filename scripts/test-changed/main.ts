@@ -2,12 +2,13 @@
  * `npm run test:changed -- [--since REVISION] [--list] [--no-e2e] [PATH…]` runs the slower tests that cover a change.
  *
  *   --since   The change consists of all commits since the merge base with this revision, and the uncommitted files.
- *             Defaults to the upstream branch, or to HEAD if there is none.
+ *             Defaults to the upstream branch, or to main if there is none.
  *   PATH      Selects the tests for these files or folders instead.
  *   --list    Prints the test files and runs nothing.
  *   --no-e2e  Omits the tests on real Pods, which need root and take 5 to 60 minutes for each file.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
+import { relative } from 'node:path';
 import { exitWithHelp, parseScriptArgs } from '../../test/support/script-args.ts';
 import { selectTests } from './select.ts';
 
@@ -25,10 +26,12 @@ const exists = (revision: string): boolean => spawnSync('git', ['rev-parse', '--
 function listChangedFiles(): string[] {
   if (positionals.length > 0)
     return positionals.flatMap((path) => {
-      const files = listPaths('ls-files', '--cached', '--others', '--exclude-standard', '--', path);
+      const files = relative('.', path).startsWith('..')
+        ? []
+        : listPaths('ls-files', '--cached', '--others', '--exclude-standard', '--', path);
       return files.length > 0 ? files : exitWithHelp(`The repository has no file at ${path}.`);
     });
-  const since = values.since ?? (exists('@{upstream}') ? '@{upstream}' : 'HEAD');
+  const since = values.since ?? (exists('@{upstream}') ? '@{upstream}' : 'main');
   if (!exists(since)) exitWithHelp(`The revision ${since} does not exist.`);
   return [
     ...listPaths('diff', '--name-only', '--no-renames', '--merge-base', since),

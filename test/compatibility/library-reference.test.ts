@@ -16,10 +16,18 @@ const otherSpans = [
   '<custom resource>-<id>',
 ];
 
-describe('kinds', async () => void (await import('./library/kinds.ts')));
-describe('changes', async () => void (await import('./library/changes.ts')));
-describe('model', async () => void (await import('./library/model.ts')));
-describe('processes', async () => void (await import('./library/processes.ts')));
+describe('kinds', async () => {
+  await import('./library/kinds.ts');
+});
+describe('changes', async () => {
+  await import('./library/changes.ts');
+});
+describe('model', async () => {
+  await import('./library/model.ts');
+});
+describe('processes', async () => {
+  await import('./library/processes.ts');
+});
 
 it('the tests exercise exactly the names in the reference', () => {
   const documented = new Set([...reference.matchAll(/`([^`]+)`/g)].map(([, name]) => name));
