@@ -54,7 +54,6 @@ prune_archives() { find "$image_home" -regextype posix-extended -regex ".*/$1-[0
 rootfs=$image_home/rootfs-$(hash_files "$images"/{packages,users,rootfs.sh} "$images"/kolla/*).tar
 [ -f "$rootfs" ] || build_layer "the root file system from Debian's packages" "$rootfs" "$images/rootfs.sh" make
 prune_archives rootfs "$rootfs"
-prune_archives kolla ''   # legacy archives without a release in the file name
 
 # build_server SERVER: sets `server` to the layers that provide a server such as rabbitmq-4.2.
 build_server() {

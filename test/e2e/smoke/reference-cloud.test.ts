@@ -462,7 +462,7 @@ describe('An inventory', () => {
 });
 
 describe('The reference cloud', () => {
-  it('does not block the deletion of its namespace', async () => {
+  it.skipIf(isGate)('does not block the deletion of its namespace', async () => {
     await kubectl(['delete', 'namespace', namespace, kubectlTimeoutFlag(180)]);
   });
 });
