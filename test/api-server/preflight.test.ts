@@ -164,6 +164,7 @@ it('inspects only the labeled node with the settings of its group, and deletes t
       return pods;
     };
     const pod = await vi.waitFor(findPod, { timeout: 300_000, interval: 2000 });
+    expect(kubectl(`get ${pod} -o`, 'jsonpath={.spec.securityContext.seLinuxOptions.type}')).toBe('spc_t');
     const facts: NodeFacts = {
       hasKVM: false,
       modules: ['openvswitch', 'geneve'],

@@ -5,6 +5,7 @@ import { ignoreApiError } from '../../../kube/errors.ts';
 import { sleep } from '../../../kube/clock.ts';
 import { Builtin, ofType, refOf, type KubeObject, type Pod } from '../../../kube/object.ts';
 import { KubernetesLabel } from '../../../machines/engine/annotations.ts';
+import { hostAccessSELinuxOptions } from '../../../machines/openstack/pods/kolla-pod.ts';
 import { findPodFailure, hasTerminalPhase } from '../../../machines/resources/pods/pods.ts';
 import type { CommandContext } from '../../command.ts';
 import { pluralize } from '../../format.ts';
@@ -159,6 +160,7 @@ function buildPodSpec(
       runAsUser: 65534,
       runAsGroup: 65534,
       seccompProfile: { type: 'RuntimeDefault' },
+      seLinuxOptions: hostAccessSELinuxOptions,
     },
     // The container has no requests, because the kubelet of a full node would reject it.
     containers: [

@@ -62,6 +62,10 @@ describe('a Pod in Kolla mode', () => {
     expect(pod({ hostNamespaces: 'all' })).toMatchObject({ hostPID: true, hostIPC: true });
   });
 
+  it('has an SELinux type that can use host directories', () => {
+    expect(pod().securityContext?.seLinuxOptions).toEqual({ type: 'spc_t' });
+  });
+
   it('is privileged only where a container requires it, and has a writable root filesystem', () => {
     const [first, second] = pod().containers;
     expect(first?.securityContext).toEqual({ privileged: true });

@@ -106,6 +106,12 @@ export interface KollaPodOptions {
 }
 
 /**
+ * The SELinux label of a Pod with a host path. The default label of an unprivileged container denies access to the
+ * host's files, and the kubelet does not relabel them. A node without SELinux ignores the label.
+ */
+export const hostAccessSELinuxOptions = { type: 'spc_t' };
+
+/**
  * Returns the spec of a host-network Pod without an API token. Each container mounts only its own keys of the config
  * Secret.
  */
@@ -132,7 +138,7 @@ export function kollaPodSpec<Spec>(scope: RenderContext<Spec>, pod: KollaPodOpti
     dnsPolicy: 'ClusterFirstWithHostNet',
     ...(hostNamespaces === 'all' ? { hostPID: true, hostIPC: true } : {}),
     terminationGracePeriodSeconds: pod.gracePeriodSeconds ?? 30,
-    securityContext: { seccompProfile: { type: 'RuntimeDefault' } },
+    securityContext: { seccompProfile: { type: 'RuntimeDefault' }, seLinuxOptions: hostAccessSELinuxOptions },
     ...(scope.settings.pullSecret === undefined ? {} : { imagePullSecrets: [{ name: scope.settings.pullSecret }] }),
     nodeSelector: pod.nodeSelector,
     priorityClassName: nodePriorityClassName,
