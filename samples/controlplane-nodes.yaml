@@ -25,5 +25,3 @@ spec:
       tunnelInterface: eth2
       networkMappings:
         - { providerNetwork: datacenter, bridge: br-vlan, interface: eth1 }
-      extraConfig:
-        - { file: nova.conf, section: DEFAULT, key: reserved_host_memory_mb, value: '4096' }

@@ -3,12 +3,14 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
+import { computeLauncher } from '../../src/machines/openstack/kinds/nova/compute-launcher.ts';
 import { runtimePatches, type PatchName } from '../../src/machines/openstack/patches/registry.ts';
 import { runSubprocess } from './subprocess.ts';
 
+const launcher = readFileSync('src/machines/openstack/kinds/nova/scripts/run_compute.py', 'utf8');
+
 /** Returns the launcher of nova-compute with one patch. It omits the target check, which the fake Nova would fail. */
-const launcherWith = (name: PatchName): string =>
-  runtimePatches[name].source + readFileSync('src/machines/openstack/kinds/nova/scripts/run_compute.py', 'utf8');
+const launcherWith = (name: PatchName): string => runtimePatches[name].source + launcher;
 
 /** Runs the launcher `program` with `state` as JSON in `$STATE`. Returns its output and its heartbeat files. */
 async function runLauncher(program: string, service: string, state: object) {
@@ -57,6 +59,35 @@ it('nova-compute is ready without a heartbeat if that patch is disabled', async 
   const program = `${fakeNova}os.environ["DISABLED_PATCHES"] = "nova-heartbeat"\n${launcherWith('nova-queued-builds')}`;
   const result = await runLauncher(program, 'nova-compute', { isHeartbeatStored: false, nodes: {} });
   expect(result).toMatchObject({ code: 0, heartbeats: ['heartbeat'] });
+});
+
+/** Replaces Nova with a service that parses its configuration on a node of `gibibytes`, and prints the reservation. */
+const configuredNova = `import json, os, sys, tempfile
+from types import SimpleNamespace as Object
+from oslo_config import cfg
+state = json.loads(os.environ["STATE"])
+os.environ.update(state["env"])
+os.sysconf = {"SC_PAGE_SIZE": 4096, "SC_PHYS_PAGES": state["gibibytes"] * 2**18}.get
+cfg.CONF.register_opt(cfg.IntOpt("reserved_host_memory_mb", default=512))
+def main():
+    with tempfile.NamedTemporaryFile("w") as file:
+        print("[DEFAULT]", state["option"], sep="\\n", file=file, flush=True)
+        cfg.CONF(["--config-file", file.name])
+    print(cfg.CONF.reserved_host_memory_mb)
+sys.modules["nova.cmd.compute"] = Object(CONF=cfg.CONF, main=main)
+`;
+
+it.each([
+  { gibibytes: 256, option: '', isFake: false, reserved: 26_214 },
+  { gibibytes: 32, option: '', isFake: false, reserved: 4096 },
+  { gibibytes: 8, option: '', isFake: false, reserved: 2048 },
+  { gibibytes: 1, option: '', isFake: false, reserved: 512 },
+  { gibibytes: 256, option: 'reserved_host_memory_mb = 1024', isFake: false, reserved: 1024 },
+  { gibibytes: 256, option: '', isFake: true, reserved: 512 },
+])('nova-compute keeps memory for its node: $reserved MiB of $gibibytes GiB', async (row) => {
+  const env = row.isFake ? {} : computeLauncher.hypervisorEnv;
+  const result = await runLauncher(configuredNova + launcher, 'nova-compute', { ...row, env });
+  expect(result).toMatchObject({ code: 0, stdout: `${row.reserved}\n` });
 });
 
 /**

@@ -34,6 +34,8 @@ export const computeLauncher = {
   /** The command that runs the wrapper. Append the nova-compute command line to it. */
   command: [kollaVenvBinary('python3'), path],
   env: { HEARTBEAT_FILE: heartbeatFile },
+  /** Makes the wrapper derive `reserved_host_memory_mb` from the node's memory. A fake host does not use that memory. */
+  hypervisorEnv: { RESERVE_HOST_MEMORY: 'true' },
   /** The probe command. It succeeds once the host can build instances. */
   check: ['test', '-e', heartbeatFile],
 };

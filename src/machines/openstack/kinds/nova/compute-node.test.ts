@@ -109,6 +109,11 @@ describe('libvirt compute node', () => {
     });
   });
 
+  it('makes the launcher reserve memory for the node', () => {
+    const [compute] = renderPodSpec({ virtType: 'kvm' }).containers;
+    expect(compute?.env).toContainEqual({ name: 'RESERVE_HOST_MEMORY', value: 'true' });
+  });
+
   it('creates the instances directory, owned by nova, in an init container', () => {
     const [instances] = renderPodSpec({ virtType: 'kvm' }).initContainers ?? [];
     expect(instances?.command?.at(-1)).toContain(

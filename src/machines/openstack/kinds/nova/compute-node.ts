@@ -121,6 +121,7 @@ function novaComputeContainer(
       OS_DEFAULT__HOST: { fieldPath: 'spec.nodeName' },
       OS_DEFAULT__MY_IP: { fieldPath: 'status.hostIP' },
       ...computeLauncher.env,
+      ...computeLauncher.hypervisorEnv,
       // Migrations and resizes that involve this host can finish during the sleep.
       ...shutdownEnv(scope, 30),
       ...patches.env,
