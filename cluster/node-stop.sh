@@ -64,8 +64,9 @@ find /var/log/containers -type l -lname "$node_home/*" -delete 2>/dev/null || tr
 for group in /sys/fs/cgroup/{,*/}{openstack-libvirt,machine}; do
   [ ! -d "$group" ] || grep -rh --include=cgroup.procs . "$group" | xargs -r kill -9 2>/dev/null || true
 done
+if [ -d /run/systemd/system ]; then systemctl stop 'openstack-guest-shutdown-*.scope' || true; fi
 # A reboot would clear these files. The next libvirtd would kill the recorded PIDs, which other processes may have by then.
-if [ /var/lib/libvirt -ef "$node_home/host/var/lib/libvirt" ]; then rm -f /run/libvirt/qemu/instance-*.{xml,pid}; fi
+if [ /var/lib/libvirt -ef "$node_home/host/var/lib/libvirt" ]; then rm -rf /run/libvirt/qemu/instance-*.{xml,pid} /run/libvirt/secret-store; fi
 deadline=$((SECONDS + 2))
 for group in /sys/fs/cgroup/{,*/}{kubepods,node[2-9],openstack-libvirt,machine}; do
   while [ -d "$group" ]; do   # a recently killed process can still hold its cgroup; a leftover empty cgroup is harmless

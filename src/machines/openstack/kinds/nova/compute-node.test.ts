@@ -210,6 +210,12 @@ describe('the libvirt Pod', () => {
     expect(ssh?.securityContext?.capabilities?.add).toContain('SYS_CHROOT');
   });
 
+  it('keeps the secrets of libvirt in the memory of the node', () => {
+    const { containers, volumes } = renderPodSpec({ virtType: 'kvm' }, 'libvirt');
+    const mount = containers[0]?.volumeMounts?.find(({ mountPath }) => mountPath === '/etc/libvirt/secrets');
+    expect(volumes?.find(({ name }) => name === mount?.name)?.hostPath?.path).toMatch(/^\/run\//);
+  });
+
   it('lets QEMU open /dev/kvm if the group of the device is unknown in the image', () => {
     const source = readFileSync(new URL('scripts/start_libvirt.sh', import.meta.url), 'utf8');
     const script = source.match(/^grant_kvm_access(\(\) \{.*?^\})?$/gms)?.join('\n') ?? '';

@@ -49,9 +49,8 @@ export function hasVncConsoles(spec: VncConsoleSpec): boolean {
 }
 
 /**
- * The CA and the certificate for VNC connections to QEMU. A running instance never loads a renewed
- * certificate. The certificate is therefore valid for three years and renewed after one, so every instance starts with
- * at least two years left.
+ * The CA and the certificate for VNC connections to QEMU. A renewal restarts nova-compute on every node, so it happens
+ * only once a year. `reload_consoles.sh` then loads the certificate into the running instances.
  */
 export const consoleCertificate: InternalCertificate<VncConsoleSpec> = certificateWithDedicatedCA<VncConsoleSpec>({
   id: CertificateSecretID.transport,
@@ -145,7 +144,7 @@ export function computeVncConfigSection(spec: VncConsoleSpec): IniSections[strin
 /** Maps the file names that QEMU expects to the keys of the certificate Secret. */
 const qemuCertificateFileNames = { 'ca-cert.pem': 'ca.crt', 'server-cert.pem': 'tls.crt', 'server-key.pem': 'tls.key' };
 
-/** The host directory from which QEMU reads its VNC certificate when an instance starts. */
+/** The host directory from which QEMU reads its VNC certificate. */
 export const qemuVncCertificateDirectory = '/run/libvirt/vnc-pki';
 
 /**

@@ -20,6 +20,7 @@ import type { ImageSpec } from '../../upgrade/releases.ts';
 import { computeNodeId } from './compute-hosts.ts';
 import { kollaVenvBinary } from '../../service/service-container.ts';
 import { daemonSetResource } from '../../../resources/workloads/daemon-set.ts';
+import { quoteShellWord } from '../../../resources/pods/launch.ts';
 import { minimalResourceRequests } from '../../../resources/pods/pod-spec.ts';
 import { openVSwitchRunMount } from '../ovn/node-agents.ts';
 import { qemuVncCertificateDirectory } from './consoles.ts';
@@ -138,7 +139,15 @@ ServerAliveInterval 30
  */
 export const prepareNodeScript = asset(import.meta.url, 'scripts/prepare_node.sh');
 const waitForHypervisorScript = asset(import.meta.url, 'scripts/wait_for_hypervisor.sh');
-const startLibvirtScript = asset(import.meta.url, 'scripts/start_libvirt.sh');
+/**
+ * The script embeds its helper programs. An outdated Pod reads the current Kolla `config.json` when its container
+ * restarts, and would fail on a file that its volume does not list.
+ */
+const startLibvirtScript = [
+  `guest_shutdown_source=${quoteShellWord(asset(import.meta.url, 'scripts/guest_shutdown.py'))}\n`,
+  `reload_consoles_source=${quoteShellWord(asset(import.meta.url, 'scripts/reload_consoles.sh'))}\n`,
+  asset(import.meta.url, 'scripts/start_libvirt.sh'),
+].join('');
 const migrationCommandScript = asset(import.meta.url, 'scripts/migration_command.sh');
 const migrationCommandFile: KollaFile = {
   key: 'migration_command.sh',
@@ -193,6 +202,8 @@ function libvirtContainer(scope: RenderContext<LibvirtSpec>): KollaContainer {
       ...hypervisorMounts,
       { path: '/sys/fs/cgroup' },
       { path: '/etc/libvirt/qemu', source: '/var/lib/libvirt/definitions' },
+      // The passphrases of encrypted volumes must outlive the Pod, but must not reach the node's disk.
+      { path: '/etc/libvirt/secrets', source: '/run/libvirt/secret-store' },
       { path: '/var/log/libvirt', source: '/var/lib/libvirt/log' },
       { path: '/etc/ceph-keys', secret: managedResourceName(scope, libvirtSecretsId), isOptional: true },
     ],

@@ -4,9 +4,10 @@
 #
 # When a container stops, the runtime and the kubelet kill every process in its cgroups. libvirt moves QEMU out of only
 # some cgroup hierarchies, so libvirtd itself runs outside the Pod's cgroups. virtlogd also outlives the Pod, because it
-# holds the pipes to which QEMU writes the console logs.
+# holds the pipes to which QEMU writes the console logs. So does the daemon of guest_shutdown.py.
 #
-# $NODE_IP is the address to listen on. migration_server.py writes the certificates to $pki.
+# $NODE_IP is the address to listen on. migration_server.py writes the certificates to $pki. libvirt.ts prepends
+# $guest_shutdown_source and $reload_consoles_source.
 set -euo pipefail
 run=/run/libvirt
 pki=/run/nova-migration/current/libvirt
@@ -56,14 +57,37 @@ grant_kvm_access() {
   usermod --append --groups "$gid" nova
 }
 
+# The kernel attaches a profile by the path of the program, also in a privileged container.
+warn_about_apparmor() {
+  grep -qsE '^(/usr/sbin/)?libvirtd \(enforce\)' /proc/1/root/sys/kernel/security/apparmor/profiles || return 0
+  echo "WARNING: The host's AppArmor profile for libvirtd confines this Pod, so instances may fail to start. Unload and disable /etc/apparmor.d/usr.sbin.libvirtd on the node, and delete this Pod."
+}
+
+has_systemd() { [ -d /proc/1/root/run/systemd/system ]; }
+
+# Replaces the daemon that shuts down the guests with the node. Exits during a shutdown, when libvirtd must stay down.
+start_guest_shutdown() {
+  local status=0
+  (
+    leave_pod_cgroups
+    exec python3 -IS - <<<"${guest_shutdown_source:?}"
+  ) || status=$?
+  case $status in
+    0) ;;
+    3) echo "The node is shutting down" && exit 1 ;;
+    *) echo "WARNING: Cannot register with systemd, so a shutdown of the node may not shut down the guests" ;;
+  esac
+  next_registration=$((SECONDS + 60))
+}
+
 print_secret_xml() { echo "<secret private='yes'><uuid>$1</uuid><usage type='ceph'><name>$1</name></usage></secret>"; }
 
 # Writes the Ceph keys to libvirt's own store. After a reboot, nova-compute starts the instances as soon as libvirtd responds.
 store_ceph_keys() (
   umask 077
-  mkdir -p /etc/libvirt/secrets
+  install -d -m 700 /etc/libvirt/secrets
   for file in /etc/ceph-keys/*.key; do
-    [ -e "$file" ] || continue
+    [ -s "$file" ] || continue
     uuid=$(basename "$file" .key)
     print_secret_xml "$uuid" >"/etc/libvirt/secrets/$uuid.xml"
     cat "$file" >"/etc/libvirt/secrets/$uuid.base64"
@@ -78,6 +102,7 @@ load_ceph_keys() {
   for file in /etc/ceph-keys/*.key; do
     # The kubelet writes each version of a Secret to a new directory.
     version=$(readlink -e "$file") || continue
+    [ -s "$file" ] || continue
     uuid=$(basename "$file" .key)
     [ "${loaded_keys[$uuid]:-}" != "$version" ] || continue
     print_secret_xml "$uuid" >/tmp/secret.xml
@@ -87,11 +112,14 @@ load_ceph_keys() {
   done
 }
 
+has_guests() { compgen -G "$run/qemu/*.xml" >/dev/null; }
+
 stop() {
   # Without instances, virtlogd is not needed. The next Pod then starts the version from its own image.
-  if ! compgen -G "$run/qemu/*.xml" >/dev/null && is_running virtlogd; then kill "$(cat "$run/virtlogd.pid")"; fi
+  if ! has_guests && is_running virtlogd; then kill "$(cat "$run/virtlogd.pid")"; fi
   kill "$libvirtd"
   wait "$libvirtd" || true
+  if ! has_guests && is_running guest-shutdown; then kill "$(cat "$run/guest-shutdown.pid")"; fi
   exit 0
 }
 
@@ -109,6 +137,12 @@ done
 echo "listen_addr = \"$NODE_IP\"" >>/etc/libvirt/libvirtd.conf
 grant_kvm_access
 store_ceph_keys
+warn_about_apparmor
+if has_systemd; then
+  start_guest_shutdown
+else
+  echo "The node has no systemd, so a shutdown of the node does not shut down the guests"
+fi
 
 # If the previous container was killed, its libvirtd is still running.
 while is_running libvirtd; do
@@ -126,11 +160,13 @@ loaded=$(readlink -f "$pki")
 ) &
 libvirtd=$!
 trap stop TERM
+bash <(echo "${reload_consoles_source:?}") &
 
 while kill -0 "$libvirtd" 2>/dev/null; do
   current=$(readlink -f "$pki")
   if [ "$current" != "$loaded" ] && virt-admin server-update-tls libvirtd; then loaded=$current; fi
   load_ceph_keys
+  if has_systemd && [ "$SECONDS" -ge "$next_registration" ] && ! is_running guest-shutdown; then start_guest_shutdown; fi
   sleep 2 &
   wait $!
 done
