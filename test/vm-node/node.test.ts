@@ -168,9 +168,73 @@ describe('libvirt', () => {
   });
 });
 
-describe('After a reboot', () => {
-  beforeAll(rebootNode);
+describe('A replacement of the libvirt Pod', () => {
+  const uuid = '7d2c4a0e-5a3b-4f7e-9a51-0d0f3c1b2a44';
 
+  beforeAll(async () => {
+    await waitUntilReady('nova-libvirt');
+    const addConsole = `s|</devices>|<graphics type="vnc" port="5900" listen="127.0.0.1"/>&|`;
+    await run(`rotate_console_ca; define_domain vnc '${addConsole}'; virsh start vnc; can_open_console`);
+    await run(`define_secret ${uuid} passphrase`);
+    await replacePod('nova-libvirt');
+  });
+  afterAll(() => run('virsh destroy vnc; virsh undefine vnc'));
+
+  it('keeps the passphrase of a volume, which is stored only in memory', async () => {
+    expect(await run(`virsh secret-get-value ${uuid} --plain`)).toBe('passphrase');
+    expect(await run(`in_libvirt stat -f -c %T /etc/libvirt/secrets/${uuid}.base64`)).toBe('tmpfs');
+  });
+
+  it('leaves a running domain able to load a console certificate of a new CA', async () => {
+    await run('rotate_console_ca; wait_until can_open_console');
+    expect(await run('cat /var/lib/libvirt/log/qemu/vnc.log')).not.toContain('custom-monitor');
+  });
+});
+
+describe('A guest with unwritten data', () => {
+  const readConsole = () => run('cat $instances/linux.log');
+
+  async function expectRebootToWriteFile(): Promise<void> {
+    expect(await readConsole()).not.toContain('power button');
+    await run('! has_guest_written_file');
+    await rebootNode();
+    expect(await readConsole()).toContain('GUEST received the power button');
+    expect(await run('read_guest_file | cmp - <(seq 20000) && echo complete')).toBe('complete');
+  }
+
+  beforeAll(async () => {
+    // The other domains ignore the power button, and would delay each reboot by five minutes.
+    await run('for name in $(virsh list --name); do virsh destroy $name; done; start_linux_guest');
+  });
+
+  it('keeps running when the systemd unit is stopped, and the Pod creates the unit again', async () => {
+    await run(
+      'systemctl stop "openstack-guest-shutdown-*"; wait_until systemctl is-active "openstack-guest-shutdown-*"',
+    );
+    expect(await run('virsh domstate linux')).toBe('running');
+    expect(await readConsole()).not.toContain('power button');
+  });
+
+  it('receives no power button when the Pod is deleted', async () => {
+    const pid = await run('pid_of qemu/linux');
+    await replacePod('nova-libvirt');
+    await run(`delete_pod nova-libvirt; sleep 15; kill -0 ${pid}`);
+    expect(await readConsole()).not.toContain('power button');
+  });
+
+  it('writes its file at a shutdown of the node after the container has been removed', async () => {
+    await run('wait_until has_no_libvirt_container');
+    await expectRebootToWriteFile();
+  });
+
+  it('writes its file at a shutdown of the node while the Pod runs', async () => {
+    await replacePod('nova-libvirt');
+    await run('start_linux_guest');
+    await expectRebootToWriteFile();
+  });
+});
+
+describe('After a reboot', () => {
   it('the domain is still defined, and starts', async () => {
     await waitUntilReady('nova-libvirt');
     await run('virsh start one; wait_for_console_output one; virsh destroy one');

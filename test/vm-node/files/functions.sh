@@ -28,6 +28,7 @@ delete_pod() {
   rm "$manifests/$1.json"
   wait_until has_no_cgroup "$(<"/srv/$1.uid")"
 }
+has_no_libvirt_container() { ! ctr -n k8s.io containers list | grep nova-libvirt; }
 list_pods() { { printf 'GET /pods HTTP/1.0\r\n\r\n' >&3; tail -n 1 <&3; } 3<>/dev/tcp/127.0.0.1/10255; }
 
 # --- Network ---
@@ -147,13 +148,55 @@ pid_of() { echo "$(<"/run/libvirt/$1.pid")"; }
 in_libvirt() { nsenter --mount --target "$(pid_of libvirtd)" "$@"; }
 virsh() { in_libvirt virsh --quiet "$@"; }
 
+# define_domain NAME [SED_SCRIPT]
 # The guest is a boot sector that writes a dot to the serial port on each timer interrupt:
 # sti; 1: hlt; mov $0x3f8, %dx; mov $'.', %al; out %al, %dx; jmp 1b
 define_domain() {
   printf '\xfb\xf4\xba\xf8\x03\xb0.\xee\xeb\xf7%500s\x55\xaa' '' >"$instances/$1.img"
   truncate -s 1M "$instances/$1.img"
-  sed "s/NAME/$1/" /srv/domain.xml >"$instances/$1.xml"
+  sed "${2:-}; s/NAME/$1/g" /srv/domain.xml >"$instances/$1.xml"
   virsh define "$instances/$1.xml"
 }
 has_console_grown() { [ "$(stat -c %s "$instances/$1.log")" -gt "$2" ]; }
 wait_for_console_output() { wait_until has_console_grown "$1" "$(stat -c %s "$instances/$1.log")"; }
+
+# Starts the domain `linux`, which runs guest-init.sh, and waits until it has written its file to its page cache.
+start_linux_guest() {
+  local image
+  image=/proc/$(pid_of libvirtd)/root/usr/share/guest
+  cp "$image"/{vmlinuz,initrd} $instances
+  install /srv/guest-init.sh $instances/init
+  in_libvirt sh -c "cd $instances; echo init | busybox cpio -o -H newc | gzip >>initrd"
+  virsh undefine linux 2>/dev/null || true
+  rm -f $instances/linux.{img,log}
+  local boot="<kernel>$instances/vmlinuz</kernel><initrd>$instances/initrd</initrd>"
+  boot+='<cmdline>console=ttyS0 quiet no_timer_check mitigations=off cryptomgr.notests</cmdline>'
+  define_domain linux "s|<boot dev=.hd./>|$boot|; s|>128<|>256<|"
+  virsh start linux
+  wait_until grep 'GUEST has unwritten data' $instances/linux.log
+}
+has_guest_written_file() { grep -qa '^19999$' $instances/linux.img; }
+read_guest_file() {
+  mkdir -p /run/guest-disk
+  mount -o loop,ro $instances/linux.img /run/guest-disk
+  cat /run/guest-disk/file
+  umount /run/guest-disk
+}
+
+# Installs a console certificate of a new CA, as the nova-compute container does.
+rotate_console_ca() {
+  in_libvirt sh -ec 'cd /run/libvirt/vnc-pki
+    issue() { openssl req -x509 -newkey ed25519 -nodes "$@" 2>/dev/null; }
+    issue -subj /CN=ca -keyout /tmp/ca-key.pem -out ca-cert.pem
+    issue -subj /CN=console -keyout server-key.pem -out server-cert.pem -CA ca-cert.pem -CAkey /tmp/ca-key.pem \
+      -addext basicConstraints=critical,CA:FALSE
+    chown nova *.pem'
+}
+can_open_console() { in_libvirt python3 - 5900 </srv/connect_console.py; }
+
+# define_secret UUID PASSPHRASE: stores the passphrase of a volume, as Nova does.
+define_secret() {
+  echo "<secret><uuid>$1</uuid><usage type='volume'><volume>$1</volume></usage></secret>" >/run/libvirt/secret.xml
+  virsh secret-define /run/libvirt/secret.xml
+  printf %s "$2" | virsh secret-set-value "$1" --file /dev/stdin --plain
+}
