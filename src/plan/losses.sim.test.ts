@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { backupSpec, startCloud } from '../../test/support/backup-cloud.ts';
 import { observeHarm } from '../../test/support/cluster-offers.ts';
 import { computeGroup, defaultGroup, gatewayGroup, startSite } from '../../test/support/site.ts';
-import { conditionOf, isReady, namespace } from '../../test/support/test-cluster.ts';
+import { conditionOf, createReadyCluster, isReady, namespace } from '../../test/support/test-cluster.ts';
 import { isGate } from '../../test/support/tier.ts';
 import { formatPlanAsText } from '../cli/commands/plan/format.ts';
 import { kinds } from '../machines/index.ts';
@@ -172,3 +172,35 @@ it.skipIf(isGate)(
     expect((await site.plan({ ceph: { monitors: ['192.0.2.1'] } })).holds).toEqual([]);
   },
 );
+
+it.skipIf(isGate)('names the lost compute nodes if a selector swaps two equal racks of a large cloud', async () => {
+  const labels = {
+    'openstack.k8s.io/network': `${namespace}.c-ovn`,
+    'openstack.k8s.io/compute': `${namespace}.c-nova`,
+  };
+  const listNames = (rack: string) => Array.from({ length: 17 }, (_, index) => `${rack}${index + 10}`);
+  const nodes = ['a', 'b'].flatMap((rack) => listNames(rack).map((name) => ({ name, labels: { ...labels, rack } })));
+  const selecting = (rack: string) => ({
+    nodeGroups: [{ name: 'compute', selector: { matchLabels: { rack } }, roles: ['compute'] }, defaultGroup],
+  });
+  const [kind, settings] = ['OpenStackControlPlane', { ...defaultOperatorConfig, allowPrivileged: true }];
+  const { admin, clock, cr } = await createReadyCluster([[kind, 'c', { ovnNetwork: {}, ...selecting('a') }]], {
+    nodes,
+    settings,
+    namespaceLabels: { 'pod-security.kubernetes.io/enforce': 'privileged' },
+  });
+  const { apiVersion, status } = cr(kind, 'c')!;
+  expect(status?.capabilities).toContainEqual({ name: 'Compute nodes', type: 'Nodes', count: 17 });
+
+  const copy = await readClusterCopy(admin, kinds, {
+    namespace,
+    operatorNamespace: 'operator',
+    settings,
+    time: clock.now(),
+  });
+  const object = { apiVersion, kind, metadata: { name: 'c' }, spec: selecting('b') };
+  const plan = await createPlan(kinds, { copy, changes: [{ verb: 'patch', object }] });
+  expect(listLastingLosses(plan)).toMatchObject([
+    { name: 'Compute nodes', before: 17, after: 17, lost: listNames('a') },
+  ]);
+});

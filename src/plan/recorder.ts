@@ -5,7 +5,7 @@ import { changedJobInputs, parseJobInputs, stripInvalidationMarker } from '../ma
 import type { KindDefinition } from '../machines/engine/kind.ts';
 import type { FileTemplates } from '../machines/engine/managed-resource.ts';
 import { getOperatorOf, type OperatorDefinition } from '../machines/engine/operator-definition.ts';
-import { describeLoss } from '../machines/engine/status/capability.ts';
+import { describeLoss, type Capability } from '../machines/engine/status/capability.ts';
 import {
   readStatusCheckpoint,
   type StoredResource,
@@ -60,6 +60,10 @@ export class Recorder {
 
   readonly onRender = (object: KubeObject, files: FileTemplates): void =>
     void this.#templates.set(describeObject(object), files);
+
+  onCapabilities(cr: KubeObject, capabilities: readonly Capability[]): void {
+    this.#capabilities.recordMembers(cr, capabilities);
+  }
 
   onEvent({ type, object, previous }: StoreEvent): void {
     const name = describeObject(object);

@@ -14,6 +14,7 @@ import {
 import { planDeletion, type DeletionPlan } from './deletion.ts';
 import { namespacedDigest } from './digest.ts';
 import { observeWithImagePolicy, describeToleratedImage } from './images.ts';
+import { toStatusCapability, type Capability } from './status/capability.ts';
 import { resolveIngressRules, type KindDefinition, type ConditionInput } from './kind.ts';
 import {
   serializeJobInputs,
@@ -83,6 +84,8 @@ export interface ObservedState {
   readonly watches: readonly ExternalWatch[];
   readonly pendingDiagnoses: readonly PendingDiagnosis[];
   readonly kindStatus: Readonly<Record<string, unknown>>;
+  /** The entries of `status.capabilities`, including the long lists of members that the status omits. */
+  readonly capabilities?: readonly Capability[];
   readonly availability: ServiceAvailability;
   readonly conditions?: readonly ConditionInput[];
   /**
@@ -207,6 +210,7 @@ export function observeSpec(
       ])
       .concat(renewals.watches),
     kindStatus: getKindStatus(statusScope, kind),
+    capabilities: getCapabilities(statusScope, kind),
     ...renewals.status,
     pauseCause,
     toleratedImageMessage: getToleratedImageMessage(scope, kind),
@@ -222,8 +226,9 @@ const cachedForKind = <Result>(compute: (scope: RenderContext<unknown>, kind: Ki
   cachedPerContext(compute);
 
 const getKindConditions = cachedForKind((scope, { plan }) => plan.conditions?.(scope) ?? []);
+const getCapabilities = cachedForKind((scope, { plan }) => plan.capabilities?.(scope) ?? []);
 const getKindStatus = cachedForKind((scope, kind) => {
-  const capabilities = kind.plan.capabilities?.(scope) ?? [];
+  const capabilities = getCapabilities(scope, kind).map(toStatusCapability);
   return {
     ...scaleStatus(kind, scope),
     ...kind.plan.status?.(scope),

@@ -31,7 +31,16 @@ export function buildCapability(
 ): Capability {
   if (typeof members === 'number') return { name, type, count: members };
   const names = [...new Set(members)].toSorted();
-  return { name, type, count: names.length, ...(names.length <= MAX_LISTED_NODES && { members: names }) };
+  return { name, type, count: names.length, members: names };
+}
+
+/** Lists of nodes change often, so the status has a lower limit for them. */
+const maxNamedNodes = 16;
+
+/** Omits a long list of members, so that the size of the status does not grow with the cluster. */
+export function toStatusCapability(capability: Capability): Capability {
+  const { members = [], ...counted } = capability;
+  return members.length > (capability.type === 'Nodes' ? maxNamedNodes : MAX_LISTED_NODES) ? counted : capability;
 }
 
 /** Returns the names of the members that only `before` has. A missing capability has no members. */

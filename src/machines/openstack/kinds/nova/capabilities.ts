@@ -13,8 +13,6 @@ import type { ComputeGroupsSpec } from './node-groups.ts';
 type Spec = ComputeGroupsSpec & ImageSpec & { readonly virtType?: string };
 
 const computeNodes = 'Compute nodes';
-/** A larger cloud reports only the count, so that the size of the status does not grow with the cloud. */
-const maxNamedHosts = 16;
 
 /** Returns the hosts that can run instances now. The list is empty if Nova has no hosts. */
 export function listNovaCapabilities(scope: RenderContext<Spec>, unusable: readonly UnusableNodes[]): Capability[] {
@@ -25,7 +23,7 @@ export function listNovaCapabilities(scope: RenderContext<Spec>, unusable: reado
   if (listNodesWithComputePod(scope).length === 0) return [];
   const excluded = new Set(unusable.flatMap(({ nodes }) => nodes));
   const usable = listReadyComputeHosts(scope).filter((node) => !excluded.has(node));
-  return [buildCapability(computeNodes, 'Nodes', usable.length > maxNamedHosts ? usable.length : usable)];
+  return [buildCapability(computeNodes, 'Nodes', usable)];
 }
 
 /** Returns the compute nodes of the Nova `name` after it has applied `spec`. The list is empty if `spec` wants none. */
