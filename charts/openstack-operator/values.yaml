@@ -34,7 +34,8 @@ priorityClassName: ''
 nodeSelector: {}
 # Tolerations for the operator Pods.
 tolerations: []
-# Affinity rules for the operator Pods.
+# Affinity rules for the operator Pods. The Pods prefer nodes that are not compute nodes, unless you set your own
+# preferred node affinity.
 affinity: {}
 # Topology spread constraints for the operator Pods. If empty, the scheduler prefers to place them on different nodes.
 topologySpreadConstraints: []

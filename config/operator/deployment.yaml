@@ -31,8 +31,18 @@ spec:
         runAsGroup: 65532
         seccompProfile:
           type: RuntimeDefault
+      # The token of the operator reads the Secrets of all clouds, so keep it away from the instances if possible.
+      affinity:
+        nodeAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              preference:
+                matchExpressions:
+                  - key: openstack.k8s.io/compute
+                    operator: DoesNotExist
       topologySpreadConstraints:
-        - maxSkew: 1
+        # With a skew of 1, spreading would score as high as the affinity, and move the standby to a compute node.
+        - maxSkew: 3
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:

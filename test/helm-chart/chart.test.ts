@@ -3,6 +3,8 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 import type { KubeObject } from '../../src/kube/object.ts';
+import { openStackOperator } from '../../src/machines/openstack/operator.ts';
+import { preferredNodes } from '../../src/machines/resources/pods/pod-spec.ts';
 import { toolCacheDir } from '../support/tools.ts';
 import { chartPath, helmReleaseName, runHelm } from './helm.ts';
 
@@ -51,6 +53,14 @@ it('omits only the CRDs if crds.enabled is false', () => {
   const all = parseObjects(runHelm('template', helmReleaseName, chartPath));
   expect(renderWithoutCrds({})).toEqual(all.filter(({ kind }) => kind !== 'CustomResourceDefinition'));
 });
+
+it.each([{}, { podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [{ topologyKey: 'rack' }] } }])(
+  'prefers the same nodes as the control plane, and requires none, with the affinity %j',
+  (affinity) => {
+    const expected = { ...preferredNodes(openStackOperator).affinity, ...affinity };
+    expect(renderDeployment({ affinity })).toHaveProperty('spec.template.spec.affinity', expected);
+  },
+);
 
 it('applies the Pod and container values to the Deployment', () => {
   const pod = {

@@ -18,9 +18,10 @@
 {{- $pod := .object.spec.template.spec -}}
 {{- $container := index $pod.containers 0 -}}
 {{- $_ := set .object.spec "replicas" $values.replicas -}}
-{{- range $field := list "imagePullSecrets" "priorityClassName" "nodeSelector" "tolerations" "affinity" "topologySpreadConstraints" "volumes" -}}
+{{- range $field := list "imagePullSecrets" "priorityClassName" "nodeSelector" "tolerations" "topologySpreadConstraints" "volumes" -}}
 {{- with index $values $field }}{{ $_ := set $pod $field . }}{{ end -}}
 {{- end -}}
+{{- with $values.affinity }}{{ $_ := mergeOverwrite $pod.affinity . }}{{ end -}}
 {{- with $values.deploymentAnnotations }}{{ $_ := set $.object.metadata "annotations" . }}{{ end -}}
 {{- with $values.strategy }}{{ $_ := set $.object.spec "strategy" . }}{{ end -}}
 {{- $metadata := .object.spec.template.metadata -}}
