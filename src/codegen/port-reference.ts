@@ -15,6 +15,7 @@ export function renderPortReference(kinds: readonly KindDefinition[]): string {
       '- **Any client**: the port is open to all sources.',
       '- **Nova**, or another custom resource kind: the Pods that the operator runs for that kind can connect to the port.',
       '- **Nodes**: the addresses in `spec.networkPolicy.nodeCIDRs` can connect. Pods on compute and network nodes use the host network, so a policy can match them only by address.',
+      '- **Monitoring**: the Pods in namespaces with the label `metrics: enabled` can connect.',
     ].join('\n'),
     'Pods that belong to the same custom resource can connect to each other on any port. The operator also restricts [some outgoing connections](../secure/network-policies.md#outgoing-connections).',
   ].join('\n\n');
@@ -28,9 +29,10 @@ function rowsOf(kind: KindDefinition, kinds: readonly KindDefinition[]): (readon
     dependents = [],
     otherKinds = {},
     nodes = [],
+    metrics = [],
     dependentKinds,
   } = resolveIngressRules(kind, kinds);
-  const ports = [...new Set([publicPorts, dependents, nodes, ...Object.values(otherKinds)].flat())];
+  const ports = [...new Set([publicPorts, dependents, nodes, metrics, ...Object.values(otherKinds)].flat())];
   const tcpRows = ports.map((port) => {
     const otherClients = Object.entries(otherKinds).flatMap(([name, open]) => (open.includes(port) ? [name] : []));
     const clients = publicPorts.includes(port)
@@ -39,6 +41,7 @@ function rowsOf(kind: KindDefinition, kinds: readonly KindDefinition[]): (readon
           ...(dependents.includes(port) ? dependentKinds : []),
           ...otherClients,
           ...(nodes.includes(port) ? ['Nodes'] : []),
+          ...(metrics.includes(port) ? ['Monitoring'] : []),
         ];
     return [kind.declaration.kind, String(port), clients.join(', ')];
   });

@@ -12,6 +12,8 @@ export interface IngressRules {
   readonly otherKinds?: Readonly<Record<string, readonly number[]>>;
   /** The ports that are open to Pods that use the host network. */
   readonly nodes?: readonly number[];
+  /** The ports that are open to the namespaces with the label `metrics: enabled`, where Prometheus runs. */
+  readonly metrics?: readonly number[];
 }
 
 /** A kind's ingress rules, plus the names of its dependent kinds. */

@@ -45,6 +45,7 @@ function ingressRulesFor<Spec extends NetworkPolicySpec>(scope: RenderContext<Sp
       nodes,
       ranges?.map((cidr) => ({ ipBlock: { cidr } })),
     ),
+    ...ingressRule(scope.ingressRules.metrics, [{ namespaceSelector: { matchLabels: { metrics: 'enabled' } } }]),
     ...ingressRule(publicPorts),
     ...ingressRule(publicUdpPorts, undefined, 'UDP'),
   ];

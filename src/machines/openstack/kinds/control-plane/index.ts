@@ -39,7 +39,7 @@ import {
 } from './components.ts';
 import { infrastructureCurrentCondition } from './infrastructure-versions.ts';
 import { buildChecksStatus, withFindings } from './monitor-status.ts';
-import { monitorResources } from './monitor.ts';
+import { monitorIngressRules, monitorResources } from './monitor.ts';
 import { listPublicApis, optionalApiHostnameRule } from './public-endpoints-spec.ts';
 import { publicEndpointResources } from './public-endpoints.ts';
 import { controlPlaneSpecSchema, joinWithAnd, sectionOf, type ControlPlaneSpec } from './spec.ts';
@@ -235,6 +235,7 @@ export function defineControlPlane(services: readonly OpenStackServiceKind[]): K
           resources: [...publicEndpointResources(apis), ...backendTlsResources(apis)],
         },
       },
+      allowFrom: monitorIngressRules,
       ...defineCapabilities(components, apis),
       conditions: (scope) => [
         ...copyCondition(getComponent(scope, nova, 'nova'), 'ComputesAvailable'),

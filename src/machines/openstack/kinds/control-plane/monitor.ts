@@ -46,6 +46,9 @@ type Scope = RenderContext<Spec>;
 
 const metricsPort = 9180;
 
+/** The open ports of the control plane's own Pods. */
+export const monitorIngressRules = { metrics: [metricsPort] };
+
 export const isMonitorEnabled = (spec: Pick<Spec, 'monitor'>): boolean => spec.monitor?.enabled !== false;
 
 /** Returns the Keystone, and the image that its API has rolled out. The monitor thus follows an upgrade at its end. */
