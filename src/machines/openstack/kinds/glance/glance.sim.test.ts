@@ -62,6 +62,18 @@ describe('Glance on S3', () => {
     expect(JSON.stringify([api(), cluster.get(Builtin.Deployment, 'glance-s3-check')])).not.toContain('hidden/key');
   });
 
+  it('uploads parts that allow an image of the whole quota, unless the memory limit is too low for them', async () => {
+    const { deploy, readConfig } = await startFixture();
+    const readPartMiB = () => Number(/s3_store_large_object_chunk_size = (\d+)/.exec(readConfig())?.[1]);
+    await deploy({ s3 });
+    expect(readConfig()).toContain('user_storage_quota = 1TB\n');
+    expect(readPartMiB() * 10_000).toBeGreaterThanOrEqual(2 ** 20);
+    for (const [memory, partMiB] of Object.entries({ '8Gi': 105, '1Gi': 32, '256Mi': 10 })) {
+      await deploy({ s3, resources: { limits: { memory } } });
+      expect(readPartMiB()).toBe(partMiB);
+    }
+  });
+
   it('changes the multipart threshold together with the release', async () => {
     const { deploy, apiVariable } = await startFixture();
     for (const [release, threshold] of Object.entries({ '2025.1': '-1', '2025.2': '0' })) {

@@ -1,5 +1,6 @@
 /** The S3 store of Glance, and the Deployment that checks it (ADR 14). */
 
+import { parseQuantity } from '../../../../kube/quantity.ts';
 import { asset, withPythonModules } from '../../../engine/asset.ts';
 import type { FileTemplates } from '../../../engine/managed-resource.ts';
 import type { RenderContext } from '../../../engine/render-context.ts';
@@ -51,6 +52,19 @@ const hasCA = (scope: Scope): boolean => caFile.key in s3Files(scope);
 export const s3MountedFiles = (scope: Scope): Record<string, string> =>
   hasCA(scope) ? { [caFile.path]: caFile.key } : {};
 
+/** S3 accepts 10,000 parts, so an upload of unknown size needs parts of this size to reach the quota of 1 TiB. */
+const fullPartMiB = Math.ceil(2 ** 20 / 10_000);
+const glanceDefaultPartMiB = 10;
+
+/**
+ * Returns the size of the parts of an upload. An upload holds about three parts in memory, and one more for each thread.
+ * A low memory limit therefore reduces the size, which leaves room for several concurrent uploads.
+ */
+function getPartMiB({ resources }: GlanceSpec): number {
+  const limitMiB = (parseQuantity(resources?.limits?.['memory']) ?? Infinity) / 2 ** 20;
+  return Math.min(fullPartMiB, Math.max(glanceDefaultPartMiB, Math.floor(limitMiB / 32)));
+}
+
 /** Returns the section of `glance-api.conf` that configures the S3 store. */
 export function s3Sections(scope: Scope): IniSections {
   const { s3 } = scope.cr.spec;
@@ -63,6 +77,8 @@ export function s3Sections(scope: Scope): IniSections {
       s3_store_bucket_url_format: 'path',
       s3_store_access_key: [secretRef(s3, 'accessKeyID')],
       s3_store_secret_key: [secretRef(s3, 'secretAccessKey')],
+      s3_store_large_object_chunk_size: getPartMiB(scope.cr.spec),
+      s3_store_thread_pools: 4,
       ...(hasCA(scope) && { s3_store_cacert: caFile.path }),
     },
   };
