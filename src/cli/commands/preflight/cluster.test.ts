@@ -55,6 +55,21 @@ it.each([
   expect(await runCheck('Capacity', [api], live)).toBe(status);
 });
 
+const hostWith = (osImage: string, role: string) =>
+  build('Node', role, { status: { nodeInfo: { osImage } } }, { labels: { role } });
+const [ubuntu, rocky] = ['Ubuntu 24.04.3 LTS', 'Rocky Linux 10.0 (Red Quartz)'];
+
+it.each([
+  ['kolla/nova-libvirt:2026.1-rocky-10', [hostWith(ubuntu, 'compute')], 'warning'],
+  ['kolla/nova-libvirt:2026.1-rocky-10@sha256:0a', [hostWith(ubuntu, 'unlabeled')], 'warning'],
+  ['kolla/nova-libvirt:2026.1-rocky-10', [hostWith(rocky, 'compute'), hostWith(ubuntu, 'control')], 'passed'],
+  ['mirror:5000/rocky/nova-libvirt:2026.1-ubuntu-noble', [hostWith(ubuntu, 'compute')], ''],
+])('compares the node agent %s with the operating system of its nodes (%#)', async (image, nodes, status) => {
+  const spec = { nodeSelector: { role: 'compute' }, containers: [{ image, securityContext: { privileged: true } }] };
+  const agent = { ...build('DaemonSet', 'libvirt', { spec: { template: { spec } } }), apiVersion: 'apps/v1' };
+  expect(await runCheck('Distribution', [agent], nodes)).toBe(status);
+});
+
 const selecting = (operator: string) => ({
   allowedRoutes: {
     namespaces: {

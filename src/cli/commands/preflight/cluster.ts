@@ -5,6 +5,7 @@ import type { KindDefinition } from '../../../machines/engine/kind.ts';
 import type { CopyOptions } from '../../../plan/cluster-copy.ts';
 import { checkAdmission } from './admission.ts';
 import { checkCapacity } from './capacity.ts';
+import { checkDistribution } from './distribution.ts';
 import { checkGateways, checkIngressClasses } from './exposure.ts';
 import { renderCloud } from './render.ts';
 import { failed, passed, runChecks, type CheckResult, type Finding } from './result.ts';
@@ -36,6 +37,7 @@ export function checkObjects(
   return runChecks({
     StorageClass: () => checkStorage(client, namespace, objects),
     Capacity: () => checkCapacity(client, objects),
+    Distribution: () => checkDistribution(client, objects),
     'Pod Security': () => checkAdmission(client, namespace, objects),
     APIs: () => checkOptionalApis(client, namespace, objects),
     Gateway: () => checkGateways(client, namespace, objects),
