@@ -1,5 +1,6 @@
 /** Translates the spec into the JSON that each script reads. The field names are those of the OpenStack APIs. */
 
+import { maskAddressRange } from '../../../kube/ip-address.ts';
 import { omitUndefined } from '../../../kube/object.ts';
 import { parseQuantity, type Quantity } from '../../../kube/quantity.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
@@ -120,7 +121,8 @@ export function buildResourcesRequest(scope: Scope) {
         name: subnet.name,
         adopt,
         fixed: {
-          cidr: subnet.cidr,
+          // Neutron stores the range without host bits.
+          cidr: maskAddressRange(subnet.cidr),
           ip_version: subnet.cidr.includes(':') ? 6 : 4,
           ipv6_address_mode: subnet.ipv6AddressMode,
         },

@@ -1,3 +1,4 @@
+import { maskAddressRange } from '../../../kube/ip-address.ts';
 import { Builtin } from '../../../kube/object.ts';
 import { Label } from '../../engine/annotations.ts';
 import type { ManagedResource } from '../../engine/managed-resource.ts';
@@ -43,7 +44,8 @@ function ingressRulesFor<Spec extends NetworkPolicySpec>(scope: RenderContext<Sp
     ...Object.entries(otherKinds).flatMap(([kind, ports]) => ingressRule(ports, [peerForKinds([kind])])),
     ...ingressRule(
       nodes,
-      ranges?.map((cidr) => ({ ipBlock: { cidr } })),
+      // The API server rejects a range with host bits, which the CEL function `isCIDR` accepts.
+      ranges?.map((range) => ({ ipBlock: { cidr: maskAddressRange(range) } })),
     ),
     ...ingressRule(scope.ingressRules.metrics, [{ namespaceSelector: { matchLabels: { metrics: 'enabled' } } }]),
     ...ingressRule(publicPorts),
