@@ -8,13 +8,14 @@ export type Server = 'MariaDB' | 'RabbitMQ' | 'OVN';
 
 /**
  * The `major.minor` versions in Kolla's Ubuntu images, by OpenStack release. Source: the package repositories of each
- * Kolla branch. OVN comes from the Ubuntu Cloud Archive, so its versions are inferred from the release dates.
+ * Kolla branch. OVN has the version of the Ubuntu Cloud Archive that the branch uses: Epoxy, Flamingo, and Gazpacho for
+ * both 2026.1 and 2026.2.
  */
 export const serverVersions: Readonly<Record<string, Readonly<Record<Server, string>>>> = {
   '2025.1': { MariaDB: '10.11', RabbitMQ: '4.0', OVN: '25.03' },
   '2025.2': { MariaDB: '11.4', RabbitMQ: '4.1', OVN: '25.09' },
   '2026.1': { MariaDB: '11.4', RabbitMQ: '4.2', OVN: '26.03' },
-  '2026.2': { MariaDB: '11.4', RabbitMQ: '4.3', OVN: '26.09' },
+  '2026.2': { MariaDB: '11.4', RabbitMQ: '4.3', OVN: '26.03' },
 };
 
 /**

@@ -14,6 +14,11 @@ const setRelease =
   (cluster) =>
     cluster.patch(kind, { spec: { release } });
 
+const setOvnImage =
+  (image: string | null): ScenarioAction =>
+  (cluster) =>
+    cluster.patch('OVNNetwork', { spec: { image } });
+
 /** Runs each action ten virtual minutes after the previous one. */
 const inSequence =
   (first: ScenarioAction, ...rest: readonly ScenarioAction[]): ScenarioAction =>
@@ -182,7 +187,7 @@ export const upgradeScenarios: readonly WorkflowScenario[] = [
     workflow,
     title: 'upgrade that skips an LTS version',
     specs: { OVNNetwork: { release: oldRelease } },
-    start: inSequence(setRelease('OVNNetwork', '2026.2'), setRelease('OVNNetwork', oldRelease)),
+    start: inSequence(setOvnImage('example.org/ovn-nb-db-server:26.09'), setOvnImage(null)),
     statusOnlyMutants: refusesInAnyState,
   },
   brokerScenario,

@@ -133,13 +133,15 @@ describe('An OVN upgrade', () => {
   it('is refused before a Pod changes if it skips an LTS version', async () => {
     await start();
     await deploy({ release: '2025.1' });
-    const order = recordOrder('2026.2');
-    await cloud.apply('OVNNetwork', 'ovn', { release: '2026.2' });
+    const image = 'example.org/ovn-nb-db-server:26.09';
+    const order = recordOrder('26.09');
+    await cloud.apply('OVNNetwork', 'ovn', { image });
     await cloud.clock.advance(600_000);
     expect(conditionOf(cloud.cr('OVNNetwork', 'ovn'), 'Stalled')).toMatchObject({ reason: 'IncompatibleRelease' });
     expect(order).toEqual({});
-    await deploy({ release: '2026.1' });
+    // Kolla's images of 2026.2 have the LTS version.
     await deploy({ release: '2026.2' });
+    await deploy({ image });
   });
 
   it('replaces a broken database image although ovn-controller cannot become ready', async () => {
