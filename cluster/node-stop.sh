@@ -17,6 +17,7 @@ if [ "$mode" = --wipe ]; then action=wipe; else action=stop; fi
 ip link delete "$lan" 2>/dev/null || true
 ip netns delete oso-external 2>/dev/null || true   # created by gateway.sh
 ip netns delete oso-outside 2>/dev/null || true   # created by physical-network.sh
+ip netns delete oso-instance 2>/dev/null || true   # created by test/e2e/guest/uplinks.test.ts
 rm -rf /etc/netns/oso-external
 stop_daemons 15 cert-manager gateway policies kubelet kube-proxy coredns
 # Remove the firewall rules from policies.sh. Otherwise, they would block new Pods that reuse the same IP addresses.

@@ -705,6 +705,41 @@ spec:
                               x-kubernetes-int-or-string: true
                     required:
                       - name
+                requiredMTU:
+                  description: MTUs that the interfaces of the nodes must support. A node with a smaller MTU is not ready. Set them to tunnelMTU and providerNetworks of Neutron, as a control plane does. An omitted MTU is not checked.
+                  type: object
+                  properties:
+                    tunnel:
+                      description: Minimum MTU in bytes of the interface that carries the tunnels.
+                      type: integer
+                      minimum: 1280
+                      maximum: 9216
+                    providerNetworks:
+                      description: Minimum MTU for each provider network.
+                      maxItems: 8
+                      type: array
+                      x-kubernetes-list-type: map
+                      x-kubernetes-list-map-keys:
+                        - name
+                      items:
+                        type: object
+                        properties:
+                          name:
+                            type: string
+                            maxLength: 32
+                            pattern: ^[A-Za-z][-A-Za-z0-9_]*$
+                            x-kubernetes-validations:
+                              - rule: self.matches(r'^[A-Za-z][-A-Za-z0-9_]*$')
+                                message: the name of a provider network must start with a letter and contain only letters, digits, hyphens and underscores, such as physnet1
+                            description: Name of the provider network.
+                          mtu:
+                            type: integer
+                            minimum: 1280
+                            maximum: 9216
+                            description: Minimum MTU in bytes of its uplink interfaces.
+                        required:
+                          - name
+                          - mtu
                 nodeRollout:
                   description: Rolling update settings for the DaemonSets that run on compute and network nodes.
                   type: object

@@ -42,7 +42,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.kind }}/{{ $labels.name }} in {{ $labels.namespace }} has no ready gateway node"
-          description: Routers and floating IPs carry no external traffic, because ovn-controller or Open vSwitch is down on every gateway node. The alert does not cover the uplinks of the nodes, and does not fire in a cloud without gateway nodes.
+          description: Routers and floating IPs carry no external traffic, or lose some of it, because every gateway node has a faulty link, or its ovn-controller or Open vSwitch is down. The alert does not fire in a cloud without gateway nodes.
           runbook_url: docs/troubleshooting/alerts.md#openstackgatewayunavailable
       - alert: OpenStackStalled
         expr: |-

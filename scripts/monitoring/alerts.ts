@@ -99,7 +99,7 @@ const alerts: readonly AlertDefinition[] = [
     for: '5m',
     summary: `${resource} has no ready gateway node`,
     meaning:
-      'Routers and floating IPs carry no external traffic, because ovn-controller or Open vSwitch is down on every gateway node. The alert does not cover the uplinks of the nodes, and does not fire in a cloud without gateway nodes.',
+      'Routers and floating IPs carry no external traffic, or lose some of it, because every gateway node has a faulty link, or its ovn-controller or Open vSwitch is down. The alert does not fire in a cloud without gateway nodes.',
     steps: [findCause, 'Check the nodes of the [gateway group](../configure/provider-networks.md).'],
   },
   {

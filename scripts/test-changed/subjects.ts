@@ -56,7 +56,7 @@ export const subjects: readonly (readonly [sources: string, ...tests: string[]])
   [`${kinds}/keystone/**`, 'e2e/keystone/keystone'],
   [`${kinds}/manila/**`, 'e2e/smoke/reference-cloud'],
   [`${kinds}/mariadb/**`, 'galera-sim/*', 'e2e/{day2/mariadb-upgrade,day2/root-password,ha/galera*,smoke/galera}'],
-  [`${kinds}/{neutron,ovn}/**`, 'e2e/{gateway/external-access,guest/network}'],
+  [`${kinds}/{neutron,ovn}/**`, 'e2e/{gateway/external-access,guest/network,guest/uplinks}'],
   [`${kinds}/nova/**`, 'e2e/{guest/migration,storage/guest}'],
   [`${kinds}/{nova,ovn}/scripts/*`, 'vm-node/node'],
   [`${kinds}/ovn/**`, 'e2e/ha/ovn*'],

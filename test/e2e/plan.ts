@@ -51,6 +51,7 @@ export const parts = {
   ],
   instances: [
     ['guest/network', 'guest/migration'],
+    ['guest/uplinks'],
     ['storage/guest', 'storage/restore'],
     ['operations/operations'],
     ['day2/tls'],

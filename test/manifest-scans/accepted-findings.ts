@@ -147,7 +147,8 @@ export const acceptedScanFindings: readonly AcceptedFinding[] = [
   {
     checks: ['CKV_K8S_8', 'CKV_K8S_9'],
     objects: ['DaemonSet/cloud-ovn-controller'],
-    reason: 'The node-network container has a startup probe instead, which passes once the settings are applied.',
+    reason:
+      'The node-network container has a startup probe, and link-status has the readiness probe for both. Each exits on failure.',
   },
   {
     checks: ['CKV_K8S_35'],

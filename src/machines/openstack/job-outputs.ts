@@ -33,4 +33,9 @@ export const jobOutputPatterns = {
   skippedPatches: /^skipped( [a-z]+(-[a-z]+){1,3}){1,32}$/,
   /** The address of a compute node on the migration network, which an init container of nova-compute reports. */
   migrationAddress: /^migration-address ([0-9a-f.:]{2,45})$/,
+  /**
+   * The fault of a node's link: `link-fault <interface> <provider network> [<MTU> <required MTU>]`. The network is `-`
+   * for the tunnel interface. Without the MTUs, the interface has no carrier.
+   */
+  linkFault: /^link-fault ([-\w.]{1,15}) ([-\w]{1,32})(?: (\d{1,5}) (\d{4}))?$/,
 } as const;

@@ -16,7 +16,7 @@ configure() {
   rm -f ready message
   HOST_IP=192.0.2.10 TUNNEL_INTERFACE='' CMS_OPTIONS='' READY_FILE=ready MAPPINGS=$1 sh -ec "$script" >/dev/null &
   until [ -e ready ] || [ -s message ]; do
-    kill -0 $! || [ -s message ]
+    kill -0 $! || [ -e ready ] || [ -s message ]
     sleep 0.1
   done
   if [ -e ready ]; then ovs-vsctl get Open_vSwitch . external_ids:ovn-bridge-mappings; else cat message; fi

@@ -1,10 +1,11 @@
-/** Reports the nodes that reject the network settings of their node group. */
+/** Reports the nodes that reject the network settings of their node group, or cannot forward traffic. */
 
 import type { ManagedResource } from '../../engine/managed-resource.ts';
 import type { CachedPod, RenderContext } from '../../engine/render-context.ts';
 import { isPodTerminating, listComponentPods } from '../../resources/pods/pods.ts';
 import { formatNodeList } from '../../resources/workloads/daemon-set-rollout.ts';
 import { isPodNodeDown, nodeNamesOf } from '../../resources/workloads/daemon-set.ts';
+import { jobOutputPatterns } from '../job-outputs.ts';
 import type { UnusableNodes } from './node-availability.ts';
 import { nodeGroupOf } from './node-groups.ts';
 
@@ -14,36 +15,80 @@ export const nodeNetworkContainerName = 'node-network';
 /** The exit code of that container for invalid settings (`EX_CONFIG` in sysexits.h). Its message is the cause. */
 const rejectedExitCode = 78;
 
-function rejectionOf({ status }: CachedPod): string | undefined {
+/** The name of the container that is unready while a link of the node has a fault. It exits with 0 to report the cause. */
+export const linkStatusContainerName = 'link-status';
+
+/** A problem that an unready container reports in its termination message. */
+interface NodeProblem {
+  readonly container: string;
+  readonly exitCode: number;
+  readonly reason: string;
+  /** Returns the words between the name of the node and the cause. */
+  readonly describe: (group: string) => string;
+  /** Converts the termination message to the cause. Defaults to the message itself. */
+  readonly toCause?: (message: string) => string | undefined;
+  /** The words before the names of the other affected nodes. */
+  readonly others: string;
+}
+
+function causeOf({ status }: CachedPod, { container, exitCode, toCause = String }: NodeProblem): string | undefined {
   const containers = [...(status?.initContainerStatuses ?? []), ...(status?.containerStatuses ?? [])];
-  const { ready, state, lastState } = containers.find(({ name }) => name === nodeNetworkContainerName) ?? {};
+  const { ready, state, lastState } = containers.find(({ name }) => name === container) ?? {};
   const exit = state?.terminated ?? lastState?.terminated;
-  return ready !== true && exit?.exitCode === rejectedExitCode ? exit.message?.trim() : undefined;
+  if (ready === true || exit?.exitCode !== exitCode || exit.message === undefined) return undefined;
+  return toCause(exit.message.trim());
+}
+
+function describeLinkFault(output: string): string | undefined {
+  const [, name, network, mtu, required] = jobOutputPatterns.linkFault.exec(output) ?? [];
+  if (name === undefined) return undefined;
+  const link =
+    network === '-'
+      ? `the tunnel interface ${name}`
+      : `the uplink interface ${name} of the provider network ${network}`;
+  return mtu === undefined ? `${link} has no carrier` : `${link} has the MTU ${mtu}, but needs ${required}`;
 }
 
 /**
- * Returns the nodes on which the Pod of `component` could not apply its network settings, or undefined if there are
- * none. If `group` is given, only the nodes of that node group are checked.
+ * Returns a function that finds the nodes on which the Pod of `component` reports the problem. If `group` is given, only
+ * the nodes of that node group are checked.
  */
-export function findMisconfiguredNodes<Spec>(
-  scope: RenderContext<Spec>,
-  component: string,
-  group?: string,
-): UnusableNodes | undefined {
-  const pods = listComponentPods(scope, component)
-    .filter((pod) => rejectionOf(pod) !== undefined && !isPodTerminating(pod) && !isPodNodeDown(scope, pod))
-    .filter((pod) => group === undefined || nodeGroupOf(pod) === group);
-  const nodes = nodeNamesOf(pods);
-  const first = pods.find(({ nodeName }) => nodeName === nodes[0]);
-  if (first === undefined) return undefined;
-  const others = nodes.length === 1 ? '' : `. The settings also failed on ${formatNodeList(nodes.slice(1))}`;
-  const message = `Node/${nodes[0]} cannot apply the network settings of the node group '${nodeGroupOf(first)}', because ${rejectionOf(first)}${others}`;
-  return { nodes, reason: 'NodeNetworkInvalid', message };
-}
+const findNodesWith =
+  (problem: NodeProblem) =>
+  <Spec>(scope: RenderContext<Spec>, component: string, group?: string): UnusableNodes | undefined => {
+    const pods = listComponentPods(scope, component)
+      .filter((pod) => causeOf(pod, problem) !== undefined && !isPodTerminating(pod) && !isPodNodeDown(scope, pod))
+      .filter((pod) => group === undefined || nodeGroupOf(pod) === group);
+    const nodes = nodeNamesOf(pods);
+    const first = pods.find(({ nodeName }) => nodeName === nodes[0]);
+    if (first === undefined) return undefined;
+    const others = nodes.length === 1 ? '' : `. ${problem.others} ${formatNodeList(nodes.slice(1))}`;
+    const message = `Node/${nodes[0]} ${problem.describe(nodeGroupOf(first))}, because ${causeOf(first, problem)}${others}`;
+    return { nodes, reason: problem.reason, message };
+  };
+
+/** Returns the nodes that could not apply their network settings, or undefined if there are none. */
+export const findMisconfiguredNodes = findNodesWith({
+  container: nodeNetworkContainerName,
+  exitCode: rejectedExitCode,
+  reason: 'NodeNetworkInvalid',
+  describe: (group) => `cannot apply the network settings of the node group '${group}'`,
+  others: 'The settings also failed on',
+});
+
+/** Returns the nodes on which an interface has no carrier or too small an MTU, or undefined if there are none. */
+export const findNodesWithLinkFault = findNodesWith({
+  container: linkStatusContainerName,
+  exitCode: 0,
+  reason: 'NodeLinkFault',
+  describe: () => 'cannot forward traffic',
+  toCause: describeLinkFault,
+  others: 'A link also has a fault on',
+});
 
 /**
- * Wraps the DaemonSet of a node group. If a node cannot apply its network settings, the status reports
- * the cause instead of a generic container crash.
+ * Wraps the DaemonSet of a node group. If a node cannot apply its network settings or has a link fault, the status
+ * reports the cause instead of a generic container failure.
  */
 export function withNodeNetworkDiagnosis<Spec>(
   resource: ManagedResource<Spec>,
@@ -55,7 +100,9 @@ export function withNodeNetworkDiagnosis<Spec>(
     observe: (scope) => {
       const observation = resource.observe(scope);
       const isWaitingForPods = observation.health === 'progressing' && observation.action === undefined;
-      const problem = isWaitingForPods ? findMisconfiguredNodes(scope, component, group) : undefined;
+      const problem = isWaitingForPods
+        ? (findMisconfiguredNodes(scope, component, group) ?? findNodesWithLinkFault(scope, component, group))
+        : undefined;
       if (problem === undefined) return observation;
       return { ...observation, reason: problem.reason, message: problem.message, warning: true, stalled: true };
     },

@@ -223,6 +223,87 @@ describe('a rollout with maxUnavailable 100%', () => {
       await rollOutSafely(ovnNetwork);
     });
 
+    const selecting = (...values: string[]) => ({
+      matchExpressions: [{ key: 'kubernetes.io/hostname', operator: 'In', values }],
+    });
+
+    it.each([
+      { name: 'selects the same nodes', east: [...groups.east, 'n9'], west: groups.west },
+      { name: 'moves a gateway to another group', east: ['n2'], west: ['n3', ...groups.west] },
+    ])('keeps the gateway order for a change of the Pods and of a selector that $name', async ({ east, west }) => {
+      const changed = [east, west].map((values, index) => ({ ...nodeGroups[index], selector: selecting(...values) }));
+      const outdated = new Set(cloud.podsOf(ovs).map(({ metadata }) => metadata.uid));
+      const controllers = () =>
+        daemonSets
+          .slice(1)
+          .flatMap(listServing)
+          .map(({ metadata }) => metadata.uid);
+      const before = controllers();
+      await cloud.change({ nodeGroups: changed, ovnNetwork: { nodeRollout, podLabels } });
+      await waitSafely(() => {
+        expect(controllers()).toEqual(expect.arrayContaining(before));
+        return cloud.podsOf(ovs).every(({ metadata }) => !outdated.has(metadata.uid));
+      });
+      await cloud.waitFor(() => isReady(cloud.controlPlane()));
+      const updated = daemonSets.slice(1).map(cloud.updatedNodes);
+      expect(updated).toEqual([east, west].map((values) => nodes.filter((node) => values.includes(node))));
+    });
+
+    /** Keeps the matching ovn-controller Pods unready, and returns a function that reports `cause` for them. */
+    function breakLinks(hasFault: (pod: KubeObject) => boolean, cause: string) {
+      const isAffected = (pod: KubeObject) => pod.metadata.name.startsWith('c-ovn-controller') && hasFault(pod);
+      cloud.world.overridePodBehavior(isAffected, { neverReady: true });
+      return async () => {
+        const pods = daemonSets.flatMap(cloud.podsOf).filter(isAffected);
+        const container = {
+          name: 'link-status',
+          ready: false,
+          lastState: { terminated: { exitCode: 0, message: cause } },
+        };
+        const patch = { status: { containerStatuses: [container] } };
+        for (const {
+          metadata: { name },
+        } of pods)
+          await cloud.admin.mergePatch(Builtin.Pod, { namespace, name }, patch, { subresource: 'status' });
+        await cloud.clock.advance(10_000);
+        return pods.map(nodeOf);
+      };
+    }
+    const mentions = (pod: KubeObject, text: string) => JSON.stringify(pod['spec']).includes(text);
+
+    it('stops an MTU that the nodes lack at the canary, reports it, and rolls out the correction', async () => {
+      const setMtu = (mtu: number) =>
+        cloud.change({ neutron: { providerNetworks: [{ name: 'east', mtu }, { name: 'west' }] } });
+      const cause = 'eth1 .*east .*1500.*9000';
+      const report = breakLinks((pod) => mentions(pod, 'east:9000'), 'link-fault eth1 east 1500 9000');
+      await setMtu(9000);
+      await passSafely(600_000);
+      const [canary, ...others] = await report();
+      expect(others).toEqual([]);
+      const problem = { reason: 'NodeLinkFault', message: expect.stringMatching(`Node/${canary} .*${cause}`) };
+      expect(conditionOf(cloud.controlPlane(), 'ChassisAvailable')).toMatchObject(problem);
+      expect(conditionOf(cloud.cr('OVNNetwork', 'c-ovn'), 'Stalled')).toMatchObject({ status: 'True', ...problem });
+
+      await setMtu(1400);
+      await waitSafely(() => listServing(eastController).filter((pod) => mentions(pod, 'east:1400')).length === 2);
+      await waitSafely(() => isReady(cloud.controlPlane()));
+    });
+
+    it.each([
+      { name: 'one gateway', broken: ['n2'] },
+      { name: 'all gateways', broken: [...groups.east, ...groups.west] },
+    ])('rolls out another uplink after $name lost the carrier', async ({ broken }) => {
+      breakLinks((pod) => broken.includes(nodeOf(pod)) && mentions(pod, ':br-ex:eth1'), 'link-fault eth1 east');
+      await cloud.clock.advance(30_000);
+      expect(isReady(cloud.controlPlane())).toBe(false);
+      const corrected = nodeGroups.map((group) => ({
+        ...group,
+        networkMappings: [{ ...group.networkMappings[0], interface: 'eth2' }],
+      }));
+      await cloud.change({ nodeGroups: corrected });
+      await cloud.waitFor(() => countWorkingGateways().join() === '2,2' && isReady(cloud.controlPlane()));
+    });
+
     it('keeps both agents running on one gateway of each group during an OVN upgrade and its rollback', async () => {
       await rollOutSafely({ nodeRollout, release: '2026.2' });
       await rollOutSafely({ release: '2026.1' });
@@ -287,9 +368,7 @@ describe('a rollout with maxUnavailable 100%', () => {
     );
 
     async function addThirdGateway() {
-      const selector = {
-        matchExpressions: [{ key: 'kubernetes.io/hostname', operator: 'In', values: ['n1', ...groups.east] }],
-      };
+      const selector = selecting('n1', ...groups.east);
       await cloud.changeWithApproval({ nodeGroups: [{ ...nodeGroups[0], selector }, nodeGroups[1]] });
       await cloud.waitFor(() => cloud.updatedNodes(eastController).length === 3 && isReady(cloud.controlPlane()));
     }
@@ -320,9 +399,7 @@ describe('a rollout with maxUnavailable 100%', () => {
     });
 
     it('upgrades Open vSwitch on one working gateway at a time while ovn-controller is broken on a third', async () => {
-      const selector = {
-        matchExpressions: [{ key: 'kubernetes.io/hostname', operator: 'In', values: ['n1', ...groups.east] }],
-      };
+      const selector = selecting('n1', ...groups.east);
       await cloud.change({ nodeGroups: [{ ...nodeGroups[0], selector }] });
       await cloud.waitFor(() => cloud.updatedNodes(eastController).length === 3 && isReady(cloud.controlPlane()));
       cloud.breakAgent(eastController, 'n3');
@@ -406,7 +483,7 @@ describe('a rollout with maxUnavailable 100%', () => {
       await cloud.waitFor(() => generationOf(eastController) !== before);
     });
 
-    it('makes a new change of ovn-controller wait for Open vSwitch, unless a node joins the group', async () => {
+    it('makes a new change of ovn-controller wait for Open vSwitch, also if a node joins the group', async () => {
       const before = generationOf(ovs);
       await cloud.change({ ovnNetwork: { podLabels } });
       await waitSafely(() => generationOf(ovs) !== before);
@@ -419,8 +496,10 @@ describe('a rollout with maxUnavailable 100%', () => {
         matchExpressions: [{ key: 'kubernetes.io/hostname', operator: 'In', values: ['n1', ...groups.east] }],
       };
       await cloud.changeWithApproval({ nodeGroups: [{ ...nodeGroups[0], selector }, nodeGroups[1]] });
-      await cloud.waitFor(() => cloud.updatedNodes(eastController).includes('n1'));
-      expect(cloud.updatedNodes(ovs)).not.toEqual(nodes);
+      await waitSafely(() => groups.west.every((node) => cloud.updatedNodes(ovs).includes(node)));
+      expect(generationOf(eastController)).toBe(generation);
+      expect(cloud.podsOf('c-ovn-controller').map(nodeOf)).toEqual(['n1']);
+      await waitSafely(() => cloud.updatedNodes(eastController).includes('n1'));
     });
 
     it.each([

@@ -1,4 +1,5 @@
 import type { V1Probe } from '@kubernetes/client-node';
+import * as z from 'zod';
 import type { StoredResource } from '../../engine/status/stored-status.ts';
 import type { FileTemplates } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
@@ -22,6 +23,9 @@ export const providerNetworkNameField = patternStringField(
   /^[A-Za-z][-A-Za-z0-9_]*$/,
   'the name of a provider network must start with a letter and contain only letters, digits, hyphens and underscores, such as physnet1',
 );
+
+/** An MTU in bytes. */
+export const mtuField = (minimum: number) => z.int().min(minimum).max(9216);
 
 /** The name and database addresses of an OVNNetwork, as clients read them from its status. */
 export interface OvnConnectionInfo {

@@ -83,9 +83,10 @@ export interface KollaInitContainer {
   readonly privileged?: true;
 }
 
-/** A shell script that runs as root next to the other containers. It is ready once its startup probe has passed. */
+/** A shell script that runs as root next to the other containers. */
 export interface KollaSidecar extends KollaInitContainer {
-  readonly startup: V1Probe;
+  readonly startup?: V1Probe;
+  readonly readiness?: V1Probe;
 }
 
 interface NodePrioritySpec {
@@ -154,7 +155,8 @@ export function kollaPodSpec<Spec>(scope: RenderContext<Spec>, pod: KollaPodOpti
       // A sidecar changes the network of the node, so it decides when SIGTERM may interrupt it.
       ...sidecars.map((sidecar) => ({
         ...buildInitContainer(scope, sidecar, 'direct'),
-        startupProbe: withProcessTimeout(sidecar.startup),
+        ...(sidecar.startup && { startupProbe: withProcessTimeout(sidecar.startup) }),
+        ...(sidecar.readiness && { readinessProbe: withProcessTimeout(sidecar.readiness) }),
       })),
     ],
     volumes: [...volumes.values()],

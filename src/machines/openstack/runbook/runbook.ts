@@ -127,6 +127,13 @@ export const runbook: Runbook = {
     commands: [editSpecCommand],
     docsPage: 'configure/provider-networks.md',
   },
+  NodeLinkFault: {
+    requiresUserAction: true,
+    description:
+      'A node cannot forward traffic, because an uplink or its tunnel interface has no carrier or too small an MTU. The condition message names the node, the interface and the cause. Repair the link, raise the MTU of the interface, or correct `spec.nodeGroups` or the MTU in `spec.neutron`. The node becomes ready within seconds of a repair.',
+    commands: [editSpecCommand],
+    docsPage: 'configure/provider-networks.md',
+  },
   NoGatewayNodes: {
     requiresUserAction: true,
     description:

@@ -10,6 +10,7 @@ import { isOpenStackService, type OpenStackServiceKind } from '../../service/ser
 import { keystone } from '../keystone/index.ts';
 import { mariadb } from '../mariadb/index.ts';
 import { memcached } from '../memcached.ts';
+import { toRequiredMtu, type NetworksSpec } from '../neutron/networks.ts';
 import { ovnNetwork } from '../ovn/index.ts';
 import { rabbitmq } from '../rabbitmq/index.ts';
 import { needsPlainHttpPorts } from './backend-tls.ts';
@@ -184,6 +185,9 @@ export function defineComponents(
           ...(housekeeping &&
             'housekeeping' in shape && { housekeeping: { ...housekeeping, ...configured.housekeeping } }),
           ...nodeGroupSpecFields(scope.cr.spec.nodeGroups, section, configured),
+          ...(kind === ovnNetwork && {
+            requiredMTU: toRequiredMtu(sectionOf(scope.cr.spec, 'neutron') as NetworksSpec),
+          }),
           ...haRollout.specOverrides(scope, kind.type.kind, configured),
           ...(isOpenStackService(kind) && serviceFields(scope, kind)),
           ...(kind === rabbitmq && {

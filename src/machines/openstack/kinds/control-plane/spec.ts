@@ -137,6 +137,7 @@ const inheritedFields = [
   'availability',
   'tls',
   'nodeGroups',
+  'requiredMTU',
   'ceph',
   'imagePins',
   'httpProxy',

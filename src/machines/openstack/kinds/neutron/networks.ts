@@ -1,12 +1,11 @@
 /** The networks that Neutron offers: provider networks, MTUs and DNS. */
 
 import * as z from 'zod';
-import { providerNetworkNameField } from '../../nodes/ovn-client.ts';
+import { mtuField, providerNetworkNameField } from '../../nodes/ovn-client.ts';
 import { celValidations, patternStringField } from '../../../resources/field-validation.ts';
 import type { IniSections } from '../../config/secret-encodings.ts';
 
 const ethernetMtu = 1500;
-const mtuField = (minimum: number) => z.int().min(minimum).max(9216);
 const vlanIdField = z.int().min(1).max(4094);
 
 const dnsServerMessage = 'each DNS server must be an IPv4 or IPv6 address, such as 192.0.2.53';
@@ -76,6 +75,14 @@ export const networkFields = {
 };
 
 export type NetworksSpec = z.output<z.ZodObject<typeof networkFields>>;
+
+/** Returns the MTUs that the networks need on the nodes, as the field `requiredMTU` of an OVNNetwork. */
+export function toRequiredMtu({ providerNetworks, tunnelMTU }: NetworksSpec) {
+  return {
+    tunnel: tunnelMTU,
+    providerNetworks: providerNetworks.map(({ name, mtu = ethernetMtu }) => ({ name, mtu })),
+  };
+}
 
 /** Returns the options for the section `[DEFAULT]` of `neutron.conf`. */
 export function networkDefaults({ providerNetworks, tunnelMTU, dnsDomain }: NetworksSpec): IniSections[string] {

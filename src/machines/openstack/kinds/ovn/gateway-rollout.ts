@@ -18,6 +18,7 @@ import { defineWorkflow, type Workflow } from '../../../engine/workflow.ts';
 import { isAffinityChanged, readGroupRollout, type GroupRollout } from '../../nodes/group-rollout.ts';
 import { nameForGroup, nodeGroupOf } from '../../nodes/node-groups.ts';
 import { listBrokenNodes } from '../../../resources/workloads/broken-nodes.ts';
+import { isCheckSkipped } from '../../../resources/workloads/change-checks.ts';
 import { nodeOfPod } from '../../../resources/workloads/daemon-set-rollout.ts';
 import { getDaemonSetPods, isPodNodeDown, nodeNamesOf } from '../../../resources/workloads/daemon-set.ts';
 import {
@@ -27,6 +28,7 @@ import {
   isRolloutPaused,
 } from '../../../resources/workloads/rollout-budget.ts';
 import { workloadImage } from '../../../resources/workloads/rollout.ts';
+import { listComponentPods } from '../../../resources/pods/pods.ts';
 import { listGatewayPods, openVSwitchAgent, ovnControllerId, type NodeNetworkSpec } from './node-network.ts';
 
 /** One agent on the reachable gateway nodes. */
@@ -66,7 +68,8 @@ export function defineGatewayRollout<Spec extends NodeNetworkSpec>(
       const gateways = getGateways(scope);
       const own = gateways?.[name].rollouts.find(({ group }) => group.id === managed.id);
       if (gateways?.[name].isOutdated !== true || own === undefined || action.verb !== 'apply') return undefined;
-      if (name === 'controller' && isAffinityChanged(action.object, own.live)) return undefined;
+      // Without a canary, the old group releases its nodes at once. They have no Pod until the new group is updated.
+      if (isCheckSkipped(scope, 'canary') && isAffinityChanged(action.object, own.live)) return undefined;
       const deadlines = [...gateways.openVSwitch.pods, ...gateways.controller.pods].map(brokenAt);
       const requeueAt = Math.min(observation.requeueAt ?? Infinity, ...deadlines.filter((time) => time > scope.now));
       const report = waitingFor<Spec>(() => `${awaited} to be updated and ready on all gateway nodes`)(pending);
@@ -199,7 +202,12 @@ function readGateways<Spec extends NodeNetworkSpec>(
   const listRollouts = (groups: readonly ManagedResource<Spec>[]) =>
     groups.flatMap((group) => readGroupRollout(scope, group) ?? []);
   const groups = listRollouts(expandInstances([controllers], scope).filter(({ id }) => ids.includes(id)));
-  const count = groups.reduce((sum, { pods }) => sum + countReachable(pods), 0) - listSkippedGateways(scope).length;
+  // The Pod for a node that another group still has to release is neither a gateway nor broken.
+  const occupied = new Set(listComponentPods(scope, ovnControllerId).flatMap(({ nodeName }) => nodeName ?? []));
+  const isWaiting = ({ targetNodeName = '' }: CachedPod) => occupied.has(targetNodeName);
+  const count =
+    groups.reduce((sum, { pods }) => sum + countReachable(pods) - pods.reachable.filter(isWaiting).length, 0) -
+    listSkippedGateways(scope).length;
   if (count < 2) return undefined;
   const nodes = new Set<string | undefined>(nodeNamesOf(groups.flatMap(({ pods }) => pods.reachable)));
   const readAgent = (rollouts: readonly GroupRollout<Spec>[], isOnGateway: (pod: CachedPod) => boolean) => {
@@ -217,6 +225,6 @@ function readGateways<Spec extends NodeNetworkSpec>(
   return {
     count,
     openVSwitch: readAgent(listRollouts([openVSwitch]), ({ nodeName }) => nodes.has(nodeName)),
-    controller: readAgent(groups, () => true),
+    controller: readAgent(groups, (pod) => !isWaiting(pod)),
   };
 }

@@ -1,5 +1,5 @@
 import type { ManagedResource, FileTemplates } from '../../../engine/managed-resource.ts';
-import type { RenderContext } from '../../../engine/render-context.ts';
+import { managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
 import type { UndeterminedState } from '../../../resources/applied-resource.ts';
 import { configSecret, configSourceDigest } from '../../config/config-secret.ts';
 import { ovnControllerLivenessCommand } from '../../nodes/ovn-liveness-probes.ts';
@@ -14,7 +14,8 @@ import { chassisSecretName, ovnTlsArgs } from '../../nodes/ovn-client.ts';
 import { asset, shellCommand } from '../../../engine/asset.ts';
 import { getNodeGroup, nodeGroupDaemonSets, nodeGroupOf } from '../../nodes/node-groups.ts';
 import { withNodeNetworkDiagnosis } from '../../nodes/node-network-diagnosis.ts';
-import { nodeNetworkSidecar, openVSwitchAgent, ovnControllerId, type NodeNetworkSpec } from './node-network.ts';
+import { linkStatusSidecar, nodeNetworkSidecar } from './network-sidecars.ts';
+import { openVSwitchAgent, ovnControllerId, type NodeNetworkSpec, type RequiredMtu } from './node-network.ts';
 import { canSkipNode, listRequiredGatewayPods } from './gateway-rollout.ts';
 import { inactivityProbeMs, type OvnTuningSpec } from './tuning.ts';
 
@@ -28,6 +29,7 @@ const setExternalIdsScript = asset(import.meta.url, 'scripts/set_external_ids.sh
 /** The fields of the OVNNetwork spec that the node agents depend on. */
 export interface OvnNodeAgentSpec extends ImageSpec, NodeNetworkSpec, OvnTuningSpec {
   readonly openVSwitchUpdateStrategy: 'RollingUpdate' | 'OnDelete';
+  readonly requiredMTU?: RequiredMtu;
 }
 
 /** The host directory with the Open vSwitch sockets, which all agents on a node share. */
@@ -64,7 +66,7 @@ export function ovnNodeAgentResources<Spec extends OvnNodeAgentSpec>(options: {
     vswitchdContainer(image(scope, 'openvswitch-vswitchd')),
   ];
   const controllerContainers = (scope: RenderContext<Spec>): KollaContainer[] => [
-    ovnControllerContainer(image(scope, 'ovn-controller'), chassisSecretName(scope, 'tls.crt')),
+    ovnControllerContainer(image(scope, 'ovn-controller'), chassisCertificateMount(scope)),
   ];
   const files = (scope: RenderContext<Spec>): FileTemplates => ({
     ...renderKollaConfigJsonFiles([...openVSwitchContainers(scope), ...controllerContainers(scope)]),
@@ -155,7 +157,10 @@ export function ovnNodeAgentResources<Spec extends OvnNodeAgentSpec>(options: {
               nodeNetworkSidecar(getNodeGroup(scope.cr.spec, group), {
                 image: image(scope, 'ovn-controller'),
                 mounts: [openVSwitchRunMount],
+                requiredMTU: scope.cr.spec.requiredMTU,
+                southbound: southboundCredentials(scope),
               }),
+              linkStatusSidecar(image(scope, 'ovn-controller')),
             ],
           }),
       }),
@@ -216,9 +221,19 @@ function vswitchdContainer(image: string): KollaContainer {
   };
 }
 
-function ovnControllerContainer(image: string, secret: string): KollaContainer {
-  // Kolla copies its files only at startup, so the certificate has its own mount.
-  const certificate = { path: '/etc/ovn-chassis', secret, keys: ['tls.key', 'tls.crt'] };
+/** Kolla copies its files only at startup, so the certificate has its own mount. */
+function chassisCertificateMount<Spec>(scope: RenderContext<Spec>): HostMount {
+  return { path: '/etc/ovn-chassis', secret: chassisSecretName(scope, 'tls.crt'), keys: ['tls.key', 'tls.crt'] };
+}
+
+/** The CA comes from the config Secret, because a node must not be able to read the Secret of the databases (ADR 21). */
+function southboundCredentials<Spec>(scope: RenderContext<Spec>) {
+  const certificate = chassisCertificateMount(scope);
+  const ca = { path: '/etc/ovn-ca', secret: managedResourceName(scope, configId), keys: ['ca.crt'] };
+  return { mounts: [certificate, ca], tlsArgs: ovnTlsArgs(certificate.path, `${ca.path}/ca.crt`) };
+}
+
+function ovnControllerContainer(image: string, certificate: HostMount): KollaContainer {
   const ca = { key: 'ca.crt', dest: '/etc/ovn/ca.crt', owner: 'root' };
   const isConnected = 'ovn-appctl -t ovn-controller connection-status | grep -qx connected';
   const tlsArgs = ovnTlsArgs(certificate.path, ca.dest);

@@ -1,10 +1,11 @@
+import { readFileSync } from 'node:fs';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { buildLiveObject, createRenderContext } from '../../../../../test/support/render-context.ts';
 import { ShellScriptRunner } from '../../../../../test/support/shell.ts';
 import { Builtin } from '../../../../kube/object.ts';
 import { selectorLabels } from '../../../engine/ownership.ts';
 import { findMisconfiguredNodes } from '../../nodes/node-network-diagnosis.ts';
-import { nodeNetworkSidecar } from './node-network.ts';
+import { nodeNetworkSidecar } from './network-sidecars.ts';
 import { openStackOperator } from '../../operator.ts';
 
 /**
@@ -43,12 +44,12 @@ function configure(
   group: Parameters<typeof nodeNetworkSidecar>[0],
   { datapath = 'system', PORTS = '', BRIDGE = '' } = {},
 ) {
-  const shell = new ShellScriptRunner({ ip: ipStub, 'ovs-vsctl': vsctlStub, sleep: '' });
+  const shell = new ShellScriptRunner({ ip: ipStub, 'ovs-vsctl': vsctlStub });
   onTestFinished(() => shell.dispose());
   shell.write('datapath', datapath);
-  const { script, env } = nodeNetworkSidecar(group, { image: '', mounts: [] });
+  const { env } = nodeNetworkSidecar(group, { image: '', mounts: [], southbound: { mounts: [], tlsArgs: [] } });
   const { status } = shell.run(
-    script,
+    `${readFileSync(`${import.meta.dirname}/scripts/configure_node_network.sh`, 'utf8')}wait`,
     { '/run/openvswitch/': '', '/dev/termination-log': 'message' },
     { ...(env as Record<string, string>), HOST_IP: '10.0.0.5', READY_FILE: shell.path('ready'), PORTS, BRIDGE },
   );

@@ -1,13 +1,11 @@
 /** The connection of OVN to the physical network: gateway chassis, provider bridges and the tunnel interface. */
 
 import * as z from 'zod';
-import { asset } from '../../../engine/asset.ts';
 import type { ConditionInput } from '../../../engine/kind.ts';
 import type { RenderContext } from '../../../engine/render-context.ts';
-import type { KollaSidecar } from '../../pods/kolla-pod.ts';
 import { listLabeledNodes } from '../../nodes/node-agent.ts';
 import { findNodesWithoutAgent, findNodesWithoutPod, type UnusableNodes } from '../../nodes/node-availability.ts';
-import { findMisconfiguredNodes, nodeNetworkContainerName } from '../../nodes/node-network-diagnosis.ts';
+import { findMisconfiguredNodes, findNodesWithLinkFault } from '../../nodes/node-network-diagnosis.ts';
 import {
   availabilityZoneField,
   getNodeGroup,
@@ -15,7 +13,7 @@ import {
   nodeGroupsField,
   type NodeGroupsSpec,
 } from '../../nodes/node-groups.ts';
-import { providerNetworkNameField } from '../../nodes/ovn-client.ts';
+import { mtuField, providerNetworkNameField } from '../../nodes/ovn-client.ts';
 import { celValidations, patternStringField, schedulingFields } from '../../config/spec-fields.ts';
 import { isPodNodeDown, nodeNamesOf } from '../../../resources/workloads/daemon-set.ts';
 import { isPodReady, listComponentPods } from '../../../resources/pods/pods.ts';
@@ -108,7 +106,29 @@ export const ovnNodeGroupsField = nodeGroupsField(
   gatewayNeedsMappingRule('has(self.gateway) && self.gateway'),
 ).describe('Settings for groups of network nodes. By default, no node is a gateway or has a provider network.');
 
-type OvnNodeGroup = z.output<z.ZodObject<typeof groupFields>>;
+/** The MTUs that the nodes check. A control plane copies them from its Neutron section. */
+export const requiredMtuField = z
+  .strictObject({
+    tunnel: mtuField(1280).optional().describe('Minimum MTU in bytes of the interface that carries the tunnels.'),
+    providerNetworks: z
+      .array(
+        z.strictObject({
+          name: providerNetworkNameField.describe('Name of the provider network.'),
+          mtu: mtuField(1280).describe('Minimum MTU in bytes of its uplink interfaces.'),
+        }),
+      )
+      .max(8)
+      .meta({ 'x-kubernetes-list-type': 'map', 'x-kubernetes-list-map-keys': ['name'] })
+      .optional()
+      .describe('Minimum MTU for each provider network.'),
+  })
+  .optional()
+  .describe(
+    'MTUs that the interfaces of the nodes must support. A node with a smaller MTU is not ready. Set them to tunnelMTU and providerNetworks of Neutron, as a control plane does. An omitted MTU is not checked.',
+  );
+
+export type RequiredMtu = z.output<typeof requiredMtuField>;
+export type OvnNodeGroup = z.output<z.ZodObject<typeof groupFields>>;
 export type NodeNetworkSpec = NodeGroupsSpec<OvnNodeGroup>;
 
 /** The component name of the ovn-controller Pods. */
@@ -116,45 +136,6 @@ export const ovnControllerId = 'controller';
 
 /** The component name of the Open vSwitch Pods, and their name in messages. */
 export const openVSwitchAgent = { id: 'ovs', displayName: 'Open vSwitch' };
-
-const configureScript = asset(import.meta.url, 'scripts/configure_node_network.sh');
-
-/**
- * Returns the container that applies a group's network settings to a node. It is not an init container, because
- * ovn-controller must keep running with the previous settings if the new ones are wrong.
- */
-export function nodeNetworkSidecar(
-  { gateway, networkMappings = [], tunnelInterface = '', availabilityZone }: Partial<OvnNodeGroup>,
-  container: Pick<KollaSidecar, 'image' | 'mounts'>,
-): KollaSidecar {
-  const readyFile = '/dev/shm/node-network-ready';
-  const cmsOptions = [
-    ...(gateway === true ? ['enable-chassis-as-gw'] : []),
-    ...(availabilityZone === undefined ? [] : [`availability-zones=${availabilityZone}`]),
-  ];
-  return {
-    ...container,
-    name: nodeNetworkContainerName,
-    script: configureScript,
-    env: {
-      HOST_IP: { fieldPath: 'status.hostIP' },
-      TUNNEL_INTERFACE: tunnelInterface,
-      MAPPINGS: networkMappings
-        .map((each) => `${each.providerNetwork}:${each.bridge}:${each.interface ?? ''}`)
-        .join(' '),
-      CMS_OPTIONS: cmsOptions.join(','),
-      READY_FILE: readyFile,
-    },
-    // The container is privileged, because the script changes the link state and addresses of the node's interfaces.
-    privileged: true,
-    startup: {
-      exec: { command: ['test', '-e', readyFile] },
-      periodSeconds: 2,
-      failureThreshold: 300,
-      timeoutSeconds: 5,
-    },
-  };
-}
 
 /**
  * The number of gateway nodes that reliable failover needs. A standby gateway takes over from a failed one only while
@@ -174,6 +155,7 @@ export function listGatewayPods(scope: RenderContext<NodeNetworkSpec>) {
 export function listUnusableChassis<Spec>(scope: RenderContext<Spec>): UnusableNodes[] {
   return [
     findMisconfiguredNodes(scope, ovnControllerId),
+    findNodesWithLinkFault(scope, ovnControllerId),
     findNodesWithoutAgent(scope, listComponentPods(scope, ovnControllerId), openVSwitchAgent),
     findNodesWithoutPod(scope, listLabeledNodes(scope, 'network'), {
       id: ovnControllerId,

@@ -15,7 +15,7 @@ import {
 } from '../../config/spec-fields.ts';
 import { networkPolicyField } from '../../../resources/network/network-policy.ts';
 import { imageTagRequiredRules } from '../../pods/images.ts';
-import { ovnNodeGroupsField } from './node-network.ts';
+import { ovnNodeGroupsField, requiredMtuField } from './node-network.ts';
 import { ovnTuningFields } from './tuning.ts';
 
 const databaseReplicasField = (databaseName: string) =>
@@ -53,6 +53,7 @@ export const ovnNetworkSpecSchema = z.strictObject({
   spread: spreadField,
   ...ovnTuningFields,
   nodeGroups: ovnNodeGroupsField,
+  requiredMTU: requiredMtuField,
   nodeRollout: nodeRolloutField,
   nodePriorityClassName: nodePriorityClassField,
   openVSwitchUpdateStrategy: z

@@ -1,5 +1,5 @@
 #!/bin/sh -e
-# Connects Open vSwitch to the network interfaces of the node, and then keeps running.
+# Connects Open vSwitch to the network interfaces of the node. watch_links.sh follows in the same shell.
 #
 # Environment:
 #   HOST_IP           The address of the node.
@@ -190,6 +190,4 @@ vsctl set Open_vSwitch . external_ids:ovn-encap-ip="\"$tunnel_ip\"" \
 echo "Tunnel address: $tunnel_ip. Provider networks: ${MAPPINGS:-none}. Options: ${CMS_OPTIONS:-none}."
 
 touch "$READY_FILE"
-trap 'exit 0' TERM
-if [ "$datapath" = netdev ]; then repair_taps; else sleep infinity; fi &
-wait
+if [ "$datapath" = netdev ]; then repair_taps & fi
