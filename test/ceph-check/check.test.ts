@@ -15,6 +15,8 @@ import { RealCeph } from '../support/real-ceph.ts';
 
 const [address, deadMonitor] = ['127.0.0.46', '127.0.0.47'];
 const wrongKey = 'AQAAAAAAAAAAABAAd3Jvbmcga2V5ICAgICAgIA==';
+/** The type 2, a creation time of 0, the length 32, and that many bytes. */
+const aes256kKey = Buffer.from(`0200${'00'.repeat(8)}2000${'61'.repeat(32)}`, 'hex').toString('base64');
 const volumes = { user: 'cinder', pool: 'volumes' };
 const shares = { user: 'manila', fileSystem: 'cephfs' };
 const waiting = { timeout: 600_000, interval: 200 };
@@ -36,7 +38,8 @@ function createPod({ key, targets = [volumes], ...cluster }: CheckInput, overrid
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const keyring = targets.map(({ user }) => `[client.${user}]\nkey = ${key ?? ceph.keyOf(user)}\n`).join('');
   writeFileSync(join(directory, 'keyring'), keyring);
-  writeFileSync(join(directory, 'ceph.conf'), `[global]\nkeyring = ${directory}/keyring\n`);
+  // Ceph's default is also a list of paths, most of which do not exist.
+  writeFileSync(join(directory, 'ceph.conf'), `[global]\nkeyring = ${directory}/$name.keyring,${directory}/keyring\n`);
   const settings = JSON.stringify({ ...ceph.spec, ...cluster, targets });
   const env = {
     CEPH_CHECK: settings,
@@ -85,6 +88,7 @@ it.each([
     input: { key: wrongKey, monitors: [deadMonitor, address] },
     cause: 'wrong-key',
   },
+  { fault: 'a key of the type aes256k', input: { key: aes256kKey }, cause: 'key-type' },
   { fault: 'a truncated key', input: { key: wrongKey.slice(0, 37) }, cause: 'wrong-key' },
   {
     fault: 'an unknown user',

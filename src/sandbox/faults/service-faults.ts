@@ -9,6 +9,7 @@ import { formatNames, type Fault, type FaultControls, type Repair } from './faul
 export const cephExitCodes: Readonly<Record<string, number>> = {
   unreachable: 10,
   'wrong-key': 30,
+  'key-type': 100,
   'wrong-fsid': 40,
   'no-pool': 50,
   'no-permission': 60,

@@ -53,6 +53,7 @@ describe('the Ceph check', () => {
   it.each([
     { cause: 'unreachable', reason: 'CephUnreachable', mentions: testCeph.monitors[1] },
     { cause: 'wrong-key', reason: 'CephKeyRejected', mentions: 'Secret/ceph-glance' },
+    { cause: 'key-type', reason: 'CephKeyTypeUnsupported', mentions: 'Secret/ceph-glance' },
     { cause: 'wrong-fsid', reason: 'CephClusterMismatch', mentions: testCeph.fsid },
     { cause: 'no-pool', reason: 'CephPoolNotFound', mentions: 'pool images' },
     { cause: 'no-permission', reason: 'CephPermissionDenied', mentions: 'client.glance' },

@@ -27,8 +27,8 @@ type Causes = Readonly<Record<number, (subject: CheckSettings & CheckTarget & { 
 export const cephCheckScript = withCheckLoop(asset(import.meta.url, 'scripts/check_ceph.py'));
 
 /**
- * Maps each failure cause of `check_ceph.py` to a status reason and message. The key is the tens digit of the exit
- * code. Only cause 2, a monitor name that does not resolve, uses `monitor`.
+ * Maps each failure cause of `check_ceph.py` to a status reason and message. The key is the exit code divided
+ * by ten. Only cause 2, a monitor name that does not resolve, uses `monitor`.
  */
 const causes: Causes = {
   1: ({ monitors }) => ({
@@ -65,6 +65,10 @@ const causes: Causes = {
     reason: 'CephPoolUnavailable',
     isTransient: true,
     message: `The Ceph monitors respond, but a write to the pool ${pool} fails. Check 'ceph status' and the network path from the Pods to the OSDs`,
+  }),
+  10: ({ user, secretName }) => ({
+    reason: 'CephKeyTypeUnsupported',
+    message: `The key in Secret/${secretName} has the type aes256k, which the Ceph client in the image cannot read. Give client.${user} a key of the type aes and store it in the Secret, or use an image with a newer Ceph client`,
   }),
 };
 

@@ -30,6 +30,13 @@ export const storageRunbook: Readonly<Record<string, RunbookEntry>> = {
     commands: ['ceph auth get client.USER', previousLogsCommand],
     docsPage,
   },
+  CephKeyTypeUnsupported: {
+    requiresUserAction: true,
+    description:
+      'The key of a Ceph user has the type `aes256k`, and the Ceph client in the image is too old to read it. Give the user a key of the type `aes` and store it in the Secret that the condition message names, or use images with Ceph 19.2.6, 20.2.4 or later.',
+    commands: [previousLogsCommand],
+    docsPage,
+  },
   CephClusterMismatch: {
     requiresUserAction: true,
     description:

@@ -6,13 +6,16 @@ configuration and the keyrings are in Ceph's default paths.
 The index in the exit code identifies the target, or the monitor for UNRESOLVABLE. STORE_IN_USE has no index.
 """
 
+import base64
 import errno
 import faulthandler
 import json
 import os
+import re
 import socket
 import sys
 from contextlib import suppress
+from pathlib import Path
 from typing import Any, Optional
 
 import rados
@@ -22,6 +25,7 @@ from store_owner import STORE_IN_USE, claim_store
 
 # These numbers must match `causes` in check.ts.
 UNREACHABLE, UNRESOLVABLE, KEY_REJECTED, WRONG_CLUSTER, NOT_FOUND, NO_PERMISSION, POOL_FULL, FAILING = range(1, 9)
+KEY_TYPE_UNSUPPORTED = 10
 TIMEOUT_SECONDS = 10
 
 settings = json.loads(os.environ["CEPH_CHECK"])
@@ -40,6 +44,15 @@ def resolve_monitors() -> None:
             raise CheckError(UNRESOLVABLE, f"Cannot resolve {host}: {error}", index) from error
 
 
+def has_aes256k_key(cluster: rados.Rados, user: str) -> bool:
+    """A key starts with its type as a 16-bit little-endian number. Source: `CryptoKey::encode` in Ceph."""
+    for path in cluster.conf_get("keyring").split(","):
+        with suppress(OSError):
+            if found := re.search(rf"\[client\.{re.escape(user)}]\nkey = ([A-Za-z0-9+/]{{4}})", Path(path).read_text()):
+                return base64.b64decode(found[1]).startswith(b"\x02\x00")
+    return False
+
+
 def connect(user: str) -> rados.Rados:
     """Tries the monitors one at a time. With a list, a monitor that is down would hide a rejected key."""
     # librados ignores the timeout argument of `connect`.
@@ -51,10 +64,11 @@ def connect(user: str) -> rados.Rados:
         try:
             cluster.connect()
         except rados.Error as error:
+            # librados reports a key that it cannot decode as EIO. A client that knows the type fails with another code.
+            is_unsupported = error.errno == errno.EIO and has_aes256k_key(cluster, user)
             cluster.shutdown()
-            # librados reports a key that it cannot decode as EIO.
             if error.errno in (errno.EACCES, errno.EPERM, errno.EIO):
-                raise CheckError(KEY_REJECTED, f"client.{user}: {error}") from error
+                raise CheckError(KEY_TYPE_UNSUPPORTED if is_unsupported else KEY_REJECTED, f"client.{user}: {error}") from error
             errors.append(f"{monitor}: {error}")
         else:
             return cluster
