@@ -865,10 +865,10 @@ spec:
                       description: Name of the Ceph user, without the prefix "client.". Defaults to cinder.
                       type: string
                       maxLength: 64
-                      pattern: ^[A-Za-z0-9][A-Za-z0-9_-]*$
+                      pattern: ^[A-Za-z0-9][A-Za-z0-9._-]*$
                       x-kubernetes-validations:
-                        - rule: self.matches(r'^[A-Za-z0-9][A-Za-z0-9_-]*$')
-                          message: user must contain only letters, digits, underscores and hyphens. Omit the prefix client., as in cinder
+                        - rule: self.matches(r'^[A-Za-z0-9][A-Za-z0-9._-]*$') && !self.startsWith('client.')
+                          message: user must contain only letters, digits, dots, underscores and hyphens. Omit the prefix client., as in cinder
                     secretName:
                       default: ceph-cinder
                       description: Name of a Secret that contains the key of the Ceph user in the key `userKey`. Defaults to ceph-cinder.
@@ -929,10 +929,10 @@ spec:
                       description: Name of the Ceph user, without the prefix "client.". Defaults to cinder-backup.
                       type: string
                       maxLength: 64
-                      pattern: ^[A-Za-z0-9][A-Za-z0-9_-]*$
+                      pattern: ^[A-Za-z0-9][A-Za-z0-9._-]*$
                       x-kubernetes-validations:
-                        - rule: self.matches(r'^[A-Za-z0-9][A-Za-z0-9_-]*$')
-                          message: user must contain only letters, digits, underscores and hyphens. Omit the prefix client., as in cinder
+                        - rule: self.matches(r'^[A-Za-z0-9][A-Za-z0-9._-]*$') && !self.startsWith('client.')
+                          message: user must contain only letters, digits, dots, underscores and hyphens. Omit the prefix client., as in cinder
                     secretName:
                       default: ceph-cinder-backup
                       description: Name of a Secret that contains the key of the Ceph user in the key `userKey`. Defaults to ceph-cinder-backup.
@@ -1851,6 +1851,24 @@ spec:
                       maxLength: 20
                   required:
                     - caBundle
+                cephUsers:
+                  description: "Ceph users that spec.rbd.user has named: the first one, and the latest ones after it."
+                  maxItems: 8
+                  type: array
+                  items:
+                    type: object
+                    properties:
+                      name:
+                        type: string
+                        maxLength: 64
+                        description: Name of the Ceph user, without the prefix "client.".
+                      secretUUID:
+                        type: string
+                        maxLength: 36
+                        description: UUID of the libvirt secret that has the key of the user.
+                    required:
+                      - name
+                      - secretUUID
                 capabilities:
                   description: What the resource offers now. A plan shows how a change affects this list.
                   maxItems: 512

@@ -874,10 +874,10 @@ spec:
                       description: Name of the Ceph user, without the prefix "client.". Defaults to manila.
                       type: string
                       maxLength: 64
-                      pattern: ^[A-Za-z0-9][A-Za-z0-9_-]*$
+                      pattern: ^[A-Za-z0-9][A-Za-z0-9._-]*$
                       x-kubernetes-validations:
-                        - rule: self.matches(r'^[A-Za-z0-9][A-Za-z0-9_-]*$')
-                          message: user must contain only letters, digits, underscores and hyphens. Omit the prefix client., as in cinder
+                        - rule: self.matches(r'^[A-Za-z0-9][A-Za-z0-9._-]*$') && !self.startsWith('client.')
+                          message: user must contain only letters, digits, dots, underscores and hyphens. Omit the prefix client., as in cinder
                     secretName:
                       default: ceph-manila
                       description: Name of a Secret that contains the key of the Ceph user in the key `userKey`. Defaults to ceph-manila.

@@ -178,6 +178,7 @@ export default defineConfig({
           page('State machines and reconciliation', '/concepts/state-machines'),
           page('Status and conditions', '/concepts/status'),
           page('Failure modes', '/concepts/failure-modes'),
+          page('What running instances rely on', '/concepts/running-instances'),
           page('Held changes', '/concepts/held-changes'),
           page('Waiting and deadlines', '/concepts/waiting'),
           page('Deletion and data retention', '/concepts/deletion'),

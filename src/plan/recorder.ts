@@ -133,14 +133,11 @@ export class Recorder {
       if (isSame || owner === undefined || unlistedKinds.includes(object.kind)) continue;
       // The input of a check repeats the manifest.
       if (isCheck(object)) continue;
-      if (before && after && isRendered(this.#operator, after))
-        effects.files.push(
-          ...compareFiles(before, after, secretValues, this.#templates.get(name)).map((file) => ({
-            ...owner.names,
-            ...file,
-          })),
-        );
-      else
+      if (before && after && isRendered(this.#operator, after)) {
+        const files = compareFiles(before, after, secretValues, this.#templates.get(name));
+        effects.files.push(...files.map((file) => ({ ...owner.names, ...file })));
+        if (files.some(({ file }) => file in recordAt(before, 'data'))) this.#addImpact(effects, after);
+      } else
         this.#addObject(effects, object, before === undefined ? 'create' : after === undefined ? 'delete' : 'update');
     }
     return effects;

@@ -80,7 +80,10 @@ export interface OperatorDeclaration<Annotations> {
   readonly installation?: Installation;
   /** The kind that deploys all other kinds, its name in a sentence, and a command that creates a sample of it. */
   readonly root?: { readonly kind: string; readonly noun: string; readonly sampleCommand: string };
-  /** What users notice when a workload restarts or a Job runs, by `KIND/ID` of its managed resource. A plan lists it. */
+  /**
+   * What users notice when a workload restarts, a Job runs or a file in a rendered Secret is replaced, by `KIND/ID` of
+   * its managed resource. A plan lists it.
+   */
   readonly impacts?: Readonly<Record<string, Impact>>;
   /** Returns one sentence for each insecure setting of a custom resource. A plan lists those that a change adds. */
   readonly listSecurityRisks?: (cr: KubeObject) => readonly string[];

@@ -131,6 +131,11 @@ export const openStackOperator = defineOperator({
       message:
         'New ports and DHCP wait on each node while ovn-controller is down. Changed network settings can also interrupt connections',
     },
+    'Nova/libvirt-secrets': {
+      on: 'traffic',
+      message:
+        'A Ceph key is replaced. Running instances keep the old key, and lose access to their disks or volumes until you live-migrate or hard-reboot them. To avoid this, switch to another Ceph user instead',
+    },
     'OpenStackRestore/import': {
       on: 'data',
       message: 'The backup replaces all databases, and the rebuild of OVN interrupts the traffic of instances',

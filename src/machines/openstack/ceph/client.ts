@@ -1,13 +1,20 @@
-import type { KubeObject } from '../../../kube/object.ts';
-import { isSameInputValue } from '../../engine/checkpoint.ts';
+import { withHold } from '../../engine/holds.ts';
 import type { FileTemplates, ManagedResource } from '../../engine/managed-resource.ts';
 import { cachedPerContext, type RenderContext } from '../../engine/render-context.ts';
 import type { SecretValueRef } from '../../engine/secret-template.ts';
-import { readStatusCheckpoint } from '../../engine/status/stored-status.ts';
+import { wrapWithInstances } from '../../resources/for-each.ts';
 import type { PodScheduling } from '../../resources/pods/pod-spec.ts';
 import { secretDigest, userSecret } from '../../resources/data/secret.ts';
 import { defineStorageCheck, type StorageClient } from '../service/storage-check.ts';
 import { cephCheckScript, describeCephExitCode, type CheckSettings } from './check.ts';
+import {
+  addInstanceUser,
+  readInstanceUsers,
+  recordInstanceUsers,
+  selectSecretUuid,
+  untilKeyIsOnNodes,
+  type InstanceUser,
+} from './instance-users.ts';
 import { listMonitorAddresses, type CephSpec } from './spec.ts';
 import {
   checkStorageChange,
@@ -30,6 +37,8 @@ interface CephClientOptions<Spec> {
    * The function returns undefined if the spec does not use the user.
    */
   readonly users: Readonly<Record<string, (spec: Spec) => CephUser | undefined>>;
+  /** Set if instances connect as the user in `spec.rbd`. Returns the libvirt secret UUID of the first such user. */
+  readonly firstSecretUuid?: (fsid: string) => string;
   /** An image of the service that has Ceph's Python bindings, and the UID to run it with. */
   readonly image: (scope: RenderContext<Spec>) => string;
   readonly uid: number;
@@ -47,6 +56,10 @@ interface CephClient<Spec> extends StorageClient<Spec> {
    * service has its own spec field and keyring. `fields`, such as `['rbd']`, selects users. Defaults to all users.
    */
   readonly mountedFiles: (spec: Spec, fields?: readonly string[]) => Readonly<Record<string, string>>;
+  /** Returns the user for new disks or attachments of instances, or undefined if the spec has none. */
+  readonly getInstanceUser: (scope: RenderContext<Spec>) => InstanceUser | undefined;
+  /** Returns the current and earlier users of instances that have passed the check. */
+  readonly listInstanceUsers: (scope: RenderContext<Spec>) => InstanceUser[];
 }
 
 const cephCheckId = 'ceph-check';
@@ -59,26 +72,6 @@ export const radosTimeoutSeconds = 30;
 /** Returns a reference to a Ceph user's key in its Secret. The entry is named `userKey`, as in Rook and Ceph CSI. */
 export function cephKeyRef({ secretName }: Pick<CephUser, 'secretName'>): SecretValueRef {
   return { secret: secretName, key: 'userKey', providedBy: 'user', encoding: 'cephx' };
-}
-
-/**
- * Returns the name of an entry in `checkpoint.digests`. The entry holds the digest of the last Ceph key that passed the
- * check. `field` is the spec field that configures the Ceph user, such as `rbd`.
- */
-const acceptedKeyEntry = (field: string): string => `${cephCheckId}/${field}`;
-
-/**
- * Returns true if the current value of `key` has passed the Ceph check of `service`, such as a Cinder resource. `field`
- * is the spec field of `service` that configures the Ceph user.
- */
-export function isKeyAccepted<Spec>(
-  scope: RenderContext<Spec>,
-  service: KubeObject,
-  field: string,
-  key: SecretValueRef,
-): boolean {
-  const accepted = readStatusCheckpoint(service)?.digests[acceptedKeyEntry(field)];
-  return accepted !== undefined && isSameInputValue(accepted, secretDigest(scope, key));
 }
 
 /** Defines the connection of a service to Ceph. List the result in the option `storage` of the service. */
@@ -120,7 +113,7 @@ export function defineCephClient<Spec extends CephSpec & PodScheduling>(
   };
   const configBlocker = (scope: RenderContext<Spec>) => checkStorageChange(scope, options.locations);
 
-  const { secrets, check, claim, hasPassed, holdUntilChecked } = defineStorageCheck<Spec>({
+  const { secrets, check, claim, hasPassed, isClaimed, holdUntilChecked } = defineStorageCheck<Spec>({
     id: cephCheckId,
     system: 'Ceph',
     isEnabled,
@@ -148,21 +141,29 @@ export function defineCephClient<Spec extends CephSpec & PodScheduling>(
     digest,
     describeExitCode: (spec, exitCode) => describeCephExitCode(settings(spec), exitCode),
   });
-  const acceptedKeys = (scope: RenderContext<Spec>): Record<string, string | undefined> => {
-    const users = listUsers(scope.cr.spec);
-    const keys = Object.keys(options.users).map((field) => {
-      const user = users.find((each) => each.field === field);
-      return [acceptedKeyEntry(field), user && secretDigest(scope, cephKeyRef(user))];
-    });
-    return Object.fromEntries(keys);
+  const getInstanceUser: CephClient<Spec>['getInstanceUser'] = (scope) => {
+    const { spec } = scope.cr;
+    const rbd = listUsers(spec).find(({ field }) => field === 'rbd');
+    if (spec.ceph === undefined || rbd === undefined || options.firstSecretUuid === undefined) return undefined;
+    const user = { fsid: spec.ceph.fsid, user: rbd.user, secretName: rbd.secretName };
+    return { ...user, uuid: selectSecretUuid(scope, user, options.firstSecretUuid(user.fsid)) };
   };
+  const listInstanceUsers = cachedPerContext((scope: RenderContext<Spec>): InstanceUser[] => {
+    const user = getInstanceUser(scope);
+    if (user && hasPassed(scope))
+      return addInstanceUser(scope, { ...user, keyDigest: secretDigest(scope, cephKeyRef(user)) });
+    // Instances can name a user that has passed the check with an earlier key.
+    return user && isClaimed(scope) ? addInstanceUser(scope, user) : readInstanceUsers(scope.checkpoint);
+  });
   const observe: ManagedResource<Spec>['observe'] = (scope) => {
     const observation = check.observe(scope);
     const { checkpointPatch: patch } = observation;
     const isUsable = [{ hasPassed }, ...(options.otherChecks ?? [])].every((each) => each.hasPassed(scope));
     const locations = recordStorageLocations(scope, options.locations, isUsable);
-    const digests = { ...patch?.digests, ...(hasPassed(scope) && acceptedKeys(scope)) };
-    return { ...observation, checkpointPatch: { ...patch, ...locations, digests } };
+    const [user, users] = [getInstanceUser(scope), listInstanceUsers(scope)];
+    const recorded = user && users.length > 0 && recordInstanceUsers(scope, users, user.uuid);
+    const entries = { ...patch?.entries, ...locations.entries, ...recorded };
+    return { ...observation, checkpointPatch: { ...patch, entries } };
   };
 
   return {
@@ -173,7 +174,10 @@ export function defineCephClient<Spec extends CephSpec & PodScheduling>(
     mountedFiles,
     listLocations: (scope) => listUsedLocations(scope, options.locations),
     configBlocker,
-    holdUntilChecked,
+    holdUntilChecked: (resource) =>
+      wrapWithInstances(holdUntilChecked(resource), (each) => withHold(each, untilKeyIsOnNodes(getInstanceUser))),
+    getInstanceUser,
+    listInstanceUsers,
   };
 }
 

@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import type { CelValidationRule } from '../../engine/kind.ts';
-import { patternStringField, secretNameField } from '../../resources/field-validation.ts';
+import { celValidations, patternStringField, secretNameField } from '../../resources/field-validation.ts';
 
 /** The field `spec.ceph`, which identifies the Ceph cluster. */
 export const cephClusterField = z
@@ -55,14 +55,25 @@ export const cephFileSystemField = patternStringField(
   'fileSystem must start with a letter or digit and contain only letters, digits, dots, underscores and hyphens, such as cephfs',
 );
 
+const userMessage =
+  'user must contain only letters, digits, dots, underscores and hyphens. Omit the prefix client., as in cinder';
+
+const cephUserField = z
+  .string()
+  .max(64)
+  .regex(cephNamePattern, userMessage)
+  .refine((user) => !user.startsWith('client.'), userMessage)
+  .meta(
+    celValidations({
+      rule: `self.matches(r'${cephNamePattern.source}') && !self.matches('^client[.]')`,
+      message: userMessage,
+    }),
+  );
+
 /** Returns the fields that select a Ceph user and its key. */
 export function cephUserFields(defaultUser: string) {
   return {
-    user: patternStringField(
-      64,
-      /^[A-Za-z0-9][A-Za-z0-9_-]*$/,
-      'user must contain only letters, digits, underscores and hyphens. Omit the prefix client., as in cinder',
-    )
+    user: cephUserField
       .default(defaultUser)
       .describe(`Name of the Ceph user, without the prefix "client.". Defaults to ${defaultUser}.`),
     secretName: secretNameField()

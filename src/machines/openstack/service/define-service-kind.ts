@@ -552,12 +552,17 @@ function notificationsIntegration(options: NotificationOptions) {
 
 /** Returns the `-node-config` Secret of a service that has node agents. */
 function nodeConfigSecrets(
-  { nodeFiles: files }: ServiceKindOptions<BaseServiceSpec>,
+  { nodeFiles: files, storage = [] }: ServiceKindOptions<BaseServiceSpec>,
   blocker: (scope: RenderContext<BaseServiceSpec>) => UndeterminedState | undefined,
 ): ManagedResource<BaseServiceSpec>[] {
   if (files === undefined) return [];
+  // A node that restarts must not get a storage key that has not passed the check.
+  const secret = storage.reduce(
+    (held, client) => client.holdUntilChecked(held),
+    configSecret({ id: nodeConfigSecretId, files, blocker }),
+  );
   return [
-    optionalResource(configSecret({ id: nodeConfigSecretId, files, blocker }), (scope) =>
+    optionalResource(secret, (scope) =>
       scope.settings.allowPrivileged || listAgentsWithNodes(scope).length > 0
         ? undefined
         : { ...unneeded, message: 'The node agents are disabled' },

@@ -69,7 +69,7 @@ export interface StorageClient<Spec> {
   /**
    * Wraps `resource` so that it is not created or updated until the check has passed once with the current settings
    * and keys. A later outage of the storage does not delay updates. A deleted object is recreated if only the keys
-   * are unchecked. The object is not deleted while `configBlocker` applies.
+   * are unchecked. For a Secret, only the updates of a deployed service wait. The object is not deleted while `configBlocker` applies.
    */
   readonly holdUntilChecked: <S extends Spec>(resource: ManagedResource<S>) => ManagedResource<S>;
   /**
@@ -82,6 +82,8 @@ export interface StorageClient<Spec> {
 interface StorageCheck<Spec> extends Pick<StorageClient<Spec>, 'secrets' | 'check' | 'claim' | 'holdUntilChecked'> {
   /** Returns true if the check is disabled, or has passed once with the current settings and keys. */
   readonly hasPassed: (scope: RenderContext<Spec>) => boolean;
+  /** Returns true if the check has last passed with the current settings, even if the keys have changed since. */
+  readonly isClaimed: (scope: RenderContext<Spec>) => boolean;
 }
 
 const checkLoopModule = asset(import.meta.url, 'scripts/check_loop.py');
@@ -125,7 +127,10 @@ export function defineStorageCheck<Spec extends PodScheduling>(options: StorageC
   const isClaimed = (scope: RenderContext<Spec>): boolean =>
     scope.checkpoint.digests[ownerKey] === getInstallationID(scope) &&
     scope.checkpoint.digests[addressKey] === hashAddress(scope, options);
-  const untilChecked = waitingFor<Spec>(({ scope, action }) => {
+  const untilChecked = waitingFor<Spec>(({ scope, managed, action }) => {
+    // The check starts only after all Secrets exist.
+    if (managed.type === Builtin.Secret && (action.verb === 'create' || !isProvisioned(scope.checkpoint, scope.cr)))
+      return undefined;
     // A rejected key must not prevent the repair of a workload, which may use another key.
     const isRepair = action.verb === 'create' && action.isRecreation === true && isClaimed(scope);
     if (isRepair || hasPassed(scope)) return undefined;
@@ -142,6 +147,7 @@ export function defineStorageCheck<Spec extends PodScheduling>(options: StorageC
     check: { ...deployment, observe },
     claim: defineStorageClaim(options, needsClaim),
     hasPassed,
+    isClaimed,
     holdUntilChecked: (resource) =>
       wrapWithInstances(resource, (each) =>
         withHold(each, (pending) => untilChecked(pending) ?? untilConfirmed(pending)),

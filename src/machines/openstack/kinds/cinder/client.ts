@@ -1,4 +1,4 @@
-/** The API address and the Ceph settings of Cinder, for the services that use it. */
+/** The API address of Cinder, for the services that use it. */
 
 import { internalApiUrl, type ApiServiceRef } from '../../service/api.ts';
 
@@ -7,10 +7,4 @@ export const cinderApiPort = 8776;
 /** Returns the cluster-internal URL of the given Cinder's API, including the version. */
 export function cinderApiUrl(api: ApiServiceRef): string {
   return `${internalApiUrl(api, 'api', cinderApiPort)}/v3`;
-}
-
-/** The fields of the Cinder spec that identify the Ceph cluster and the key with which instances access volumes. */
-export interface VolumeAccessSpec {
-  readonly ceph?: { readonly fsid: string };
-  readonly rbd?: { readonly secretName: string };
 }

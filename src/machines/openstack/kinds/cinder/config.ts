@@ -6,6 +6,7 @@ import { kollaVenvBinary } from '../../service/service-container.ts';
 import { apiCallTimeoutOptions } from '../../config/timeouts.ts';
 import { apiCAFileOption } from '../../tls/api-tls.ts';
 import type { CinderSpec } from './spec.ts';
+import { cinderCeph } from './storage.ts';
 import type { IniSections } from '../../config/secret-encodings.ts';
 
 export const cinderConfigPath = '/etc/cinder/cinder.conf';
@@ -48,7 +49,7 @@ export function cinderSections(scope: RenderContext<CinderSpec>): IniSections {
         backup_ceph_pool: backup.pool,
       }),
     },
-    ...backendSections(scope.cr.spec),
+    ...backendSections(scope),
     glance: authOptions,
     nova: { ...authOptions, interface: 'internal' },
     service_user: { ...authOptions, send_service_user_token: true },
@@ -58,7 +59,8 @@ export function cinderSections(scope: RenderContext<CinderSpec>): IniSections {
   };
 }
 
-function backendSections({ ceph, rbd, backends }: CinderSpec): IniSections {
+function backendSections(scope: RenderContext<CinderSpec>): IniSections {
+  const { rbd, backends } = scope.cr.spec;
   const sections = backends.map(({ name, pool }) => [
     backendSection(name),
     {
@@ -68,7 +70,7 @@ function backendSections({ ceph, rbd, backends }: CinderSpec): IniSections {
       rbd_pool: pool,
       rbd_user: rbd.user,
       // Nova defines the libvirt secret with this UUID on each compute node.
-      rbd_secret_uuid: ceph.fsid,
+      rbd_secret_uuid: cinderCeph.getInstanceUser(scope)?.uuid ?? '',
       rados_connect_timeout: radosTimeoutSeconds,
     },
   ]);

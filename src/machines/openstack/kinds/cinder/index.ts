@@ -3,8 +3,7 @@
 import { Builtin } from '../../../../kube/object.ts';
 import { asset, shellCommand } from '../../../engine/asset.ts';
 import type { RenderContext } from '../../../engine/render-context.ts';
-import { defineCephClient } from '../../ceph/client.ts';
-import { rbdLocation } from '../../ceph/storage-change.ts';
+import { instanceUserStatus, instanceUserStatusFields } from '../../ceph/instance-users.ts';
 import { middlewareSections } from '../../config/component-config.ts';
 import { defineOpenStackService } from '../../service/define-service.ts';
 import { castellanRestrictedOptions } from '../../config/forbidden-options.ts';
@@ -17,9 +16,8 @@ import { backendSection, cinderConfigPath, cinderSections } from './config.ts';
 import { cleanUpJob, volumeTypesJob } from './jobs.ts';
 import { cinderRestrictedOptions } from './restricted-options.ts';
 import { cinderFields, cinderValidationRules, type CinderSpec } from './spec.ts';
+import { cinderCeph as ceph, cinderUid as uid } from './storage.ts';
 import { patchScript } from '../../patches/load.ts';
-
-const uid = 42407;
 
 const loadPolicyScript = asset(import.meta.url, 'scripts/load_policy.py');
 const workerPatches = patchScript(['cinder-heartbeat', 'cinder-root-helper']);
@@ -35,21 +33,6 @@ const nodeRequestsScript = allowNodeRequests(
   'GET /volumes/ID(/encryption)?',
   'DELETE /volumes/ID',
 );
-
-const ceph = defineCephClient<CinderSpec>({
-  users: {
-    rbd: ({ rbd, backends }) => ({ ...rbd, pools: backends.map(({ pool }) => pool) }),
-    backup: ({ backup }) => backup && { ...backup, pools: [backup.pool] },
-  },
-  image: (scope) => relatedServiceImage(scope, 'cinder-api', 'cinder-volume'),
-  uid,
-  locations: {
-    contents: 'volumes',
-    // Include the backend name in the location. Cinder stores that name with each volume, so renaming a backend orphans
-    // its volumes, just as changing its pool does.
-    list: (spec) => spec.backends.map(({ name, pool }) => `${name}=${rbdLocation(spec.ceph.fsid, pool)}`),
-  },
-});
 
 /**
  * Returns the container settings for cinder-scheduler, cinder-volume or cinder-backup. The container is ready while
@@ -86,6 +69,7 @@ export const cinder = defineOpenStackService({
   },
   fields: cinderFields,
   crd: {
+    status: instanceUserStatusFields,
     rules: cinderValidationRules,
     minimalSpec: { ceph: { fsid: '11111111-2222-4333-8444-555555555555', monitors: ['192.0.2.1'] } },
   },
@@ -182,5 +166,6 @@ export const cinder = defineOpenStackService({
       },
     };
   },
+  status: instanceUserStatus,
   controlPlane: { upgradeAfter: ['Glance'], calls: ['compute', 'image', 'key-manager'] },
 });

@@ -202,7 +202,7 @@ export function renderNovaNodeFiles<Spec extends NovaConfigSpec>(scope: RenderCo
         compute_driver: virtType === 'fake' ? 'fake.FakeDriverWithoutFakeNodes' : 'libvirt.LibvirtDriver',
         ...(virtType === 'fake' ? {} : { resume_guests_state_on_host_boot: true }),
       },
-      ...(virtType === 'fake' ? {} : libvirtConfigSections(scope.cr.spec)),
+      ...(virtType === 'fake' ? {} : libvirtConfigSections(scope)),
       // Give nova-compute a longer timeout for calls to Neutron. Creating and binding ports can be slow, and the wait
       // does not block other requests.
       neutron: { ...neutronOptions, ...apiCallTimeoutOptions(scope, 120) },

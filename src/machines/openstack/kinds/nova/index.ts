@@ -84,7 +84,9 @@ import { novaControlComponents } from './option-readers.ts';
 import { novaRestrictedOptions } from './restricted-options.ts';
 import { novaFields, novaStatusFields, novaValidationRules } from './spec.ts';
 import { directSnapshotsConditions } from './snapshots.ts';
-import { libvirtSecrets, novaCeph, novaUid } from './storage.ts';
+import { instanceUserStatus, instanceUserStatusFields } from '../../ceph/instance-users.ts';
+import { libvirtSecrets } from './libvirt-secrets.ts';
+import { novaCeph, novaUid } from './storage.ts';
 import {
   checkPreviousUpgradeFinished,
   computeVersionCheckJob,
@@ -227,7 +229,7 @@ export const nova = defineServiceKind({
   catalog: { type: 'compute', roles: ['admin', 'service'], path: '/v2.1' },
   fields: novaFields,
   crd: {
-    status: novaStatusFields,
+    status: { ...novaStatusFields, ...instanceUserStatusFields },
     columns: [{ name: 'Compute-Nodes', jsonPath: '.status.computes' }],
     rules: novaValidationRules,
   },
@@ -362,6 +364,7 @@ export const nova = defineServiceKind({
   conditions: (scope) => [computesAvailableCondition(scope), ...directSnapshotsConditions(scope)],
   status: (scope) => ({
     ...computeStatus(scope),
+    ...instanceUserStatus(scope),
     ...(scope.checkpoint.jobOutputs['cell-setup'] === undefined
       ? {}
       : { cellUUID: scope.checkpoint.jobOutputs['cell-setup'] }),

@@ -26,7 +26,8 @@ import { openVSwitchRunMount } from '../ovn/node-agents.ts';
 import { qemuVncCertificateDirectory } from './consoles.ts';
 import { libvirtId, migrationSecretMounts, migrationSecretsDirectory } from './migration-credentials.ts';
 import { migrationAddressContainer, migrationMount } from './migration-network.ts';
-import { libvirtSecretsId, rbdDiskOptions, type StorageSpec } from './storage.ts';
+import { libvirtSecretsId } from '../../ceph/instance-users.ts';
+import { rbdDiskOptions, type StorageSpec } from './storage.ts';
 import type { IniSections } from '../../config/secret-encodings.ts';
 
 /** The fields of the Nova spec that the libvirt Pod depends on. */
@@ -97,10 +98,10 @@ export function libvirtConfigFiles(scope: RenderContext<LibvirtSpec>): FileTempl
 }
 
 /** Returns the `nova.conf` sections for a compute host that runs instances with libvirt. */
-export function libvirtConfigSections(spec: StorageSpec): IniSections {
+export function libvirtConfigSections(scope: RenderContext<StorageSpec>): IniSections {
   return {
     libvirt: {
-      virt_type: spec.virtType,
+      virt_type: scope.cr.spec.virtType,
       live_migration_scheme: 'tls',
       live_migration_with_native_tls: true,
       // Receive migrations at the node's IP address, which the migration certificates list. Node names are often not
@@ -108,7 +109,7 @@ export function libvirtConfigSections(spec: StorageSpec): IniSections {
       live_migration_inbound_addr: ['$my_ip'],
       // Slow down an instance that changes its memory faster than it is copied. It would otherwise block a drain.
       live_migration_permit_auto_converge: true,
-      ...rbdDiskOptions(spec),
+      ...rbdDiskOptions(scope),
     },
     // Nova's own comparison can reject a host with an identical CPU, which would block every drain. libvirt still
     // checks the CPU when the migration starts.
