@@ -650,6 +650,20 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.matches(r'^(-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END CERTIFICATE-----\s)+$')
                           message: a CA bundle must contain only PEM-encoded certificates, each followed by a newline, and no private key
+                    hosts:
+                      description: DNS names and IP addresses that the certificate contains in addition to the name of the API's Service.
+                      maxItems: 24
+                      type: array
+                      items:
+                        type: string
+                        maxLength: 253
+                        pattern: ^[a-z0-9:]([-a-z0-9.:]*[a-z0-9:])?$
+                        x-kubernetes-validations:
+                          - rule: self.matches(r'^[a-z0-9:]([-a-z0-9.:]*[a-z0-9:])?$')
+                            message: the value must be an IP address or a lowercase DNS name, without a scheme or a port
+                    passthrough:
+                      description: Whether clients of spec.publicEndpoint see the certificate of the API, because no proxy terminates TLS. A generated clouds.yaml then refers to its CA. Defaults to false.
+                      type: boolean
                     mode:
                       default: Required
                       description: How strictly the API enforces TLS. In Optional mode, the API serves HTTP and HTTPS, and other services connect over HTTP. Advertised mode also lists the HTTPS endpoint in the Keystone catalog. In Preferred mode, the API serves both, and other services connect over HTTPS. In Required mode, the API serves only HTTPS. Defaults to Required.
@@ -887,6 +901,8 @@ spec:
                         message: urls must all use the same scheme, either ldaps or ldap
                       - rule: has(self.caSecretName) || self.urls.all(u, u.matches('^ldap:'))
                         message: caSecretName must be set for ldaps URLs, because Keystone has no default CA for LDAP
+                      - rule: has(self.caSecretName) != (has(self.allowUnencrypted) && self.allowUnencrypted)
+                        message: either caSecretName must be set, or allowUnencrypted must be true to send passwords in clear text
                     properties:
                       domain:
                         type: string
@@ -911,13 +927,16 @@ spec:
                             - rule: self.matches(r'^ldaps?:\/\/[A-Za-z0-9.-]+(:[0-9]{1,5})?$')
                               message: each URL must have the form ldaps://HOST or ldap://HOST, with an optional port and without a path
                       caSecretName:
-                        description: Name of a Secret that contains the servers' CA in the key `ca.crt`. If it is set, ldap:// URLs use StartTLS. If it is omitted, passwords are sent unencrypted.
+                        description: Name of a Secret that contains the servers' CA in the key `ca.crt`. With ldap:// URLs, it enables StartTLS. Required unless allowUnencrypted is true.
                         type: string
                         maxLength: 253
                         pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                         x-kubernetes-validations:
                           - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                             message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
+                      allowUnencrypted:
+                        description: Whether Keystone sends passwords to ldap:// URLs without StartTLS. Defaults to false.
+                        type: boolean
                       bindDN:
                         description: Account with which Keystone searches the directory. If omitted, Keystone binds anonymously.
                         type: string

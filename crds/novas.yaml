@@ -663,6 +663,20 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.matches(r'^(-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END CERTIFICATE-----\s)+$')
                           message: a CA bundle must contain only PEM-encoded certificates, each followed by a newline, and no private key
+                    hosts:
+                      description: DNS names and IP addresses that the certificate contains in addition to the name of the API's Service.
+                      maxItems: 24
+                      type: array
+                      items:
+                        type: string
+                        maxLength: 253
+                        pattern: ^[a-z0-9:]([-a-z0-9.:]*[a-z0-9:])?$
+                        x-kubernetes-validations:
+                          - rule: self.matches(r'^[a-z0-9:]([-a-z0-9.:]*[a-z0-9:])?$')
+                            message: the value must be an IP address or a lowercase DNS name, without a scheme or a port
+                    passthrough:
+                      description: Whether clients of spec.publicEndpoint see the certificate of the API, because no proxy terminates TLS. A generated clouds.yaml then refers to its CA. Defaults to false.
+                      type: boolean
                     mode:
                       default: Required
                       description: How strictly the API enforces TLS. In Optional mode, the API serves HTTP and HTTPS, and other services connect over HTTP. Advertised mode also lists the HTTPS endpoint in the Keystone catalog. In Preferred mode, the API serves both, and other services connect over HTTPS. In Required mode, the API serves only HTTPS. Defaults to Required.

@@ -216,13 +216,17 @@ spec:
                         - rule: "!has(self.hosts) || !((has(self.gateway) || has(self.ingress)) || has(self.port)) || self.hosts.all(a, self.hosts[a].all(h, self.hosts.all(b, a == b || !(h in self.hosts[b])) && (!has(self.domains) || self.domains.all(d, ['keystone', 'designate', 'glance', 'cinder', 'placement', 'neutron', 'nova', 'barbican', 'heat', 'manila', 'octavia', 'horizon', 'novnc'].all(b, a == b || h != b + '.' + d)))))"
                           message: endpoints.public.hosts must give each API a different hostname when endpoints.public sets gateway, ingress or port, because all APIs then share one port
                         - rule: "!has(self.port) || (has(self.gateway) || has(self.ingress)) || (has(self.service) && self.service.type == 'LoadBalancer')"
-                          message: endpoints.public.port must not be set when endpoints.public.service.type is NodePort, because Kubernetes allocates the node ports
+                          message: endpoints.public.port must not be set when endpoints.public.service.type is NodePort. Set service.nodePorts instead
+                        - rule: "!has(self.port) || !(has(self.service) && self.service.type == 'LoadBalancer') || !has(self.service.address)"
+                          message: endpoints.public.port must not be combined with the service.address of a load balancer, because each API needs its own port on that address
+                        - rule: "!has(self.service) || !has(self.service.nodePorts) || (self.service.type == 'NodePort' && self.service.nodePorts.all(a, a in ['keystone', 'designate', 'glance', 'cinder', 'placement', 'neutron', 'nova', 'barbican', 'heat', 'manila', 'octavia', 'horizon', 'novnc'] && self.service.nodePorts.all(b, a == b || self.service.nodePorts[a] != self.service.nodePorts[b])))"
+                          message: endpoints.public.service.nodePorts must map API names to different ports, and requires the type NodePort. The valid API names are keystone, designate, glance, cinder, placement, neutron, nova, barbican, heat, manila, octavia, horizon, novnc
                         - rule: "!has(self.service) || !has(self.service.apiAnnotations) || self.service.apiAnnotations.all(api, api in ['keystone', 'designate', 'glance', 'cinder', 'placement', 'neutron', 'nova', 'barbican', 'heat', 'manila', 'octavia', 'horizon', 'novnc'])"
                           message: endpoints.public.service.apiAnnotations must map API names to annotations. The valid API names are keystone, designate, glance, cinder, placement, neutron, nova, barbican, heat, manila, octavia, horizon, novnc
                         - rule: "!has(self.hosts) || self.hosts.all(name, name in ['keystone', 'designate', 'glance', 'cinder', 'placement', 'neutron', 'nova', 'barbican', 'heat', 'manila', 'octavia', 'horizon'] || name == 'novnc')"
                           message: endpoints.public.hosts must map API names to hostnames. The valid API names are keystone, designate, glance, cinder, placement, neutron, nova, barbican, heat, manila, octavia, horizon, novnc
-                        - rule: has(self.domains) || ((has(self.service) && self.service.type == 'LoadBalancer') && !(has(self.gateway) || has(self.ingress))) || (has(self.hosts) && ['keystone', 'glance', 'placement', 'neutron', 'nova'].all(name, name in self.hosts) && (!has(self.consoles) || !self.consoles || 'novnc' in self.hosts))
-                          message: each API must have a hostname. Set endpoints.public.domains, or list every API in endpoints.public.hosts
+                        - rule: has(self.domains) || ((has(self.service) && (self.service.type == 'LoadBalancer' || has(self.service.address))) && !(has(self.gateway) || has(self.ingress))) || (has(self.hosts) && ['keystone', 'glance', 'placement', 'neutron', 'nova'].all(name, name in self.hosts) && (!has(self.consoles) || !self.consoles || 'novnc' in self.hosts))
+                          message: each API must have a hostname. Set endpoints.public.domains, or list every API in endpoints.public.hosts. If you use only Services, you can set endpoints.public.service.address instead
                         - rule: "!has(oldSelf.domains) || !has(self.domains) || oldSelf.domains[0] in self.domains"
                           message: endpoints.public.domains must keep the domain that is currently listed first, because clients use it. To change the domain, put the new one first and keep the old one. Remove the old one in a later update, after the clients have migrated
                         - rule: "!has(oldSelf.hosts) || !has(self.hosts) || oldSelf.hosts.all(name, !(name in self.hosts) || oldSelf.hosts[name][0] in self.hosts[name])"
@@ -234,6 +238,9 @@ spec:
                           minItems: 1
                           maxItems: 4
                           type: array
+                          x-kubernetes-validations:
+                            - rule: self.all(domain, !isIP(domain))
+                              message: domains must not contain an IP address. To reach all APIs at one address, set service.address
                           items:
                             type: string
                             maxLength: 190
@@ -257,13 +264,13 @@ spec:
                                 - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                                   message: each entry in endpoints.public.domains and endpoints.public.hosts must be a DNS name that contains only a-z, 0-9, hyphens and dots, such as cloud.example.org
                         scheme:
-                          description: Scheme of the public API URLs. Defaults to https if spec.endpoints.public.gateway or spec.endpoints.public.ingress is set. Otherwise, defaults to http, because LoadBalancer and NodePort Services do not terminate TLS.
+                          description: Scheme of the public API URLs. Defaults to https, except for a Service that leads to the HTTP port of its API.
                           type: string
                           enum:
                             - https
                             - http
                         port:
-                          description: Port in the public API URLs. With a Gateway or Ingresses, defaults to 443 for https and 80 for http. With LoadBalancer Services, defaults to the standard port of each API, such as 5000 for Keystone. Do not set this field if you use only NodePort Services, because Kubernetes allocates their ports.
+                          description: Port in the public API URLs. With a Gateway or Ingresses, defaults to 443 for https and 80 for http. With LoadBalancer Services, defaults to the standard port of each API, such as 5000 for Keystone. For NodePort Services, set service.nodePorts instead.
                           type: integer
                           minimum: 1
                           maximum: 65535
@@ -337,7 +344,7 @@ spec:
                                 - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                                   message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                             backendTLS:
-                              description: Whether the ingress controller connects to the APIs over TLS and verifies their certificates. Has an effect only if API TLS is enabled. The controller must support the backend-protocol and proxy-ssl annotations of ingress-nginx. Defaults to false.
+                              description: Whether the ingress controller connects to the APIs over TLS and verifies their certificates. Has an effect only if API TLS is enabled. The controller must support the backend-protocol and proxy-ssl annotations of ingress-nginx. Defaults to true, unless scheme is http or the Ingresses already use HTTP.
                               type: boolean
                             waitForAddress:
                               description: Whether the operator waits for an Ingress to report an address in its status before it adds the URL of that Ingress to the Keystone catalog. Set to false if the ingress controller does not publish addresses. Defaults to true.
@@ -355,6 +362,24 @@ spec:
                                 - LoadBalancer
                                 - NodePort
                               description: "Type of the Services that expose the APIs: LoadBalancer or NodePort."
+                            address:
+                              description: IP address or DNS name at which clients reach all APIs, each on its own port. For the Services, it takes precedence over domains and hosts.
+                              type: string
+                              maxLength: 253
+                              x-kubernetes-validations:
+                                - rule: isIP(self) || self.matches('^([a-z0-9]([-a-z0-9]*[a-z0-9])?[.])*[a-z]([-a-z0-9]*[a-z0-9])?$')
+                                  message: the value must be an IP address or a lowercase DNS name, without a scheme or a port
+                            nodePorts:
+                              maxProperties: 16
+                              description: Fixed node ports by API name, such as keystone. Kubernetes allocates the ports of the other APIs.
+                              type: object
+                              additionalProperties:
+                                type: integer
+                                minimum: 1
+                                maximum: 65535
+                            backendTLS:
+                              description: Whether the Services lead to the TLS ports of the APIs. Has an effect only if API TLS is enabled. Set to false if a load balancer terminates TLS. Defaults to true, unless scheme is http or the Services already use HTTP.
+                              type: boolean
                             annotations:
                               maxProperties: 32
                               x-kubernetes-validations:
@@ -2261,6 +2286,8 @@ spec:
                             message: urls must all use the same scheme, either ldaps or ldap
                           - rule: has(self.caSecretName) || self.urls.all(u, u.matches('^ldap:'))
                             message: caSecretName must be set for ldaps URLs, because Keystone has no default CA for LDAP
+                          - rule: has(self.caSecretName) != (has(self.allowUnencrypted) && self.allowUnencrypted)
+                            message: either caSecretName must be set, or allowUnencrypted must be true to send passwords in clear text
                         properties:
                           domain:
                             type: string
@@ -2285,13 +2312,16 @@ spec:
                                 - rule: self.matches(r'^ldaps?:\/\/[A-Za-z0-9.-]+(:[0-9]{1,5})?$')
                                   message: each URL must have the form ldaps://HOST or ldap://HOST, with an optional port and without a path
                           caSecretName:
-                            description: Name of a Secret that contains the servers' CA in the key `ca.crt`. If it is set, ldap:// URLs use StartTLS. If it is omitted, passwords are sent unencrypted.
+                            description: Name of a Secret that contains the servers' CA in the key `ca.crt`. With ldap:// URLs, it enables StartTLS. Required unless allowUnencrypted is true.
                             type: string
                             maxLength: 253
                             pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                             x-kubernetes-validations:
                               - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                                 message: the name of a Secret in this namespace must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
+                          allowUnencrypted:
+                            description: Whether Keystone sends passwords to ldap:// URLs without StartTLS. Defaults to false.
+                            type: boolean
                           bindDN:
                             description: Account with which Keystone searches the directory. If omitted, Keystone binds anonymously.
                             type: string
@@ -6405,19 +6435,19 @@ spec:
                   message: ceph must be set, because a service stores its data in Ceph. Specify ceph.fsid and ceph.monitors
                 - rule: "!has(self.ceph) || ((has(self.glance) && has(self.glance.rbd)) || (has(self.cinder) && has(self.cinder.rbd)) || (has(self.nova) && has(self.nova.rbd)) || (has(self.manila) && has(self.manila.cephfs)))"
                   message: ceph must not be set unless a service uses it. Set the field rbd of a service, such as glance.rbd
-                - rule: "!has(self.designate) || !has(self.endpoints) || !has(self.endpoints.public) || has(self.endpoints.public.domains) || ((has(self.endpoints.public.service) && self.endpoints.public.service.type == 'LoadBalancer') && !(has(self.endpoints.public.gateway) || has(self.endpoints.public.ingress))) || (has(self.endpoints.public.hosts) && 'designate' in self.endpoints.public.hosts)"
+                - rule: "!has(self.designate) || !has(self.endpoints) || !has(self.endpoints.public) || has(self.endpoints.public.domains) || ((has(self.endpoints.public.service) && (self.endpoints.public.service.type == 'LoadBalancer' || has(self.endpoints.public.service.address))) && !(has(self.endpoints.public.gateway) || has(self.endpoints.public.ingress))) || (has(self.endpoints.public.hosts) && 'designate' in self.endpoints.public.hosts)"
                   message: the designate API must have a hostname when endpoints.public is set. Set endpoints.public.domains, or add designate to endpoints.public.hosts
-                - rule: "!has(self.cinder) || !has(self.endpoints) || !has(self.endpoints.public) || has(self.endpoints.public.domains) || ((has(self.endpoints.public.service) && self.endpoints.public.service.type == 'LoadBalancer') && !(has(self.endpoints.public.gateway) || has(self.endpoints.public.ingress))) || (has(self.endpoints.public.hosts) && 'cinder' in self.endpoints.public.hosts)"
+                - rule: "!has(self.cinder) || !has(self.endpoints) || !has(self.endpoints.public) || has(self.endpoints.public.domains) || ((has(self.endpoints.public.service) && (self.endpoints.public.service.type == 'LoadBalancer' || has(self.endpoints.public.service.address))) && !(has(self.endpoints.public.gateway) || has(self.endpoints.public.ingress))) || (has(self.endpoints.public.hosts) && 'cinder' in self.endpoints.public.hosts)"
                   message: the cinder API must have a hostname when endpoints.public is set. Set endpoints.public.domains, or add cinder to endpoints.public.hosts
-                - rule: "!has(self.barbican) || !has(self.endpoints) || !has(self.endpoints.public) || has(self.endpoints.public.domains) || ((has(self.endpoints.public.service) && self.endpoints.public.service.type == 'LoadBalancer') && !(has(self.endpoints.public.gateway) || has(self.endpoints.public.ingress))) || (has(self.endpoints.public.hosts) && 'barbican' in self.endpoints.public.hosts)"
+                - rule: "!has(self.barbican) || !has(self.endpoints) || !has(self.endpoints.public) || has(self.endpoints.public.domains) || ((has(self.endpoints.public.service) && (self.endpoints.public.service.type == 'LoadBalancer' || has(self.endpoints.public.service.address))) && !(has(self.endpoints.public.gateway) || has(self.endpoints.public.ingress))) || (has(self.endpoints.public.hosts) && 'barbican' in self.endpoints.public.hosts)"
                   message: the barbican API must have a hostname when endpoints.public is set. Set endpoints.public.domains, or add barbican to endpoints.public.hosts
-                - rule: "!has(self.heat) || !has(self.endpoints) || !has(self.endpoints.public) || has(self.endpoints.public.domains) || ((has(self.endpoints.public.service) && self.endpoints.public.service.type == 'LoadBalancer') && !(has(self.endpoints.public.gateway) || has(self.endpoints.public.ingress))) || (has(self.endpoints.public.hosts) && 'heat' in self.endpoints.public.hosts)"
+                - rule: "!has(self.heat) || !has(self.endpoints) || !has(self.endpoints.public) || has(self.endpoints.public.domains) || ((has(self.endpoints.public.service) && (self.endpoints.public.service.type == 'LoadBalancer' || has(self.endpoints.public.service.address))) && !(has(self.endpoints.public.gateway) || has(self.endpoints.public.ingress))) || (has(self.endpoints.public.hosts) && 'heat' in self.endpoints.public.hosts)"
                   message: the heat API must have a hostname when endpoints.public is set. Set endpoints.public.domains, or add heat to endpoints.public.hosts
-                - rule: "!has(self.manila) || !has(self.endpoints) || !has(self.endpoints.public) || has(self.endpoints.public.domains) || ((has(self.endpoints.public.service) && self.endpoints.public.service.type == 'LoadBalancer') && !(has(self.endpoints.public.gateway) || has(self.endpoints.public.ingress))) || (has(self.endpoints.public.hosts) && 'manila' in self.endpoints.public.hosts)"
+                - rule: "!has(self.manila) || !has(self.endpoints) || !has(self.endpoints.public) || has(self.endpoints.public.domains) || ((has(self.endpoints.public.service) && (self.endpoints.public.service.type == 'LoadBalancer' || has(self.endpoints.public.service.address))) && !(has(self.endpoints.public.gateway) || has(self.endpoints.public.ingress))) || (has(self.endpoints.public.hosts) && 'manila' in self.endpoints.public.hosts)"
                   message: the manila API must have a hostname when endpoints.public is set. Set endpoints.public.domains, or add manila to endpoints.public.hosts
-                - rule: "!has(self.octavia) || !has(self.endpoints) || !has(self.endpoints.public) || has(self.endpoints.public.domains) || ((has(self.endpoints.public.service) && self.endpoints.public.service.type == 'LoadBalancer') && !(has(self.endpoints.public.gateway) || has(self.endpoints.public.ingress))) || (has(self.endpoints.public.hosts) && 'octavia' in self.endpoints.public.hosts)"
+                - rule: "!has(self.octavia) || !has(self.endpoints) || !has(self.endpoints.public) || has(self.endpoints.public.domains) || ((has(self.endpoints.public.service) && (self.endpoints.public.service.type == 'LoadBalancer' || has(self.endpoints.public.service.address))) && !(has(self.endpoints.public.gateway) || has(self.endpoints.public.ingress))) || (has(self.endpoints.public.hosts) && 'octavia' in self.endpoints.public.hosts)"
                   message: the octavia API must have a hostname when endpoints.public is set. Set endpoints.public.domains, or add octavia to endpoints.public.hosts
-                - rule: "!has(self.horizon) || !has(self.endpoints) || !has(self.endpoints.public) || has(self.endpoints.public.domains) || ((has(self.endpoints.public.service) && self.endpoints.public.service.type == 'LoadBalancer') && !(has(self.endpoints.public.gateway) || has(self.endpoints.public.ingress))) || (has(self.endpoints.public.hosts) && 'horizon' in self.endpoints.public.hosts)"
+                - rule: "!has(self.horizon) || !has(self.endpoints) || !has(self.endpoints.public) || has(self.endpoints.public.domains) || ((has(self.endpoints.public.service) && (self.endpoints.public.service.type == 'LoadBalancer' || has(self.endpoints.public.service.address))) && !(has(self.endpoints.public.gateway) || has(self.endpoints.public.ingress))) || (has(self.endpoints.public.hosts) && 'horizon' in self.endpoints.public.hosts)"
                   message: the horizon API must have a hostname when endpoints.public is set. Set endpoints.public.domains, or add horizon to endpoints.public.hosts
             status:
               type: object

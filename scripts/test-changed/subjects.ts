@@ -50,6 +50,7 @@ export const subjects: readonly (readonly [sources: string, ...tests: string[]])
   [`${os}/tls/**`, 'model/workflows/unattended.sim', 'e2e/{day2/tls,ha/*certificate*}'],
   [`${os}/upgrade/**`, 'model/workflows/*.sim', 'e2e/{day2/release-upgrade,schema-compatibility/schemas}'],
   [`${kinds}/control-plane/**`, 'simulation/{cloud-data,clouds,features}.sim', 'scenarios/control-plane.sim'],
+  [`${kinds}/{control-plane/clear-text,keystone/ldap*}.ts`, 'operator-upgrade/clear-text'],
   [`${kinds}/{barbican,heat,horizon}/**`, 'e2e/services/services'],
   [`${kinds}/{cinder,glance}/**`, 'e2e/storage/{change-location,control-plane}'],
   [`${kinds}/{designate,octavia}/**`, 'e2e/site/site'],

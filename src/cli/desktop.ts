@@ -1,8 +1,8 @@
-/** The terminal, signals and browser of the machine that runs the plugin. */
+/** The terminal, signals, browser and OpenStack client files of the machine that runs the plugin. */
 import { spawn } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { constants, tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { constants, homedir, tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline/promises';
 
 /** Implements `CliEnvironment.prompt`. */
@@ -20,6 +20,14 @@ export function trapSignals(): AbortSignal {
   for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
     process.once(name, () => controller.abort(128 + constants.signals[name]));
   return controller.signal;
+}
+
+/** Implements `CliEnvironment.saveClientFile`. */
+export function saveClientFile(name: string, content: string): string {
+  const folder = resolve(process.env['XDG_CONFIG_HOME'] || join(homedir(), '.config'), 'openstack');
+  mkdirSync(folder, { recursive: true });
+  writeFileSync(join(folder, name), content);
+  return join(folder, name);
 }
 
 const openersByPlatform: Readonly<Record<string, string>> = { darwin: 'open', win32: 'explorer' };

@@ -36,6 +36,8 @@ export interface CliEnvironment<Kind extends KindOutline = KindDefinition> {
   /** Prompts for confirmation. Resolves to false if the user declines or standard input is not a terminal. */
   readonly prompt: (question: string) => Promise<boolean>;
   readonly openBrowser: (url: string) => void;
+  /** Writes a file to the configuration directory of the OpenStack clients, and returns its absolute path. */
+  readonly saveClientFile: (name: string, content: string) => string;
   /**
    * Makes the first SIGINT, SIGTERM or SIGHUP abort the returned signal instead of terminating the process. The abort
    * reason is the conventional exit code, such as 130.

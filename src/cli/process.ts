@@ -5,7 +5,7 @@ import { loadKubeConfig } from '../runtime/client/kubeconfig.ts';
 import { createLogReader } from '../runtime/client/pod-log.ts';
 import { systemClock } from '../runtime/system.ts';
 import { ExitCode } from './command.ts';
-import { openBrowser, prompt, trapSignals } from './desktop.ts';
+import { openBrowser, prompt, saveClientFile, trapSignals } from './desktop.ts';
 import { streamCommandOutput } from './download.ts';
 import type { CliEnvironment } from './environment.ts';
 import { connectToPod, execAttached } from './pod-streams.ts';
@@ -56,6 +56,7 @@ export async function runInProcess<Kind extends KindOutline>(
       }),
     prompt,
     openBrowser,
+    saveClientFile,
     trapSignals,
     clock: systemClock,
     isTerminal: process.stdout.isTTY,

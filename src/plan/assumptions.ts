@@ -109,7 +109,13 @@ export class Assumptions {
       const issuer = { key: this.#key, certificate: await this.#getCA() };
       const key = generatePrivateKeyPem(this.#api.random, 'ECDSA-P256');
       const request = { ...this.#request(String(spec['commonName']), 1), dnsNames: spec['dnsNames'] as string[] };
-      const certificate = await issueCertificate(key, { ...request, usage: 'server' }, this.#api.random, issuer);
+      const ipAddresses = (spec['ipAddresses'] ?? []) as string[];
+      const certificate = await issueCertificate(
+        key,
+        { ...request, ipAddresses, usage: 'server' },
+        this.#api.random,
+        issuer,
+      );
       const stringData = { 'tls.key': key, 'tls.crt': certificate, 'ca.crt': issuer.certificate };
       this.#api.mergePatch(Builtin.Secret, this.#ensure(Builtin.Secret, String(spec['secretName'])).metadata, {
         stringData,

@@ -11,6 +11,18 @@ export interface Exception {
 }
 
 export const exceptions: Readonly<Record<string, Exception>> = {
+  'Services and Ingresses use TLS by default': {
+    upgradeStep: 'Set `backendTLS` in `endpoints.public.service` or `endpoints.public.ingress`',
+    edits: [],
+  },
+  'an LDAP domain needs a CA or allows clear text': {
+    upgradeStep: 'needs `caSecretName`, or `allowUnencrypted: true`',
+    edits: [],
+  },
+  'a domain is not an IP address': {
+    upgradeStep: 'Move the address to `endpoints.public.service.address`',
+    edits: [],
+  },
   'an upgrade waits for a backup or an approval': {
     upgradeStep: 'create or record a backup before you change a release, or set the annotation `approve-change`',
     edits: [],

@@ -37,8 +37,8 @@ type Features = Combination<typeof features>;
 const controlPlane = 'OpenStackControlPlane';
 const exposureMethods = {
   gateway: { name: 'public', namespace: 'gateways' },
-  ingress: { waitForAddress: false, waitForCertificate: false },
-  service: { type: 'NodePort' },
+  ingress: { backendTLS: true, waitForAddress: false, waitForCertificate: false },
+  service: { type: 'NodePort', backendTLS: true },
 };
 
 /** Returns the minimal spec. It includes the image store, because changing the store needs a confirmation. */

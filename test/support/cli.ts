@@ -26,6 +26,7 @@ export function createTestCli(
     captureKubectl: () => Promise.resolve(''),
     prompt: () => Promise.resolve(false),
     openBrowser: () => {},
+    saveClientFile: (name) => `/home/user/.config/openstack/${name}`,
     trapSignals: () => new AbortController().signal,
     clock,
     isTerminal: false,

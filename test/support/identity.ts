@@ -7,6 +7,7 @@ const secret = 'identity';
 export const testDirectory = {
   domain: 'corp',
   urls: ['ldap://ldap.example.org'],
+  allowUnencrypted: true,
   bindDN: 'cn=keystone,dc=example,dc=org',
   secretName: secret,
   users: { baseDN: 'ou=people,dc=example,dc=org' },

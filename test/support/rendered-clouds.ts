@@ -33,7 +33,7 @@ const clustered = {
   keystone: { lockoutPolicy: {} },
   glance: { rbd: {}, imageImport: {} },
   nova: {},
-  endpoints: { public: { domains: ['example.org'], service: { type: 'NodePort' }, consoles: true } },
+  endpoints: { public: { domains: ['example.org'], service: { type: 'NodePort', backendTLS: false }, consoles: true } },
 };
 
 const sixCores = { limits: { cpu: 6 } };

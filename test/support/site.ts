@@ -49,7 +49,7 @@ const siteSpec = {
   endpoints: {
     public: {
       domains: ['example.org', 'example.net'],
-      ingress: { waitForAddress: false, waitForCertificate: false },
+      ingress: { backendTLS: false, waitForAddress: false, waitForCertificate: false },
     },
   },
 };

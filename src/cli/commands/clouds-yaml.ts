@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto';
 import { Argument, Option } from 'commander';
 import { stringify } from 'yaml';
 import type { KubeClient } from '../../kube/client.ts';
@@ -6,20 +7,27 @@ import { Builtin, type ObjectRef } from '../../kube/object.ts';
 import { sanitizeForTerminal } from '../../kube/sanitize.ts';
 import { readStoredStatus, type StoredResource } from '../../machines/engine/status/stored-status.ts';
 import { keystoneAdminPasswordRef, type KeystoneSpec } from '../../machines/openstack/service/identity.ts';
+import type { CertificateStatus } from '../../machines/openstack/tls/api-certificate.ts';
+import { mergePemBundles } from '../../machines/openstack/tls/ca-bundle.ts';
+import type { TlsSpec } from '../../machines/openstack/tls/tls-spec.ts';
 import { getStatusMessage } from '../../diagnosis/summary.ts';
 import { selectResourceOfKind } from '../resource-entries.ts';
 import { CommandError, ExitCode, type CommandContext, type CommandDefinition } from '../command.ts';
 import { loadResources } from '../resources.ts';
 import { adminUserIdentity } from './verify/admin-pod.ts';
 
-type Keystone = StoredResource<KeystoneSpec, { readonly apiEndpoint: string; readonly publicEndpoint: string }>;
+type Keystone = StoredResource<
+  KeystoneSpec & TlsSpec,
+  CertificateStatus & { readonly apiEndpoint: string; readonly publicEndpoint: string }
+>;
 
 export const cloudsYamlCommand: CommandDefinition<{ internal?: true }> = {
   name: 'clouds-yaml',
   summary: 'Print a clouds.yaml file for the admin user',
   description:
     'Print a clouds.yaml file that lets the OpenStack client authenticate as the admin user. The file contains the ' +
-    'admin password.\n\nRequires permission to list the custom resources and to get the admin password Secret.',
+    'admin password. If the APIs are exposed through Services, the command also saves their CA in ~/.config/openstack, ' +
+    'and the file refers to it.\n\nRequires permission to list the custom resources and to get the admin password Secret.',
   arguments: [
     new Argument(
       '[resource...]',
@@ -64,12 +72,14 @@ async function printCloudsYaml(context: CommandContext, isInternal: boolean): Pr
   const cloud = owner?.name ?? name;
   // Clients do not trust the CA of the in-cluster endpoint by default, so the file must name a CA bundle.
   const needsCaBundle = publicUrl === undefined && url.startsWith('https:');
+  const caFile = publicUrl !== undefined && spec.tls?.passthrough === true ? saveCAFile(context, cloud, cr) : undefined;
   const cloudConfig = {
     auth: { auth_url: url, ...adminUserIdentity, password },
     region_name: spec.region,
     interface: publicUrl === undefined ? 'internal' : 'public',
     identity_api_version: 3,
     ...(needsCaBundle ? { cacert: `${cloud}.crt` } : {}),
+    ...(caFile === undefined ? {} : { cacert: caFile }),
   };
   cli.print(renderCloudsYaml(cloud, cloudConfig));
   if (needsCaBundle)
@@ -85,6 +95,17 @@ async function printCloudsYaml(context: CommandContext, isInternal: boolean): Pr
       ),
     );
   return ExitCode.success;
+}
+
+/**
+ * Saves the CAs of the APIs, and returns the path. openstacksdk accepts a CA only as a file. The name depends on the
+ * content, so that clouds with the same name do not overwrite each other's CA.
+ */
+function saveCAFile({ cli }: CommandContext, cloud: string, { spec, status }: Keystone): string {
+  const bundle = mergePemBundles(status?.certificate?.caBundle, spec?.tls?.caBundle, spec?.tls?.nextCABundle);
+  const path = cli.saveClientFile(`${cloud}-${hash('sha256', bundle).slice(0, 12)}.crt`, bundle);
+  cli.printError(sanitizeForTerminal(`Saved the CA of the APIs as ${path}. The generated clouds.yaml refers to it.\n`));
+  return path;
 }
 
 /**

@@ -101,7 +101,7 @@ export const publicEndpointCases: FieldValidationCases = {
       ),
     ),
     invalidValueCase('endpoints.public', { ...viaIngress, hosts: { nova: [`glance.${domain}`] } }, uniqueHostsRule),
-    invalidValueCase('endpoints.public', { ...viaNodePort, port: 80 }, celRuleMatching('!has(self.port) ||')),
+    invalidValueCase('endpoints.public', { ...viaNodePort, port: 80 }, celRuleMatching('!has(self.port) || (')),
     invalidValueCase('endpoints.public', { ...viaLoadBalancer, gateway }, requiredHostsRule),
     invalidValueCase(
       'endpoints.public',
@@ -179,6 +179,35 @@ export const publicEndpointCases: FieldValidationCases = {
     invalidValueCase(nestedField('service.type', viaNodePort), null, 'Required value'),
     ...enumFieldCases(nestedField('service.type', viaNodePort), ['LoadBalancer', 'NodePort']).invalid,
     ...stringFieldCases(nestedField('service.loadBalancerClass', viaNodePort), 253, ['', 'a/b/c'], {}).invalid,
+    invalidValueCase(nestedField('domains'), ['192.0.2.1'], celRuleMatching('!isIP(domain)')),
+    invalidValueCase(nestedField('service.backendTLS', viaNodePort), 'no', 'must be of type boolean: "string"'),
+    ...stringFieldCases(nestedField('service.address', viaNodePort), 253, [], {}).invalid,
+    ...[...invalidHosts, '192.0.2.1:5000', '192.0.2.256'].map((address) =>
+      invalidValueCase(nestedField('service.address', viaNodePort), address, celRuleMatching('isIP(self) ||')),
+    ),
+    invalidValueCase(
+      'endpoints.public',
+      { service: { type: 'LoadBalancer', address: domain }, port: 443 },
+      celRuleMatching('!has(self.service.address)'),
+    ),
+    invalidValueCase(nestedField('service.nodePorts', viaNodePort), [], 'must be of type object: "array"'),
+    invalidValueCase(
+      nestedField('service.nodePorts', viaNodePort),
+      Object.fromEntries(hosts(17).map((name) => [name, 1])),
+      'at most 16 items',
+    ),
+    ...integerFieldCases(nestedField('service.nodePorts.nova', viaNodePort), 65_535, 1).invalid,
+    ...[
+      { type: 'LoadBalancer', nodePorts: { nova: 30_774 } },
+      { type: 'NodePort', nodePorts: { almanac: 30_774 } },
+      { type: 'NodePort', nodePorts: { nova: 30_774, glance: 30_774 } },
+    ].map((service) =>
+      invalidValueCase(
+        'endpoints.public',
+        { domains: [domain], service },
+        celRuleMatching('self.service.nodePorts.all('),
+      ),
+    ),
     ...invalidAnnotations('service.annotations', viaNodePort),
     invalidValueCase(nestedField('service.apiAnnotations', viaNodePort), [], 'must be of type object: "array"'),
     invalidValueCase(
@@ -251,6 +280,15 @@ export const publicEndpointCases: FieldValidationCases = {
       }),
     },
     { description: 'a LoadBalancer without any name', spec: publicSpec({ service: { type: 'LoadBalancer' } }) },
+    ...['192.0.2.1', '2001:db8::1', domain].map((address) => ({
+      description: `fixed node ports at ${address}`,
+      spec: {
+        barbican: {},
+        ...publicSpec({
+          service: { type: 'NodePort', address, nodePorts: { keystone: 30_500, nova: 30_774 }, backendTLS: true },
+        }),
+      },
+    })),
     { description: 'two exposure methods', spec: publicSpec({ ...viaGateway, ...viaIngress }) },
     {
       description: 'one host for APIs on separate ports',

@@ -49,6 +49,7 @@ const searchCases = (attribute: string) => [
 const directory = (index: number) => ({
   domain: `corp-${index}`,
   urls: ['ldap://ldap.example.org'],
+  allowUnencrypted: true,
   bindDN: 'keystone@example.org',
   secretName: secret,
   users: search,
@@ -60,6 +61,7 @@ const completeDirectory = {
   ...directory(0),
   urls: ['ldaps://a.example.org', 'ldaps://192.0.2.1:3269'],
   caSecretName: secret,
+  allowUnencrypted: false,
   users: { ...searchFields, mailAttribute: 'mail', disabled: { attribute: 'userAccountControl', mask: 2 } },
   options: [{ key: 'page_size', value: '100' }],
   groups: { ...searchFields, memberAttribute: 'memberUid', membership: 'ID' },
@@ -74,8 +76,15 @@ const ldapCases: FieldValidationCases = {
       ...domainCases,
       ...stringListCases('urls', 4, 'ldap://a', 255, ['ldap.example.org', 'ldap://a/dc=b', 'ldap://a,ldap://b']),
       notEmpty('urls'),
-      rejectedByRule({ urls: ['ldap://a', 'ldaps://b'], caSecretName: secret }, "u.matches('^ldaps:')"),
-      rejectedByRule({ urls: ['ldaps://a'] }, 'has(self.caSecretName)'),
+      rejectedByRule(
+        { urls: ['ldap://a', 'ldaps://b'], caSecretName: secret, allowUnencrypted: null },
+        "u.matches('^ldaps:')",
+      ),
+      rejectedByRule({ urls: ['ldaps://a'] }, 'has(self.caSecretName) ||'),
+      notABoolean('allowUnencrypted'),
+      ...[{ allowUnencrypted: null }, { allowUnencrypted: false }, { caSecretName: secret }].map((fields) =>
+        rejectedByRule(fields, 'has(self.allowUnencrypted)'),
+      ),
       ...strings('bindDN', 255, notOneLine),
       ...['secretName', 'caSecretName'].flatMap(secretNameCases),
       ...objectCases('users', search, [

@@ -134,9 +134,14 @@ export function certificateOptionCases(required: object): FieldValidationCases {
 
 const pem = (label: string): string => `-----BEGIN ${label}-----\nAAAA\n-----END ${label}-----\n`;
 
+const tlsField = (field: string) => ({
+  path: `tls.${field}`,
+  toSpec: (value: unknown) => ({ tls: { caSecretName: 'ca', [field]: value } }),
+});
+
 const caBundleCases = (field: string): FieldValidationCases =>
   stringFieldCases(
-    { path: `tls.${field}`, toSpec: (value) => ({ tls: { caSecretName: 'ca', [field]: value } }) },
+    tlsField(field),
     32_768,
     ['', 'AAAA', pem('CERTIFICATE').trim(), pem('CERTIFICATE') + pem('PRIVATE KEY')],
     { typical: pem('CERTIFICATE'), boundary: pem('CERTIFICATE').repeat(500) },
@@ -433,6 +438,25 @@ export const sharedFieldCases: Readonly<Record<string, FieldValidationCases>> = 
       certificate: certificateOptionCases({ caSecretName: 'ca' }),
       caBundle: caBundleCases('caBundle'),
       nextCABundle: caBundleCases('nextCABundle'),
+      hosts: {
+        invalid: [
+          invalidValueCase(tlsField('hosts'), 'a', 'must be of type array: "string"'),
+          invalidValueCase(tlsField('hosts'), Array(25).fill('a'), 'at most 24 items'),
+          ...stringFieldCases(
+            { path: 'tls.hosts[0]', toSpec: (host) => tlsField('hosts').toSpec([host]) },
+            253,
+            ['', 'A', 'https://a'],
+            {},
+          ).invalid,
+        ],
+        typical: ['api.example.org', '192.0.2.1', '2001:db8::1'],
+        boundary: Array(24).fill('a'.repeat(253)),
+      },
+      passthrough: {
+        invalid: [invalidValueCase(tlsField('passthrough'), 'yes', 'must be of type boolean: "string"')],
+        typical: true,
+        boundary: false,
+      },
       mode: enumFieldCases({ path: 'tls.mode', toSpec: (mode) => ({ tls: { caSecretName: 'ca', mode } }) }, [
         'Optional',
         'Advertised',

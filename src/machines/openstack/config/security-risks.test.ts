@@ -7,12 +7,13 @@ const option = (value: string) => ({ extraConfig: [{ section: 'DEFAULT', key: 'i
 it.each([
   [{}, []],
   [{ keystone: option('false') }, []],
-  [{ endpoints: { public: { ingress: { backendTLS: true } } } }, []],
+  [{ endpoints: { public: { ingress: {}, service: { type: 'NodePort' } } } }, []],
   [{ keystone: option('true') }, ['spec.keystone.extraConfig']],
   [{ tls: { enabled: false } }, ['spec.tls.enabled']],
   [{ networkPolicy: undefined }, ['spec.networkPolicy']],
   [{ networkPolicy: { nodeCIDRs: ['0.0.0.0/0'] } }, ['nodeCIDRs']],
-  [{ endpoints: { public: { ingress: {} } } }, ['backendTLS']],
+  [{ endpoints: { public: { service: { backendTLS: false } } } }, ['backendTLS']],
+  [{ keystone: { ldap: [{ allowUnencrypted: true }] } }, ['allowUnencrypted']],
   [{ endpoints: { public: { scheme: 'http', gateway: { backendTLS: false } } } }, ['scheme', 'backendTLS']],
   [{ nova: { policyOverrides: { a: '@', b: 'role:admin' } } }, ['spec.nova.policyOverrides.a']],
 ])('finds the insecure settings in %j', (spec, fields) => {

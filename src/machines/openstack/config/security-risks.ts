@@ -4,6 +4,18 @@ import { isObject } from '../../../kube/difference.ts';
 import type { KubeObject } from '../../../kube/object.ts';
 import { describeInsecureOption } from './insecure-options.ts';
 
+/**
+ * The observation of a connection that keeps sending passwords in clear text, until the manifest chooses between that
+ * and TLS. No other work waits for the choice.
+ */
+export const passwordsUnencrypted = {
+  health: 'blocked',
+  reason: 'PasswordsUnencrypted',
+  completed: true,
+  stalled: true,
+  isTolerated: true,
+} as const;
+
 /** A value and its field path, in which each list item has the path of its list followed by `[]`. */
 type Field = readonly [path: string, value: unknown];
 
@@ -12,7 +24,7 @@ const rules: readonly (readonly [RegExp, (value: unknown) => string | false | un
   [/\.(tls|tls\.enabled|backendTLS)$/, (value) => value === false && 'disables TLS'],
   [/\.tls\.mode$/, (value) => value !== 'Required' && 'accepts connections without TLS'],
   [/\.public\.scheme$/, (value) => value === 'http' && 'exposes the APIs without TLS'],
-  [/\.public\.service$/, () => 'exposes the APIs without TLS'],
+  [/\.allowUnencrypted$/, (value) => value === true && 'sends passwords to the directory unencrypted'],
   [/\.nodeCIDRs\[]$/, (value) => String(value).endsWith('/0') && 'opens the ports for nodes to all sources'],
   [/\.policyOverrides\./, (value) => ['', '@'].includes(String(value).trim()) && 'allows the request for every user'],
   [/\.disabledPatches\[]$/, (value) => `disables the patch ${value}`],
@@ -47,7 +59,6 @@ function listFields(path: string, value: unknown): Field[] {
 export function listSecurityRisks(cr: KubeObject): string[] {
   const fields = listFields('spec', cr['spec']);
   const valueAt = (name: string) => fields.find(([path]) => path === name)?.[1];
-  const ingress = 'spec.endpoints.public.ingress';
   return [
     ...fields.flatMap(([path, value]) =>
       rules.flatMap(([pattern, describe]) => {
@@ -56,8 +67,5 @@ export function listSecurityRisks(cr: KubeObject): string[] {
       }),
     ),
     ...Object.entries(protections).flatMap(([path, effect]) => (valueAt(path) ? [] : `Without ${path}, ${effect}`)),
-    ...(valueAt(ingress) && valueAt(`${ingress}.backendTLS`) === undefined
-      ? [`${ingress}.backendTLS disables TLS`]
-      : []),
   ];
 }

@@ -177,7 +177,7 @@ export function renderClientFiles(
       region_name: region,
       // K-ORC reads only `endpoint_type`, and defaults to the public endpoints.
       ...(isPublic(account)
-        ? { interface: 'public' }
+        ? { interface: 'public', cacert: tls?.passthrough ? 'ca.crt' : undefined }
         : { interface: 'internal', endpoint_type: 'internal', cacert: tls && caPath }),
       auth: { auth_url: url, username: user, user_domain_id: 'default', ...auth },
     });
@@ -188,6 +188,6 @@ export function renderClientFiles(
   });
   return {
     'clouds.yaml': ['{"clouds":{', ...entries, '}}'],
-    ...(Object.values(accounts).every(isPublic) ? {} : renderCAFile(keystone)),
+    ...(Object.values(accounts).every(isPublic) && tls?.passthrough !== true ? {} : renderCAFile(keystone)),
   };
 }

@@ -155,6 +155,16 @@ it('gives an account with the interface public no Secret until the APIs are expo
     interface: 'public',
     auth: { auth_url: 'https://keystone.example.org/v3' },
   });
+  expect(readSecret('c-account-laptop', 'ca.crt')).toBe('');
+
+  const service = { type: 'NodePort', address: '192.0.2.7', nodePorts: { keystone: 30_500 } };
+  await patch('OpenStackControlPlane', 'c', { spec: { endpoints: { public: { ingress: null, service } } } });
+  await settle();
+  expect(JSON.parse(readSecret('c-account-laptop', 'clouds.yaml')).clouds.laptop).toMatchObject({
+    cacert: 'ca.crt',
+    auth: { auth_url: 'https://192.0.2.7:30500/v3' },
+  });
+  expect(readSecret('c-account-laptop', 'ca.crt')).toBe(readSecret('c-authority', 'tls.crt'));
 });
 
 it('keeps the Secret of an account valid for Keystone while the CA is replaced', async () => {

@@ -181,6 +181,13 @@ export const runbook: Runbook = {
     commands: [describeObjectCommand],
     docsPage: 'configure/expose-apis.md',
   },
+  PasswordsUnencrypted: {
+    requiresUserAction: true,
+    description:
+      'Public endpoints or an LDAP domain send passwords in clear text, although the manifest does not request that. The operator keeps them unchanged, because a switch to TLS can cut off clients. Set the field that the message names, either to switch or to keep clear text. Repairs and updates continue in the meantime.',
+    commands: [editSpecCommand],
+    docsPage: 'secure/tls.md',
+  },
   PolicyNotAccepted: {
     description:
       'The Gateway has not accepted the BackendTLSPolicy that configures TLS from the Gateway to the OpenStack API. If the Gateway controller does not support BackendTLSPolicy, set `backendTLS: false` in the `gateway` section of the spec.',

@@ -12,6 +12,7 @@ import {
   certManagerCertificateId,
   buildCandidateCertificate,
   getCachedSecret,
+  splitCertificateHosts,
   type CandidateCertificate,
 } from './candidate-certificate.ts';
 import type { TlsSpec } from './tls-spec.ts';
@@ -27,8 +28,10 @@ import { toKubernetesTime } from '../../../kube/time.ts';
  * @param serviceSuffixes The name suffixes of the Services that route to the API.
  */
 export function apiCertificateResources(...serviceSuffixes: readonly string[]): readonly ManagedResource<TlsSpec>[] {
-  const dnsNames = (scope: RenderContext<TlsSpec>): string[] =>
-    serviceSuffixes.map((suffix) => `${managedResourceName(scope, suffix)}.${scope.namespace}.svc`);
+  const dnsNames = (scope: RenderContext<TlsSpec>): string[] => [
+    ...serviceSuffixes.map((suffix) => `${managedResourceName(scope, suffix)}.${scope.namespace}.svc`),
+    ...splitCertificateHosts(scope).dnsNames,
+  ];
   const certManagerRequest = certManagerCertificate(dnsNames);
   const secret = generatedSecret<TlsSpec>({
     id: CertificateSecretID.api,

@@ -1,3 +1,4 @@
+import { canonicalIPAddress } from '../../../kube/ip-address.ts';
 import { Builtin } from '../../../kube/object.ts';
 import { toKubernetesTime } from '../../../kube/time.ts';
 import {
@@ -42,6 +43,29 @@ export type CertificateProblem = Pick<Observation, 'reason' | 'message' | 'invol
 /** The ID of the cert-manager Certificate. It is also the name suffix of the Secret that cert-manager writes. */
 export const certManagerCertificateId = 'issued-tls';
 
+/** Splits `spec.tls.hosts` into DNS names and IP addresses in canonical form. */
+export function splitCertificateHosts({ cr }: RenderContext<TlsSpec>): { dnsNames: string[]; ipAddresses: string[] } {
+  const { hosts = [] } = cr.spec.tls ?? {};
+  return {
+    dnsNames: hosts.filter((host) => canonicalIPAddress(host) === undefined),
+    ipAddresses: hosts.flatMap((host) => canonicalIPAddress(host) ?? []),
+  };
+}
+
+/** Returns the names in `dnsNames`, and the IP addresses in the spec, that a certificate lacks. */
+function listMissingHosts(
+  scope: RenderContext<TlsSpec>,
+  dnsNames: readonly string[],
+  certificate: ParsedCertificate | undefined,
+): string[] {
+  const actual = listCertificateHosts(certificate);
+  return [...dnsNames, ...splitCertificateHosts(scope).ipAddresses].filter((host) => !actual.includes(host));
+}
+
+function listCertificateHosts(certificate: ParsedCertificate | undefined): string[] {
+  return [...(certificate?.dnsNames ?? []), ...(certificate?.ipAddresses ?? [])];
+}
+
 /** Returns the candidate certificate for an API that is reachable under `dnsNames`. */
 export function buildCandidateCertificate(
   scope: RenderContext<TlsSpec>,
@@ -69,12 +93,13 @@ function candidateFromCASecret(scope: RenderContext<TlsSpec>, dnsNames: readonly
     usage: 'server',
     subject,
     dnsNames,
+    ipAddresses: splitCertificateHosts(scope).ipAddresses,
     ...certificateValidityPeriod(scope.now, lifetime, chain),
   } as const;
   const parameters = JSON.stringify({ subject, keyType, duration: lifetime.duration });
   const stored = getCachedSecret(scope, managedResourceName(scope, CertificateSecretID.api))?.digests[parametersKey];
   const isCurrent = (served: ParsedCertificate): boolean =>
-    stored === scope.digest(base64(parameters)) && dnsNames.every((dnsName) => served.dnsNames.includes(dnsName));
+    stored === scope.digest(base64(parameters)) && listMissingHosts(scope, dnsNames, served).length === 0;
   return {
     keys: {
       'tls.key': { generate: 'privateKey', type: keyType },
@@ -146,11 +171,11 @@ function candidateFromCertManager(scope: RenderContext<TlsSpec>, dnsNames: reado
   const caBundle = mergePemBundles(...trusted.map(({ pem }) => pem));
   const source = { name, resourceVersion: secret?.metadata.resourceVersion };
   const validateCertificate = (): string | undefined => {
-    const actualNames = chain[0]?.dnsNames ?? [];
-    const missingNames = dnsNames.filter((dnsName) => !actualNames.includes(dnsName));
+    const actualNames = listCertificateHosts(chain[0]);
+    const missingNames = listMissingHosts(scope, dnsNames, chain[0]);
     const [missingList, actualList] = [missingNames.join(', '), actualNames.join(', ') || 'none'];
     if (missingNames.length > 0)
-      return `the certificate lacks the required DNS names ${missingList}. Its DNS names are: ${actualList}`;
+      return `the certificate lacks the required names ${missingList}. Its names are: ${actualList}`;
     if (trusted.some(({ pem }) => pem === chain.at(-1)?.pem)) return validateCAChain(chain.slice(1));
     const issuer = chain.at(-1)?.issuer;
     return caSecretName === name

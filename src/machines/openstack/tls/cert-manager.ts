@@ -6,7 +6,7 @@ import type { RenderContext } from '../../engine/render-context.ts';
 import { serverSideAppliedResource, type HealthResult } from '../../resources/applied-resource.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
 import { currentConditionsOfType } from '../../resources/conditions.ts';
-import { apiCertificateCommonName, certManagerCertificateId } from './candidate-certificate.ts';
+import { apiCertificateCommonName, certManagerCertificateId, splitCertificateHosts } from './candidate-certificate.ts';
 import type { TlsSpec } from './tls-spec.ts';
 import { durationToSeconds } from '../../../kube/time.ts';
 import { defineEntry } from '../../engine/checkpoint-entry.ts';
@@ -44,11 +44,13 @@ export function certManagerCertificate(
   );
 }
 
-/** The fields of a cert-manager Certificate for `tls.certificate`. Omitted fields use the cert-manager defaults. */
-function optionalFields({ cr }: RenderContext<TlsSpec>): object {
-  const { subject, duration, renewBefore, keyType } = cr.spec.tls?.certificate ?? {};
+/** The fields of a cert-manager Certificate that the spec can omit. The cert-manager defaults then apply. */
+function optionalFields(scope: RenderContext<TlsSpec>): object {
+  const { ipAddresses } = splitCertificateHosts(scope);
+  const { subject, duration, renewBefore, keyType } = scope.cr.spec.tls?.certificate ?? {};
   const [, algorithm, size] = /^(\w+)-P?(\d+)$/.exec(keyType ?? '') ?? [];
   return {
+    ...(ipAddresses.length === 0 ? {} : { ipAddresses }),
     // Omit an empty subject, because server-side apply fails if it removes the last key of a map that stays.
     ...(Object.keys(subject ?? {}).length === 0 ? {} : { subject }),
     // Write durations in Go's canonical form. cert-manager's webhook can rewrite other forms, which the operator would

@@ -39,6 +39,18 @@ export const pemBundleField = patternStringField(
   'a CA bundle must contain only PEM-encoded certificates, each followed by a newline, and no private key',
 ).optional();
 
+const addressMessage = 'the value must be an IP address or a lowercase DNS name, without a scheme or a port';
+
+export const addressField = z
+  .string()
+  .max(253)
+  .meta(
+    celValidations({
+      rule: "isIP(self) || self.matches('^([a-z0-9]([-a-z0-9]*[a-z0-9])?[.])*[a-z]([-a-z0-9]*[a-z0-9])?$')",
+      message: addressMessage,
+    }),
+  );
+
 /** Schema of a service's `spec.tls`. */
 export const apiTlsField = z
   .strictObject({
@@ -51,6 +63,19 @@ export const apiTlsField = z
     nextCABundle: pemBundleField.describe(
       'Additional PEM-encoded CA certificates that this service trusts. To rotate the CA, first add the new CA to this field on every service. After the Pods have restarted, move the new CA to tls.caBundle. The APIs can then serve certificates that the new CA signed.',
     ),
+    hosts: z
+      .array(patternStringField(253, /^[a-z0-9:]([-a-z0-9.:]*[a-z0-9:])?$/, addressMessage))
+      .max(24)
+      .optional()
+      .describe(
+        "DNS names and IP addresses that the certificate contains in addition to the name of the API's Service.",
+      ),
+    passthrough: z
+      .boolean()
+      .optional()
+      .describe(
+        'Whether clients of spec.publicEndpoint see the certificate of the API, because no proxy terminates TLS. A generated clouds.yaml then refers to its CA. Defaults to false.',
+      ),
     mode: z
       .enum(tlsModes)
       .default('Required')
@@ -71,3 +96,6 @@ export const apiTlsField = z
 export interface TlsSpec {
   readonly tls?: z.output<typeof apiTlsField>;
 }
+
+/** The fields of `spec.tls` for clients outside the cluster. */
+export type PublicTlsSpec = Pick<NonNullable<TlsSpec['tls']>, 'hosts' | 'passthrough'>;

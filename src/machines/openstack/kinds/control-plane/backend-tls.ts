@@ -17,11 +17,12 @@ import { resourcePerName } from '../../../resources/for-each.ts';
 import { optionalResource } from '../../../resources/optional-resource.ts';
 import { shouldClientsUseTls } from '../../tls/api-tls.ts';
 import { mergePemBundles } from '../../tls/ca-bundle.ts';
+import { isBackendTlsEnabled, isOnTlsPort } from './clear-text.ts';
 import { listAllExposureSlots, type ExposureSlot } from './exposure-slots.ts';
-import { gatewayExposureMethod } from './exposure.ts';
+import { gatewayExposureMethod, ingressExposureMethod } from './exposure.ts';
 import { filterExposedApis, type PublicApi } from './public-endpoints-spec.ts';
-import { isTlsEnabled, getCertificateStatus, getTlsSpec, type ControlPlaneTlsSpec } from './service-tls.ts';
-import { ingressCASecretId, isIngressBackendTlsEnabled, isIngressOnTlsPort } from './ingress-backend-tls.ts';
+import { getCertificateStatus, getTlsSpec, type ControlPlaneTlsSpec } from './service-tls.ts';
+import { ingressCASecretId } from './ingress-backend-tls.ts';
 import { configSecret } from '../../config/config-secret.ts';
 
 /**
@@ -47,10 +48,11 @@ export function routeBackendWeights(
     getTlsSpec(live).tls?.mode === 'Required' ||
     // A route stays on the TLS port once it has switched. If backend TLS is disabled, the route switches back after the
     // API is Ready and has reopened its HTTP port.
-    (findTlsRoute(scope, api) !== undefined && (isBackendTlsEnabled(scope) || !isSettled(live))) ||
-    (isBackendTlsEnabled(scope) && isPolicyAccepted(scope, api));
+    (findTlsRoute(scope, api) !== undefined &&
+      (isBackendTlsEnabled(scope, gatewayExposureMethod) || !isSettled(live))) ||
+    (isBackendTlsEnabled(scope, gatewayExposureMethod) && isPolicyAccepted(scope, api));
   if (shouldUseTlsPort) return [[tlsPort(port), 1]];
-  return [[port, 1], ...(isBackendTlsEnabled(scope) ? [[tlsPort(port), 0] as const] : [])];
+  return [[port, 1], ...(isBackendTlsEnabled(scope, gatewayExposureMethod) ? [[tlsPort(port), 0] as const] : [])];
 }
 
 /** Returns true if a route leads to the API's TLS port, but the Gateway has not accepted the policy for that port. */
@@ -66,20 +68,15 @@ export function isNewApi(scope: RenderContext<ControlPlaneTlsSpec>, api: PublicA
 /** Returns true if external traffic still reaches any API through its plain HTTP port. */
 export function needsPlainHttpPorts(scope: RenderContext<ControlPlaneTlsSpec>, apis: readonly PublicApi[]): boolean {
   const slots = apis.flatMap((api) => listAllExposureSlots(scope, api));
-  const hasBackendTls = {
-    gateway: isBackendTlsEnabled(scope),
-    ingress: isIngressBackendTlsEnabled(scope),
-    service: false,
-  };
-  const isOnTlsPort = (slot: ExposureSlot): boolean => usesTlsPort(slot.live, slot.api) || isIngressOnTlsPort(slot);
+  const usesTls = ({ live, api }: ExposureSlot): boolean => usesTlsPort(live, api) || isOnTlsPort(live);
   // An object from an earlier spec keeps its port, because the operator no longer updates it.
-  if (slots.some((slot) => !(slot.isDesired ? hasBackendTls[slot.method.field] : isOnTlsPort(slot)))) return true;
+  if (slots.some((slot) => !(slot.isDesired ? isBackendTlsEnabled(scope, slot.method) : usesTls(slot)))) return true;
   if (apis.every((api) => isNewApi(scope, api))) return false;
   if (apis.some((api) => getTlsSpec(getApiResource(scope, api)).tls?.mode === 'Required')) return false;
   const isAccepted = ({ method, live }: ExposureSlot): boolean =>
     method !== gatewayExposureMethod ||
     (live !== undefined && acceptedConditions(live).some(({ status }) => status === 'True'));
-  return slots.some((slot) => slot.isDesired && !(isOnTlsPort(slot) && isAccepted(slot)));
+  return slots.some((slot) => slot.isDesired && !(usesTls(slot) && isAccepted(slot)));
 }
 
 /** Declares the CA bundles that the Gateway and the ingress controller trust, and one BackendTLSPolicy per API. */
@@ -87,7 +84,7 @@ export function backendTlsResources(apis: readonly PublicApi[]): readonly Manage
   const notNeededUnlessUsed = (scope: RenderContext<ControlPlaneTlsSpec>, candidates: readonly PublicApi[]) => {
     const isUsed = (api: PublicApi): boolean =>
       listRouteSlots(scope, api).some(({ live }) => usesTlsPort(live, api)) ||
-      (isBackendTlsEnabled(scope) &&
+      (isBackendTlsEnabled(scope, gatewayExposureMethod) &&
         filterExposedApis([api], scope.cr.spec).length > 0 &&
         shouldClientsUseTls(getTlsSpec(getApiResource(scope, api))));
     return candidates.some(isUsed)
@@ -107,8 +104,8 @@ export function backendTlsResources(apis: readonly PublicApi[]): readonly Manage
   });
   return [
     optionalResource(caSecret, (scope) =>
-      (isIngressBackendTlsEnabled(scope) && mergeCABundles(scope, apis) !== '') ||
-      scope.lookup.listLabeled(Builtin.Ingress).some((live) => apis.some((api) => isIngressOnTlsPort({ live, api })))
+      (isBackendTlsEnabled(scope, ingressExposureMethod) && mergeCABundles(scope, apis) !== '') ||
+      scope.lookup.listLabeled(Builtin.Ingress).some(isOnTlsPort)
         ? undefined
         : { ...unneeded, message: 'No Ingress connects to the APIs over TLS' },
     ),
@@ -199,11 +196,6 @@ function assessPolicyHealth(policy: KubeObject): HealthResult {
 function acceptedConditions(live: KubeObject): readonly Condition[] {
   const gateways = ofType(BackendTLSPolicy, live)?.status?.ancestors ?? ofType(HTTPRoute, live)?.status?.parents ?? [];
   return gateways.flatMap(({ conditions = [] }) => currentConditionsOfType(live, conditions, 'Accepted'));
-}
-
-function isBackendTlsEnabled(scope: RenderContext<ControlPlaneTlsSpec>): boolean {
-  const gateway = scope.cr.spec.endpoints?.public?.gateway;
-  return isTlsEnabled(scope) && gateway !== undefined && gateway.backendTLS !== false;
 }
 
 /** Returns the HTTPRoute of the API if it has switched to the TLS port. */

@@ -8,6 +8,7 @@ import {
 import { releaseForNewResources, specRelease, type ImageSpec } from '../../upgrade/releases.ts';
 import { isOpenStackService, type OpenStackServiceKind } from '../../service/service-descriptor.ts';
 import { keystone } from '../keystone/index.ts';
+import { inheritLdapDomains, type LdapSpec } from '../keystone/ldap.ts';
 import { mariadb } from '../mariadb/index.ts';
 import { memcached } from '../memcached.ts';
 import { toRequiredMtu, type NetworksSpec } from '../neutron/networks.ts';
@@ -15,13 +16,14 @@ import { ovnNetwork } from '../ovn/index.ts';
 import { rabbitmq } from '../rabbitmq/index.ts';
 import { needsPlainHttpPorts } from './backend-tls.ts';
 import { defineApiCARollover, type ApiCARollover } from './ca-rollover.ts';
+import { recordClearText } from './clear-text.ts';
 import { currentComponentRelease, type ControlPlaneComponent } from './component-resource.ts';
 import { defineHaRollout, haRolloutOrder, type HaRollout } from './ha-rollout.ts';
 import { findReleaseBeforeStuckUpgrade } from './infrastructure-versions.ts';
 import { nodeGroupSpecFields } from './node-groups.ts';
 import { withCloudPodSettings } from './pod-settings.ts';
 import type { PublicApi } from './public-endpoints-spec.ts';
-import { publicEndpointSpecFields } from './public-endpoints.ts';
+import { publicEndpointSpecFields, publicTlsSpecFields } from './public-endpoints.ts';
 import { sortCallersFirst } from './service-order.ts';
 import { buildServiceTlsSpec, tlsChangesEntry } from './service-tls.ts';
 import { sectionOf, type ComponentSection, type ControlPlaneSpec } from './spec.ts';
@@ -128,18 +130,16 @@ export function defineComponents(
 
   const recordTlsChanges = (scope: Scope) => {
     const changes = [migration.change(scope), caRollover.change(scope)].filter((change) => change !== undefined);
-    return tlsChangesEntry.write(changes.length === 0 ? undefined : changes);
+    return { ...tlsChangesEntry.write(changes.length === 0 ? undefined : changes), ...recordClearText(scope) };
   };
   const serviceFields = (scope: Scope, { type, service }: OpenStackServiceKind): object => {
     const live = getComponent(scope, { type }, service.name);
     const managed = Object.entries(service.controlPlane.managedFields ?? {}).map(([name, get]) => [name, get(scope)]);
     return {
-      ...buildServiceTlsSpec(
-        scope,
-        live,
-        migration.modeOf(scope, service.name),
-        caRollover.trustOf(scope, service.name),
-      ),
+      ...buildServiceTlsSpec(scope, live, migration.modeOf(scope, service.name), {
+        ...caRollover.trustOf(scope, service.name),
+        ...publicTlsSpecFields(scope, apis, service.name),
+      }),
       ...publicEndpointSpecFields(scope, apis, service.name),
       httpProxy: scope.cr.spec.httpProxy,
       caBundleSecretName: scope.cr.spec.caBundleSecretName,
@@ -190,6 +190,11 @@ export function defineComponents(
           }),
           ...haRollout.specOverrides(scope, kind.type.kind, configured),
           ...(isOpenStackService(kind) && serviceFields(scope, kind)),
+          ...(kind === keystone &&
+            inheritLdapDomains(
+              configured as LdapSpec,
+              getComponent(scope, keystone, id)?.spec as LdapSpec | undefined,
+            )),
           ...(kind === rabbitmq && {
             notifications: brokerNotifications(scope.cr.spec.notifications, listExchanges(scope.cr.spec, services)),
           }),

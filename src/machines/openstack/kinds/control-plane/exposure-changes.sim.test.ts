@@ -196,7 +196,7 @@ describe('a change of exposure', () => {
     await harness.converge();
     await harness.change({ ...service, ...gateway('a') });
     await harness.converge();
-    expect([harness.objects().length, harness.catalogUrl()]).toEqual([10, 'http://glance.example.org:9292']);
+    expect([harness.objects().length, harness.catalogUrl()]).toEqual([10, 'https://glance.example.org:9292']);
     await harness.change(gateway('a'));
     expect([harness.objects().length, harness.catalogUrl()]).toEqual([5, 'https://glance.example.org']);
   });
@@ -212,7 +212,7 @@ describe('a change of exposure', () => {
     cloud.world.api.store.subscribe(undefined, ({ type, object: { kind, metadata } }) => {
       if (type === 'DELETED' && metadata.name === 'c-glance') removals.push({ kind, mode: mode() });
     });
-    const unchecked = { domains, ingress: { waitForAddress: false, waitForCertificate: false } };
+    const unchecked = { domains, ingress: { backendTLS: false, waitForAddress: false, waitForCertificate: false } };
     await harness.change(unchecked);
     await harness.converge();
     expect(removals).toEqual(['HTTPRoute', 'BackendTLSPolicy'].map((kind) => ({ kind, mode: 'Preferred' })));

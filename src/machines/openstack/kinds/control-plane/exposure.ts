@@ -1,4 +1,5 @@
 import { Builtin, HTTPRoute, type KubeObject, type ResourceType, ofType } from '../../../../kube/object.ts';
+import { tlsPort } from '../../../engine/ingress-rules.ts';
 import { currentConditionsOfType } from '../../../resources/conditions.ts';
 import { getLoadBalancerAddress } from '../../../resources/network/service.ts';
 import type { exposureMethodFieldNames, PublicEndpointsSpec } from './public-endpoints-spec.ts';
@@ -42,7 +43,12 @@ export interface ExposureBackend {
   readonly tlsSecret: string | undefined;
   /** The cluster-internal Service. */
   readonly service: string;
+  /** The HTTP port of the API. */
   readonly port: number;
+  /** True if an Ingress or a Service leads to the TLS port instead. */
+  readonly usesTls: boolean;
+  /** The fixed node port of a Service. */
+  readonly nodePort: number | undefined;
   /** Port and weight of each backend of an HTTPRoute, which may connect over TLS. */
   readonly backends: readonly (readonly [number, number])[];
   /** True if requests must not time out, as for image uploads. */
@@ -127,13 +133,19 @@ export const ingressExposureMethod: ExposureMethod = {
   type: Builtin.Ingress,
   identity: ({ ingress }) => [ingress?.className, ingress?.annotations?.['kubernetes.io/ingress.class']],
   annotations: ({ ingress }) => ingress?.annotations,
-  spec: ({ hosts, tlsSecret, service, port }, { ingress }) => ({
+  spec: ({ hosts, tlsSecret, service, port, usesTls }, { ingress }) => ({
     ...(ingress?.className === undefined ? {} : { ingressClassName: ingress.className }),
     ...(tlsSecret === undefined ? {} : { tls: [{ hosts, secretName: tlsSecret }] }),
     rules: hosts.map((host) => ({
       host,
       http: {
-        paths: [{ path: '/', pathType: 'Prefix', backend: { service: { name: service, port: { number: port } } } }],
+        paths: [
+          {
+            path: '/',
+            pathType: 'Prefix',
+            backend: { service: { name: service, port: { number: usesTls ? tlsPort(port) : port } } },
+          },
+        ],
       },
     })),
   }),
@@ -149,7 +161,10 @@ export const ingressExposureMethod: ExposureMethod = {
   },
 };
 
-const serviceExposureMethod: ExposureMethod = {
+/** The name of a public Service's port while it leads to the TLS port of the API. */
+export const tlsPortName = 'api-tls';
+
+export const serviceExposureMethod: ExposureMethod = {
   field: 'service',
   id: 'public-service',
   type: Builtin.Service,
@@ -160,11 +175,20 @@ const serviceExposureMethod: ExposureMethod = {
     service?.type === 'NodePort' ? undefined : port,
   ],
   annotations: ({ service }, api) => ({ ...service?.annotations, ...service?.apiAnnotations?.[api] }),
-  spec: ({ selector, port }, { service, port: publicPort = port }) => ({
+  spec: ({ selector, port, usesTls, nodePort, isConsoleProxy }, { service, port: publicPort = port }) => ({
     type: service?.type,
     ...(service?.loadBalancerClass === undefined ? {} : { loadBalancerClass: service.loadBalancerClass }),
     selector,
-    ports: [{ name: 'api', port: service?.type === 'NodePort' ? port : publicPort, protocol: 'TCP', targetPort: port }],
+    ports: [
+      {
+        name: usesTls ? tlsPortName : 'api',
+        port: service?.type === 'NodePort' ? port : publicPort,
+        protocol: 'TCP',
+        // The console proxy serves both protocols on one port.
+        targetPort: usesTls && !isConsoleProxy ? tlsPort(port) : port,
+        ...(nodePort === undefined ? {} : { nodePort }),
+      },
+    ],
   }),
   hosts: () => [],
   check: (live) => {

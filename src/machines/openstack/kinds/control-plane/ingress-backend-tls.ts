@@ -1,27 +1,47 @@
 /** TLS between an ingress controller and the APIs. The Ingress API has no field for it, so it needs annotations. */
 
-import { Builtin, ofType, type KubeObject } from '../../../../kube/object.ts';
+import { Builtin, type KubeObject } from '../../../../kube/object.ts';
 import { isSettled } from '../../../engine/status/dependencies.ts';
-import { tlsPort } from '../../../engine/ingress-rules.ts';
 import { ownedObjectExists } from '../../../engine/ownership.ts';
 import { managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
+import type { UndeterminedState } from '../../../resources/applied-resource.ts';
 import { shouldClientsUseTls } from '../../tls/api-tls.ts';
+import { isBackendTlsEnabled, isOnTlsPort } from './clear-text.ts';
 import type { ExposureSlot } from './exposure-slots.ts';
-import { getTlsSpec, isTlsEnabled, type ControlPlaneTlsSpec } from './service-tls.ts';
+import { getTlsSpec, type ControlPlaneTlsSpec } from './service-tls.ts';
 
 type Scope = RenderContext<ControlPlaneTlsSpec>;
 
 /** The name suffix of the Secret with the CAs that the ingress controller trusts. */
 export const ingressCASecretId = 'ingress-ca';
 
-export function isIngressBackendTlsEnabled(scope: Scope): boolean {
-  return isTlsEnabled(scope) && scope.cr.spec.endpoints?.public?.ingress?.backendTLS === true;
+/** Returns why a new Ingress must wait for its CA Secret. Without that Secret, it would lead to the HTTP port. */
+export function awaitIngressCA(
+  scope: Scope,
+  slot: ExposureSlot,
+  resource: KubeObject | undefined,
+): UndeterminedState | undefined {
+  const isNew = slot.method.field === 'ingress' && slot.live === undefined;
+  if (
+    !isNew ||
+    !isBackendTlsEnabled(scope, slot.method) ||
+    !shouldClientsUseTls(getTlsSpec(resource)) ||
+    hasCASecret(scope)
+  )
+    return undefined;
+  const name = managedResourceName(scope, ingressCASecretId);
+  return {
+    unknown: {
+      reason: 'Waiting',
+      message: `Secret/${name} does not exist yet`,
+      involvedObject: { kind: 'Secret', name },
+    },
+  };
 }
 
-/** Returns true if the slot holds an Ingress that leads to the TLS port of its API. */
-export function isIngressOnTlsPort({ live, api }: Pick<ExposureSlot, 'live' | 'api'>): boolean {
-  const [path] = ofType(Builtin.Ingress, live)?.spec?.rules?.[0]?.http?.paths ?? [];
-  return path?.backend.service?.port?.number === tlsPort(api.port);
+function hasCASecret(scope: Scope): boolean {
+  const name = managedResourceName(scope, ingressCASecretId);
+  return ownedObjectExists(scope, { id: ingressCASecretId, type: Builtin.Secret, retain: false, name });
 }
 
 /**
@@ -38,10 +58,8 @@ export function ingressBackendTlsAnnotations(
     return undefined;
   const name = managedResourceName(scope, ingressCASecretId);
   const isHttpPortOpen = getTlsSpec(resource).tls?.mode !== 'Required' && isSettled(resource);
-  const shouldUseTls = isIngressOnTlsPort(slot)
-    ? isIngressBackendTlsEnabled(scope) || !isHttpPortOpen
-    : isIngressBackendTlsEnabled(scope) &&
-      ownedObjectExists(scope, { id: ingressCASecretId, type: Builtin.Secret, retain: false, name });
+  const isEnabled = isBackendTlsEnabled(scope, slot.method);
+  const shouldUseTls = isOnTlsPort(slot.live) ? isEnabled || !isHttpPortOpen : isEnabled && hasCASecret(scope);
   if (!shouldUseTls) return undefined;
   const prefix = 'nginx.ingress.kubernetes.io';
   return {

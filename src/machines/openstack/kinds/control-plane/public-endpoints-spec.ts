@@ -8,6 +8,7 @@ import {
   patternStringField,
   secretNameField,
 } from '../../../resources/field-validation.ts';
+import { addressField } from '../../tls/tls-spec.ts';
 import { noVncProxyPort } from '../nova/consoles.ts';
 import { nova } from '../nova/index.ts';
 
@@ -63,7 +64,7 @@ const ingress = z
       .boolean()
       .optional()
       .describe(
-        'Whether the ingress controller connects to the APIs over TLS and verifies their certificates. Has an effect only if API TLS is enabled. The controller must support the backend-protocol and proxy-ssl annotations of ingress-nginx. Defaults to false.',
+        'Whether the ingress controller connects to the APIs over TLS and verifies their certificates. Has an effect only if API TLS is enabled. The controller must support the backend-protocol and proxy-ssl annotations of ingress-nginx. Defaults to true, unless scheme is http or the Ingresses already use HTTP.',
       ),
     waitForAddress: z
       .boolean()
@@ -90,6 +91,22 @@ const service = z.strictObject({
   type: z
     .enum(['LoadBalancer', 'NodePort'])
     .describe('Type of the Services that expose the APIs: LoadBalancer or NodePort.'),
+  address: addressField
+    .optional()
+    .describe(
+      'IP address or DNS name at which clients reach all APIs, each on its own port. For the Services, it takes precedence over domains and hosts.',
+    ),
+  nodePorts: z
+    .record(z.string().max(16), z.int().min(1).max(65_535))
+    .optional()
+    .meta({ maxProperties: 16 })
+    .describe('Fixed node ports by API name, such as keystone. Kubernetes allocates the ports of the other APIs.'),
+  backendTLS: z
+    .boolean()
+    .optional()
+    .describe(
+      'Whether the Services lead to the TLS ports of the APIs. Has an effect only if API TLS is enabled. Set to false if a load balancer terminates TLS. Defaults to true, unless scheme is http or the Services already use HTTP.',
+    ),
   annotations: annotationsField.describe(
     'Annotations for each Service, such as settings for the load balancer controller.',
   ),
@@ -110,6 +127,7 @@ export const exposureMethodFieldNames = ['gateway', 'ingress', 'service'] as con
 
 const routesByHost = '(has(self.gateway) || has(self.ingress))';
 const hasLoadBalancer = "(has(self.service) && self.service.type == 'LoadBalancer')";
+const hasServiceAddress = "(has(self.service) && (self.service.type == 'LoadBalancer' || has(self.service.address)))";
 
 /** Returns the schema of `spec.endpoints.public`. The name of each service is also the subdomain of its API. */
 export function publicEndpointsSchema(services: readonly OpenStackServiceKind[]) {
@@ -124,6 +142,12 @@ export function publicEndpointsSchema(services: readonly OpenStackServiceKind[])
   return z
     .strictObject({
       domains: hosts
+        .meta(
+          celValidations({
+            rule: 'self.all(domain, !isIP(domain))',
+            message: 'domains must not contain an IP address. To reach all APIs at one address, set service.address',
+          }),
+        )
         .optional()
         .describe(
           'Base DNS domains of the APIs. For the domain cloud.example.org, the hostname of Keystone is keystone.cloud.example.org. The Keystone catalog lists only URLs in the first domain. The APIs respond on all listed domains, so that you can move clients to a new domain gradually.',
@@ -139,7 +163,7 @@ export function publicEndpointsSchema(services: readonly OpenStackServiceKind[])
         .enum(['https', 'http'])
         .optional()
         .describe(
-          'Scheme of the public API URLs. Defaults to https if spec.endpoints.public.gateway or spec.endpoints.public.ingress is set. Otherwise, defaults to http, because LoadBalancer and NodePort Services do not terminate TLS.',
+          'Scheme of the public API URLs. Defaults to https, except for a Service that leads to the HTTP port of its API.',
         ),
       port: z
         .int()
@@ -147,7 +171,7 @@ export function publicEndpointsSchema(services: readonly OpenStackServiceKind[])
         .max(65_535)
         .optional()
         .describe(
-          'Port in the public API URLs. With a Gateway or Ingresses, defaults to 443 for https and 80 for http. With LoadBalancer Services, defaults to the standard port of each API, such as 5000 for Keystone. Do not set this field if you use only NodePort Services, because Kubernetes allocates their ports.',
+          'Port in the public API URLs. With a Gateway or Ingresses, defaults to 443 for https and 80 for http. With LoadBalancer Services, defaults to the standard port of each API, such as 5000 for Keystone. For NodePort Services, set service.nodePorts instead.',
         ),
       consoles: z
         .boolean()
@@ -176,7 +200,16 @@ export function publicEndpointsSchema(services: readonly OpenStackServiceKind[])
         {
           rule: `!has(self.port) || ${routesByHost} || ${hasLoadBalancer}`,
           message:
-            'endpoints.public.port must not be set when endpoints.public.service.type is NodePort, because Kubernetes allocates the node ports',
+            'endpoints.public.port must not be set when endpoints.public.service.type is NodePort. Set service.nodePorts instead',
+        },
+        {
+          rule: `!has(self.port) || !${hasLoadBalancer} || !has(self.service.address)`,
+          message:
+            'endpoints.public.port must not be combined with the service.address of a load balancer, because each API needs its own port on that address',
+        },
+        {
+          rule: `!has(self.service) || !has(self.service.nodePorts) || (self.service.type == 'NodePort' && self.service.nodePorts.all(a, a in ${apiAndConsoleNameList} && self.service.nodePorts.all(b, a == b || self.service.nodePorts[a] != self.service.nodePorts[b])))`,
+          message: `endpoints.public.service.nodePorts must map API names to different ports, and requires the type NodePort. The valid API names are ${validApiNames}`,
         },
         {
           rule: `!has(self.service) || !has(self.service.apiAnnotations) || self.service.apiAnnotations.all(api, api in ${apiAndConsoleNameList})`,
@@ -187,9 +220,9 @@ export function publicEndpointsSchema(services: readonly OpenStackServiceKind[])
           message: `endpoints.public.hosts must map API names to hostnames. The valid API names are ${validApiNames}`,
         },
         {
-          rule: `has(self.domains) || (${hasLoadBalancer} && !${routesByHost}) || (has(self.hosts) && [${requiredNames.join(', ')}].all(name, name in self.hosts) && (!has(self.consoles) || !self.consoles || '${consoleId}' in self.hosts))`,
+          rule: `has(self.domains) || (${hasServiceAddress} && !${routesByHost}) || (has(self.hosts) && [${requiredNames.join(', ')}].all(name, name in self.hosts) && (!has(self.consoles) || !self.consoles || '${consoleId}' in self.hosts))`,
           message:
-            'each API must have a hostname. Set endpoints.public.domains, or list every API in endpoints.public.hosts',
+            'each API must have a hostname. Set endpoints.public.domains, or list every API in endpoints.public.hosts. If you use only Services, you can set endpoints.public.service.address instead',
         },
         {
           rule: '!has(oldSelf.domains) || !has(self.domains) || oldSelf.domains[0] in self.domains',
@@ -210,7 +243,7 @@ export function publicEndpointsSchema(services: readonly OpenStackServiceKind[])
 
 /** Returns a CEL rule for the control plane spec: if the optional service is enabled, it must have a hostname. */
 export function optionalApiHostnameRule(name: string): CelValidationRule {
-  const hasHostname = `has(self.domains) || (${hasLoadBalancer} && !${routesByHost}) || (has(self.hosts) && '${name}' in self.hosts)`;
+  const hasHostname = `has(self.domains) || (${hasServiceAddress} && !${routesByHost}) || (has(self.hosts) && '${name}' in self.hosts)`;
   return {
     rule: `!has(self.${name}) || !has(self.endpoints) || !has(self.endpoints.public) || ${hasHostname.replaceAll('self.', 'self.endpoints.public.')}`,
     message: `the ${name} API must have a hostname when endpoints.public is set. Set endpoints.public.domains, or add ${name} to endpoints.public.hosts`,
@@ -218,6 +251,11 @@ export function optionalApiHostnameRule(name: string): CelValidationRule {
 }
 
 export type PublicEndpointsSpec = z.output<ReturnType<typeof publicEndpointsSchema>>;
+
+/** Returns all hostnames of an API. The first one is published in the catalog. */
+export function listApiHostnames(id: string, { hosts: custom, domains = [] }: PublicEndpointsSpec): readonly string[] {
+  return [...new Set([...(custom?.[id] ?? []), ...domains.map((domain) => `${id}.${domain}`)])];
+}
 
 /** An API or console proxy that the control plane can expose outside the cluster. */
 export interface PublicApi {

@@ -257,7 +257,7 @@ describe('Public endpoints without a Gateway', () => {
     await applyExposure({ domains: ['example.org'], service: { type: 'NodePort' } });
     await waitFor(() => isReady(cr()));
     const { ports } = specOf(cloud.get(Builtin.Service, 'c-nova-public')) as { ports: { nodePort: number }[] };
-    expect(publicEndpoints().at(-1)).toBe(`http://nova.example.org:${ports[0]?.nodePort}`);
+    expect(publicEndpoints().at(-1)).toBe(`https://nova.example.org:${ports[0]?.nodePort}`);
   });
 
   it('use the load balancer address of each API once it is assigned', async () => {
@@ -271,7 +271,7 @@ describe('Public endpoints without a Gateway', () => {
       await cloud.admin.mergePatch(Builtin.Service, ref, { status }, { subresource: 'status' });
     }
     await waitFor(() => isReady(cr()));
-    expect(publicEndpoints().slice(0, 2)).toEqual(['http://192.0.2.0:5000', 'http://192.0.2.1:9292']);
+    expect(publicEndpoints().slice(0, 2)).toEqual(['https://192.0.2.0:5000', 'https://192.0.2.1:9292']);
     expect(cloud.get(Builtin.Service, 'c-nova-public')?.metadata.annotations).toMatchObject({
       'example.org/pool': 'public',
     });

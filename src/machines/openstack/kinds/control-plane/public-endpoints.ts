@@ -9,6 +9,7 @@ import { isOpenStackService } from '../../service/service-descriptor.ts';
 import { serverSideAppliedResource, type HealthResult } from '../../../resources/applied-resource.ts';
 import { optionalResource } from '../../../resources/optional-resource.ts';
 import { isAwaitingBackendTls, isNewApi, routeBackendWeights } from './backend-tls.ts';
+import { isBackendTlsEnabled, isOnTlsPort, reportClearText } from './clear-text.ts';
 import {
   exposureIdentity,
   isExposureSlotOwned,
@@ -23,16 +24,24 @@ import {
   getIngressTlsSecretName,
   getServiceExternalAddress,
   ingressExposureMethod,
+  serviceExposureMethod,
   type EndpointNotReady,
   type ExposureBackend,
 } from './exposure.ts';
 import { withCloudPodSettings } from './pod-settings.ts';
-import { filterExposedApis, type PublicApi, type PublicEndpointsSpec } from './public-endpoints-spec.ts';
+import {
+  filterExposedApis,
+  listApiHostnames,
+  type PublicApi,
+  type PublicEndpointsSpec,
+} from './public-endpoints-spec.ts';
+import { hasPublicCertificate, listServiceHosts, shouldServiceUseTls, withoutBrackets } from './service-backend-tls.ts';
 import { getTlsSpec, type ControlPlaneTlsSpec } from './service-tls.ts';
 import type { ControlPlaneSpec } from './spec.ts';
 import { Annotation } from '../../operator.ts';
-import { ingressBackendTlsAnnotations, isIngressOnTlsPort } from './ingress-backend-tls.ts';
-import { tlsPort } from '../../../engine/ingress-rules.ts';
+import { awaitIngressCA, ingressBackendTlsAnnotations } from './ingress-backend-tls.ts';
+import { urlHost } from '../../../resources/network/ip-family.ts';
+import type { PublicTlsSpec } from '../../tls/tls-spec.ts';
 
 /**
  * Exposes the APIs of a control plane outside the cluster. Every change of an endpoint follows the same order. First
@@ -73,11 +82,13 @@ function desiredEndpointResource(slot: ExposureSlot): ManagedResource<ControlPla
     desired: (scope, self) => {
       const desired = desiredPublicEndpoints(scope);
       const object = buildManagedObject(scope, self, id, { [Annotation.exposure]: exposureIdentity(method, desired) });
-      const tlsAnnotations = ingressBackendTlsAnnotations(scope, slot, getApiResource(scope, api));
-      const spec = method.spec(
-        buildExposureBackend(scope, slot, tlsAnnotations ? tlsPort(api.port) : api.port),
-        desired,
-      );
+      const resource = getApiResource(scope, api);
+      const wait = awaitIngressCA(scope, slot, resource);
+      if (wait !== undefined) return wait;
+      const tlsAnnotations = ingressBackendTlsAnnotations(scope, slot, resource);
+      const usesTls =
+        method === serviceExposureMethod ? shouldServiceUseTls(scope, slot, resource) : tlsAnnotations !== undefined;
+      const spec = method.spec(buildExposureBackend(scope, slot, usesTls), desired);
       const cloud = scope.cr.spec as ControlPlaneSpec;
       const { serviceLabels, serviceAnnotations } =
         method.type === Builtin.Service ? withCloudPodSettings(cloud, api.componentId, {}) : {};
@@ -101,6 +112,7 @@ function desiredEndpointResource(slot: ExposureSlot): ManagedResource<ControlPla
           completed: true,
           reason: OPEN,
           message: `${objectName} is ready`,
+          ...reportClearText(scope, method),
           checkpointPatch: { completed: { [id]: OPEN } },
         };
       const wasReady = scope.checkpoint.completed[id] === OPEN;
@@ -197,9 +209,25 @@ function checkSlot(scope: RenderContext<ControlPlaneTlsSpec>, slot: ExposureSlot
   const desired = desiredPublicEndpoints(scope);
   if (live === undefined || live.metadata.deletionTimestamp !== undefined || !isExposureSlotOwned(scope, slot))
     return endpointUpdatePending;
-  const [host = ''] = apiHostnames(api.id, desired);
+  const [host = ''] = listApiHostnames(api.id, desired);
   if (method.field !== 'service' && !method.hosts(live).includes(host)) return endpointUpdatePending;
-  return method.check(live, desired) ?? checkCertificate(scope, slot) ?? checkPlainPort(scope, slot);
+  return (
+    method.check(live, desired) ??
+    checkCertificate(scope, slot) ??
+    checkTlsPort(scope, slot) ??
+    checkPlainPort(scope, slot)
+  );
+}
+
+/** Reports a Service with TLS as not ready until clients can verify the certificate of the API for its hosts. */
+function checkTlsPort(scope: RenderContext<ControlPlaneTlsSpec>, slot: ExposureSlot): EndpointNotReady | undefined {
+  const resource = getApiResource(scope, slot.api);
+  if (slot.method !== serviceExposureMethod || !isOnTlsPort(slot.live) || resource === undefined) return undefined;
+  const isPublished =
+    getTlsSpec(resource).tls?.hosts !== undefined && urlInSpec(resource, slot.api) === slotUrl(scope, slot);
+  if (isPublished || hasPublicCertificate(scope, slot, resource)) return undefined;
+  const message = `waiting for ${resource.kind}/${resource.metadata.name} to serve a certificate for ${listServiceHosts(scope, slot).join(', ')}`;
+  return { reason: 'BackendUnavailable', message };
 }
 
 function checkCertificate(scope: RenderContext<ControlPlaneTlsSpec>, slot: ExposureSlot): EndpointNotReady | undefined {
@@ -215,17 +243,19 @@ function checkCertificate(scope: RenderContext<ControlPlaneTlsSpec>, slot: Expos
 
 /**
  * Reports an Ingress or Service as not ready while its backend, the API's plain HTTP port, is closed. The port is
- * closed if TLS is enabled and a Gateway was the only exposure method so far.
+ * closed if TLS is enabled and no exposure method has needed the port so far.
  */
 function checkPlainPort(
   scope: RenderContext<ControlPlaneTlsSpec>,
   { method, api, live }: ExposureSlot,
 ): EndpointNotReady | undefined {
   const resource = getApiResource(scope, api);
-  if (method === gatewayExposureMethod || isIngressOnTlsPort({ live, api }) || resource === undefined) return undefined;
+  if (method === gatewayExposureMethod || isOnTlsPort(live) || resource === undefined) return undefined;
   const mode = getTlsSpec(resource).tls?.mode;
   const isReopening =
-    mode === 'Preferred' && !isSettled(resource) && listExposureSlots(scope, gatewayExposureMethod, api).length > 0;
+    mode === 'Preferred' &&
+    !isSettled(resource) &&
+    listAllExposureSlots(scope, api).some((slot) => slot.method === gatewayExposureMethod || isOnTlsPort(slot.live));
   if (mode !== 'Required' && !isReopening) return undefined;
   const message = `waiting for ${resource.kind}/${resource.metadata.name} to accept connections without TLS. An Ingress or a Service can expose the API only after that`;
   return { reason: 'BackendUnavailable', message };
@@ -234,7 +264,7 @@ function checkPlainPort(
 function buildExposureBackend(
   scope: RenderContext<ControlPlaneTlsSpec>,
   slot: ExposureSlot,
-  port: number,
+  usesTls: boolean,
 ): ExposureBackend {
   const { method, api, live } = slot;
   const resource = { kind: api.kind.declaration.kind, name: managedResourceName(scope, api.componentId) };
@@ -246,10 +276,12 @@ function buildExposureBackend(
     ? getIngressTlsSecretName(live)
     : undefined;
   return {
-    hosts: [...new Set([...apiHostnames(api.id, desiredPublicEndpoints(scope)), ...keptHosts])],
+    hosts: [...new Set([...listApiHostnames(api.id, desiredPublicEndpoints(scope)), ...keptHosts])],
     tlsSecret: desiredSecret(scope, api) ?? keptSecret,
     service: managedResourceName(resource, api.workload),
-    port,
+    port: api.port,
+    usesTls,
+    nodePort: desiredPublicEndpoints(scope).service?.nodePorts?.[api.id],
     backends: routeBackendWeights(scope, api),
     hasLongRequests: api.hasLongRequests,
     isConsoleProxy: api.field === 'consoleEndpoint',
@@ -299,6 +331,40 @@ export function publicEndpointSpecFields(
   return Object.fromEntries(fields.filter(([, url]) => url !== undefined));
 }
 
+/** Returns the fields of a component's `spec.tls` for the clients that reach it through a Service. */
+export function publicTlsSpecFields(
+  scope: RenderContext<ControlPlaneTlsSpec>,
+  apis: readonly PublicApi[],
+  section: string,
+): PublicTlsSpec {
+  const sectionApis = apis.filter(({ componentId }) => componentId === section);
+  const hosts = [...new Set(sectionApis.flatMap((api) => listCertificateHosts(scope, api)))].toSorted();
+  const passthrough = sectionApis.some((api) => api.field === 'publicEndpoint' && isPassthrough(scope, api));
+  return { ...(hosts.length > 0 && { hosts }), ...(passthrough && { passthrough }) };
+}
+
+/** Returns the hosts of an API's Service with TLS. A previous host stays until the catalog has the new URL. */
+function listCertificateHosts(scope: RenderContext<ControlPlaneTlsSpec>, api: PublicApi): readonly string[] {
+  const { hosts: current = [] } = getTlsSpec(getApiResource(scope, api)).tls ?? {};
+  const published = publishedUrls(scope, api).map(({ hostname }) => withoutBrackets(hostname));
+  return listExposureSlots(scope, serviceExposureMethod, api).flatMap((slot) => [
+    ...(slot.isDesired && isBackendTlsEnabled(scope, slot.method) ? listServiceHosts(scope, slot) : []),
+    ...published.filter((host) => current.includes(host)),
+  ]);
+}
+
+/** Returns true if the URL to publish for an API belongs to a Service with TLS. */
+function isPassthrough(scope: RenderContext<ControlPlaneTlsSpec>, api: PublicApi): boolean {
+  const url = selectPublicUrl(scope, api);
+  if (url === undefined) return false;
+  const slot = listAllExposureSlots(scope, api).find((each) => each.isDesired && slotUrl(scope, each) === url);
+  return slot ? isServiceWithTls(scope, slot) : getTlsSpec(getApiResource(scope, api)).tls?.passthrough === true;
+}
+
+function isServiceWithTls(scope: RenderContext<ControlPlaneTlsSpec>, { method, live }: ExposureSlot): boolean {
+  return method === serviceExposureMethod && (live ? isOnTlsPort(live) : isBackendTlsEnabled(scope, method));
+}
+
 /**
  * Returns the URL to publish for an API, such as `https://glance.cloud.example.org`. The current URL stays while any
  * enabled exposure method serves it. Adding a method therefore does not affect clients. A new URL is published only
@@ -322,20 +388,17 @@ function isUrlReadByPods({ field, kind }: PublicApi): boolean {
   return field === 'consoleEndpoint' || (isOpenStackService(kind) && kind.service.controlPlane.readsPublicUrl === true);
 }
 
-function slotUrl(scope: RenderContext<ControlPlaneTlsSpec>, { method, api, live }: ExposureSlot): string | undefined {
+function slotUrl(scope: RenderContext<ControlPlaneTlsSpec>, slot: ExposureSlot): string | undefined {
+  const { method, api, live } = slot;
   const desired = desiredPublicEndpoints(scope);
-  const isService = method.field === 'service';
-  const external = isService && live !== undefined ? getServiceExternalAddress(live) : {};
-  const host = apiHostnames(api.id, desired)[0] ?? external.address;
+  const isService = method === serviceExposureMethod;
+  const [host] = isService ? listServiceHosts(scope, slot) : listApiHostnames(api.id, desired);
   if (host === undefined) return undefined;
-  const url = new URL(`${desired.scheme ?? (isService ? 'http' : 'https')}://${host}`);
-  url.port = String(external.port ?? desired.port ?? '');
+  const scheme = desired.scheme ?? (isService && !isServiceWithTls(scope, slot) ? 'http' : 'https');
+  const servicePort = live ? getServiceExternalAddress(live).port : desired.service?.nodePorts?.[api.id];
+  const url = new URL(`${scheme}://${urlHost(host)}`);
+  url.port = String((isService ? servicePort : undefined) ?? desired.port ?? '');
   return url.origin;
-}
-
-/** Returns all hostnames of an API. The first one is published in the catalog. */
-function apiHostnames(id: string, { hosts, domains = [] }: PublicEndpointsSpec): readonly string[] {
-  return [...new Set([...(hosts?.[id] ?? []), ...domains.map((domain) => `${id}.${domain}`)])];
 }
 
 function desiredPublicEndpoints(scope: RenderContext<ControlPlaneTlsSpec>): PublicEndpointsSpec {

@@ -7,7 +7,13 @@ import type { StoredResource } from '../../../engine/status/stored-status.ts';
 import type { CertificateStatus } from '../../tls/api-certificate.ts';
 import { selfSignedCASecret } from '../../tls/ca.ts';
 import { certificateOptionsField } from '../../tls/certificate-options.ts';
-import { caSecretNameField, issuerRefField, type tlsModes, type TlsSpec } from '../../tls/tls-spec.ts';
+import {
+  caSecretNameField,
+  issuerRefField,
+  type PublicTlsSpec,
+  type tlsModes,
+  type TlsSpec,
+} from '../../tls/tls-spec.ts';
 import type { PublicEndpointsSpec } from './public-endpoints-spec.ts';
 import { CertificateSecretID } from '../../tls/certificate-secrets.ts';
 import { defineEntry } from '../../../engine/checkpoint-entry.ts';
@@ -65,14 +71,14 @@ export type TlsChange = z.output<typeof TlsChange>;
 export const tlsChangesEntry = defineEntry('tls-changes', 'resource', z.array(TlsChange));
 
 /**
- * Returns the `tls` field for the spec of one service. The `TLSMigration` workflow provides `mode`, and the
- * `CARollover` workflow provides `trust`.
+ * Returns the `tls` field for the spec of one service. The `TLSMigration` workflow provides `mode`. The
+ * `CARollover` workflow and the public endpoints provide `otherFields`.
  */
 export function buildServiceTlsSpec(
   scope: RenderContext<ControlPlaneTlsSpec>,
   live: KubeObject | undefined,
   mode: TlsMode,
-  trust: TrustBundles,
+  otherFields: TrustBundles & PublicTlsSpec,
 ): TlsSpec {
   const { tls } = scope.cr.spec;
   if (mode === undefined) return {};
@@ -86,7 +92,7 @@ export function buildServiceTlsSpec(
       mode,
       ...(issuerSpec ?? { caSecretName: managedResourceName(scope, controlPlaneCASecret.id) }),
       ...options,
-      ...trust,
+      ...otherFields,
     },
   };
 }

@@ -113,7 +113,7 @@ describe('LDAP and OpenID Connect', () => {
     );
     await setSecret({ 'ca.crt': bundle });
     const ca = { caSecretName: 'identity' };
-    await deploy({ ldap: [{ ...testDirectory, ...ca }], oidc: { ...testProvider, ...ca } });
+    await deploy({ ldap: [{ ...testDirectory, ...ca, allowUnencrypted: false }], oidc: { ...testProvider, ...ca } });
     await setSecret({ 'ca.crt': bundle.slice(0, -20) });
     await waitForReason('Ready', 'SecretInvalid');
     for (const file of ['ldap-ca.pem', 'oidc-ca.pem']) expect(readFile(file)).toBe(`${certificate}${certificate}`);
@@ -173,7 +173,7 @@ describe('LDAP and OpenID Connect', () => {
   it('name the field of a missing Secret, and leave the API unchanged', async () => {
     const { apply, waitForReason, condition, deployment } = await startFixture();
     const generation = deployment('api')?.metadata.generation;
-    await apply({ ldap: [testDirectory, { ...lab, caSecretName: 'missing' }] });
+    await apply({ ldap: [testDirectory, { ...lab, caSecretName: 'missing', allowUnencrypted: false }] });
     await waitForReason('Ready', 'SecretNotFound');
     expect(condition('Ready')?.message).toContain('spec.ldap[1].caSecretName');
     expect(deployment('api')?.metadata.generation).toBe(generation);
@@ -202,6 +202,6 @@ describe('LDAP and OpenID Connect', () => {
     const isTrue = (type: string) => conditionOf(cloud(), type)?.status === 'True';
     const trusted = () => /^trusted_dashboard = (.*)$/m.exec(readFile('keystone.conf', 'cloud-keystone'))?.[1];
     await waitFor(() => trusted() !== undefined && ['Ready', 'LDAPAvailable', 'OIDCAvailable'].every(isTrue));
-    expect(trusted()).toMatch(/^http:\/\/horizon\.example\.org:\d+\/auth\/websso\/$/);
+    expect(trusted()).toMatch(/^https:\/\/horizon\.example\.org:\d+\/auth\/websso\/$/);
   });
 });

@@ -71,8 +71,12 @@ const ldapDomain = z
     caSecretName: secretNameField()
       .optional()
       .describe(
-        "Name of a Secret that contains the servers' CA in the key `ca.crt`. If it is set, ldap:// URLs use StartTLS. If it is omitted, passwords are sent unencrypted.",
+        "Name of a Secret that contains the servers' CA in the key `ca.crt`. With ldap:// URLs, it enables StartTLS. Required unless allowUnencrypted is true.",
       ),
+    allowUnencrypted: z
+      .boolean()
+      .optional()
+      .describe('Whether Keystone sends passwords to ldap:// URLs without StartTLS. Defaults to false.'),
     bindDN: singleLineField('bindDN', 255)
       .optional()
       .describe('Account with which Keystone searches the directory. If omitted, Keystone binds anonymously.'),
@@ -142,6 +146,10 @@ const ldapDomain = z
         rule: "has(self.caSecretName) || self.urls.all(u, u.matches('^ldap:'))",
         message: 'caSecretName must be set for ldaps URLs, because Keystone has no default CA for LDAP',
       },
+      {
+        rule: 'has(self.caSecretName) != (has(self.allowUnencrypted) && self.allowUnencrypted)',
+        message: 'either caSecretName must be set, or allowUnencrypted must be true to send passwords in clear text',
+      },
     ),
   );
 
@@ -159,3 +167,11 @@ export const ldapField = z
   );
 
 export type LdapDomain = z.output<typeof ldapDomain>;
+
+/**
+ * Returns true if a domain has no CA, and does not allow clear text either. The API server rejects such a domain, except
+ * while it is stored unchanged (validation ratcheting).
+ */
+export function isEncryptionUndecided({ caSecretName, allowUnencrypted }: LdapDomain): boolean {
+  return caSecretName === undefined && allowUnencrypted !== true;
+}

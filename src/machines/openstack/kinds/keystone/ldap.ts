@@ -5,8 +5,9 @@ import type { SecretValueRef } from '../../../engine/secret-template.ts';
 import type { ContainerOptions } from '../../../resources/pods/pod-spec.ts';
 import { userSecret } from '../../../resources/data/secret.ts';
 import { jsonWithSecret, type IdentityCheck } from './identity-check.ts';
-import type { LdapDomain } from './ldap-spec.ts';
+import { isEncryptionUndecided, type LdapDomain } from './ldap-spec.ts';
 import { iniTemplate, type IniSections } from '../../config/secret-encodings.ts';
+import { passwordsUnencrypted } from '../../config/security-risks.ts';
 import { patchScript } from '../../patches/load.ts';
 
 export interface LdapSpec {
@@ -43,9 +44,33 @@ function secretPerDomain(
   return {
     ...userSecret<LdapSpec>({ id, name: () => undefined, key, field: 'ldap' }),
     instances: ({ cr }) =>
-      listDomains(cr.spec).map((domain, index) =>
-        userSecret({ id: `${id}-${index}`, name: () => domain[field], key, field: `ldap[${index}].${field}` }),
-      ),
+      listDomains(cr.spec).map((domain, index) => ({
+        ...userSecret({ id: `${id}-${index}`, name: () => domain[field], key, field: `ldap[${index}].${field}` }),
+        ...(field === 'caSecretName' && isEncryptionUndecided(domain) && { observe: reportMissingCA(domain) }),
+      })),
+  };
+}
+
+function reportMissingCA({ domain }: LdapDomain): ManagedResource<LdapSpec>['observe'] {
+  return ({ kind, name }) => ({
+    ...passwordsUnencrypted,
+    message: `Keystone sends the passwords of the LDAP domain ${domain} unencrypted. To use StartTLS, set caSecretName of that domain. To keep clear text, set its allowUnencrypted to true`,
+    involvedObject: { kind, name },
+  });
+}
+
+/**
+ * Returns the domains that a control plane writes to its Keystone. A domain without a choice of encryption is valid only
+ * if that Keystone already has it, so a recreated Keystone gets the setting that its predecessor had in effect.
+ */
+export function inheritLdapDomains({ ldap }: LdapSpec, live: LdapSpec | undefined): LdapSpec {
+  const stored = listDomains(live ?? {})
+    .filter(isEncryptionUndecided)
+    .map(({ domain }) => domain);
+  return {
+    ldap: ldap?.map((each) =>
+      isEncryptionUndecided(each) && !stored.includes(each.domain) ? { ...each, allowUnencrypted: true } : each,
+    ),
   };
 }
 
@@ -149,7 +174,7 @@ export const ldapCheck: IdentityCheck<LdapSpec> = {
   availableMessage: 'The LDAP directories respond, and their mappings are applied',
   sources: (spec) =>
     listDomains(spec).map((domain) => {
-      const { caSecretName, secretName: _, ...settings } = domain;
+      const { caSecretName, secretName: _, allowUnencrypted: __, ...settings } = domain;
       const tls = { caFile: caSecretName && caFile.path, startTLS: usesStartTls(domain) };
       return jsonWithSecret({ ...settings, ...tls }, bindPasswordRef(domain, 'json'));
     }),
