@@ -709,7 +709,7 @@ spec:
                   description: MTUs that the interfaces of the nodes must support. A node with a smaller MTU is not ready. Set them to tunnelMTU and providerNetworks of Neutron, as a control plane does. An omitted MTU is not checked.
                   type: object
                   properties:
-                    tunnel:
+                    tunnelMTU:
                       description: Minimum MTU in bytes of the interface that carries the tunnels.
                       type: integer
                       minimum: 1280

@@ -26,6 +26,7 @@ import {
   neutronNetworkCases,
   novaNodeGroupCases,
   ovnNodeGroupCases,
+  requiredMtuCases,
 } from './node-groups.ts';
 import { cloudMetadataCases } from './scheduling.ts';
 import {
@@ -202,6 +203,7 @@ export const validationCasesByKind: Readonly<Record<string, KindValidationCases>
       inactivityProbe: durationFieldCases('inactivityProbe', '5s', '600s'),
       openVSwitchUpdateStrategy: enumFieldCases('openVSwitchUpdateStrategy', ['RollingUpdate', 'OnDelete']),
       nodeGroups: ovnNodeGroupCases,
+      requiredMTU: requiredMtuCases,
     },
     invalid: ['northboundDBReplicas', 'southboundDBReplicas'].map((name) => ({
       description: `a cluster with 4 ${name}`,

@@ -208,6 +208,25 @@ export const controlPlaneNodeGroupCases = nodeGroupCases(
 
 const providerNetwork = (index: number) => ({ name: `physnet${index + 1}` });
 
+const networkWithMtu = (index: number) => ({ ...providerNetwork(index), mtu: 9216 });
+
+export const requiredMtuCases: FieldValidationCases = {
+  invalid: [
+    invalidValueCase('requiredMTU', [], 'must be of type object: "array"'),
+    unknownFieldCase('requiredMTU'),
+    ...nest('requiredMTU', (requiredMTU) => ({ requiredMTU }), [
+      ...integerFieldCases('tunnelMTU', 9216, 1280).invalid,
+      ...objectListCases('providerNetworks', 8, networkWithMtu, [
+        ...required('name', 'mtu'),
+        ...strings('name', 32, ['', 'a:b', '*']),
+        ...integerFieldCases('mtu', 9216, 1280).invalid,
+      ]),
+    ]),
+  ],
+  typical: { tunnelMTU: 1500, providerNetworks: [{ name: 'physnet1', mtu: 9000 }] },
+  boundary: { tunnelMTU: 1280, providerNetworks: [...Array(8).keys()].map(networkWithMtu) },
+};
+
 export const neutronNetworkCases: Readonly<Record<string, FieldValidationCases>> = {
   providerNetworks: {
     invalid: objectListCases('providerNetworks', 8, providerNetwork, [

@@ -124,7 +124,7 @@ async function deploy(): Promise<void> {
     RabbitMQ: {},
     OVNNetwork: {
       nodeGroups: [{ name: 'default', gateway: true, tunnelInterface: 'tunnel0', networkMappings }],
-      requiredMTU: { tunnel: 1500, providerNetworks: [{ name: 'physnet1', mtu: 1500 }] },
+      requiredMTU: { tunnelMTU: 1500, providerNetworks: [{ name: 'physnet1', mtu: 1500 }] },
       // The API server accepts the NetworkPolicy only without the host bits.
       networkPolicy: { nodeCIDRs: ['10.89.0.5/24'] },
     },

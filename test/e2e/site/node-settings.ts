@@ -3,7 +3,6 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { inflateSync } from 'node:zlib';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { nodeNetworkSidecar } from '../../../src/machines/openstack/kinds/ovn/node-network.ts';
 import { testBranding } from '../../support/branding.ts';
 import { toolCacheDir } from '../../support/tools.ts';
 import { guestExec, guestFlavor } from '../guest/cloud.ts';
@@ -24,7 +23,8 @@ const runInCompute = (script: string) => exec('nova-compute', 'nova-compute', 's
 
 /** Runs the network script of the node against a second Open vSwitch, and returns the lines that `steps` prints. */
 async function runWithPrivateOpenVSwitch(steps: string): Promise<string[]> {
-  const script = nodeNetworkSidecar({}, { image: '', mounts: [] }).script.replace('/dev/termination-log', 'message');
+  const path = 'src/machines/openstack/kinds/ovn/scripts/configure_node_network.sh';
+  const script = readFileSync(path, 'utf8').replace('/dev/termination-log', 'message');
   const harness = readFileSync(join(import.meta.dirname, 'existing-bridge.sh'), 'utf8');
   const command = ['unshare', '--net', '--pid', '--mount-proc', '--kill-child', 'sh', '-ec', harness, 'sh'];
   return (await exec('ovn-ovs', 'openvswitch-vswitchd', ...command, script, steps)).trim().split('\n');

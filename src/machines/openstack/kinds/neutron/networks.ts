@@ -79,7 +79,7 @@ export type NetworksSpec = z.output<z.ZodObject<typeof networkFields>>;
 /** Returns the MTUs that the networks need on the nodes, as the field `requiredMTU` of an OVNNetwork. */
 export function toRequiredMtu({ providerNetworks, tunnelMTU }: NetworksSpec) {
   return {
-    tunnel: tunnelMTU,
+    tunnelMTU,
     providerNetworks: providerNetworks.map(({ name, mtu = ethernetMtu }) => ({ name, mtu })),
   };
 }

@@ -64,7 +64,7 @@ function watch(rounds: readonly Round[], { gateway = true, tunnel = 1500, mtu = 
     { providerNetwork: 'public', bridge: 'br-ex', interface: 'eth1' },
     { providerNetwork: 'site', bridge: 'br-site' },
   ];
-  const requiredMTU = { tunnel, providerNetworks: [{ name: 'public', mtu }] };
+  const requiredMTU = { tunnelMTU: tunnel, providerNetworks: [{ name: 'public', mtu }] };
   const { env } = nodeNetworkSidecar(
     { gateway, networkMappings, tunnelInterface: 'tunnel0' },
     { image: '', mounts: [], requiredMTU, southbound: { mounts: [], tlsArgs: [] } },

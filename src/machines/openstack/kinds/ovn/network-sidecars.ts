@@ -30,7 +30,7 @@ export function nodeNetworkSidecar(
     ...(gateway ? ['enable-chassis-as-gw'] : []),
     ...(availabilityZone === undefined ? [] : [`availability-zones=${availabilityZone}`]),
   ];
-  const { tunnel = '', providerNetworks = [] } = requiredMTU ?? {};
+  const { tunnelMTU = '', providerNetworks = [] } = requiredMTU ?? {};
   const mapped = providerNetworks.filter(({ name }) => networkMappings.some((each) => each.providerNetwork === name));
   return {
     name: nodeNetworkContainerName,
@@ -44,7 +44,7 @@ export function nodeNetworkSidecar(
         .map((each) => `${each.providerNetwork}:${each.bridge}:${each.interface ?? ''}`)
         .join(' '),
       CMS_OPTIONS: cmsOptions.join(','),
-      TUNNEL_MTU: String(tunnel),
+      TUNNEL_MTU: String(tunnelMTU),
       NETWORK_MTUS: mapped.map(({ name, mtu }) => `${name}:${mtu}`).join(' '),
       READY_FILE: readyFile,
       FAULT_FILE: faultFile,

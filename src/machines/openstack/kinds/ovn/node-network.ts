@@ -109,7 +109,7 @@ export const ovnNodeGroupsField = nodeGroupsField(
 /** The MTUs that the nodes check. A control plane copies them from its Neutron section. */
 export const requiredMtuField = z
   .strictObject({
-    tunnel: mtuField(1280).optional().describe('Minimum MTU in bytes of the interface that carries the tunnels.'),
+    tunnelMTU: mtuField(1280).optional().describe('Minimum MTU in bytes of the interface that carries the tunnels.'),
     providerNetworks: z
       .array(
         z.strictObject({
