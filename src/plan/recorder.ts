@@ -133,14 +133,18 @@ export class Recorder {
       if (isSame || owner === undefined || unlistedKinds.includes(object.kind)) continue;
       // The input of a check repeats the manifest.
       if (isCheck(object)) continue;
-      if (before && after && isRendered(this.#operator, after)) {
-        const files = compareFiles(before, after, secretValues, this.#templates.get(name));
-        effects.files.push(...files.map((file) => ({ ...owner.names, ...file })));
-        if (files.some(({ file }) => file in recordAt(before, 'data'))) this.#addImpact(effects, after);
-      } else
+      if (before && after && isRendered(this.#operator, after)) this.#addFiles(effects, before, after, secretValues);
+      else
         this.#addObject(effects, object, before === undefined ? 'create' : after === undefined ? 'delete' : 'update');
     }
     return effects;
+  }
+
+  #addFiles(effects: Effects, before: KubeObject, after: KubeObject, secretValues: readonly string[]): void {
+    const { names } = this.#ownerOf(after)!;
+    const files = compareFiles(before, after, secretValues, this.#templates.get(names.object));
+    effects.files.push(...files.map((file) => ({ ...names, ...file })));
+    if (files.some(({ file }) => file in recordAt(before, 'data'))) this.#addImpact(effects, after);
   }
 
   #addJob(effects: Effects, job: KubeObject): void {

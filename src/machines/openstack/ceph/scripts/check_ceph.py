@@ -68,7 +68,9 @@ def connect(user: str) -> rados.Rados:
             is_unsupported = error.errno == errno.EIO and has_aes256k_key(cluster, user)
             cluster.shutdown()
             if error.errno in (errno.EACCES, errno.EPERM, errno.EIO):
-                raise CheckError(KEY_TYPE_UNSUPPORTED if is_unsupported else KEY_REJECTED, f"client.{user}: {error}") from error
+                raise CheckError(
+                    KEY_TYPE_UNSUPPORTED if is_unsupported else KEY_REJECTED, f"client.{user}: {error}"
+                ) from error
             errors.append(f"{monitor}: {error}")
         else:
             return cluster
