@@ -96,10 +96,10 @@ const annotations: Readonly<Record<keyof typeof Annotation, Entry>> = {
       'Allows the restore to [replace the data of the control plane](../operate/restore.md#restore-with-a-manifest). A recreated restore has another UID, so the value is valid for one run.',
   },
   allowDeletion: {
-    on: 'OpenStackControlPlane, a Nova without one, or one of their PVCs or key Secrets',
+    on: 'OpenStackControlPlane, a Nova without one, or one of their components, PVCs or key Secrets',
     value: 'The `metadata.uid` of that object',
     description:
-      'Lifts the [deletion protection](../concepts/deletion.md#deletion-protection) of the whole cloud, or of that PVC or Secret. `kubectl openstack teardown` sets it.',
+      'Lifts the [deletion protection](../concepts/deletion.md#deletion-protection) of the whole cloud, or of that object. `kubectl openstack teardown` sets it.',
   },
   audit: {
     on: 'Glance, Cinder, Manila and Nova',

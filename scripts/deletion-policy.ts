@@ -12,7 +12,7 @@ interface CloudKind {
   readonly getVirtType: (cloud: string) => string;
   /** True if another policy protects the resource. */
   readonly isComponent?: string;
-  /** The custom resources whose data is protected with the cloud. */
+  /** The custom resources whose data and Pods are protected with the cloud. */
   readonly members: readonly { readonly kind: KindDefinition; readonly name: string; readonly exists?: string }[];
 }
 
@@ -45,9 +45,10 @@ export function buildDeletionAdmissionPolicies(
 }
 
 /**
- * Rejects the deletion of a cloud, and of its namespace, PVCs and irreplaceable Secrets. Also rejects a change to the
- * fake driver, which would remove the compute nodes and end the protection. The API server evaluates the policy
- * once for each cloud in the namespace of the request.
+ * Rejects the deletion of a cloud, and of its namespace, PVCs and irreplaceable Secrets. It rejects the deletion of a
+ * member only in the foreground, because the operator keeps its Pods otherwise. Also rejects a change to the fake
+ * driver, which would remove the compute nodes and end the protection. The API server evaluates the policy once for
+ * each cloud in the namespace of the request.
  */
 function buildDeletionPolicy(name: string, { kind: { type, operator }, getVirtType, isComponent, members }: CloudKind) {
   const needsProtection = `${getVirtType('variables.cloud')} != 'fake'${isComponent ? ` && !${isComponent}` : ''}`;
@@ -61,8 +62,10 @@ function buildDeletionPolicy(name: string, { kind: { type, operator }, getVirtTy
         return member.exists === undefined ? list : `(${member.exists} ? ${list} : [])`;
       })
       .join('\n+ ');
+  const lacksUnlock = (object: string): string =>
+    `${object}.metadata.?annotations['${Annotation.allowDeletion}'].orValue('') != ${object}.metadata.uid`;
   const isProtected = (object: string): string =>
-    `!has(${object}.metadata.deletionTimestamp) && ${object}.metadata.?annotations['${Annotation.allowDeletion}'].orValue('') != ${object}.metadata.uid`;
+    `!has(${object}.metadata.deletionTimestamp) && ${lacksUnlock(object)}`;
   const unlockCommand = (resource: string, object: string): string =>
     `'kubectl annotate --overwrite -n ' + variables.cloud.metadata.namespace + ' ' + ${resource} + '/' + ${object}.metadata.name + ' ${Annotation.allowDeletion}=' + ${object}.metadata.uid`;
   const cloudLabel = `'${type.kind}/' + variables.name`;
@@ -85,6 +88,10 @@ function buildDeletionPolicy(name: string, { kind: { type, operator }, getVirtTy
     isData:
       "variables.resource == 'secrets' ? variables.target.metadata.name in variables.keySecrets\n" +
       `: variables.resource == 'persistentvolumeclaims' && variables.target.metadata.?annotations['${Annotation.owner}'].orValue('') in variables.volumeOwners`,
+    members: listForMembers((kind, member) => [`'${kind.type.plural}/' + ${member}`]),
+    stopsMember:
+      "request.operation == 'DELETE' && request.options.?propagationPolicy.orValue('') == 'Foreground'\n" +
+      "&& variables.resource + '/' + variables.target.metadata.name in variables.members",
     // A namespace that is already being deleted must be able to finish.
     isTerminating:
       "variables.resource == 'namespaces' ? has(variables.target.metadata.deletionTimestamp) : namespaceObject.status.phase == 'Terminating'",
@@ -106,6 +113,16 @@ function buildDeletionPolicy(name: string, { kind: { type, operator }, getVirtTy
         "'this object is protected from deletion, because it holds data or keys of '",
         cloudLabel,
         "'. To allow the deletion of only this object, run: '",
+        unlockCommand('variables.resource', 'variables.target'),
+      ].join(' + '),
+      reason: 'Forbidden',
+    },
+    {
+      expression: `!(variables.stopsMember && variables.isLocked && ${lacksUnlock('variables.target')}) || variables.isTerminating`,
+      messageExpression: [
+        "'this resource is protected from deletion in the foreground, because that stops Pods of '",
+        cloudLabel,
+        "'. Omit --cascade=foreground to keep the Pods. To allow the deletion of only this resource, run: '",
         unlockCommand('variables.resource', 'variables.target'),
       ].join(' + '),
       reason: 'Forbidden',
@@ -136,6 +153,10 @@ function buildDeletionPolicy(name: string, { kind: { type, operator }, getVirtTy
       matchConstraints: {
         resourceRules: [
           { ...deletionsOf(type.group, [type.plural]), operations: ['DELETE', 'UPDATE'] },
+          deletionsOf(
+            type.group,
+            members.map(({ kind }) => kind.type.plural),
+          ),
           deletionsOf('', ['namespaces', 'persistentvolumeclaims', 'secrets']),
         ],
       },

@@ -20,6 +20,29 @@ spec:
         resources:
           - openstackcontrolplanes
       - apiGroups:
+          - openstack.k8s.io
+        apiVersions:
+          - "*"
+        operations:
+          - DELETE
+        resources:
+          - mariadbs
+          - rabbitmqs
+          - memcacheds
+          - ovnnetworks
+          - keystones
+          - designates
+          - glances
+          - cinders
+          - placements
+          - neutrons
+          - novas
+          - barbicans
+          - heats
+          - manilas
+          - octavias
+          - horizons
+      - apiGroups:
           - ""
         apiVersions:
           - "*"
@@ -63,6 +86,28 @@ spec:
       expression: |-
         variables.resource == 'secrets' ? variables.target.metadata.name in variables.keySecrets
         : variables.resource == 'persistentvolumeclaims' && variables.target.metadata.?annotations['openstack.k8s.io/owner'].orValue('') in variables.volumeOwners
+    - name: members
+      expression: |-
+        ['mariadbs/' + variables.name + '-mariadb']
+        + ['rabbitmqs/' + variables.name + '-rabbitmq']
+        + ['memcacheds/' + variables.name + '-memcached']
+        + (has(variables.cloud.spec.ovnNetwork) ? ['ovnnetworks/' + variables.name + '-ovn'] : [])
+        + ['keystones/' + variables.name + '-keystone']
+        + (has(variables.cloud.spec.designate) ? ['designates/' + variables.name + '-designate'] : [])
+        + ['glances/' + variables.name + '-glance']
+        + (has(variables.cloud.spec.cinder) ? ['cinders/' + variables.name + '-cinder'] : [])
+        + ['placements/' + variables.name + '-placement']
+        + ['neutrons/' + variables.name + '-neutron']
+        + ['novas/' + variables.name + '-nova']
+        + (has(variables.cloud.spec.barbican) ? ['barbicans/' + variables.name + '-barbican'] : [])
+        + (has(variables.cloud.spec.heat) ? ['heats/' + variables.name + '-heat'] : [])
+        + (has(variables.cloud.spec.manila) ? ['manilas/' + variables.name + '-manila'] : [])
+        + (has(variables.cloud.spec.octavia) ? ['octavias/' + variables.name + '-octavia'] : [])
+        + (has(variables.cloud.spec.horizon) ? ['horizons/' + variables.name + '-horizon'] : [])
+    - name: stopsMember
+      expression: |-
+        request.operation == 'DELETE' && request.options.?propagationPolicy.orValue('') == 'Foreground'
+        && variables.resource + '/' + variables.target.metadata.name in variables.members
     - name: isTerminating
       expression: "variables.resource == 'namespaces' ? has(variables.target.metadata.deletionTimestamp) : namespaceObject.status.phase == 'Terminating'"
   validations:
@@ -71,6 +116,9 @@ spec:
       reason: Forbidden
     - expression: "!(variables.isData && variables.isLocked && !has(variables.target.metadata.deletionTimestamp) && variables.target.metadata.?annotations['openstack.k8s.io/allow-deletion'].orValue('') != variables.target.metadata.uid) || variables.isTerminating"
       messageExpression: "'this object is protected from deletion, because it holds data or keys of ' + 'OpenStackControlPlane/' + variables.name + '. To allow the deletion of only this object, run: ' + 'kubectl annotate --overwrite -n ' + variables.cloud.metadata.namespace + ' ' + variables.resource + '/' + variables.target.metadata.name + ' openstack.k8s.io/allow-deletion=' + variables.target.metadata.uid"
+      reason: Forbidden
+    - expression: "!(variables.stopsMember && variables.isLocked && variables.target.metadata.?annotations['openstack.k8s.io/allow-deletion'].orValue('') != variables.target.metadata.uid) || variables.isTerminating"
+      messageExpression: "'this resource is protected from deletion in the foreground, because that stops Pods of ' + 'OpenStackControlPlane/' + variables.name + '. Omit --cascade=foreground to keep the Pods. To allow the deletion of only this resource, run: ' + 'kubectl annotate --overwrite -n ' + variables.cloud.metadata.namespace + ' ' + variables.resource + '/' + variables.target.metadata.name + ' openstack.k8s.io/allow-deletion=' + variables.target.metadata.uid"
       reason: Forbidden
     - expression: request.operation != 'UPDATE' || !variables.isLocked || dyn(object).spec.?nova.?virtType.orValue('') != 'fake'
       messageExpression: "'virtType must not change to fake, because that removes all compute nodes from ' + 'OpenStackControlPlane/' + variables.name + '. If you intend this, first unlock the cloud. To do so, run: ' + 'kubectl annotate --overwrite -n ' + variables.cloud.metadata.namespace + ' ' + 'openstackcontrolplane' + '/' + variables.cloud.metadata.name + ' openstack.k8s.io/allow-deletion=' + variables.cloud.metadata.uid"
@@ -108,6 +156,21 @@ spec:
           - UPDATE
         resources:
           - novas
+      - apiGroups:
+          - openstack.k8s.io
+        apiVersions:
+          - "*"
+        operations:
+          - DELETE
+        resources:
+          - mariadbs
+          - rabbitmqs
+          - memcacheds
+          - keystones
+          - glances
+          - cinders
+          - placements
+          - neutrons
       - apiGroups:
           - ""
         apiVersions:
@@ -148,6 +211,20 @@ spec:
       expression: |-
         variables.resource == 'secrets' ? variables.target.metadata.name in variables.keySecrets
         : variables.resource == 'persistentvolumeclaims' && variables.target.metadata.?annotations['openstack.k8s.io/owner'].orValue('') in variables.volumeOwners
+    - name: members
+      expression: |-
+        (has(variables.cloud.spec.mariadbRef) ? ['mariadbs/' + string(variables.cloud.spec.mariadbRef)] : [])
+        + (has(variables.cloud.spec.rabbitmqRef) ? ['rabbitmqs/' + string(variables.cloud.spec.rabbitmqRef)] : [])
+        + (has(variables.cloud.spec.memcachedRef) ? ['memcacheds/' + string(variables.cloud.spec.memcachedRef)] : [])
+        + (has(variables.cloud.spec.keystoneRef) ? ['keystones/' + string(variables.cloud.spec.keystoneRef)] : [])
+        + (has(variables.cloud.spec.glanceRef) ? ['glances/' + string(variables.cloud.spec.glanceRef)] : [])
+        + (has(variables.cloud.spec.cinderRef) ? ['cinders/' + string(variables.cloud.spec.cinderRef)] : [])
+        + (has(variables.cloud.spec.placementRef) ? ['placements/' + string(variables.cloud.spec.placementRef)] : [])
+        + (has(variables.cloud.spec.neutronRef) ? ['neutrons/' + string(variables.cloud.spec.neutronRef)] : [])
+    - name: stopsMember
+      expression: |-
+        request.operation == 'DELETE' && request.options.?propagationPolicy.orValue('') == 'Foreground'
+        && variables.resource + '/' + variables.target.metadata.name in variables.members
     - name: isTerminating
       expression: "variables.resource == 'namespaces' ? has(variables.target.metadata.deletionTimestamp) : namespaceObject.status.phase == 'Terminating'"
   validations:
@@ -156,6 +233,9 @@ spec:
       reason: Forbidden
     - expression: "!(variables.isData && variables.isLocked && !has(variables.target.metadata.deletionTimestamp) && variables.target.metadata.?annotations['openstack.k8s.io/allow-deletion'].orValue('') != variables.target.metadata.uid) || variables.isTerminating"
       messageExpression: "'this object is protected from deletion, because it holds data or keys of ' + 'Nova/' + variables.name + '. To allow the deletion of only this object, run: ' + 'kubectl annotate --overwrite -n ' + variables.cloud.metadata.namespace + ' ' + variables.resource + '/' + variables.target.metadata.name + ' openstack.k8s.io/allow-deletion=' + variables.target.metadata.uid"
+      reason: Forbidden
+    - expression: "!(variables.stopsMember && variables.isLocked && variables.target.metadata.?annotations['openstack.k8s.io/allow-deletion'].orValue('') != variables.target.metadata.uid) || variables.isTerminating"
+      messageExpression: "'this resource is protected from deletion in the foreground, because that stops Pods of ' + 'Nova/' + variables.name + '. Omit --cascade=foreground to keep the Pods. To allow the deletion of only this resource, run: ' + 'kubectl annotate --overwrite -n ' + variables.cloud.metadata.namespace + ' ' + variables.resource + '/' + variables.target.metadata.name + ' openstack.k8s.io/allow-deletion=' + variables.target.metadata.uid"
       reason: Forbidden
     - expression: request.operation != 'UPDATE' || !variables.isLocked || dyn(object).spec.virtType != 'fake'
       messageExpression: "'virtType must not change to fake, because that removes all compute nodes from ' + 'Nova/' + variables.name + '. If you intend this, first unlock the cloud. To do so, run: ' + 'kubectl annotate --overwrite -n ' + variables.cloud.metadata.namespace + ' ' + 'nova' + '/' + variables.cloud.metadata.name + ' openstack.k8s.io/allow-deletion=' + variables.cloud.metadata.uid"

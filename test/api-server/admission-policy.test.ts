@@ -514,6 +514,17 @@ describe('the deletion protection', () => {
     secret('a-keystone-credential-keys'),
     volume('data-a-mariadb-0', 'MariaDB/a-mariadb'),
   ];
+  const child = (kind: string, name: string) => object(kind, { spec: {} }, { name, namespace });
+  const [ovn, novaChild, childOfFake] = [
+    child('OVNNetwork', 'a-ovn'),
+    child('Nova', 'a-nova'),
+    child('OVNNetwork', 'a-test-ovn'),
+  ];
+  const applyChildren = (owner: string, ...children: KubeObject[]) => {
+    const uid = kubectl('get', '-n', namespace, `oscp/${owner}`, '-o=jsonpath={.metadata.uid}').trim();
+    const ownerReferences = [{ apiVersion: cloud.apiVersion, kind: cloud.kind, name: owner, uid, controller: true }];
+    applyAll(...children.map((each) => ({ ...each, metadata: { ...each.metadata, ownerReferences } })));
+  };
   const cloudNamespace = { apiVersion: 'v1', kind: 'Namespace', metadata: { name: namespace } };
   const unprotected = [
     controlPlane('a-test', { nova: { virtType: 'fake' } }),
@@ -523,16 +534,21 @@ describe('the deletion protection', () => {
     // The cloud has no Barbican, so this is retained data.
     secret('a-barbican-kek'),
   ];
-  const remove = ({ kind, metadata }: KubeObject, user: string | undefined = admin) =>
-    dryRun(user, 'DELETE', `${collectionPath(kind, metadata.namespace)}/${metadata.name}`);
+  const remove = ({ kind, metadata }: KubeObject, user: string | undefined = admin, propagationPolicy?: string) =>
+    // With a body, the API server ignores the options in the query.
+    dryRun(user, 'DELETE', `${collectionPath(kind, metadata.namespace)}/${metadata.name}`, {
+      dryRun: ['All'],
+      propagationPolicy,
+    });
   const update = ({ kind, metadata }: KubeObject, spec: object) =>
     dryRun(admin, 'PATCH', `${collectionPath(kind, metadata.namespace)}/${metadata.name}`, { spec });
   const denial = 'is protected from deletion';
   /** Runs the last command in the error message of a deletion. */
-  const unlock = async (target: KubeObject) => {
-    await eventually(() => remove(target)).toContain(denial);
-    kubectl(...((await remove(target)).split('run: kubectl ').at(-1) ?? '').split(' '));
-    await eventually(() => remove(target)).toBe('allowed');
+  const unlock = async (target: KubeObject, propagationPolicy?: string) => {
+    const request = () => remove(target, admin, propagationPolicy);
+    await eventually(request).toContain(denial);
+    kubectl(...((await request()).split('run: kubectl ').at(-1) ?? '').split(' '));
+    await eventually(request).toBe('allowed');
   };
   const annotateCloud = (suffix: string) =>
     kubectl('annotate', '--overwrite', '-n', namespace, 'openstackcontrolplane/a', Annotation.allowDeletion + suffix);
@@ -540,6 +556,8 @@ describe('the deletion protection', () => {
   beforeAll(async () => {
     applyAll({ ...cloudNamespace, metadata: { name: namespace, labels: { [ENABLED_LABEL]: 'true' } } });
     applyAll(cloud, key, database, ...unprotected);
+    applyChildren('a', ovn, novaChild);
+    applyChildren('a-test', childOfFake);
     await vi.waitFor(async () => expect(await remove(key)).toContain(denial), propagation);
   });
 
@@ -550,6 +568,20 @@ describe('the deletion protection', () => {
       expect(await dryRun(admin, 'DELETE', collectionPath(kind, namespace))).toContain(denial);
     for (const target of [...unprotected, { ...cloudNamespace, metadata: { name: plain } }])
       expect(await remove(target), target.metadata.name).toBe('allowed');
+  });
+
+  it('denies the deletion of a child only if that would stop its Pods', async () => {
+    for (const target of [ovn, novaChild]) {
+      expect(await remove(target, admin, 'Foreground')).toContain(denial);
+      for (const policy of [undefined, 'Background', 'Orphan'])
+        expect(await remove(target, admin, policy)).toBe('allowed');
+      expect(await remove(target, operator, 'Foreground')).toBe('allowed');
+    }
+    const options = { dryRun: ['All'], propagationPolicy: 'Foreground' };
+    expect(await dryRun(admin, 'DELETE', collectionPath('Nova', namespace), options)).toContain(denial);
+    expect(await remove(childOfFake, admin, 'Foreground')).toBe('allowed');
+    await unlock(novaChild, 'Foreground');
+    expect(await remove(ovn, admin, 'Foreground')).toContain(denial);
   });
 
   it('denies a change to the fake driver, but no other change', async () => {
@@ -567,7 +599,7 @@ describe('the deletion protection', () => {
 
   it('unlocks the whole cloud with one command, but not with the UID of another cloud', async () => {
     await unlock(cloudNamespace);
-    for (const target of [cloud, key, database]) expect(await remove(target)).toBe('allowed');
+    for (const target of [cloud, key, database, ovn]) expect(await remove(target, admin, 'Foreground')).toBe('allowed');
     expect(await update(cloud, { nova: { virtType: 'fake' } })).toBe('allowed');
     annotateCloud('=0c9d4f0e-6f0f-4a55-9d3c-5b2f3f6f1a77');
     for (const target of [cloud, key, cloudNamespace]) await eventually(() => remove(target)).toContain(denial);
@@ -589,19 +621,15 @@ describe('the deletion protection', () => {
       place(key),
       place(database),
     ];
-    applyAll(...targets, fake);
+    const mariadb = place(child('MariaDB', 'a-mariadb'));
+    applyAll(...targets, fake, mariadb);
     for (const target of targets) await eventually(() => remove(target)).toContain(denial);
     expect(await remove(fake)).toBe('allowed');
+    expect(await remove(mariadb, admin, 'Foreground')).toContain(denial);
     expect(await update(nova, { virtType: 'fake' })).toContain('virtType must not change to fake');
     await unlock(nova);
     for (const target of targets) await eventually(() => remove(target)).toBe('allowed');
     kubectl('delete', 'namespace', name, '--wait=false');
-
-    const uid = kubectl('get', '-n', namespace, 'oscp/a', '-o=jsonpath={.metadata.uid}').trim();
-    const ownerReferences = [{ apiVersion: cloud.apiVersion, kind: cloud.kind, name: 'a', uid, controller: true }];
-    const component = object('Nova', { spec: {} }, { namespace, ownerReferences });
-    applyAll(component);
-    expect(await remove(component)).toBe('allowed');
   });
 
   it('is reported by preflight if it is missing or not enforced', async () => {
