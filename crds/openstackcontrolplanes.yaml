@@ -3999,6 +3999,7 @@ spec:
                           - cinder-heartbeat
                           - cinder-root-helper
                           - cinder-internal-keystone
+                          - cinder-restored-volumes
                     housekeeping:
                       description: If set, a scheduled Job permanently removes the database rows of deleted objects. In a control plane, omitted fields default to its spec.housekeeping.
                       type: object

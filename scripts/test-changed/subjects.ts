@@ -64,7 +64,8 @@ export const subjects: readonly (readonly [sources: string, ...tests: string[]])
   [`${kinds}/rabbitmq/**`, 'e2e/ha/{rabbitmq,server-upgrades}'],
 
   // The programs in Pods, which their tests take from a rendered Pod
-  [`${os}/backup/**`, 'config-escaping/backup-*'],
+  [`${os}/backup/**`, 'config-escaping/{backup-*,restored-volumes}'],
+  [`${kinds}/cinder/**`, 'config-escaping/restored-volumes'],
   [`${os}/config/**`, 'config-escaping/{broker-url,config-check,options,url-json-env}'],
   [`${os}/credentials/**`, 'config-escaping/{account-rights,database-password,identity,rabbitmq}'],
   [`${os}/database/**`, 'config-escaping/{database-password,keystone-migration,service-records}'],

@@ -159,6 +159,7 @@ describe.each(Object.keys(supportedReleases))('OpenStack %s', (release) => {
         'uwsgi-signals': 'applied',
         'node-requests': 'applied',
         'cinder-internal-keystone': 'applied',
+        'cinder-restored-volumes': 'applied',
       });
     });
 

@@ -79,8 +79,8 @@ async function storeSecret(payload: string): Promise<string> {
 const uploadImage = (name: string) =>
   openstack(`echo ${name} >/tmp/raw; openstack image create --file /tmp/raw ${name} -f value -c id`);
 
-async function extendVolume(id: string): Promise<void> {
-  await api('volume', 'POST', `/volumes/${id}/action`, { 'os-extend': { new_size: 2 } });
+async function extendVolume(id: string, size = 3): Promise<void> {
+  await api('volume', 'POST', `/volumes/${id}/action`, { 'os-extend': { new_size: size } });
   await waitForStatus('volume', id);
 }
 
@@ -146,7 +146,7 @@ async function changeCloudAfterBackup() {
   await waitForCondition(namespace, controlPlane, 'Ready', 180);
   for (const address of Object.values(addresses)) await waitUntilReachable(address);
   const [newSecret, newKek] = [await storeSecret('new'), await readKek()];
-  const storage = { attached, extended, deletedVolume, deletedImage, newVolume, newImage };
+  const storage = { attached, kept, extended, deletedVolume, deletedImage, newVolume, newImage };
   return {
     backupID,
     moved,
@@ -190,6 +190,7 @@ describe('A restore in place', () => {
   it('reports exactly the differences', async () => {
     expect(await getDataCondition()).toMatchObject({ status: 'False', reason: 'DifferencesFound' });
     const expected = [
+      `busy volume ${cloud.attached}`,
       `changed instance ${cloud.started.id}`,
       `missing image ${cloud.deletedImage}`,
       `missing volume ${cloud.deletedVolume}`,
@@ -214,6 +215,30 @@ describe('A restore in place', () => {
     expect(await getServer(filtered.id)).toMatchObject({ locked: true, locked_reason: 'in use' });
   });
 
+  it('refuses to delete, attach or truncate a volume whose record is outdated', async () => {
+    const { attached, extended, filtered } = cloud;
+    for (const id of [attached, extended]) {
+      await expect(api('volume', 'DELETE', `/volumes/${id}`)).rejects.toThrow('is locked');
+      await expect(api('volume', 'POST', `/volumes/${id}/action`, { 'os-force_delete': {} })).rejects.toThrow(
+        'is locked',
+      );
+    }
+    await expect(extendVolume(extended, 2)).rejects.toThrow('is locked');
+    const attachment = { volumeAttachment: { volumeId: attached } };
+    await expect(api('compute', 'POST', `/servers/${filtered.id}/os-volume_attachments`, attachment)).rejects.toThrow(
+      'is locked',
+    );
+  });
+
+  it('does not lock a volume that is detached from a confirmed instance', async () => {
+    await api('compute', 'DELETE', `/servers/${cloud.filtered.id}/os-volume_attachments/${cloud.kept}`);
+    await waitForStatus('volume', cloud.kept);
+    // Only an unlocked volume can be reserved. The undo backup needs the attachment.
+    const volumeAttachment = { volumeId: cloud.kept };
+    await api('compute', 'POST', `/servers/${cloud.filtered.id}/os-volume_attachments`, { volumeAttachment });
+    await waitForStatus('volume', cloud.kept, 'in-use');
+  });
+
   it('enforces the restored firewall, and applies later updates', async () => {
     await waitUntilReachable(cloud.addresses.started);
     expect(await isReachable(cloud.addresses.filtered)).toBe(false);
@@ -221,7 +246,7 @@ describe('A restore in place', () => {
     await waitUntilReachable(cloud.addresses.filtered);
   });
 
-  it('releases an instance after its remedy', async () => {
+  it('releases an instance and a volume after their remedies', async () => {
     const { started, repaired, addresses, extended } = cloud;
     await act(started.id, { 'os-resetState': { state: 'active' } });
     await extendVolume(extended);
@@ -237,6 +262,8 @@ describe('A restore in place', () => {
     await waitForServer(repaired.id, 'locked', false);
     const remaining = await audit(2);
     expect(remaining.filter((line) => [started.id, repaired.id, extended].some((id) => line.endsWith(id)))).toEqual([]);
+    await api('volume', 'POST', `/volumes/${extended}/action`, { 'os-reserve': {} });
+    await api('volume', 'POST', `/volumes/${extended}/action`, { 'os-unreserve': {} });
   });
 
   it('is undone by a restore of its undo backup', async () => {

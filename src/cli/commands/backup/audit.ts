@@ -24,7 +24,7 @@ export const auditCommand: CommandDefinition<{ timeout: number; output: 'text' |
   name: 'audit',
   summary: 'Compare the databases with the real instances, volumes, shares and images',
   description:
-    'List the instances, volumes, shares and images that are missing, orphaned, moved or resized, each with its remedy. The audit changes nothing in OpenStack, and updates the DataConsistent condition. ' +
+    'List the instances, volumes, shares and images that are missing, orphaned, moved or resized, each with its remedy. The audit releases the volumes that a restore has locked if they match their records, and updates the DataConsistent condition. ' +
     'The exit code is 2 if a difference needs a repair. Orphaned volumes, shares and images only waste space, and do not affect the exit code.\n\n' +
     'Requires permission to list and patch the custom resources, to list Jobs and to read Pod logs.',
   options: [timeoutOption, outputOption('text', 'json')],

@@ -166,17 +166,20 @@ function checkCompatibility(scope: Scope, kinds: DataKinds): TaskProgress {
   return results.find(({ blocked }) => blocked.isFinal) ?? results[0];
 }
 
-const protectionPatch: PatchName = 'nova-restored-instances';
+const protectionPatches: readonly PatchName[] = ['nova-restored-instances', 'cinder-restored-volumes'];
 
-/** Without the patch, nova-compute can delete or stop an instance that has changed since the backup. */
-function checkInstanceProtection(scope: Scope, kinds: DataKinds): BlockedResult | undefined {
+/** Without these patches, OpenStack can destroy an instance or a volume that has changed since the backup. */
+function checkProtectionPatches(scope: Scope, kinds: DataKinds): BlockedResult | undefined {
   const services: readonly StoredResource<{ disabledPatches: readonly string[] }>[] = listServices(scope, kinds).map(
     ({ live }) => live,
   );
-  const nova = services.find(({ spec }) => spec?.disabledPatches?.includes(protectionPatch));
-  if (nova === undefined) return undefined;
-  const message = `${describeObject(nova)} disables the patch ${protectionPatch}, which protects the instances after a restore. Remove it from disabledPatches`;
-  return { blocked: { ...waitFor(scope, nova, message, 'RestoreUnsafe').blocked, stalled: true } };
+  for (const service of services) {
+    const patch = protectionPatches.find((name) => service.spec?.disabledPatches?.includes(name));
+    if (patch === undefined) continue;
+    const message = `${describeObject(service)} disables the patch ${patch}, which prevents data loss after a restore. Remove it from disabledPatches`;
+    return { blocked: { ...waitFor(scope, service, message, 'RestoreUnsafe').blocked, stalled: true } };
+  }
+  return undefined;
 }
 
 /** Waits for an upgrade of the broker or of OVN. A stuck upgrade does not delay the restore. */
@@ -321,7 +324,7 @@ export function defineRestoreChecks(kinds: DataKinds, backup: KindDefinition) {
     'preconditions',
     'The services can be stopped and restored safely',
     (scope) =>
-      checkInstanceProtection(scope, kinds) ??
+      checkProtectionPatches(scope, kinds) ??
       checkKeySecrets(scope, kinds) ??
       checkServicesCanStop(scope, kinds) ??
       checkServicesCanRestart(scope, kinds) ??

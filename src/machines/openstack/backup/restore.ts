@@ -224,7 +224,8 @@ export function defineRestore(kinds: DataKinds, backup: KindDefinition): KindDef
       ],
     },
     Imported: {
-      description: 'The databases contain the data of the backup. Each instance is locked until its node confirms it.',
+      description:
+        'The databases contain the data of the backup. Each instance and volume is locked until it is found to match its record.',
       completeWhen: 'import Job succeeded',
       lock,
       resources: [importStep],

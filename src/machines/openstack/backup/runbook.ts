@@ -92,14 +92,15 @@ export const backupRunbook: Readonly<Record<string, RunbookEntry>> = {
     docsPage: 'operate/after-restore.md',
   },
   AuditFailed: {
-    description: 'The audit Job cannot read the database or Ceph. The operator retries it.',
+    description:
+      'The audit Job cannot read the database or Ceph. The operator retries it. After a restore, the volumes stay locked until the audit of Cinder succeeds.',
     commands: ['kubectl openstack audit -n $NS'],
     docsPage: 'operate/after-restore.md',
   },
   RestoreUnsafe: {
     requiresUserAction: true,
     description:
-      'The control plane disables a runtime patch that protects the instances after a restore, or a held service could not start again. Nothing has been changed. Remove the patch from `spec.nova.disabledPatches`, or end the hold. The restore then continues.',
+      'The control plane disables a runtime patch that protects instances or volumes after a restore, or a held service could not start again. Nothing has been changed. Remove the patch from `spec.nova.disabledPatches`, or end the hold. The restore then continues.',
     commands: [describeResourceCommand],
     docsPage: 'operate/restore.md',
   },

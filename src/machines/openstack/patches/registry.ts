@@ -4,7 +4,7 @@
  */
 
 import { asset, withPythonModules } from '../../engine/asset.ts';
-import { restoreLockModule } from '../backup/restore-lock.ts';
+import { restoreLockModule, volumeLockModule } from '../backup/restore-lock.ts';
 
 interface RuntimePatch {
   /** The kinds that load the patch. Defaults to all services. */
@@ -206,6 +206,39 @@ const patches = {
     targets: ['keystoneclient.client:Client', 'cinder.api.api_utils:_keystone_client uses client Client'],
     onFailure: 'skip',
     source: asset(import.meta.url, 'scripts/use_internal_keystone.py'),
+  },
+  'cinder-restored-volumes': {
+    kinds: ['Cinder'],
+    images: ['cinder-api'],
+    releases: ['2025.1', reviewed],
+    reason:
+      'After a restore, a user can **destroy a volume** whose [record is outdated](../operate/after-restore.md#locked-volumes). No volume status prevents every such request.',
+    upstream: { none: 'It would be a new feature. Cinder assumes that its database is never older than its storage.' },
+    targets: [
+      ...[
+        'delete(self, context, volume, force, unmanage_only, cascade)',
+        'retype(self, context, volume, new_type, migration_policy)',
+        'migrate_volume',
+        'revert_to_snapshot(self, context, volume, snapshot)',
+        'reimage',
+        'reserve_volume(self, context, volume)',
+        'initialize_connection(self, context, volume, connector)',
+        'attach',
+        '_extend(self, context, volume, new_size, attached)',
+        'extend uses _extend',
+        'extend_attached_volume uses _extend',
+        'attachment_create(self, ctxt, volume_ref, instance_uuid, connector, attach_mode)',
+        'attachment_delete(self, ctxt, attachment)',
+      ].map((method) => `cinder.volume.api:API.${method}`),
+      'cinder.backup.api:API.restore(self, context, backup_id, volume_id, name)',
+      'cinder.group.api:API.delete(self, context, group, delete_volumes)',
+      'cinder.compute.nova:novaclient(context, privileged_user, timeout, api_version)',
+    ],
+    onFailure: 'exit',
+    source: withPythonModules(
+      { ...restoreLockModule, ...volumeLockModule },
+      asset(import.meta.url, 'scripts/protect_restored_volumes.py'),
+    ),
   },
   'glance-stage-proxy': {
     kinds: ['Glance'],

@@ -1,4 +1,4 @@
-/** The read-only Job that compares a service's database with its instances, volumes or images (ADR 13). */
+/** The Job that compares a service's database with its instances, volumes or images (ADR 13). */
 
 import * as z from 'zod';
 import { parseDataAcceptance } from '../../engine/annotations.ts';

@@ -1,6 +1,6 @@
 #!/bin/bash
-# Replaces the databases with the dump in $WORK, and locks the restored instances. Arguments: the login options of the
-# MariaDB client.
+# Replaces the databases with the dump in $WORK, and locks the restored instances and volumes. Arguments: the login
+# options of the MariaDB client.
 set -euo pipefail
 
 login=("$@")
@@ -33,4 +33,15 @@ for cell in $cells; do
       SET m.value = LEFT(CONCAT('$reason', IF(i.locked, CONCAT('; previous lock: ', IFNULL(i.locked_by, 'owner'), ': ', m.value), '')), 255)
       WHERE $is_placed AND NOT (i.locked_by <=> 'admin' AND m.value LIKE '$reason%');
     UPDATE instances i SET i.locked = 1, i.locked_by = 'admin' WHERE $is_placed" || fail
+done
+
+# A volume may have been extended, attached or detached since the backup. `volume_lock.py` describes these entries.
+cinders=$(run --execute "SELECT table_schema FROM information_schema.tables WHERE table_name = 'volume_admin_metadata'") || fail
+for cinder in $cinders; do
+  run "$cinder" --execute "
+    DELETE FROM volume_admin_metadata WHERE \`key\` LIKE 'restore_lock%';
+    INSERT INTO volume_admin_metadata (created_at, deleted, volume_id, \`key\`, value)
+      SELECT UTC_TIMESTAMP(), 0, id, 'restore_lock', '' FROM volumes WHERE deleted = 0
+      UNION ALL SELECT UTC_TIMESTAMP(), 0, volume_id, CONCAT('restore_lock:', id), '' FROM volume_attachment
+        WHERE deleted = 0 AND instance_uuid IS NOT NULL" || fail
 done

@@ -1,9 +1,10 @@
 /** Cinder, the Block Storage service: its API, scheduler, volume service and backup service on Ceph RBD. */
 
 import { Builtin } from '../../../../kube/object.ts';
-import { asset, shellCommand } from '../../../engine/asset.ts';
+import { asset, shellCommand, withPythonModules } from '../../../engine/asset.ts';
 import type { RenderContext } from '../../../engine/render-context.ts';
 import { instanceUserStatus, instanceUserStatusFields } from '../../ceph/instance-users.ts';
+import { volumeLockModule } from '../../backup/restore-lock.ts';
 import { middlewareSections } from '../../config/component-config.ts';
 import { defineOpenStackService } from '../../service/define-service.ts';
 import { castellanRestrictedOptions } from '../../config/forbidden-options.ts';
@@ -20,9 +21,10 @@ import { cinderCeph as ceph, cinderUid as uid } from './storage.ts';
 import { patchScript } from '../../patches/load.ts';
 
 const loadPolicyScript = asset(import.meta.url, 'scripts/load_policy.py');
+const apiPatches = patchScript(['cinder-internal-keystone', 'cinder-restored-volumes']);
 const workerPatches = patchScript(['cinder-heartbeat', 'cinder-root-helper']);
 const hasHeartbeatsScript = asset(import.meta.url, 'scripts/has_heartbeats.sh');
-const auditScript = asset(import.meta.url, 'scripts/audit_volumes.py');
+const auditScript = withPythonModules(volumeLockModule, asset(import.meta.url, 'scripts/audit_volumes.py'));
 
 /**
  * The requests that nova-compute sends without the token of a user: when it confirms a resize, offloads a shelved
@@ -95,7 +97,7 @@ export const cinder = defineOpenStackService({
     port: cinderApiPort,
     wsgi: 'cinder.wsgi.api:application',
     healthPath: '/healthcheck',
-    preload: [loadPolicyScript, nodeRequestsScript, patchScript(['cinder-internal-keystone'])].join('\n'),
+    preload: [loadPolicyScript, nodeRequestsScript, apiPatches].join('\n'),
   },
   workers: {
     scheduler: {

@@ -1,4 +1,4 @@
-"""Helpers for the Jobs that compare a service's database with the real objects. They change nothing.
+"""Helpers for the Jobs that compare a service's database with the real objects.
 
 $AUDIT is a JSON object. Its key `config` is the path of the service's configuration file.
 """
@@ -32,29 +32,36 @@ class Difference(NamedTuple):
     dangerous: bool = True
 
 
-def query(statement: str) -> list[Any]:
+def connect_to_database() -> Any:
+    """Returns a context manager for one transaction."""
     conf = cfg.ConfigOpts()
     conf.register_opt(cfg.StrOpt("connection"), "database")
     conf(["--config-file", settings["config"]])
-    with sqlalchemy.create_engine(conf.database.connection, poolclass=sqlalchemy.NullPool).connect() as connection:
+    return sqlalchemy.create_engine(conf.database.connection, poolclass=sqlalchemy.NullPool).begin()
+
+
+def query(statement: str) -> list[Any]:
+    with connect_to_database() as connection:
         return list(connection.execute(sqlalchemy.text(statement)))
 
 
-def list_rbd_images(user: str, pool: str) -> dict[str, int]:
-    """Returns the size in bytes of each image in the pool, by name."""
+def list_rbd_images(
+    user: str, pool: str, describe: Callable[[Any], Any] = lambda image: image.size()
+) -> dict[str, Any]:
+    """Returns the description of each image in the pool, by name. It defaults to the size in bytes."""
     import rados
     import rbd
 
-    sizes = {}
+    images = {}
     with rados.Rados(rados_id=user, conffile=rados.Rados.DEFAULT_CONF_FILES, conf=CEPH_TIMEOUTS) as cluster:
         with cluster.open_ioctx(pool) as ioctx:
             for name in rbd.RBD().list(ioctx):
                 try:
                     with rbd.Image(ioctx, name, read_only=True) as image:
-                        sizes[name] = image.size()
+                        images[name] = describe(image)
                 except rbd.ImageNotFound:
                     continue
-    return sizes
+    return images
 
 
 def report(find_differences: Callable[[], Iterable[Difference]]) -> None:

@@ -1,60 +1,121 @@
-"""Compares Cinder's volumes with the RBD images in its pools.
+"""Compares Cinder's volumes with the RBD images in its pools, and releases the locked volumes that match.
 
 `settings["pools"]` maps the configuration section of each backend to its pool. `settings["user"]` is the Ceph user.
 """
 
 import re
+from collections import defaultdict
 from collections.abc import Iterator
+from typing import Any, NamedTuple, Optional
 
-from audit import Difference, list_rbd_images, query, report, settings
+import rbd
+import sqlalchemy
+from audit import Difference, connect_to_database, list_rbd_images, query, report, settings
+from volume_lock import VOLUME_LOCK
 
 GIB = 1 << 30
 VOLUMES = """SELECT id, COALESCE(_name_id, id) AS name_id, size, host, status,
-  COALESCE(updated_at, created_at) < UTC_TIMESTAMP() - INTERVAL 1 HOUR AS is_old FROM volumes WHERE deleted = 0"""
+  COALESCE(updated_at, created_at) < UTC_TIMESTAMP() - INTERVAL 1 HOUR AS is_old,
+  EXISTS (SELECT 1 FROM volume_attachment a
+    WHERE a.volume_id = volumes.id AND a.deleted = 0 AND a.attach_status != 'reserved') AS is_attached
+  FROM volumes WHERE deleted = 0"""
+LOCKS = f"""SELECT id, volume_id FROM volume_admin_metadata m WHERE deleted = 0 AND `key` LIKE '{VOLUME_LOCK}%'
+  AND NOT EXISTS (SELECT 1 FROM volume_attachment a
+    WHERE a.volume_id = m.volume_id AND a.deleted = 0 AND m.key = CONCAT('{VOLUME_LOCK}:', a.id))"""
+RELEASE_LOCK = "DELETE FROM volume_admin_metadata WHERE id = :id"
+RECORD_SIZE = "UPDATE volume_admin_metadata SET value = :size WHERE id = :id"
 STABLE_STATES = ("available", "in-use", "reserved", "awaiting-transfer", "maintenance")
 
 
-def find_differences() -> Iterator[Difference]:
-    images = {
-        name.removeprefix("volume-"): (pool, size)
+class Image(NamedTuple):
+    pool: str
+    size: int
+    is_open: bool
+
+    @property
+    def minimum_gib(self) -> int:
+        """The smallest size to which Cinder can set the image without truncating it."""
+        return -(-self.size // GIB)
+
+
+def is_open(image: Any) -> bool:
+    """rbd-mirror watches each mirrored image, so only the lock of a writer reveals the other clients of such an image."""
+    if not list(image.watchers_list()):
+        return False
+    return image.mirror_image_get_info()["state"] != rbd.RBD_MIRROR_IMAGE_ENABLED or bool(image.list_lockers())
+
+
+def list_images(checks_clients: bool) -> dict[str, Image]:
+    def describe(image: Any) -> tuple[int, bool]:
+        return image.size(), checks_clients and is_open(image)
+
+    return {
+        name.removeprefix("volume-"): Image(pool, *description)
         for pool in {*settings["pools"].values()}
-        for name, size in list_rbd_images(settings["user"], pool).items()
+        for name, description in list_rbd_images(settings["user"], pool, describe).items()
         if re.fullmatch("volume-[-0-9a-f]{36}", name)
     }
+
+
+def compare_volume(volume: Any, image: Optional[Image], is_locked: bool) -> Iterator[Difference]:
+    # The host has the form HOST@BACKEND#POOL.
+    backend = (volume.host or "").partition("@")[2].partition("#")[0]
+    recorded_pool = settings["pools"].get(backend)
+    if recorded_pool is None:
+        if is_locked and backend:
+            remedy = "Add its backend to the spec of Cinder."
+            yield Difference("volume", volume.id, "unchecked", f"The backend {backend} is not configured.", remedy)
+        return
+    if image is None:
+        if volume.status in STABLE_STATES or (volume.is_old and not volume.status.startswith("error")):
+            remedy = f"Its data is lost. Delete its attachments, and run `openstack volume delete --force {volume.id}`."
+            yield Difference("volume", volume.id, "missing", f"The pool {recorded_pool} has no image for it.", remedy)
+        return
+    # cinder-volume sets a volume to `error` if the backup caught it while it was being created.
+    if volume.status not in STABLE_STATES and (volume.is_old or is_locked or volume.status == "error"):
+        remedy = f"Correct its status with `openstack volume set --state STATUS {volume.id}`."
+        yield Difference("volume", volume.id, "changed", f"It has an image, but the status {volume.status}.", remedy)
+    if image.pool != recorded_pool:
+        remedy = f"Detach it, and move the image volume-{volume.name_id} back with `rbd migration`."
+        detail = f"It is in the pool {image.pool}, not in {recorded_pool}."
+        yield Difference("volume", volume.id, "moved", detail, remedy)
+    if is_locked and image.is_open and not volume.is_attached:
+        remedy = f"Stop the client that `rbd status {image.pool}/volume-{volume.name_id}` lists."
+        yield Difference("volume", volume.id, "busy", "Its image is in use, but no attachment is recorded.", remedy)
+    # The image of an encrypted volume also holds a LUKS header.
+    if (actual := image.size // GIB) != volume.size and volume.status not in ("creating", "downloading"):
+        remedy = (
+            f"Run `openstack volume set --size {image.minimum_gib} {volume.id}`."
+            if actual > volume.size
+            else f"Run `rbd resize --size {volume.size}G {image.pool}/volume-{volume.name_id}`."
+        )
+        detail = f"It has {actual} GiB, but is recorded with {volume.size} GiB."
+        yield Difference("volume", volume.id, "resized", detail, remedy)
+
+
+def find_differences() -> Iterator[Difference]:
+    # Read the locks first, so that the comparison is newer than each lock that it releases.
+    locks = defaultdict(list)
+    for lock_id, volume_id in query(LOCKS):
+        locks[volume_id].append(lock_id)
+    images = list_images(checks_clients=bool(locks))
     volumes = query(VOLUMES)
+    updates = []
     for volume in volumes:
-        # The host has the form HOST@BACKEND#POOL.
-        recorded_pool = settings["pools"].get((volume.host or "").partition("@")[2].partition("#")[0])
-        if recorded_pool is None:
-            continue
-        if volume.name_id not in images:
-            if volume.status in STABLE_STATES or (volume.is_old and not volume.status.startswith("error")):
-                remedy = (
-                    f"Its data is lost. Delete its attachments, and run `openstack volume delete --force {volume.id}`."
-                )
-                yield Difference(
-                    "volume", volume.id, "missing", f"The pool {recorded_pool} has no image for it.", remedy
-                )
-            continue
-        # cinder-volume sets a volume to `error` if the backup caught it while it was being created.
-        if volume.status not in STABLE_STATES and (volume.is_old or volume.status == "error"):
-            remedy = f"If it is in use or has data, correct its status with `openstack volume set --state STATUS {volume.id}`."
-            yield Difference(
-                "volume", volume.id, "changed", f"It has an image, but the status {volume.status}.", remedy
-            )
-        pool, size = images[volume.name_id]
-        if pool != recorded_pool:
-            remedy = f"Detach it, and move the image volume-{volume.name_id} back with `rbd migration`."
-            yield Difference("volume", volume.id, "moved", f"It is in the pool {pool}, not in {recorded_pool}.", remedy)
-        # The image of an encrypted volume also holds a LUKS header.
-        if (actual := size // GIB) != volume.size and volume.status not in ("creating", "downloading"):
-            remedy = f"Run `openstack volume set --size {actual} {volume.id}`. A smaller size would truncate its data."
-            detail = f"It has {actual} GiB, but is recorded with {volume.size} GiB."
-            yield Difference("volume", volume.id, "resized", detail, remedy)
+        image = images.get(volume.name_id)
+        differences = list(compare_volume(volume, image, volume.id in locks))
+        yield from differences
+        # A missing volume has no data to protect, and its remedy is a deletion.
+        statement = RELEASE_LOCK if all(each.difference == "missing" for each in differences) else RECORD_SIZE
+        size = image.minimum_gib if image else ""
+        updates += [(statement, {"id": lock_id, "size": size}) for lock_id in locks.get(volume.id, ())]
+    with connect_to_database() as connection:
+        for statement, values in updates:
+            connection.execute(sqlalchemy.text(statement), values)
     for uuid in images.keys() - {volume.name_id for volume in volumes}:
-        image = f"{images[uuid][0]}/volume-{uuid}"
-        remedy = f"Import it with `cinder manage`, or delete it with `rbd rm {image}` if no instance uses it."
-        yield Difference("volume", uuid, "orphaned", f"The image {image} is not recorded.", remedy, dangerous=False)
+        name = f"{images[uuid].pool}/volume-{uuid}"
+        remedy = f"Import it with `cinder manage`, or delete it with `rbd rm {name}` if no instance uses it."
+        yield Difference("volume", uuid, "orphaned", f"The image {name} is not recorded.", remedy, dangerous=False)
 
 
 report(find_differences)

@@ -76,7 +76,7 @@ def compare_domain(instance: Any, domain: Domain) -> Iterator[Difference]:
 def compare_volumes(domain: Domain, recorded: set[str]) -> Iterator[Difference]:
     for volume in domain.volumes - recorded:
         detail = f"Instance {domain.uuid} uses it, but the attachment is not recorded."
-        remedy = "Do not attach or delete it before you have unmounted it and hard rebooted or removed the instance."
+        remedy = "Unmount it, and hard reboot or remove the instance."
         yield Difference("volume", volume, "moved", detail, remedy)
     for volume in recorded - domain.volumes:
         detail = f"It is recorded as attached to instance {domain.uuid}, which does not use it."
