@@ -163,7 +163,9 @@ it('restores the rows and the keys of a backup, drops newer tables, and leaves a
     'DELETE FROM keystone.data; CREATE TABLE keystone.later (id INT); INSERT INTO deleted__barbican.secrets VALUES (1)',
   );
 
-  const [id, releases, keys = '', , writer] = await restore('b');
+  const [id, releases, keys = '', , writer, sizes] = await restore('b');
+  // The rows have 1.5 MB, and cannot be compressed.
+  expect(sizes).toMatch(/^bytes=1\d{6},[1-9]\d{4,6}$/);
   expect([id, releases, writer]).toEqual(['b', 'keystone=2026.1', 'uid-1']);
   expect(decryptBackupKeys(keys, keyPair['private.pem'], 'barbican-kek')).toEqual({
     kek: 'current',
@@ -320,7 +322,7 @@ it('backs up only the keys of a cloud with an external database, including all r
   const output = readFileSync(path('output'), 'utf8');
   expect(output).toMatch(jobOutputPatterns.backup);
   // The digest of a dump adds 108 characters.
-  expect(output.length).toBeLessThanOrEqual(4096 - 108);
+  expect(output.replace(/ bytes=.*/, '').length).toBeLessThanOrEqual(4096 - 108);
   for (const [name, entries] of Object.entries(secrets))
     expect(decryptBackupKeys(output.split(' ')[3] ?? '', largePair['private.pem'], name)).toEqual(entries);
   expect(await runArchive('check', { id: request.id })).toMatchObject(failedWith(/only keys/));

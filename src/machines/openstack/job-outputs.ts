@@ -15,11 +15,12 @@ export const jobOutputPatterns = {
    */
   drains: /^(none|[-a-z0-9.]+=\d+\/\d+(,[-a-z0-9.]+=\d+\/\d+|:[-0-9a-f]{36}=[a-z_]{1,20})*)$/,
   /**
-   * The result of a restore's check: `backup <ID> <service>=<release>,… <keys> <time> <writer> [<Secret>,…]`.
+   * The result of a restore's check: `backup <ID> <service>=<release>,… <keys> <time> <writer> [<Secret>,…]`,
+   * optionally followed by ` bytes=<size of the dump>,<size of the data>`.
    * `<keys>` holds the encryption keys of the services in base64. Only the user's private key can decrypt them.
    */
   backup: new RegExp(
-    `^backup [-a-z0-9.]{1,63} ${releases} [A-Za-z0-9+/]{344,}={0,2} [-+:.\\dTZ]{20,32} [-a-z0-9]{1,64}${missingKeys}$`,
+    `^backup [-a-z0-9.]{1,63} ${releases} [A-Za-z0-9+/]{344,}={0,2} [-+:.\\dTZ]{20,32} [-a-z0-9]{1,64}${missingKeys}( bytes=\\d{1,15},\\d{1,15})?$`,
   ),
   /** The result of a backup's verification: `verified <size in bytes> <service>=<release>,… [<Secret>,…]`. */
   verification: new RegExp(`^verified \\d{1,15} ${releases}${missingKeys}$`),

@@ -29,6 +29,8 @@ export function baseContainer(mariadb: StoredResource<PodScheduling> | undefined
 
 interface ArchiveOptions {
   readonly keySecretName?: string | undefined;
+  /** The size limit of the work directory. Only `upload` and `download` store a dump in it. */
+  readonly sizeLimit?: string | undefined;
   readonly proxy: HttpProxy | undefined;
   /** The control plane's Keystone, which has a copy of the CA bundle. */
   readonly keystone: StoredResource | undefined;
@@ -39,7 +41,7 @@ export function archiveCommand(
   command: string,
   backup: { readonly controlPlane: string },
   storage: BackupStorage,
-  { keySecretName, proxy, keystone }: ArchiveOptions,
+  { keySecretName, proxy, keystone, sizeLimit }: ArchiveOptions,
 ): Omit<ContainerOptions, 'image' | 'user'> {
   const s3Proxy = storage.s3 && proxy;
   return {
@@ -55,7 +57,7 @@ export function archiveCommand(
     },
     caBundle: storage.s3 && sharedCABundle(keystone),
     mounts: [
-      { path: workDirectory, empty: true, hasNoSizeLimit: true },
+      { path: workDirectory, empty: true, sizeLimit },
       storage.s3 === undefined
         ? { path: volumeDirectory, claim: storage.claimName ?? '' }
         : { path: `${secretsDirectory}/s3`, secret: storage.s3.secretName },

@@ -35,9 +35,6 @@ describe('OpenStackBackup', () => {
     expect(backup()?.status?.['backupID']).toMatch(/^b-\w{8}$/);
     expect(backup()?.status).toMatchObject({ release: '2025.2', sizeBytes: 250_000 });
     expect(job('b-prune')).toBeDefined();
-    // A size limit would evict the Pods of a large backup.
-    for (const name of ['b-upload', 'b-verify'])
-      expect(job(name)?.spec?.template.spec?.volumes?.flatMap(({ emptyDir }) => emptyDir ?? [])).toEqual([{}]);
 
     // The time outlives the OpenStackBackup and the status of the MariaDB.
     const [mariadb, time] = [() => cr('MariaDB', 'c-mariadb'), job('b-upload')?.metadata.creationTimestamp];

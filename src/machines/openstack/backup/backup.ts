@@ -45,6 +45,7 @@ import {
   missingKeysStatusField,
   releaseStatusField,
 } from '../../openstack/backup/spec.ts';
+import { planBackupSpace } from './storage-size.ts';
 import { defineOperation } from '../../resources/operation.ts';
 import { openStackOperator } from '../../openstack/operator.ts';
 import { defineEntry } from '../../engine/checkpoint-entry.ts';
@@ -174,12 +175,13 @@ function uploadJob(kinds: DataKinds): ManagedResource<Spec> {
       const backup = { id: backupID(scope), writer, series: `${kind}/${name}`, releases, createdAt, partlyMigrated };
       const keep = findReasonNotToPrune(scope, kinds) === undefined ? cr.spec.keep : undefined;
       const secrets = services.flatMap(listKeySecrets);
-      const upload = archiveContainer(scope, 'upload', { ...backup, keep }, cr.spec.publicKeySecretName);
+      const space = planBackupSpace(scope);
+      const upload = archiveContainer(scope, 'upload', { ...backup, keep }, cr.spec.publicKeySecretName, space);
       const mounts = secrets.map(({ entry, name: secret }) => ({ path: `${keysDirectory}/${entry}`, secret }));
       if (isKeysOnly(scope))
         return { ...upload, env: { ...upload.env, KEYS: keysDirectory }, mounts: [...upload.mounts, ...mounts] };
       const encrypting = kinds.services.filter((each) => listKeySecretIds(each).length > 0);
-      const dump = databaseContainer(scope, 'dump', dumpScript, {
+      const dump = databaseContainer(scope, 'dump', dumpScript, space, {
         env: {
           KEYS: keysDirectory,
           KEYSTONE_DATABASE: qualifiedDatabaseName(componentName(scope, 'keystone'), 'keystone'),

@@ -7,6 +7,7 @@ import { backupImages } from '../../openstack/backup/images.ts';
 import { jobResource } from '../../resources/jobs/job.ts';
 import type { ContainerMount, ContainerOptions } from '../../resources/pods/pod-spec.ts';
 import { userSecret } from '../../resources/data/secret.ts';
+import type { WorkSpace } from './storage-size.ts';
 import { componentName, getControlPlane, getMariaDB, getStorage, isKeysOnly } from './cloud.ts';
 import type { CommonSpec } from '../../openstack/backup/spec.ts';
 import { serviceAddress } from '../../openstack/pods/server-addresses.ts';
@@ -66,6 +67,7 @@ export function archiveContainer(
   command: 'upload' | 'verify' | 'prune' | 'check' | 'download',
   backup: object,
   keySecretName?: string,
+  space?: WorkSpace,
 ): ContainerOptions {
   const request = {
     controlPlane: scope.cr.spec.controlPlaneRef,
@@ -76,10 +78,12 @@ export function archiveContainer(
     ...baseContainer(getMariaDB(scope), scope.cr.spec),
     ...archiveCommand(command, request, getStorage(scope), {
       keySecretName,
+      sizeLimit: space?.sizeLimit,
       proxy: getHttpProxy(scope),
       keystone: scope.getCustomResource('Keystone', componentName(scope, 'keystone')),
     }),
     image: imagesOf(scope).archive,
+    ...(space && { requests: space.requests }),
   };
 }
 
@@ -91,6 +95,7 @@ export function databaseContainer(
   scope: Scope,
   name: string,
   script: string,
+  { sizeLimit, requests }: WorkSpace,
   {
     env = {},
     mounts = [],
@@ -101,11 +106,12 @@ export function databaseContainer(
     ...baseContainer(getMariaDB(scope), scope.cr.spec),
     name,
     image: imagesOf(scope).database,
+    requests,
     command: ['bash', '-c', script, name, '--defaults-file=/etc/database/admin.cnf', '--ssl-ca=/etc/database/ca.crt'],
     servers: [serviceAddress(scope, componentName(scope, 'mariadb'), 3306)],
     env: { WORK: workDirectory, ...env },
     mounts: [
-      { path: workDirectory, empty: true, hasNoSizeLimit: true },
+      { path: workDirectory, empty: true, sizeLimit },
       ...['admin.cnf', 'ca.crt'].map((file) => ({ path: `/etc/database/${file}`, secret, file })),
       ...mounts,
     ],

@@ -2,6 +2,7 @@
 
 import * as z from 'zod';
 import { Builtin } from '../../../kube/object.ts';
+import { formatBytes } from '../../../kube/quantity.ts';
 import { toKubernetesTime } from '../../../kube/time.ts';
 import { Label } from '../../engine/annotations.ts';
 import type { KindDefinition } from '../../engine/kind.ts';
@@ -45,6 +46,7 @@ import { confirmationReason, undoUnavailableReason, type CommonSpec } from '../.
 import { defineEntry, withEntries, type EntryUpdates } from '../../engine/checkpoint-entry.ts';
 import { checkServicesCanRestart, withRestartCheck } from './restart-check.ts';
 import { checkKeySecrets } from './restore-keys.ts';
+import { listDatabaseCapacities } from './storage-size.ts';
 
 /** The UID of the matching control plane, and the IDs of the restored backup and of the two undo backups. */
 export const RestoreEntry = {
@@ -180,6 +182,21 @@ function checkProtectionPatches(scope: Scope, kinds: DataKinds): BlockedResult |
     return { blocked: { ...waitFor(scope, service, message, 'RestoreUnsafe').blocked, stalled: true } };
   }
   return undefined;
+}
+
+/** The space for the data, and for the logs and temporary files of MariaDB, relative to the data. */
+const volumeHeadroom = 1.2;
+
+/**
+ * An import that fills the volume would leave neither the old data nor the new. The volumes of the control plane that
+ * wrote the backup have already held its data, and never shrink.
+ */
+function checkVolumeSize(scope: Scope): BlockedResult | undefined {
+  const { id, writer, dataBytes } = getCheckedBackup(scope);
+  const [required, capacity] = [dataBytes * volumeHeadroom, Math.min(...listDatabaseCapacities(scope))];
+  if (required <= capacity || writer === getControlPlane(scope)?.metadata.uid) return undefined;
+  const message = `Backup ${id} contains ${formatBytes(dataBytes)} of data, but a volume of MariaDB/${mariadbName(scope)} has only ${formatBytes(capacity)}. Set spec.mariadb.storage.size of OpenStackControlPlane/${componentName(scope)} to at least ${Math.ceil(required / 2 ** 30)}Gi`;
+  return { blocked: { ...waitFor(scope, scope.cr, message, 'RestoreUnsafe').blocked, stalled: true } };
 }
 
 /** Waits for an upgrade of the broker or of OVN. A stuck upgrade does not delay the restore. */
@@ -325,6 +342,7 @@ export function defineRestoreChecks(kinds: DataKinds, backup: KindDefinition) {
     'The services can be stopped and restored safely',
     (scope) =>
       checkProtectionPatches(scope, kinds) ??
+      checkVolumeSize(scope) ??
       checkKeySecrets(scope, kinds) ??
       checkServicesCanStop(scope, kinds) ??
       checkServicesCanRestart(scope, kinds) ??

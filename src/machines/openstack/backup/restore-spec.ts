@@ -58,18 +58,25 @@ interface CheckedBackup {
   readonly writer: string;
   /** The Secrets whose keys cannot decrypt all of their data in the backup. */
   readonly missingKeys: string[] | undefined;
+  /** The size of the compressed dump, or 0 if it is unknown. */
+  readonly dumpBytes: number;
+  /** The space that the databases need on a volume, or 0 if it is unknown. */
+  readonly dataBytes: number;
 }
 
 /** Returns the result of the `check` Job. Its fields are empty until that Job has succeeded. */
 export function getCheckedBackup({ checkpoint }: RestoreScope): CheckedBackup {
-  const [, id = '', releases = '', keys = '', time = '', writer = '', missingKeys] =
-    checkpoint.jobOutputs['check']?.split(' ') ?? [];
+  const [fields, sizes = '0,0'] = checkpoint.jobOutputs['check']?.split(' bytes=') ?? [];
+  const [, id = '', releases = '', keys = '', time = '', writer = '', missingKeys] = fields?.split(' ') ?? [];
+  const [dumpBytes = 0, dataBytes = 0] = sizes.split(',').map(Number);
   return {
     id,
     keys,
     releases: parseReleases(releases),
     time: Date.parse(time),
     writer,
+    dumpBytes,
+    dataBytes,
     missingKeys: missingKeys?.split(','),
   };
 }

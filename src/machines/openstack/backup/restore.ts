@@ -42,6 +42,7 @@ import {
   recordOnCompletion,
   runFinalUndoBackup,
 } from './restore-checks.ts';
+import { planRestoreSpace } from './storage-size.ts';
 import { replaceKeys } from './restore-keys.ts';
 import {
   getCheckedBackup,
@@ -82,10 +83,17 @@ const importJob = jobWithTimeout<Spec>({
       : waitFor(scope, mariadb, `Waiting for the status of ${describeObject(mariadb)}`);
   },
   container: (scope) => {
-    const { id, keys } = getCheckedBackup(scope);
+    const { id, keys, dumpBytes } = getCheckedBackup(scope);
+    const space = planRestoreSpace(scope, dumpBytes);
     const { allowUnauthenticated, privateKeySecretName } = scope.cr.spec;
-    const download = archiveContainer(scope, 'download', { id, keys, allowUnauthenticated }, privateKeySecretName);
-    return { ...databaseContainer(scope, 'import', importScript), initContainers: [download] };
+    const download = archiveContainer(
+      scope,
+      'download',
+      { id, keys, allowUnauthenticated },
+      privateKeySecretName,
+      space,
+    );
+    return { ...databaseContainer(scope, 'import', importScript, space), initContainers: [download] };
   },
   checkpointOnSuccess: (scope) => ({
     entries: importTimeEntry.write(getLiveJob(scope, 'import')?.metadata.creationTimestamp),

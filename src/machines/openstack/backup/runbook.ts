@@ -100,7 +100,7 @@ export const backupRunbook: Readonly<Record<string, RunbookEntry>> = {
   RestoreUnsafe: {
     requiresUserAction: true,
     description:
-      'The control plane disables a runtime patch that protects instances or volumes after a restore, or a held service could not start again. Nothing has been changed. Remove the patch from `spec.nova.disabledPatches`, or end the hold. The restore then continues.',
+      'The control plane disables a runtime patch that protects instances or volumes after a restore, the volume of MariaDB is too small for the backup, or a held service could not start again. Nothing has been changed. Remove the patch from `disabledPatches`, expand the volume, or end the hold. The restore then continues.',
     commands: [describeResourceCommand],
     docsPage: 'operate/restore.md',
   },

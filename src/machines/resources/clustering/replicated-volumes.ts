@@ -176,7 +176,7 @@ function observeMemberVolume<Spec>(
   const result: Observation = !isFirst
     ? rest
     : options.isRebuildable === true
-      ? { ...rest, checkpointPatch: { volumes: { [volume.id]: uid, [options.id]: dataID } } }
+      ? { ...rest, checkpointPatch: { ...rest.checkpointPatch, volumes: { [volume.id]: uid, [options.id]: dataID } } }
       : verifyVolumeDataID(scope, rest, { claimLabel, uid: dataID, involvedObject: observation.involvedObject });
   if (result.reason === 'DataReplaced' && hasOnlyOutdatedData(scope, options))
     return { ...result, message: describeOutdatedData(scope, options, dataID) };

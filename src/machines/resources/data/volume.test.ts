@@ -65,6 +65,20 @@ describe('a PVC', () => {
     expect(observe({ objects: [claim()] }).action).toBeUndefined();
   });
 
+  it.each([
+    { status: {}, expected: '200Gi' },
+    {
+      status: { capacity: { storage: '50Gi' }, conditions: [{ type: 'ControllerResizeError', status: 'True' }] },
+      expected: '50Gi',
+    },
+  ])('is replaced with the size $expected to which it was expanded', ({ status, expected }) => {
+    const { entries = {} } = observe({ objects: [claim('u1', { size: '200Gi', status })] }).checkpointPatch ?? {};
+    expect(observe({ checkpoint: { dataID: 'u1', entries: entries as Record<string, string> } }).action).toMatchObject({
+      verb: 'create',
+      object: { spec: { resources: { requests: { storage: expected } } } },
+    });
+  });
+
   it('is stalled after a failed resize, and reports both sizes and the cause', () => {
     const conditions = [{ type: 'ControllerResizeError', status: 'True', message: 'no room' }];
     const observation = observe({ objects: [claim('u1', { status: { capacity: { storage: '5Gi' }, conditions } })] });

@@ -16,10 +16,13 @@ import { findObjectDifference } from '../applied-resource.ts';
 import { liveReplicas } from '../clustering/cluster-members.ts';
 import { detectForeignFields, correctDrift } from '../drift.ts';
 import { optionalResource } from '../optional-resource.ts';
-import { defineEntryPerResource, withEntries } from '../../engine/checkpoint-entry.ts';
+import { defineEntryPerResource, withEntries, type EntryUpdates } from '../../engine/checkpoint-entry.ts';
 
 /** The UID of a PVC that its StatefulSet has recreated. */
 const recreatedClaimEntry = defineEntryPerResource('recreated', 'data', z.string());
+
+/** The size of a volume that was expanded beyond the spec. It outlives the PVC, so that a replacement fits the data. */
+const expandedSizeEntry = defineEntryPerResource('expanded-size', 'data', z.string());
 
 /** Returns the reason why a PVC could not be resized, or undefined if it reports no resize error. */
 function describeResizeFailure(claimLabel: string, live: PersistentVolumeClaim): string | undefined {
@@ -103,11 +106,57 @@ export const maxMembers = 5;
 export function listStatefulSetClaims<Spec>(
   scope: RenderContext<Spec>,
   setName: string,
-): readonly (KubeObject | undefined)[] {
+): readonly (PersistentVolumeClaim | undefined)[] {
   const claims = Array.from({ length: maxMembers }, (_, ordinal) =>
     scope.lookup.get(Builtin.PersistentVolumeClaim, { namespace: scope.namespace, name: `data-${setName}-${ordinal}` }),
   );
   return claims.slice(0, claims.findLastIndex((candidate) => candidate !== undefined) + 1);
+}
+
+/** The storage of a new PVC, and the checkpoint entries that preserve its size. */
+interface RequiredStorage {
+  readonly storage: StorageSpec;
+  readonly entries?: EntryUpdates;
+}
+
+/**
+ * Returns the storage for a PVC that receives the data of `claims`. A user or an autoresizer may have expanded them
+ * beyond the spec. If none of them exists anymore, their last size applies.
+ */
+function findRequiredStorage<Spec>(
+  scope: RenderContext<Spec>,
+  id: string,
+  storage: StorageSpec,
+  claims: readonly (PersistentVolumeClaim | undefined)[],
+): RequiredStorage {
+  const owner = `${scope.kind}/${scope.name}`;
+  const sizes = claims.flatMap((claim) => {
+    if (claim?.metadata.annotations?.[scope.operator.annotations.owner] !== owner) return [];
+    const hasResizeFailed = describeResizeFailure('', claim) !== undefined;
+    return (hasResizeFailed ? claim.status?.capacity?.['storage'] : storageRequestOf(claim)) ?? [];
+  });
+  const entry = expandedSizeEntry(id);
+  const recorded = entry.read(scope.checkpoint);
+  const size = (sizes.length === 0 && recorded !== undefined ? [recorded] : sizes).reduce<Quantity>(
+    (largest, each) => (isLarger(each, largest) ? each : largest),
+    storage.size,
+  );
+  const expanded = size === storage.size ? undefined : String(size);
+  return { storage: { ...storage, size }, ...(expanded !== recorded && { entries: entry.write(expanded) }) };
+}
+
+/** Returns the storage for a new PVC of the StatefulSet `component`, which is at least as large as its other PVCs. */
+export function findReplicaStorage<Spec>(
+  scope: RenderContext<Spec>,
+  component: string,
+  setName: string,
+  storage: StorageSpec,
+): RequiredStorage {
+  return findRequiredStorage(scope, component, storage, listStatefulSetClaims(scope, setName));
+}
+
+function isLarger(size: Quantity, other: Quantity | undefined): boolean {
+  return (toStoredMilliValue(size) ?? 0n) > (toStoredMilliValue(other) ?? 0n);
 }
 
 /** The number of StatefulSet ordinals that are checked for PVCs. */
@@ -202,13 +251,17 @@ function observeClaim<Spec>(
   options: VolumeOptions<Spec>,
   setName: string | undefined,
 ): Observation {
-  const storage = options.storage(scope.cr.spec);
+  const specified = options.storage(scope.cr.spec);
   const name = resource.name(scope);
   const live = withoutStatefulSetOwner(
     scope,
     scope.lookup.get(Builtin.PersistentVolumeClaim, { namespace: scope.namespace, name }),
     setName,
   );
+  const { storage, entries } =
+    setName === undefined
+      ? findRequiredStorage(scope, options.id, specified, [live])
+      : findReplicaStorage(scope, options.component, setName, specified);
   const object = buildManagedObject(scope, resource, options.component);
   const recorded = options.definesDataID === true ? scope.checkpoint.dataID : scope.checkpoint.volumes[options.id];
   const desiredClass = storage.storageClassName;
@@ -226,8 +279,10 @@ function observeClaim<Spec>(
   const isUsedBySet = setName !== undefined && ordinalOfClaim(name) < statefulSetReplicas(scope, setName);
   if (live === undefined) return observeMissingClaim(object, storage, recorded !== undefined, isUsedBySet);
   const conflict = findOwnershipConflict(scope, resource, live, object);
-  const observation = observeExistingClaim(scope, options, live, object, recorded);
-  if (conflict === undefined) return observation;
+  // A PVC that is not recorded yet, such as the retained one of a removed member, receives the data of the others.
+  const desired = recorded === live.metadata.uid ? specified : storage;
+  const observation = observeExistingClaim(scope, options, desired, live, object, recorded);
+  if (conflict === undefined) return entries === undefined ? observation : withEntries(observation, entries);
   // A StatefulSet recreates only the PVCs of its current replicas. Any other PVC must have been recognized earlier.
   const [entry, uid = ''] = [recreatedClaimEntry(options.id), live.metadata.uid];
   const wasRecognized = isBound && entry.read(scope.checkpoint) === uid;
@@ -242,11 +297,11 @@ function observeClaim<Spec>(
 function observeExistingClaim<Spec>(
   scope: RenderContext<Spec>,
   options: VolumeOptions<Spec>,
+  storage: StorageSpec,
   live: PersistentVolumeClaim,
   object: KubeObject,
   recordedUid: string | undefined,
 ): Observation {
-  const storage = options.storage(scope.cr.spec);
   const unusable = checkClaimUsable(live, storage.storageClassName, recordedUid);
   if (unusable !== undefined) return unusable;
   const involvedObject = { kind: 'PersistentVolumeClaim', name: live.metadata.name };
@@ -322,7 +377,7 @@ function planClaimUpdate<Spec>(
   const metadataAction = difference && { ...target, patch: metadataPatch(live, object), ...difference };
   const repair = correctDrift(scope, target.type, live, detectForeignFields(live, object), metadataAction);
   const requestedSize = storageRequestOf(live);
-  if ((toStoredMilliValue(size) ?? 0n) <= (toStoredMilliValue(requestedSize) ?? 0n)) return repair;
+  if (!isLarger(size, requestedSize)) return repair;
   const patch = {
     metadata: { uid: live.metadata.uid ?? '' },
     spec: { resources: { requests: { storage: String(size) } } },

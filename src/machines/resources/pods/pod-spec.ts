@@ -151,6 +151,7 @@ export const memoryLimitEnv = { MEMORY_LIMIT: { resource: 'limits.memory' } } as
 export interface ResourceRequests {
   readonly cpu: string;
   readonly memory: string;
+  readonly 'ephemeral-storage'?: string;
 }
 
 export type ContainerMount =
@@ -158,8 +159,8 @@ export type ContainerMount =
   | {
       readonly path: string;
       readonly empty: true;
-      /** Set if the content grows with the user's data, as a backup does. */
-      readonly hasNoSizeLimit?: true;
+      /** Replaces `spec.scratchSize` if the content grows with the user's data, as a backup does. */
+      readonly sizeLimit?: string | undefined;
     }
   /** A whole Secret as a directory. Changes to the Secret appear without a restart. */
   | { readonly path: string; readonly secret: string }
@@ -422,7 +423,7 @@ function declareVolumes(
     }
     if ('empty' in mount)
       return {
-        name: declare('empty', mount.path, index, { emptyDir: mount.hasNoSizeLimit ? {} : emptyDir }),
+        name: declare('empty', mount.path, index, { emptyDir: { sizeLimit: mount.sizeLimit ?? emptyDir.sizeLimit } }),
         mountPath: mount.path,
       };
     return {

@@ -7,7 +7,7 @@ import { selectorLabels } from '../../engine/ownership.ts';
 import { type RenderContext, type CachedPod } from '../../engine/render-context.ts';
 import { buildDeleteAction } from '../delete-action.ts';
 import { withOptimisticLock } from '../optimistic-lock.ts';
-import { persistentVolumeClaimSpec, findMissingClaim, type StorageSpec } from '../data/volume.ts';
+import { persistentVolumeClaimSpec, findMissingClaim, findReplicaStorage, type StorageSpec } from '../data/volume.ts';
 import { findPodWithUnusableCertificate } from '../pods/pod-certificates.ts';
 import {
   type QuorumClusterState,
@@ -54,7 +54,10 @@ export function statefulSetResource<Spec>(options: StatefulSetOptions<Spec>): Ma
   const isQuorumCluster = (scope: RenderContext<Spec>): boolean => options.cluster?.isClustered(scope.cr.spec) === true;
   const membershipOf = (scope: RenderContext<Spec>) =>
     options.cluster !== undefined && isQuorumCluster(scope) ? planMembership(scope, options.cluster) : undefined;
-  const resource = workloadResource(
+  // The StatefulSet controller recreates a deleted PVC from the template.
+  const storageOf = (scope: RenderContext<Spec>): StorageSpec =>
+    findReplicaStorage(scope, options.id, resource.name(scope), options.storage(scope.cr.spec)).storage;
+  const resource: ManagedResource<Spec> = workloadResource(
     options,
     Builtin.StatefulSet,
     (live, pods, scope) => {
@@ -68,7 +71,7 @@ export function statefulSetResource<Spec>(options: StatefulSetOptions<Spec>): Ma
     (scope) => ({
       replicas: membershipOf(scope)?.replicas ?? options.replicas(scope.cr.spec),
       serviceName: options.service(scope),
-      volumeClaimTemplates: [claimTemplate(scope, options.id, options.storage(scope.cr.spec))],
+      volumeClaimTemplates: [claimTemplate(scope, options.id, storageOf(scope))],
       // Use `OnDelete` so that the operator controls Pod replacement. A rolling update could replace one Pod while
       // another is down, and lose the quorum.
       ...(isQuorumCluster(scope) ? { podManagementPolicy: 'Parallel', updateStrategy: { type: 'OnDelete' } } : {}),
@@ -103,7 +106,7 @@ export function statefulSetResource<Spec>(options: StatefulSetOptions<Spec>): Ma
         observation.health === 'blocked'
       )
         return observation;
-      const recreation = recreateForImmutableFields(live, options.storage(scope.cr.spec).size, isQuorumCluster(scope));
+      const recreation = recreateForImmutableFields(live, storageOf(scope).size, isQuorumCluster(scope));
       const action =
         (recreation && afterSavingSize(recreation, options.id, plan)) ??
         replaceUnusableCertificate(scope.operator, live, pods, scope.now) ??

@@ -352,6 +352,7 @@ def encrypt_dump(manifest: Any, public_key: Any) -> str:
     for database, revision in (line.split() for line in (work / "revisions").read_text().splitlines() if line):
         revisions.setdefault(database, []).append(revision)
     manifest.update(cloudID=(work / "cloud-id").read_text().strip(), schemaRevisions=revisions)
+    manifest["dataBytes"] = int((work / "data-bytes").read_text())
     with (work / "databases.sql.gz").open("rb") as dump:
         manifest["sha256"][DUMP_FILE], manifest["dumpBytes"] = write_encrypted(DUMP_FILE, dump, public_key)
         dump.seek(0)
@@ -548,21 +549,21 @@ def authenticate(manifest: Any, private_key: Any) -> None:
         )
 
 
-def read_dump(manifest: Any, private_key: Any, output: Any) -> str:
-    """Returns the digest of the plain dump."""
-    digest, inflater = hashlib.sha256(), zlib.decompressobj(wbits=31)
+def read_dump(manifest: Any, private_key: Any, output: Any) -> tuple[str, int]:
+    """Returns the digest of the plain dump, and the size of its SQL statements in bytes."""
+    digest, inflater, size = hashlib.sha256(), zlib.decompressobj(wbits=31), 0
     backup_format = FORMATS[manifest["format"]]
     with storage.read(f"{manifest['id']}/{backup_format.dump_file}") as source:
         for chunk in decrypt(source, private_key, backup_format):
             digest.update(chunk)
             output.write(chunk)
             while chunk:
-                inflater.decompress(chunk, CHUNK_BYTES)
+                size += len(inflater.decompress(chunk, CHUNK_BYTES))
                 chunk = inflater.unconsumed_tail
     inflater.flush()
     if not inflater.eof:
         sys.exit("The backup is corrupt, because its dump is truncated. Restore another backup.")
-    return digest.hexdigest()
+    return digest.hexdigest(), size
 
 
 def read_private_key() -> Any:
@@ -595,8 +596,10 @@ def read_backup(private_key: Any, output: Any) -> tuple[Any, Any]:
     if hashlib.sha256(encrypted_keys).hexdigest() != manifest["sha256"][backup_format.key_file]:
         sys.exit("The backup was replaced in the storage while it was read. Restore another backup.")
     keys = decrypt_keys(encrypted_keys, private_key, backup_format)
-    dump_digest = None if manifest.get("keysOnly") else read_dump(manifest, private_key, output)
+    dump_digest, sql_bytes = (None, 0) if manifest.get("keysOnly") else read_dump(manifest, private_key, output)
     digests = {"manifestSHA256": manifest_digest(manifest), "dumpSHA256": dump_digest}
+    # Backups of version 0.3.0 and earlier do not record the size of their data.
+    manifest = {"dumpBytes": 0, "dataBytes": sql_bytes, **manifest}
     if manifest["format"] in OLD_FORMATS:
         return manifest, backup_format.convert_keys(keys, digests)
     if any(keys.get(name) != digest for name, digest in digests.items()):
@@ -610,7 +613,9 @@ def check() -> None:
         manifest, keys = read_backup(private_key, output)
     # The keys are encrypted again, so that the operator needs only the reader of the current format.
     key_file = b"".join(encrypt(io.BytesIO(serialize_without(keys)), private_key.public_key()))
-    Path(os.environ["OUTPUT"]).write_text(format_check_result(manifest, key_file))
+    result, sizes = format_check_result(manifest, key_file), " bytes={dumpBytes},{dataBytes}".format(**manifest)
+    # The keys can fill the termination message.
+    Path(os.environ["OUTPUT"]).write_text(result + sizes if len(result + sizes) <= MAX_OUTPUT_BYTES else result)
 
 
 def download() -> None:

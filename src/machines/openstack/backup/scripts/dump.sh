@@ -54,6 +54,9 @@ echo "$revisions" >"$WORK/revisions"
 # This ID survives a restore, and differs in a new, empty cloud.
 query "SELECT id FROM \`$KEYSTONE_DATABASE\`.role WHERE name = 'admin' AND domain_id = '<<null>>'" >"$WORK/cloud-id"
 
+query "SELECT IFNULL(SUM(data_length + index_length), 0) FROM information_schema.tables
+  WHERE table_schema $is_included" >"$WORK/data-bytes"
+
 databases=$(query "SELECT schema_name FROM information_schema.schemata WHERE schema_name $is_included")
 dump=$WORK/databases.sql.gz
 # shellcheck disable=SC2086 # $databases is a list.
