@@ -3421,8 +3421,10 @@ spec:
                           maxLength: 64
                           pattern: ^[A-Za-z0-9][A-Za-z0-9._-]*$
                           x-kubernetes-validations:
-                            - rule: self.matches(r'^[A-Za-z0-9][A-Za-z0-9._-]*$') && !self.startsWith('client.')
-                              message: user must contain only letters, digits, dots, underscores and hyphens. Omit the prefix client., as in cinder
+                            - rule: self.matches(r'^[A-Za-z0-9][A-Za-z0-9._-]*$')
+                              message: user must start with a letter or digit and contain only letters, digits, dots, underscores and hyphens
+                            - rule: "!self.matches('^client[.]')"
+                              message: user must not start with client., which Ceph adds. For client.cinder, specify cinder
                         secretName:
                           default: ceph-glance
                           description: Name of a Secret that contains the key of the Ceph user in the key `userKey`. Defaults to ceph-glance.
@@ -3799,8 +3801,10 @@ spec:
                           maxLength: 64
                           pattern: ^[A-Za-z0-9][A-Za-z0-9._-]*$
                           x-kubernetes-validations:
-                            - rule: self.matches(r'^[A-Za-z0-9][A-Za-z0-9._-]*$') && !self.startsWith('client.')
-                              message: user must contain only letters, digits, dots, underscores and hyphens. Omit the prefix client., as in cinder
+                            - rule: self.matches(r'^[A-Za-z0-9][A-Za-z0-9._-]*$')
+                              message: user must start with a letter or digit and contain only letters, digits, dots, underscores and hyphens
+                            - rule: "!self.matches('^client[.]')"
+                              message: user must not start with client., which Ceph adds. For client.cinder, specify cinder
                         secretName:
                           default: ceph-cinder
                           description: Name of a Secret that contains the key of the Ceph user in the key `userKey`. Defaults to ceph-cinder.
@@ -3863,8 +3867,10 @@ spec:
                           maxLength: 64
                           pattern: ^[A-Za-z0-9][A-Za-z0-9._-]*$
                           x-kubernetes-validations:
-                            - rule: self.matches(r'^[A-Za-z0-9][A-Za-z0-9._-]*$') && !self.startsWith('client.')
-                              message: user must contain only letters, digits, dots, underscores and hyphens. Omit the prefix client., as in cinder
+                            - rule: self.matches(r'^[A-Za-z0-9][A-Za-z0-9._-]*$')
+                              message: user must start with a letter or digit and contain only letters, digits, dots, underscores and hyphens
+                            - rule: "!self.matches('^client[.]')"
+                              message: user must not start with client., which Ceph adds. For client.cinder, specify cinder
                         secretName:
                           default: ceph-cinder-backup
                           description: Name of a Secret that contains the key of the Ceph user in the key `userKey`. Defaults to ceph-cinder-backup.
@@ -4863,8 +4869,10 @@ spec:
                           maxLength: 64
                           pattern: ^[A-Za-z0-9][A-Za-z0-9._-]*$
                           x-kubernetes-validations:
-                            - rule: self.matches(r'^[A-Za-z0-9][A-Za-z0-9._-]*$') && !self.startsWith('client.')
-                              message: user must contain only letters, digits, dots, underscores and hyphens. Omit the prefix client., as in cinder
+                            - rule: self.matches(r'^[A-Za-z0-9][A-Za-z0-9._-]*$')
+                              message: user must start with a letter or digit and contain only letters, digits, dots, underscores and hyphens
+                            - rule: "!self.matches('^client[.]')"
+                              message: user must not start with client., which Ceph adds. For client.cinder, specify cinder
                         secretName:
                           default: ceph-nova
                           description: Name of a Secret that contains the key of the Ceph user in the key `userKey`. Defaults to ceph-nova.
@@ -5767,8 +5775,10 @@ spec:
                           maxLength: 64
                           pattern: ^[A-Za-z0-9][A-Za-z0-9._-]*$
                           x-kubernetes-validations:
-                            - rule: self.matches(r'^[A-Za-z0-9][A-Za-z0-9._-]*$') && !self.startsWith('client.')
-                              message: user must contain only letters, digits, dots, underscores and hyphens. Omit the prefix client., as in cinder
+                            - rule: self.matches(r'^[A-Za-z0-9][A-Za-z0-9._-]*$')
+                              message: user must start with a letter or digit and contain only letters, digits, dots, underscores and hyphens
+                            - rule: "!self.matches('^client[.]')"
+                              message: user must not start with client., which Ceph adds. For client.cinder, specify cinder
                         secretName:
                           default: ceph-manila
                           description: Name of a Secret that contains the key of the Ceph user in the key `userKey`. Defaults to ceph-manila.

@@ -1,6 +1,7 @@
 /** The test cases for the Ceph fields. `withCephIfUsed` adds a valid `ceph` to each case that needs one. */
 import { testCeph } from '../../support/ceph.ts';
 import {
+  celRuleMatching,
   invalidValueCase,
   stringFieldCases,
   unknownFieldCase,
@@ -43,7 +44,8 @@ const cephCases: FieldValidationCases = {
 
 const poolCases = strings('pool', 64, ['', 'a b', '-a', 'a/b']);
 const userCases = [
-  ...strings('user', 64, ['', 'client.cinder', 'a/b', 'a]']),
+  ...strings('user', 64, ['', '.a', 'a/b', 'a]']),
+  invalidValueCase('user', 'client.cinder', celRuleMatching('^client')),
   ...strings('secretName', 253, ['', 'My']),
 ];
 const user = { user: 'openstack', secretName: 'ceph-key' };

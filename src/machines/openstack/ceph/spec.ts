@@ -56,18 +56,19 @@ export const cephFileSystemField = patternStringField(
 );
 
 const userMessage =
-  'user must contain only letters, digits, dots, underscores and hyphens. Omit the prefix client., as in cinder';
+  'user must start with a letter or digit and contain only letters, digits, dots, underscores and hyphens';
+const prefixMessage = 'user must not start with client., which Ceph adds. For client.cinder, specify cinder';
 
 const cephUserField = z
   .string()
   .max(64)
   .regex(cephNamePattern, userMessage)
-  .refine((user) => !user.startsWith('client.'), userMessage)
+  .refine((user) => !user.startsWith('client.'), prefixMessage)
   .meta(
-    celValidations({
-      rule: `self.matches(r'${cephNamePattern.source}') && !self.matches('^client[.]')`,
-      message: userMessage,
-    }),
+    celValidations(
+      { rule: `self.matches(r'${cephNamePattern.source}')`, message: userMessage },
+      { rule: "!self.matches('^client[.]')", message: prefixMessage },
+    ),
   );
 
 /** Returns the fields that select a Ceph user and its key. */
