@@ -69,7 +69,7 @@ export const subjects: readonly (readonly [sources: string, ...tests: string[]])
   [`${os}/config/**`, 'config-escaping/{broker-url,config-check,options,url-json-env}'],
   [`${os}/credentials/**`, 'config-escaping/{account-rights,database-password,identity,rabbitmq}'],
   [`${os}/database/**`, 'config-escaping/{database-password,keystone-migration,service-records}'],
-  [`${os}/service/**`, 'config-escaping/{catalog,options,readiness,releases,service-clients}'],
+  [`${os}/service/**`, 'config-escaping/{catalog,identity,options,paging,readiness,releases,service-clients}'],
   [`${kinds}/memcached.ts`, 'config-escaping/{cache-clients,certificate-reload,memcached}'],
   [
     `${kinds}/{barbican,cinder,designate,glance,heat,manila,neutron,nova,octavia}/**`,

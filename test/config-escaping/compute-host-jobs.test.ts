@@ -50,7 +50,8 @@ beforeEach(async () => {
       // Each page has one hypervisor.
       const start = hypervisors.findIndex(({ id }) => id === searchParams.get('marker')) + 1;
       const page = hypervisors.slice(start, start + 1);
-      return respond(200, { hypervisors: page, ...(page.length > 0 && { hypervisors_links: [{ rel: 'next' }] }) });
+      const links = page.map(({ id }) => ({ rel: 'next', href: `http://nova${pathname}?marker=${id}` }));
+      return respond(200, { hypervisors: page, ...(page.length > 0 && { hypervisors_links: links }) });
     }
     if (pathname.startsWith('/v2.1/os-hypervisors/'))
       return respond(hypervisors.some(({ id }) => pathname.endsWith(id)) ? 200 : 404);

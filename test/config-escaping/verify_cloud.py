@@ -15,6 +15,7 @@ import time
 import uuid
 from types import SimpleNamespace
 from unittest.mock import MagicMock
+from urllib.parse import parse_qsl
 
 INPUT = json.load(sys.stdin)
 SCRIPT = compile(INPUT["script"], "smoke_test.py", "exec")
@@ -125,8 +126,10 @@ class Connection:
                 raise ForbiddenError
         if method == "SDK":
             return self.call_sdk(target, args, json)
+        target, _, query = target.partition("?")
+        params = {**dict(parse_qsl(query)), **(params or {})}
         path = re.sub(r"^/v[\d.]+", "", target).split("/")[1:]
-        body = describe_site(path, params or {}) or self.call_rest(method, path, json, params or {})
+        body = describe_site(path, params) or self.call_rest(method, path, json, params)
         return SimpleNamespace(json=lambda: body, text=body)
 
     def create(self, kind, fields):
@@ -156,7 +159,7 @@ class Connection:
         return {"keypairs": [{"keypair": each} for each in find("keypair", **params)]}
 
     def call_rest(self, method, path, body, params):
-        kind = path[0].partition("?")[0][:-1]
+        kind = path[0][:-1]
         if kind == "os-keypair":
             return self.call_keypairs(method, path, body, params)
         if path[-1] == "add_router_interface":
@@ -182,8 +185,7 @@ class Connection:
             return resources[path[1]]["payload"]
         if len(path) == 2:
             return {kind: resources[path[1]]}
-        filters = {key: [value] if key == "tags" else value for key, value in params.items()}
-        return {f"{kind}s": find(kind, **{"project_id": self.project_id, **filters})}
+        return {f"{kind}s": find(kind, **{"project_id": self.project_id, **params})}
 
 
 paramiko = MagicMock()

@@ -5,6 +5,7 @@ import { Builtin, refOf, type KubeObject } from '../../../kube/object.ts';
 import { sanitizeForTerminal } from '../../../kube/sanitize.ts';
 import { asset, withPythonModules } from '../../../machines/engine/asset.ts';
 import { restoreLockModule } from '../../../machines/openstack/backup/restore-lock.ts';
+import { pagingModule } from '../../../machines/openstack/service/paging-script.ts';
 import type { StoredResource } from '../../../machines/engine/status/stored-status.ts';
 import { nodeRoleLabel } from '../../../machines/openstack/nodes/node-agent.ts';
 import { CommandError, ExitCode, timeoutOption, type CommandContext, type CommandDefinition } from '../../command.ts';
@@ -21,7 +22,10 @@ interface Flags {
 
 const computeLabel = 'openstack.k8s.io/compute';
 /** The program that evacuates the instances of the host in `$HOST`. */
-export const evacuateScript = withPythonModules(restoreLockModule, asset(import.meta.url, 'scripts/evacuate.py'));
+export const evacuateScript = withPythonModules(
+  { ...pagingModule, ...restoreLockModule },
+  asset(import.meta.url, 'scripts/evacuate.py'),
+);
 
 export const evacuateCommand: CommandDefinition<Flags> = {
   name: 'evacuate',

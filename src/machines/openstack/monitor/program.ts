@@ -1,4 +1,5 @@
 import { asset, withPythonModules } from '../../engine/asset.ts';
+import { pagingModule } from '../service/paging-script.ts';
 import type { ServiceDescriptor } from '../service/service-descriptor.ts';
 
 const cloudChecksModule = asset(import.meta.url, 'scripts/cloud_checks.py');
@@ -10,7 +11,8 @@ export function withServiceChecks(services: readonly ServiceDescriptor[], script
   // The modules also import each other, so their sources are part of the text from which the imports are removed.
   const names = Object.fromEntries(modules.map(([name]) => [name, '']));
   const sources = modules.map(([, source]) => source);
-  return withPythonModules({ cloud_checks: cloudChecksModule, ...names }, sources.join('') + script);
+  const program = withPythonModules({ cloud_checks: cloudChecksModule, ...names }, sources.join('') + script);
+  return withPythonModules(pagingModule, program);
 }
 
 /** Returns the program of the monitor. It contains the checks of all given services, and runs those in its settings. */

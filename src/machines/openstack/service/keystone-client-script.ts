@@ -1,11 +1,12 @@
 import { asset, withPythonModules } from '../../engine/asset.ts';
+import { pagingModule } from './paging-script.ts';
 
 const keystoneClient = asset(import.meta.url, 'scripts/keystone_client.py');
 
 /**
- * Returns a self-contained Python script: the source of `keystone_client.py`, followed by `script` without its import
- * of that module.
+ * Returns a self-contained Python script: the modules `paging` and `keystone_client`, followed by `script` without its
+ * imports of them.
  */
 export function withKeystoneClient(script: string): string {
-  return withPythonModules({ keystone_client: keystoneClient }, script);
+  return withPythonModules(pagingModule, withPythonModules({ keystone_client: keystoneClient }, script));
 }

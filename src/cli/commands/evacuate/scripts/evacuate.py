@@ -13,6 +13,7 @@ import time
 from typing import Any, Optional
 
 import openstack
+from paging import list_all
 from restore_lock import LOCK_REASON
 
 # Nova reports a stopped service as up for another minute.
@@ -46,7 +47,7 @@ def get(path: str) -> Any:
 def wait_until_service_is_down() -> None:
     deadline = time.monotonic() + SERVICE_DOWN_SECONDS
     while True:
-        services = get(f"/os-services?binary=nova-compute&host={host}")["services"]
+        services = list_all(get, "/os-services", "services", binary="nova-compute", host=host)
         if not services:
             sys.exit(f"Nova has no compute host named {host}.")
         if services[0]["state"] == "down":
@@ -57,10 +58,7 @@ def wait_until_service_is_down() -> None:
 
 
 def list_servers() -> list[Any]:
-    servers: list[Any] = []
-    query = f"/servers/detail?all_tenants=1&host={host}"
-    while page := get(query + (f"&marker={servers[-1]['id']}" if servers else ""))["servers"]:
-        servers += page
+    servers = list_all(get, "/servers/detail", "servers", all_tenants="1", host=host)
     # Nova treats the host filter as a regular expression, so node1 also selects node10.
     return [each for each in servers if each["OS-EXT-SRV-ATTR:host"] == host]
 

@@ -40,15 +40,17 @@ from barbican_checks import read_secrets, secret_path, update_secret
 from cloud_checks import CheckError, Client, Context, describe_error, poll
 from designate_checks import read_zones, update_zone
 from heat_checks import read_stacks
-from manila_checks import call_manila, create_share
+from manila_checks import call_manila, create_share, list_in_manila
 from neutron_checks import update_network
 from nova_checks import boot_instance
 from octavia_checks import delete_load_balancer, read_load_balancers, update_load_balancer
+from paging import list_all
 from ssh_checks import SshTest, create_private_flavor, find_external_networks, wait_for_gateway
 
 PROJECT_TAG = "openstack-verify"
 # Browsers limit the name and the value of a cookie to 4096 bytes.
 MAX_COOKIE_BYTES = 4096 - len("sessionid")
+KEYPAIR_HEADERS = {"OpenStack-API-Version": "compute 2.10"}
 
 started_at = int(time.time())
 name = f"{PROJECT_TAG}-{started_at}-{os.environ['HOSTNAME'][-5:]}"
@@ -155,8 +157,12 @@ def get_domain_id() -> str:
     return str(admin.session.auth.get_access(admin.session).project_domain_id)
 
 
-def list_in_domain(collection: str, **filters: str) -> Any:
-    return call_keystone("GET", f"/{collection}", params={"domain_id": get_domain_id(), **filters}).json()[collection]
+def list_in_keystone(collection: str, **filters: str) -> list[Any]:
+    return list_all(lambda page: call_keystone("GET", page).json(), f"/{collection}", collection, **filters)
+
+
+def list_in_domain(collection: str, **filters: str) -> list[Any]:
+    return list_in_keystone(collection, domain_id=get_domain_id(), **filters)
 
 
 def create_in_domain(kind: str, **fields: Any) -> None:
@@ -165,7 +171,7 @@ def create_in_domain(kind: str, **fields: Any) -> None:
 
 
 def grant_member_role(project: Any) -> None:
-    roles = call_keystone("GET", "/roles", params={"name": "member"}).json()["roles"]
+    roles = list_in_keystone("roles", name="member")
     if not roles:
         raise CheckError("Keystone has no role named member")
     call_keystone("PUT", f"/projects/{project['id']}/users/{created['user']['id']}/roles/{roles[0]['id']}")
@@ -237,8 +243,8 @@ def wait_for_volume(cloud: Any, volume: Any, status: str) -> None:
     deadline = time.monotonic() + 120
     while (current := cloud.block_storage.get_volume(volume.id).status) != status:
         if current.startswith("error") or time.monotonic() > deadline:
-            query = f"/messages?resource_uuid={volume.id}"
-            messages = cloud.block_storage.get(query, microversion="3.5").json().get("messages", [])
+            client, headers = Client(cloud.session), {"OpenStack-API-Version": "volume 3.5"}
+            messages = client.list_all("block-storage", "/messages", "messages", headers, resource_uuid=volume.id)
             causes = "".join(f": {message['user_message']}" for message in messages)
             raise CheckError(f"The volume is in status {current} instead of {status}{causes}")
         time.sleep(1)
@@ -261,7 +267,7 @@ def check_volume() -> str:
 
 
 def list_shares(cloud: Any) -> list[Any]:
-    found = call_manila(Client(cloud.session), "GET", "/shares/detail").json()["shares"]
+    found = list_in_manila(Client(cloud.session), "/shares/detail", "shares")
     return [SimpleNamespace(**share) for share in found]
 
 
@@ -278,10 +284,10 @@ def check_share() -> str:
     """Creates no access rule, because Ceph would keep a user for it."""
     share_id = create_share(context)["id"]
     if (status := wait_for_share(member, share_id, "creating")) != "available":
-        messages = call_manila(context.member, "GET", f"/messages?resource_id={share_id}").json()["messages"]
+        messages = list_in_manila(context.member, "/messages", "messages", resource_id=share_id)
         causes = "".join(f": {message['user_message']}" for message in messages)
         raise CheckError(f"The share is in status {status} instead of available{causes}")
-    locations = call_manila(context.member, "GET", f"/shares/{share_id}/export_locations").json()["export_locations"]
+    locations = list_in_manila(context.member, f"/shares/{share_id}/export_locations", "export_locations")
     return f"Created a 1 GiB share at {locations[0]['path']}"
 
 
@@ -417,7 +423,8 @@ def list_containers(cloud: Any) -> list[Any]:
     # If this run could not create its container, the project must still be deleted.
     if "objectStore" not in settings or (cloud is member and "container" not in created):
         return []
-    return [SimpleNamespace(name=each["name"]) for each in call_swift(cloud, "GET", "?format=json").json()]
+    containers = list_all(lambda page: call_swift(cloud, "GET", page).json(), "", None, format="json")
+    return [SimpleNamespace(name=each["name"]) for each in containers]
 
 
 def delete_container(cloud: Any, container: Any) -> None:
@@ -440,22 +447,22 @@ def list_keypairs(run_name: str) -> list[Any]:
     return [
         SimpleNamespace(name=each["keypair"]["name"], user_id=user["id"])
         for user in list_in_domain("users", name=run_name)
-        for each in call_keypairs("GET", "", user["id"]).json()["keypairs"]
+        for each in context.admin.list_all("compute", "/os-keypairs", "keypairs", KEYPAIR_HEADERS, user_id=user["id"])
     ]
 
 
-def call_keypairs(method: str, path: str, user_id: str) -> Any:
-    headers = {"OpenStack-API-Version": "compute 2.10"}
-    return call_api(admin, "compute", method, f"/os-keypairs{path}", params={"user_id": user_id}, headers=headers)
+def delete_keypair(key: Any) -> None:
+    options = {"params": {"user_id": key.user_id}, "headers": dict(KEYPAIR_HEADERS)}
+    call_api(admin, "compute", "DELETE", f"/os-keypairs/{key.name}", **options)
 
 
 def delete_router(cloud: Any, router: Any) -> None:
     """First deletes the floating IPs and the interfaces, which Neutron requires."""
     client = Client(cloud.session)
-    for address in client.get("network", "/v2.0/floatingips", params={"project_id": router.project_id})["floatingips"]:
+    for address in client.list_all("network", "/v2.0/floatingips", "floatingips", project_id=router.project_id):
         client.call("network", "DELETE", f"/v2.0/floatingips/{address['id']}")
     query = {"device_id": router.id, "device_owner": "network:router_interface"}
-    for port in client.get("network", "/v2.0/ports", params=query)["ports"]:
+    for port in client.list_all("network", "/v2.0/ports", "ports", **query):
         client.call(
             "network", "PUT", f"/v2.0/routers/{router.id}/remove_router_interface", json={"port_id": port["id"]}
         )
@@ -487,11 +494,7 @@ def empty_project(cloud: Any, project: Any) -> int:
         ("dns", lambda: list_zones(cloud), lambda zone: call_api(cloud, "dns", "DELETE", zone.path)),
         ("compute", lambda: cloud.compute.servers(), lambda server: delete_server(cloud, server)),
         ("compute", lambda: admin.compute.flavors(is_public=None), lambda flavor: admin.compute.delete_flavor(flavor)),
-        (
-            "compute",
-            lambda: list_keypairs(project["name"]),
-            lambda key: call_keypairs("DELETE", f"/{key.name}", key.user_id),
-        ),
+        ("compute", lambda: list_keypairs(project["name"]), delete_keypair),
         ("block-storage", lambda: cloud.block_storage.volumes(), lambda volume: delete_volume(cloud, volume)),
         ("sharev2", lambda: list_shares(cloud), lambda share: delete_share(cloud, share)),
         ("image", lambda: cloud.image.images(), lambda image: cloud.image.delete_image(image)),

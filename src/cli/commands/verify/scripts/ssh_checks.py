@@ -41,7 +41,7 @@ report "user=${{file##*/}};"
 
 def find_external_networks(context: Context) -> list[Any]:
     """Returns the member's external networks that are connected to a physical network and have a subnet."""
-    visible = context.member.get("network", "/v2.0/networks", params={"router:external": True})["networks"]
+    visible = context.member.list_all("network", "/v2.0/networks", "networks", **{"router:external": True})
     networks = [context.admin.get("network", f"/v2.0/networks/{each['id']}")["network"] for each in visible]
     return [network for network in networks if network.get("provider:physical_network") and network["subnets"]]
 
@@ -50,7 +50,7 @@ def wait_for_gateway(context: Context, router_id: str, network: Any) -> str:
     """Returns the node of the gateway port. Neutron reports a router as ACTIVE even if no node carries its traffic."""
     query = {"device_id": router_id, "device_owner": "network:router_gateway"}
     for is_late in poll(60):
-        for port in context.admin.get("network", "/v2.0/ports", params=query)["ports"]:
+        for port in context.admin.list_all("network", "/v2.0/ports", "ports", **query):
             if port["status"] == "ACTIVE" and port["binding:host_id"]:
                 return str(port["binding:host_id"])
         if is_late:
@@ -120,7 +120,7 @@ class SshTest:
 
         member, name = self.context.member, self.context.name
         query = {"visibility": "public", "status": "active", "sort": "size:asc", "limit": 1000}
-        images = member.get("image", "/v2/images", params=query)["images"]
+        images = member.list_all("image", "/v2/images", "images", **query)
         disks = [image for image in images if image["disk_format"] not in ("aki", "ari", "iso") and image["name"]]
         self.image = select_named(disks, self.options.get("image"), "public image", "--image")
         networks = find_external_networks(self.context)
@@ -175,7 +175,7 @@ class SshTest:
             return server["OS-EXT-SRV-ATTR:host"] or None
         admin, path = self.context.admin, f"{self.server_path}/os-instance-actions"
         headers = {"OpenStack-API-Version": "compute 2.62"}
-        for action in admin.get("compute", path)["instanceActions"]:
+        for action in admin.list_all("compute", path, "instanceActions"):
             details = admin.get("compute", f"{path}/{action['request_id']}", headers=headers)["instanceAction"]
             for event in details["events"]:
                 if event["event"].startswith("compute_"):
@@ -184,7 +184,7 @@ class SshTest:
 
     def describe_agent(self, binary: str, host: str) -> str:
         """Returns "" if the agent is alive."""
-        agents = self.context.admin.get("network", "/v2.0/agents", params={"host": host})["agents"]
+        agents = self.context.admin.list_all("network", "/v2.0/agents", "agents", host=host)
         if any(agent["binary"] == binary and agent["alive"] for agent in agents):
             return ""
         return f"Neutron has no live {binary} on {host}"

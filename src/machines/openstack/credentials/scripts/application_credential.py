@@ -14,7 +14,7 @@ from keystone_client import Keystone, read_file
 url, name = os.environ["AUTH_URL"], os.environ["CREDENTIAL"]
 keystone = Keystone(url, read_file("/etc/catalog/service-password"), os.environ["SERVICE_USER"], "service")
 path = f"/users/{keystone.session.get_user_id()}/application_credentials"
-ids = {each["name"]: each["id"] for each in keystone.request("GET", path)["application_credentials"]}
+ids = {each["name"]: each["id"] for each in keystone.list_all(path)}
 
 # Credentials without the prefix were created by an administrator.
 others = [other for other in ids if other != name and other.startswith("openstack-operator-")]

@@ -7,7 +7,6 @@ its property RECORD. That list is in the same database as the assignments, so it
 import contextlib
 import json
 from typing import Any
-from urllib.parse import urlencode
 
 from entries import INVENTORY, OWNER, OWNER_PREFIX, RejectedError, check_owner, entry, finish, keystone, request
 from keystone_client import POLICY_EXEMPTIONS, create_session, read_file
@@ -16,12 +15,8 @@ from keystoneauth1 import exceptions
 RECORD = "inventory_role_assignments"
 
 
-def list_objects(kind: str, **filters: str) -> list[Any]:
-    return keystone.request("GET", f"/{kind}s?{urlencode(filters)}")[kind + "s"]
-
-
 def find_id(kind: str, name: str, **filters: str) -> str:
-    found = list_objects(kind, name=name, **filters)
+    found = keystone.list_all(f"/{kind}s", name=name, **filters)
     if len(found) != 1:
         raise RejectedError(f"Keystone has {len(found) or 'no'} {kind}s with the name '{name}'")
     return found[0]["id"]
@@ -54,7 +49,7 @@ def revoke_assignments(project: Any) -> None:
 
 
 def apply_project(desired: Any) -> Any:
-    found = list_objects("project", name=desired["name"], domain_id="default")
+    found = keystone.list_all("/projects", name=desired["name"], domain_id="default")
     if not found:
         fields = {"name": desired["name"], "domain_id": "default", "tags": [OWNER], **desired["fields"]}
         project = keystone.request("POST", "/projects", project=fields)["project"]
@@ -72,7 +67,7 @@ def apply_project(desired: Any) -> Any:
 def apply_account(name: str) -> str:
     """Returns the ID of the user. An existing user is never adopted, because that would replace its password."""
     user_name, password = f"{name}@{INVENTORY}", read_file("/etc/passwords/" + name)
-    found = list_objects("user", name=user_name, domain_id="default")
+    found = keystone.list_all("/users", name=user_name, domain_id="default")
     if not found:
         fields = {"name": user_name, "domain_id": "default", "description": OWNER, "options": POLICY_EXEMPTIONS}
         user = keystone.request("POST", "/users", user={**fields, "password": password})["user"]
@@ -105,13 +100,13 @@ def grant(project: Any, assignment: Any) -> None:
         print("Granted", key, "in project", project["name"])
 
 
-for user in list_objects("user", domain_id="default", name__iendswith="@" + INVENTORY):
+for user in keystone.list_all("/users", domain_id="default", name__iendswith="@" + INVENTORY):
     account = user["name"].rpartition("@")[0]
     if user.get("description") == OWNER and account not in request["accounts"]:
         with entry(f"accounts[{account}]"):
             keystone.request("DELETE", "/users/" + user["id"])
             print("Deleted user", user["name"])
-for owned in list_objects("project", domain_id="default", tags=OWNER):
+for owned in keystone.list_all("/projects", domain_id="default", tags=OWNER):
     with entry(f"projects[{owned['name']}]"):
         revoke_assignments(owned)
 

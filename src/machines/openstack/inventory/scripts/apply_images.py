@@ -25,6 +25,7 @@ from entries import (
     finish,
     keystone,
     list_changes,
+    list_objects,
     request,
     select_one,
 )
@@ -118,7 +119,7 @@ def find(name: str) -> Any:
     found = []
     for is_hidden in ("false", "true"):
         query = {"name": name, "owner": keystone.session.get_project_id(), "visibility": "all", "os_hidden": is_hidden}
-        for image in call(cloud.image, "GET", "/images", params=query)["images"]:
+        for image in list_objects(cloud.image, "/images", "images", **query):
             if image.get(MARKER) == OWNER and INCOMPLETE in image:
                 call(cloud.image, "DELETE", "/images/" + image["id"])
                 print("Deleted the incomplete image", name)

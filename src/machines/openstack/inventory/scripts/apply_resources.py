@@ -17,6 +17,7 @@ from entries import (
     finish,
     keystone,
     list_changes,
+    list_objects,
     request,
     select_one,
 )
@@ -71,7 +72,7 @@ def apply_neutron_object(kind: str, desired: Any, **parent: str) -> str:
     name, fixed, fields = desired["name"], normalize(desired["fixed"]), normalize(desired["fields"])
     identity = {"name": name, "project_id": keystone.session.get_project_id(), **parent}
     fields["description"] = OWNER
-    live = select_one(call(cloud.network, "GET", f"/{kind}s", params=identity)[kind + "s"], "description")
+    live = select_one(list_objects(cloud.network, f"/{kind}s", f"{kind}s", **identity), "description")
     if live is None:
         live = call(cloud.network, "POST", f"/{kind}s", {kind: {**identity, **fixed, **fields}})[kind]
         print("Created", kind, name)
@@ -95,7 +96,7 @@ def apply_aggregate(desired: Any) -> None:
         raise RejectedError(f"properties must not contain {AGGREGATE_MARKER}")
     # Nova cannot create an aggregate with metadata. Until it has the marker, a temporary name identifies it.
     name, temporary_name = desired["name"], f"{desired['name']} ({OWNER})"
-    existing = {each["name"]: each for each in call(cloud.compute, "GET", "/os-aggregates")["aggregates"]}
+    existing = {each["name"]: each for each in list_objects(cloud.compute, "/os-aggregates", "aggregates")}
     if name in existing:
         live = existing[name]
         check_owner(live["metadata"].get(AGGREGATE_MARKER), desired)

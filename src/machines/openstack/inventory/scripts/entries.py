@@ -15,6 +15,7 @@ from typing import Any, Optional
 
 from keystone_client import Keystone, read_file
 from keystoneauth1 import exceptions
+from paging import list_all
 
 INVENTORY = os.environ["INVENTORY"]
 OWNER_PREFIX = "Managed by OpenStackInventory "
@@ -102,3 +103,7 @@ def call(service: Any, method: str, path: str, body: Any = None, **options: Any)
     response = service.request(path, method, json=body, **options)
     openstack.exceptions.raise_from_response(response)
     return response.json() if response.content else None
+
+
+def list_objects(service: Any, path: str, key: str, **filters: str) -> list[Any]:
+    return list_all(lambda page: call(service, "GET", page), path, key, **filters)

@@ -12,7 +12,7 @@ def secret_path(secret: Any) -> str:
 
 @monitored("barbican", "read")
 def read_secrets(context: Context) -> Any:
-    return context.member.get("key-manager", "/v1/secrets")["secrets"]
+    return context.member.list_all("key-manager", "/v1/secrets", "secrets")
 
 
 @monitored("barbican", "write", every=2)

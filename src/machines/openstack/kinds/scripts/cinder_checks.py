@@ -10,12 +10,12 @@ VOLUME_STATUSES = ("attaching", "available", "creating", "deleting", "detaching"
 
 
 def list_cinder_services(context: Context) -> Any:
-    return context.admin.get("block-storage", "/os-services")["services"]
+    return context.admin.list_all("block-storage", "/os-services", "services")
 
 
 def list_pools(context: Context) -> Any:
     """The API calls cinder-scheduler through the message queue."""
-    return context.admin.get("block-storage", "/scheduler-stats/get_pools?detail=true")["pools"]
+    return context.admin.list_all("block-storage", "/scheduler-stats/get_pools?detail=true", "pools")
 
 
 @monitored("cinder", "read")
@@ -34,7 +34,7 @@ def update_volume(context: Context) -> None:
         if volume["status"] in ("available", "error"):
             call("DELETE", f"/{volume['id']}")
 
-    volumes = call("GET", "/detail", params={"name": context.name}).json()["volumes"]
+    volumes = context.member.list_all("block-storage", "/volumes/detail", "volumes", name=context.name)
     found = [each for each in volumes if each["status"] != "deleting"]
     if found and found[0]["status"] == "error" and context.may_replace(86_400):
         delete(found.pop(0))

@@ -8,7 +8,7 @@ from cloud_checks import CheckError, Context, ensure_one, monitored, poll
 
 @monitored("designate", "read")
 def read_zones(context: Context) -> Any:
-    return context.member.get("dns", "/v2/zones")["zones"]
+    return context.member.list_all("dns", "/v2/zones", "zones")
 
 
 @monitored("designate", "write", every=5)
@@ -38,7 +38,7 @@ def update_zone(context: Context) -> str:
     path = f"/v2/zones/{zone['id']}"
     wait_until_served(path)
     recordset = ensure_one(
-        call("GET", f"{path}/recordsets?type=TXT").json()["recordsets"],
+        context.member.list_all("dns", f"{path}/recordsets", "recordsets", type="TXT"),
         lambda: call("POST", f"{path}/recordsets", json={"name": name, "type": "TXT", "records": ['"0"']}).json(),
         lambda recordset: call("DELETE", f"{path}/recordsets/{recordset['id']}"),
     )

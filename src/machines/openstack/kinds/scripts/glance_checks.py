@@ -15,9 +15,7 @@ def update_image(context: Context) -> None:
     member = context.member
     # A hidden image is not in the default list of an administrator.
     image = ensure_one(
-        member.get("image", "/v2/images", params={"name": context.name, "os_hidden": "true", "visibility": "private"})[
-            "images"
-        ],
+        member.list_all("image", "/v2/images", "images", name=context.name, os_hidden="true", visibility="private"),
         lambda: member.call(
             "image", "POST", "/v2/images", json={"name": context.name, "os_hidden": True, "visibility": "private"}
         ).json(),

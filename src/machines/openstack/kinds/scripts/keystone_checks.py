@@ -16,7 +16,7 @@ def create_credential(context: Context) -> None:
     """Needs the credential key. The row is deleted at once, so that no rotation or restore depends on its key."""
     member = context.member
     fields = {"user_id": member.find_user_id(), "type": context.name}
-    for leftover in member.get("identity", "/credentials", params=fields)["credentials"]:
+    for leftover in member.list_all("identity", "/credentials", "credentials", **fields):
         member.call("identity", "DELETE", f"/credentials/{leftover['id']}")
     body = {"credential": {**fields, "project_id": member.find_project_id(), "blob": "This value is not secret"}}
     created = member.call("identity", "POST", "/credentials", json=body).json()["credential"]
@@ -26,11 +26,11 @@ def create_credential(context: Context) -> None:
 def find_keystone_drift(context: Context) -> Iterator[tuple[str, str, str]]:
     """Yields the service, the reason and the object for each difference from what the operator has registered."""
 
-    def list_all(collection: str, **filters: str) -> Any:
-        return context.admin.get("identity", "/" + collection, params=filters)[collection]
+    def find(collection: str, **filters: str) -> Any:
+        return context.admin.list_all("identity", "/" + collection, collection, **filters)
 
     def check_account(service: str, user_name: str, project_name: str, roles: list[str]) -> Iterator[Any]:
-        users = list_all("users", name=user_name, domain_id="default")
+        users = find("users", name=user_name, domain_id="default")
         if not users:
             yield service, "UserMissing", f"user {user_name}"
         elif not users[0]["enabled"]:
@@ -45,20 +45,20 @@ def find_keystone_drift(context: Context) -> Iterator[tuple[str, str, str]]:
         if project_name not in assignments:
             assignments[project_name] = {
                 (each["user"]["id"], each["role"]["name"])
-                for project in list_all("projects", name=project_name, domain_id="default")
-                for each in list_all("role_assignments", include_names="true", **{"scope.project.id": project["id"]})
+                for project in find("projects", name=project_name, domain_id="default")
+                for each in find("role_assignments", include_names="true", **{"scope.project.id": project["id"]})
                 if "user" in each
             }
         return assignments[project_name]
 
-    catalog = list_all("services")
-    endpoints = [each for each in list_all("endpoints") if each["region_id"] == context.admin.region]
+    catalog = find("services")
+    endpoints = [each for each in find("endpoints") if each["region_id"] == context.admin.region]
     for service in context.settings["services"]:
         name, apis = service["name"], service.get("apis", [])
         found = [drift for api in apis for drift in compare_catalog_entry(api, catalog, endpoints)]
         # The Job that repairs Keystone's own endpoints fails if this user is disabled, or enables the user.
         if name == "keystone" and found:
-            admins = list_all("users", name="admin", domain_id="default")
+            admins = find("users", name="admin", domain_id="default")
             found = [("Disabled", "user admin") for each in admins if not each["enabled"]] or found
         yield from ((name, *drift) for drift in found)
         if "roles" in service:

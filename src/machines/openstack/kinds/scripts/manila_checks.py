@@ -16,14 +16,20 @@ from cloud_checks import (
     sample_services,
 )
 
+# Version 2.60 is the first one whose URLs need no project ID.
+MANILA_HEADERS = {"X-OpenStack-Manila-API-Version": "2.60"}
+
 
 def call_manila(client: Client, method: str, path: str, **options: Any) -> Any:
-    """Version 2.60 is the first one whose URLs need no project ID."""
-    return client.call("sharev2", method, path, headers={"X-OpenStack-Manila-API-Version": "2.60"}, **options)
+    return client.call("sharev2", method, path, headers=dict(MANILA_HEADERS), **options)
+
+
+def list_in_manila(client: Client, path: str, key: str, **filters: str) -> list[Any]:
+    return client.list_all("sharev2", path, key, MANILA_HEADERS, **filters)
 
 
 def list_manila_services(context: Context) -> Any:
-    return call_manila(context.admin, "GET", "/services").json()["services"]
+    return list_in_manila(context.admin, "/services", "services")
 
 
 def create_share(context: Context) -> Any:
@@ -33,7 +39,7 @@ def create_share(context: Context) -> Any:
 
 @monitored("manila", "read")
 def read_shares(context: Context) -> Any:
-    return call_manila(context.member, "GET", "/shares/detail", params={"name": context.name}).json()["shares"]
+    return list_in_manila(context.member, "/shares/detail", "shares", name=context.name)
 
 
 @monitored("manila", "write", every=3)

@@ -10,7 +10,7 @@ from cloud_checks import CannotCheckError, CheckError, Context, Sample, collecte
 def list_own_networks(context: Context) -> Any:
     # Another project could share a network with the same name.
     query = {"name": context.name, "project_id": context.member.find_project_id()}
-    return context.member.get("network", "/v2.0/networks", params=query)["networks"]
+    return context.member.list_all("network", "/v2.0/networks", "networks", **query)
 
 
 def require_own_network(context: Context) -> str:
@@ -49,7 +49,7 @@ def update_network(context: Context) -> Any:
 @monitored("neutron", "ovn")
 def check_chassis(context: Context) -> None:
     """Listing the agents increments `nb_cfg`. An agent is alive if its chassis has received a recent value."""
-    agents = context.admin.get("network", "/v2.0/agents")["agents"]
+    agents = context.admin.list_all("network", "/v2.0/agents", "agents")
     chassis = [agent for agent in agents if agent["binary"] == "ovn-controller"]
     if chassis and not any(agent["alive"] for agent in chassis):
         message = f"None of the {len(chassis)} OVN chassis has confirmed the latest northbound configuration (nb_cfg)"
@@ -58,6 +58,6 @@ def check_chassis(context: Context) -> None:
 
 @collected("neutron", "agents")
 def collect_agents(context: Context) -> Iterator[Sample]:
-    for agent in context.admin.get("network", "/v2.0/agents")["agents"]:
+    for agent in context.admin.list_all("network", "/v2.0/agents", "agents"):
         labels = {"service": "neutron", "binary": agent["binary"], "host": agent["host"]}
         yield "openstack_service_up", labels, agent["alive"]

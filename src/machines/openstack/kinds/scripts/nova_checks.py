@@ -30,14 +30,14 @@ def read_instances(context: Context) -> None:
 def replace_server_group(context: Context) -> None:
     """Nova really deletes the rows of a server group."""
     member = context.member
-    for group in member.get("compute", "/os-server-groups")["server_groups"]:
+    for group in member.list_all("compute", "/os-server-groups", "server_groups"):
         member.call("compute", "DELETE", f"/os-server-groups/{group['id']}")
     body = {"server_group": {"name": context.name, "policies": ["affinity"]}}
     member.call("compute", "POST", "/os-server-groups", json=body)
 
 
 def list_nova_services(context: Context) -> Any:
-    return context.admin.get("compute", "/os-services")["services"]
+    return context.admin.list_all("compute", "/os-services", "services")
 
 
 def describe_down_services(services: list[Any], needs_compute: bool = True) -> str:
@@ -80,10 +80,10 @@ def boot_instance(context: Context, image_id: str, flavor_id: str, networks: Any
 
 def delete_instances(context: Context) -> None:
     """Deletes all instances of the monitor's project, and waits until they are gone."""
-    for server in context.member.get("compute", "/servers")["servers"]:
+    for server in context.member.list_all("compute", "/servers", "servers"):
         context.member.call("compute", "DELETE", f"/servers/{server['id']}")
     for is_late in poll():
-        if not context.member.get("compute", "/servers")["servers"]:
+        if not context.member.list_all("compute", "/servers", "servers"):
             return
         if is_late:
             raise CheckError("The instance still exists 120 s after its deletion", "Timeout")
@@ -101,8 +101,8 @@ def check_instance(context: Context) -> None:
 
     delete_instances(context)
     query = {"name": context.settings["instance"]["image"], "visibility": "public"}
-    image_id = find_id("image", context.member.get("image", "/v2/images", params=query)["images"])
-    flavor_id = find_id("flavor", context.member.get("compute", "/flavors")["flavors"])
+    image_id = find_id("image", context.member.list_all("image", "/v2/images", "images", **query))
+    flavor_id = find_id("flavor", context.member.list_all("compute", "/flavors", "flavors"))
     try:
         boot_instance(context, image_id, flavor_id, [{"uuid": require_own_network(context)}])
     finally:
@@ -118,11 +118,5 @@ def collect_nova_services(context: Context) -> Iterator[Sample]:
 def collect_instances(context: Context) -> Iterator[Sample]:
     """Lists each status separately, because the list with details is much more expensive."""
     for status in INSTANCE_STATUSES:
-        query, count = {"all_tenants": "true", "status": status.upper()}, 0
-        while True:
-            page = context.admin.get("compute", "/servers", params=query)
-            count += len(page["servers"])
-            if not (page["servers"] and page.get("servers_links")):
-                break
-            query["marker"] = page["servers"][-1]["id"]
-        yield "openstack_instances", {"status": status}, count
+        servers = context.admin.list_all("compute", "/servers", "servers", all_tenants="true", status=status.upper())
+        yield "openstack_instances", {"status": status}, len(servers)

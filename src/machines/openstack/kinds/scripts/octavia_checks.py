@@ -13,7 +13,7 @@ def call_octavia(context: Context, method: str, path: str = "", **options: Any) 
 
 @monitored("octavia", "read")
 def read_load_balancers(context: Context) -> Any:
-    return call_octavia(context, "GET").json()["loadbalancers"]
+    return context.member.list_all("load-balancer", "/v2/lbaas/loadbalancers", "loadbalancers")
 
 
 def wait_for_load_balancer(context: Context, lb_id: str) -> str:

@@ -28,7 +28,7 @@ def replace_trait(context: Context) -> None:
 def collect_capacity(context: Context) -> Iterator[Sample]:
     capacity = dict.fromkeys(("VCPU", "MEMORY_MB", "DISK_GB"), 0.0)
     usage = dict(capacity)
-    for provider in context.admin.get("placement", "/resource_providers")["resource_providers"]:
+    for provider in context.admin.list_all("placement", "/resource_providers", "resource_providers"):
         path = f"/resource_providers/{provider['uuid']}"
         inventories = context.admin.get("placement", f"{path}/inventories")["inventories"]
         usages = context.admin.get("placement", f"{path}/usages")["usages"]

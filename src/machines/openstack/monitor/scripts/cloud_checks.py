@@ -12,6 +12,8 @@ from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, field
 from typing import Any, Optional, TypeVar
 
+from paging import list_all
+
 # The name, the labels and the value of a gauge.
 Sample = tuple[str, dict[str, str], float]
 Function = TypeVar("Function", bound=Callable[..., Any])
@@ -50,6 +52,9 @@ class Client:
 
     def get(self, service: str, path: str, **options: Any) -> Any:
         return self.call(service, "GET", path, **options).json()
+
+    def list_all(self, service: str, path: str, key: str, headers: Any = None, **filters: Any) -> list[Any]:
+        return list_all(lambda page: self.get(service, page, headers=dict(headers or {})), path, key, **filters)
 
     def probe(self, service: str) -> str:
         """Describes how the endpoint of the service responds."""

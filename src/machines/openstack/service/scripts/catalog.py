@@ -65,7 +65,7 @@ def create_isolated_users(password: str) -> None:
         keystone.grant_role("/projects/" + project["id"], user, role_name)
         # A backup of version 0.2.0 contains such roles.
         path = f"/projects/{service_project['id']}/users/{user['id']}/roles"
-        for role in keystone.request("GET", path)["roles"]:
+        for role in keystone.list_all(path):
             keystone.request("DELETE", f"{path}/{role['id']}")
         keystone.ensure_password(user, password, create_session(entry["auth_url"], user_name, password, name))
 
@@ -108,7 +108,7 @@ def remove() -> None:
     if "domain" in entry:
         remove_domain(entry["domain"])
     for service in services:
-        for endpoint in keystone.request("GET", f"/endpoints?service_id={service['id']}")["endpoints"]:
+        for endpoint in keystone.list_all("/endpoints", service_id=service["id"]):
             keystone.request("DELETE", "/endpoints/" + endpoint["id"])
         keystone.request("DELETE", "/services/" + service["id"])
         print("Deleted service", service["type"])

@@ -8,10 +8,12 @@ import contextlib
 import sys
 import time
 from typing import Any, Optional
+from urllib.parse import parse_qsl
 
 from keystoneauth1 import exceptions
 from keystoneauth1.identity import v3
 from keystoneauth1.session import Session
+from paging import list_all
 
 NODE_USER_DESCRIPTION = "openstack-operator: compute nodes"
 REQUEST_TIMEOUT_SECONDS = 120
@@ -73,9 +75,12 @@ class Keystone:
         reply = self.session.request(self.url + path, method, json=body or None, authenticated=True, connect_retries=9)
         return reply.json() if reply.content else None
 
+    def list_all(self, path: str, **filters: str) -> list[Any]:
+        return list_all(lambda page: self.request("GET", page), path, path.rpartition("/")[2], **filters)
+
     def find_one(self, kind: str, query: str) -> Any:
         """Returns the object that matches the query, or None. Exits if several objects match."""
-        found = self.request("GET", f"/{kind}s?{query}")[kind + "s"]
+        found = self.list_all(f"/{kind}s", **dict(parse_qsl(query, keep_blank_values=True)))
         if (count := len(found)) > 1:
             sys.exit(f"Expected one {kind} matching {query} in Keystone, but found {count}. Delete the duplicates.")
         return found[0] if found else None
@@ -121,7 +126,7 @@ class Keystone:
             return {(rule["service"], rule["method"], rule["path"]) for rule in rules or []}
 
         path = f"/users/{self.session.get_user_id()}/application_credentials"
-        for found in self.request("GET", f"{path}?name={name}")["application_credentials"]:
+        for found in self.list_all(path, name=name):
             auth = v3.ApplicationCredential(
                 self.url, application_credential_id=found["id"], application_credential_secret=secret
             )
@@ -137,8 +142,8 @@ class Keystone:
     def list_node_users(self, service: str, keep: str = "") -> list[Any]:
         """Returns the users that `node_user.py` created for the service, except the user named `keep`."""
         prefix = f"{service}-node-"
-        # Keystone lists at most `max_db_limit` users, and applies a case-sensitive filter only after that limit.
-        users = self.request("GET", f"/users?domain_id=default&name__istartswith={prefix}")["users"]
+        # Keystone applies a case-sensitive filter to one page at a time, so an empty page would not be the last one.
+        users = self.list_all("/users", domain_id="default", name__istartswith=prefix)
         others = [user for user in users if user["name"].startswith(prefix) and user["name"] != keep]
         return [user for user in others if user.get("description") == NODE_USER_DESCRIPTION]
 
@@ -149,7 +154,7 @@ class Keystone:
 
     def ensure_endpoints(self, service_id: str, region: str, urls_by_interface: dict[str, str]) -> None:
         """Ensures that the service has exactly one endpoint for each given interface in the region."""
-        endpoints = self.request("GET", f"/endpoints?service_id={service_id}")["endpoints"]
+        endpoints = self.list_all("/endpoints", service_id=service_id)
         for interface, url in urls_by_interface.items():
             desired = {"service_id": service_id, "interface": interface, "region_id": region, "url": url}
             existing = [each for each in endpoints if each["interface"] == interface and each["region_id"] == region]

@@ -195,7 +195,7 @@ def apply_grants(keystone: Keystone, source: Source, domain_id: str, find_group:
         group_id, role_id = tag.removeprefix(prefix).split(":")
         return f"/projects/{project_id}/groups/{group_id}/roles/{role_id}"
 
-    projects = keystone.request("GET", "/projects")["projects"]
+    projects = keystone.list_all("/projects")
     recorded = {(each["id"], tag) for each in projects for tag in each["tags"] if tag.startswith(prefix)}
     for project_id, tag in recorded - desired:
         with suppress(exceptions.NotFound):
@@ -277,7 +277,7 @@ def sync_provider(keystone: Keystone, source: Source) -> None:
     put_federation_object(keystone, f"mappings/{provider_id}", "mapping", {"rules": rules})
     protocol = {"mapping_id": provider_id, "remote_id_attribute": claim_variable("iss")}
     put_federation_object(keystone, f"{provider_path}/protocols/{source['protocol']}", "protocol", protocol)
-    for group in keystone.request("GET", f"/groups?domain_id={domain_id}")["groups"]:
+    for group in keystone.list_all("/groups", domain_id=domain_id):
         if group.get("description") == GROUP_DESCRIPTION and group["name"] not in groups:
             keystone.request("DELETE", f"/groups/{group['id']}")
     apply_grants(keystone, source, domain_id, lambda entry: groups[group_name(entry)])

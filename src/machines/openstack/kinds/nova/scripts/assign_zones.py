@@ -12,10 +12,12 @@ The termination message is "none", or HOST=servers for the hosts whose instances
 
 import os
 import sys
+from functools import partial
 from typing import Any
 
 from keystone_client import create_session, read_file
 from keystoneauth1 import exceptions
+from paging import list_all
 
 PREFIX = "node-groups-"
 
@@ -41,19 +43,13 @@ def call_placement(method: str, path: str, body: Any = None) -> Any:
     return session.request(url, method, json=body, headers=headers, connect_retries=6, timeout=60).json()
 
 
-def list_hypervisors() -> list[Any]:
-    """Returns all compute nodes. The ID of a node is also the UUID of its resource provider."""
-    page = call_api("GET", "/os-hypervisors/detail")
-    hypervisors: list[Any] = page["hypervisors"]
-    while "hypervisors_links" in page:
-        page = call_api("GET", f"/os-hypervisors/detail?marker={hypervisors[-1]['id']}")
-        hypervisors += page["hypervisors"]
-    return hypervisors
+list_in_nova = partial(list_all, partial(call_api, "GET"))
+list_providers = partial(list_all, partial(call_placement, "GET"), "/resource_providers", "resource_providers")
 
 
 def copy_to_placement(aggregate: Any, hypervisors: list[Any]) -> None:
-    members = call_placement("GET", f"/resource_providers?member_of={aggregate['uuid']}")["resource_providers"]
-    member_ids = {member["uuid"] for member in members}
+    """The ID of a hypervisor is also the UUID of its resource provider."""
+    member_ids = {member["uuid"] for member in list_providers(member_of=aggregate["uuid"])}
     for hypervisor in hypervisors:
         host = hypervisor["service"]["host"]
         if host in aggregate["hosts"] and hypervisor["id"] not in member_ids:
@@ -87,11 +83,11 @@ def assign(host: str, zone: str) -> None:
 
 
 zones = dict(entry.split("=") for entry in os.environ["ZONES"].split())
-services = call_api("GET", "/os-services?binary=nova-compute")["services"]
+services = list_in_nova("/os-services", "services", binary="nova-compute")
 if any("state" not in service for service in services):
     sys.exit("Nova cannot list the compute hosts, because the cell database does not respond")
 registered = {service["host"] for service in services}
-all_aggregates = call_api("GET", "/os-aggregates")["aggregates"]
+all_aggregates = list_in_nova("/os-aggregates", "aggregates")
 aggregates = {each["name"]: each for each in all_aggregates if each["name"].startswith(PREFIX)}
 
 blocked = []
@@ -107,7 +103,7 @@ for host in sorted(registered & zones.keys()):
             blocked.append(f"{host}=servers")
         else:
             errors.append(message)
-hypervisors = list_hypervisors()
+hypervisors = list_in_nova("/os-hypervisors/detail", "hypervisors")
 for aggregate in aggregates.values():
     if aggregate["hosts"]:
         copy_to_placement(aggregate, hypervisors)

@@ -23,6 +23,7 @@ from typing import Any
 
 from keystone_client import create_session, read_file
 from keystoneauth1 import exceptions
+from paging import list_all
 
 hosts = os.environ["HOSTS"].split()
 session = create_session(os.environ["AUTH_URL"], "nova", read_file("/etc/nova/service-password"), "service")
@@ -38,6 +39,10 @@ def call_placement(method: str, path: str) -> Any:
     url = os.environ["PLACEMENT_URL"] + "/resource_providers" + path
     headers = {"OpenStack-API-Version": "placement 1.14"}
     return session.request(url, method, connect_retries=6, timeout=60, headers=headers)
+
+
+def list_in_nova(path: str, key: str, **filters: str) -> list[Any]:
+    return list_all(lambda page: call_api("GET", page).json(), path, key, **filters)
 
 
 def is_compute_node(uuid: str) -> bool:
@@ -64,20 +69,21 @@ def is_orphaned(provider: Any, host: str) -> bool:
 
 def delete_network_agents(host: str) -> None:
     url = os.environ["NEUTRON_URL"] + "/v2.0/agents"
-    for agent in session.get(url, params={"host": host}, connect_retries=6, timeout=60).json()["agents"]:
+    agents = list_all(lambda page: session.get(page, connect_retries=6, timeout=60).json(), url, "agents", host=host)
+    for agent in agents:
         if agent["host"] == host:
             with contextlib.suppress(exceptions.NotFound):
                 session.delete(f"{url}/{agent['id']}", connect_retries=6, timeout=60)
                 print("Deleted the", agent["agent_type"], "of host", host)
 
 
-aggregates = call_api("GET", "/os-aggregates").json()["aggregates"]
+aggregates = list_in_nova("/os-aggregates", "aggregates")
 aggregated = {host for each in aggregates if not each["name"].startswith("node-groups-") for host in each["hosts"]}
 retained = {}
 # Nova reports a stopped service as up for another minute.
 deadline = time.monotonic() + 120
 while hosts:
-    services = {each["host"]: each for each in call_api("GET", "/os-services?binary=nova-compute").json()["services"]}
+    services = {each["host"]: each for each in list_in_nova("/os-services", "services", binary="nova-compute")}
     for host in list(hosts):
         service = services.get(host, {"state": "deleted"})
         if "state" not in service:
@@ -102,7 +108,7 @@ while hosts:
         time.sleep(2)
 
 errors = []
-providers = call_placement("GET", "").json()["resource_providers"]
+providers = list_all(lambda page: call_placement("GET", page).json(), "", "resource_providers")
 for host in sorted(set(os.environ["HOSTS"].split()) - retained.keys()):
     for orphan in (provider for provider in providers if is_orphaned(provider, host)):
         try:

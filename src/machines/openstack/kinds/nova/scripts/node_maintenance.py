@@ -23,6 +23,7 @@ from typing import Any, Optional
 
 from keystone_client import create_session, read_file
 from keystoneauth1 import exceptions
+from paging import list_all
 from restore_lock import LOCK_REASON
 
 # Identifies the services that this program disabled. It never enables any other service.
@@ -44,9 +45,13 @@ def call_api(method: str, path: str, body: Any = None) -> Any:
     return reply.json() if reply.content else None
 
 
+def list_in_nova(path: str, key: str, **filters: str) -> list[Any]:
+    return list_all(lambda page: call_api("GET", page), path, key, **filters)
+
+
 def update_services(cordoned: list[str]) -> dict[str, Any]:
     """Disables and enables the compute services, and returns them by host."""
-    services = {each["host"]: each for each in call_api("GET", "/os-services?binary=nova-compute")["services"]}
+    services = {each["host"]: each for each in list_in_nova("/os-services", "services", binary="nova-compute")}
     for host, service in services.items():
         if "state" not in service:
             sys.exit(f"Nova cannot report the state of compute host {host}, because its cell database does not respond")
@@ -101,8 +106,8 @@ def confirm_cold_migrations() -> tuple[bool, set[str]]:
     Returns whether one is still running, and the IDs of the instances whose confirmation Nova has rejected.
     """
     is_running, rejected = False, set()
-    query = f"/os-migrations?migration_type=migration&user_id={session.get_user_id()}"
-    for migration in call_api("GET", query)["migrations"]:
+    query = {"migration_type": "migration", "user_id": session.get_user_id()}
+    for migration in list_in_nova("/os-migrations", "migrations", **query):
         if migration["status"] in (*IN_PROGRESS, "finished") and is_active(migration):
             is_running = True
         elif migration["status"] == "finished" and is_unconfirmed(migration):
@@ -117,13 +122,10 @@ def confirm_cold_migrations() -> tuple[bool, set[str]]:
 def drain(host: str, service: Any, rejected: set[str]) -> tuple[int, dict[str, str]]:
     """Starts the next migrations. Returns the number of remaining instances, and the causes of those that cannot move."""
     # Read the instances before the migrations, so that an instance that leaves the host is in at least one list.
-    servers: list[Any] = []
-    query = f"/servers/detail?all_tenants=1&host={host}"
-    while page := call_api("GET", query + (f"&marker={servers[-1]['id']}" if servers else ""))["servers"]:
-        servers += page
+    servers = list_in_nova("/servers/detail", "servers", all_tenants="1", host=host)
     # Nova treats the host filter as a regular expression, so node1 also selects node10.
     servers = [each for each in servers if each["OS-EXT-SRV-ATTR:host"] == host]
-    migrations = call_api("GET", f"/os-migrations?host={host}")["migrations"]  # newest first
+    migrations = list_in_nova("/os-migrations", "migrations", host=host)  # newest first
 
     remaining = {each["id"] for each in servers}
     remaining |= {each["instance_uuid"] for each in migrations if each["status"] in IN_PROGRESS and is_active(each)}
