@@ -1,6 +1,7 @@
 /** Runs the quickstart against a real API server with simulated nodes. Each test continues from the previous one. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { startBareCluster, type BareCluster } from '../support/real-cluster.ts';
+import { openUiSession } from '../support/ui-session.ts';
 import { startCommand } from './command.ts';
 
 let cluster: BareCluster;
@@ -69,9 +70,8 @@ it('continues to a Ready cloud, restarts the operator and serves the web UI', as
   expect(kubectl('get memcacheds -n openstack -o jsonpath={..finalizers}')).toBe('');
 
   const link = await start(`${uiCommand} --yes --no-browser --port 0`).waitFor(/http:\S+/);
-  const cookie = (await fetch(link)).headers.get('Set-Cookie')!.split(';')[0]!;
-  const resources = await fetch(new URL('/api/v1/resources', link), { headers: { cookie } });
-  expect(await resources.text()).toContain('cloud-keystone');
+  const { request } = await openUiSession(link);
+  expect((await request('/api/v1/resources')).body).toContain('cloud-keystone');
   for (const command of [deploy, remove]) await expectRefusal(command, readLeader());
 });
 

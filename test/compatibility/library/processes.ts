@@ -6,6 +6,7 @@ import { afterAll, beforeAll, expect, onTestFinished, vi } from 'vitest';
 import { findFreePort } from '../../../scripts/quickstart/processes.ts';
 import { startCommand } from '../../kubectl/command.ts';
 import { startBareCluster, type BareCluster } from '../../support/real-cluster.ts';
+import { openUiSession } from '../../support/ui-session.ts';
 import { exercise, library } from './exercise.ts';
 import { apiVersion, declaration, declareJob, declareServer, defineWiki, describeKind, stepOf } from './wiki.ts';
 
@@ -110,8 +111,8 @@ exercise(
 
     const ui = run(`ui --yes --no-browser --port 0 --operator-port ${port}`);
     const link = await waitForOutput(takeOutput, /(?<=works once: )http:\S+/);
-    const cookie = (await fetch(link)).headers.get('Set-Cookie')!.split(';')[0]!;
-    expect(await (await fetch(new URL('/api/v1/resources', link), { headers: { cookie } })).text()).toContain('team');
+    const { request } = await openUiSession(link);
+    expect((await request('/api/v1/resources')).body).toContain('team');
     pressCtrlC();
     expect([(await ui)[0], (await operator)[0]]).toEqual([0, 0]);
   },

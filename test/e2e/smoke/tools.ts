@@ -1,6 +1,7 @@
 /** Checks the commands `logs`, `shell` and `ui` against real Pods. */
 import { expect, onTestFinished } from 'vitest';
 import { spawnKubectlPlugin, spawnKubectlPluginWithInput } from '../../support/plugin.ts';
+import { openUiSession } from '../../support/ui-session.ts';
 import { listObjects, readClusterInfo, waitFor } from '../support/kubectl.ts';
 import { controlPlaneName, controlPlaneNamespace as namespace } from '../support/minimal-control-plane.ts';
 
@@ -58,10 +59,10 @@ export async function expectSignedInUi(): Promise<void> {
     '--yes',
   );
   const link = await waitForOutput(/http:\S+\/open\/\w+/);
-  const cookie = (await fetch(link)).headers.get('Set-Cookie')?.split(';')[0] ?? '';
-  const url = new URL(`/resources/Keystone/${namespace}/${controlPlaneName}-keystone/logs`, link);
-  expect((await fetch(url)).status).toBe(401);
-  expect(await (await fetch(url, { headers: { cookie } })).text()).toMatch(/Lines shown: [1-9]/);
+  const { request } = await openUiSession(link);
+  const path = `/resources/Keystone/${namespace}/${controlPlaneName}-keystone/logs`;
+  expect((await request(path, { cookie: '' })).status).toBe(401);
+  expect((await request(path)).body).toMatch(/Lines shown: [1-9]/);
   child.kill('SIGINT');
   expect((await exited).code).toBe(0);
 }

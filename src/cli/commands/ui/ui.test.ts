@@ -2,6 +2,7 @@ import { connect, type AddressInfo } from 'node:net';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { createTestCli } from '../../../../test/support/cli.ts';
 import { sendJson, StubApiServer } from '../../../../test/support/stub-api-server.ts';
+import { getFromUiProxy, openUiSession } from '../../../../test/support/ui-session.ts';
 import type { KubeClient } from '../../../kube/client.ts';
 import { systemClock } from '../../../runtime/system.ts';
 import type { CliEnvironment } from '../../environment.ts';
@@ -40,8 +41,8 @@ function start(overrides: Partial<CliEnvironment> = {}, flags = ['--own-token'])
 }
 
 async function signIn(link: string) {
-  const cookie = (await fetch(link)).headers.get('Set-Cookie')?.split(';')[0] ?? '';
-  return async (headers = {}) => (await fetch(new URL('/page', link), { headers: { cookie, ...headers } })).status;
+  const { request } = await openUiSession(link);
+  return async (headers = {}) => (await request('/page', headers)).status;
 }
 
 it('adds the token only to the requests of the browser that opened the link first', async () => {
@@ -57,7 +58,20 @@ it('adds the token only to the requests of the browser that opened the link firs
   expect(output).not.toContain('own-token');
   interrupt.abort();
   expect(await exited).toBe(0);
-  await expect(request()).rejects.toThrow('fetch failed');
+  await expect(request()).rejects.toThrow('ECONNREFUSED');
+});
+
+it('sets its cookie only for a random name below .localhost, which it does not print', async () => {
+  const link = new URL(await start().link);
+  const { url, request } = await openUiSession(link.href);
+  expect(url.hostname).toMatch(/^[0-9a-f]{32}\.localhost$/);
+  expect(output).not.toContain(url.hostname);
+  expect((await openUiSession(await start().link)).url.hostname).not.toBe(url.hostname);
+  for (const used of [link, url]) expect((await getFromUiProxy(used)).headers).not.toHaveProperty('set-cookie');
+  expect((await request('/page', { host: link.host })).status).toBe(401);
+  expect((await request('/page', { origin: `http://${url.hostname}:1` })).status).toBe(403);
+  expect((await request('/page', { origin: url.origin })).status).toBe(200);
+  expect(operator.received.at(-1)?.headers).toMatchObject({ host: link.host, origin: link.origin });
 });
 
 it('keeps the session while the operator restarts', async () => {
