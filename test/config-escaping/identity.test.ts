@@ -1,10 +1,15 @@
 // @module-tag data-safety
 /** Account policies, TOTP, audit events, LDAP, single sign-on and key rotation with the real Keystone. */
 import { createHmac } from 'node:crypto';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { request } from 'playwright-core';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFailed, onTestFinished, vi } from 'vitest';
 import { asset } from '../../src/machines/engine/asset.ts';
 import { heat } from '../../src/machines/openstack/kinds/heat/index.ts';
+import { horizon } from '../../src/machines/openstack/kinds/horizon/index.ts';
+import { keyDirectory } from '../../src/machines/openstack/kinds/horizon/settings.ts';
 import { checkScript } from '../../src/machines/openstack/kinds/keystone/identity-check.ts';
 import { withKeystoneClient } from '../../src/machines/openstack/service/keystone-client-script.ts';
 import { passwordOf, RealDirectory, RealProvider } from '../support/identity-servers.ts';
@@ -12,6 +17,7 @@ import { prepareKeystone, waitOptions } from './keystone-server.ts';
 import { oldestAndNewestRelease } from './package-options.ts';
 import { renderConfigFiles, type ResourceFixture } from './render.ts';
 import { reservePort } from './reserve-port.ts';
+import { runSubprocess } from './subprocess.ts';
 
 const rewrapScript = asset(
   import.meta.url,
@@ -109,6 +115,26 @@ describe.each(oldestAndNewestRelease)('Keystone %s', (release) => {
       env: { OS_AUTH_URL: `${server.url}/v3`, OS_PASSWORD: 'secret' },
       files: () => [...api.files(), settings],
     };
+  }
+
+  /** Signs in to the real Horizon with a form, switches to the project, and signs out. */
+  async function expectSignOutToRevoke(path: string, form: object, project: string): Promise<void> {
+    const folder = mkdtempSync(join(tmpdir(), 'horizon-'));
+    onTestFinished(() => rmSync(folder, { recursive: true }));
+    const files = await renderConfigFiles({ kind: horizon, name: 'horizon', secrets: {} }, (text) =>
+      text.replaceAll(keyDirectory, folder).replaceAll(/http:\/\/[\w.-]+:5000/g, server.url),
+    );
+    const inputs = JSON.parse(files['settings.json'] ?? '') as { settings: object };
+    inputs.settings = { ...inputs.settings, WEBSSO_ENABLED: 'token' in form, WEBSSO_USE_HTTP_REFERER: false };
+    mkdirSync(join(folder, 'local'));
+    for (const [name, text] of Object.entries({ ...files, 'settings.json': JSON.stringify(inputs) }))
+      writeFileSync(join(folder, 'local', name), text);
+    writeFileSync(join(folder, '1'), 'signing key');
+    const command = [server.python, join(import.meta.dirname, 'horizon_session.py')];
+    const env = { PYTHONPATH: folder, HOME: folder };
+    const { code, stdout, stderr } = await runSubprocess(command, JSON.stringify({ path, form, project }), env);
+    expect(code, stderr).toBe(0);
+    expect(JSON.parse(stdout)).toEqual({ before: [200, 200, 200], after: [401, 401, 401] });
   }
 
   beforeAll(async () => {
@@ -346,6 +372,32 @@ describe.each(oldestAndNewestRelease)('Keystone %s', (release) => {
       (await fetch(`${server.url}/v3/OS-FEDERATION/identity_providers/oidc/protocols/mapped/auth`, { headers: bearer }))
         .status,
     ).toBe(201);
+    const [project = ''] = await server.query("SELECT id FROM project WHERE name = 'research'");
+    await expectSignOutToRevoke('/auth/websso/', { token }, project);
+    expect((await call('GET', '/auth/projects', undefined, token)).status).toBe(401);
+  });
+
+  it('revokes all tokens of a Horizon session at sign-out, and none of another session', async () => {
+    const [project = ''] = await server.query("SELECT id FROM project WHERE name = 'admin'");
+    const form = { username: 'admin', password: 'secret', domain: 'Default', region: 'default' };
+    await expectSignOutToRevoke('/auth/login/', form, project);
+    expect((await call('GET', '/auth/projects')).status).toBe(200);
+  });
+
+  it.each(['max_db_limit', 'list_limit'])('revokes a removed mapping beyond the first page of %s', async (limit) => {
+    const group = await create('group', { name: limit });
+    const [role] = await server.query("SELECT id FROM role WHERE name = 'member'");
+    const [domain] = await server.query("SELECT id FROM project WHERE name = 'mask'");
+    // Keystone lists projects in the order of their IDs. The tag is the record of a mapping that the spec lacks.
+    const [project] = await server.query('SELECT MAX(id) FROM project WHERE NOT is_domain');
+    const assignment = `/projects/${project}/groups/${group}/roles/${role}`;
+    for (const path of [assignment, `/projects/${project}/tags/mapping:${domain}:${group}:${role}`])
+      expect((await call('PUT', path)).ok).toBe(true);
+    const spec = { ...hardened.spec, extraConfig: [...extraConfig, option('DEFAULT', limit, '2')] };
+    await server.startPod({ ...hardened, spec });
+    // The check exits because of the silent server, after it has applied the mappings.
+    expect(await server.run(await renderCheck('ldap'))).toMatchObject({ code: 52 });
+    expect((await call('HEAD', assignment)).status).toBe(404);
   });
 
   it('re-encrypts the credentials, so that the new key alone decrypts them', async () => {

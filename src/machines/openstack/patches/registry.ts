@@ -296,6 +296,22 @@ const patches = {
     onFailure: 'exit',
     source: asset(import.meta.url, 'scripts/exempt_passwords.py'),
   },
+  'keystone-revoke-chain': {
+    kinds: ['Keystone'],
+    releases: ['2025.1', '2026.1'],
+    reason:
+      'Revoking a token does not revoke the tokens that were obtained with it. Signing out of Horizon would leave the tokens of projects valid.',
+    upstream: { reference: `The fix of ${bug(2152573)} in 2026.2 has the same effect.` },
+    targets: [
+      'keystone.token.provider:Manager.revoke_token uses revoke_by_audit_id',
+      'keystone.revoke.core:Manager.revoke_by_audit_id(self, audit_id)',
+      'keystone.revoke.core:Manager.revoke_by_audit_chain_id',
+    ],
+    onFailure: 'exit',
+    offSwitch: 'The patch has an effect only when a client revokes a token.',
+    neededIf: 'not has_target("keystone.token.provider:Manager.revoke_token uses TOKENS_REGION")',
+    source: asset(import.meta.url, 'scripts/revoke_token_chain.py'),
+  },
   'keystone-totp': {
     kinds: ['Keystone'],
     dependsOnSpec: true,

@@ -45,6 +45,7 @@ const secretKeysId = 'secret-keys';
 const configDirectory = '/etc/horizon';
 const wsgiModule = 'openstack_dashboard.wsgi';
 const localSettingsScript = asset(import.meta.url, 'scripts/local_settings.py');
+const signOutScript = asset(import.meta.url, 'scripts/sign_out.py');
 const preloadScript = asset(import.meta.url, 'scripts/preload.py');
 const buildStaticFilesScript = asset(import.meta.url, 'scripts/build_static_files.py');
 
@@ -76,6 +77,7 @@ function configFiles(scope: Scope): FileTemplates {
     '__init__.py': ['pass\n'],
     'local_settings.py': [localSettingsScript],
     'preload.py': [preloadScript],
+    'sign_out.py': [signOutScript],
     'settings.json': [renderSettings(scope)],
   };
 }
@@ -102,7 +104,7 @@ function buildPodSpec(scope: Scope): V1PodSpec {
   });
   // These files form the Python package `local`. Horizon imports its settings from the first package with that name on
   // the Python path.
-  const settingsFiles = ['__init__.py', 'local_settings.py', 'preload.py', 'settings.json'];
+  const settingsFiles = ['__init__.py', 'local_settings.py', 'preload.py', 'sign_out.py', 'settings.json'];
   const shared = {
     image: imageFor(scope, service.image),
     env: { PYTHONPATH: configDirectory, HOME: '/tmp', ...withDisabledPatches(scope) },

@@ -108,7 +108,7 @@ const checks = identityChecks<Spec>([ldapCheck, oidcCheck, objectStoreCheck]);
 
 const bootstrapScript = withKeystoneClient(asset(import.meta.url, 'scripts/bootstrap.py'));
 const loadPolicyScript = asset(import.meta.url, 'scripts/load_policy.py');
-const accessRulesScript = patchScript(['access-rules']);
+const tokenPatchesScript = patchScript(['access-rules', 'keystone-revoke-chain']);
 const escapeAlembicUrlScript = patchScript(['alembic-database-url']);
 
 /**
@@ -151,7 +151,7 @@ export const keystone = defineOpenStackService({
     // Keystone is not thread-safe, and must never run with more than one thread per process.
     isSingleThreaded: true,
     workers: { minimum: 4, memoryMiB: 96 },
-    preload: (spec) => loadPolicyScript + accessRulesScript + accountSecurityPreload(spec) + ldapPreload(spec),
+    preload: (spec) => loadPolicyScript + tokenPatchesScript + accountSecurityPreload(spec) + ldapPreload(spec),
     mountedFiles: ({ cr }) => ({
       ...keyRotationMountedFiles,
       ...ldapMountedFiles(cr.spec),
