@@ -10,7 +10,12 @@ import {
 } from 'node:crypto';
 import { TerminalError } from '../kube/errors.ts';
 import type { Random } from '../kube/clock.ts';
-import type { CertificateRequest, PrivateKeyType, CertificateSubject } from '../machines/engine/certificates.ts';
+import {
+  listSubjectAttributes,
+  type CertificateRequest,
+  type PrivateKeyType,
+  type CertificateSubject,
+} from '../machines/engine/certificates.ts';
 
 type X509 = typeof import('./x509.ts');
 type CreateParameters = Parameters<X509['X509CertificateGenerator']['create']>;
@@ -121,20 +126,12 @@ function validateIssuerKey({ certificate, key }: CertificateAuthority): KeyObjec
 }
 
 function distinguishedName(x509: X509, subject: CertificateSubject) {
-  const attributes = {
-    C: subject.countries,
-    ST: subject.provinces,
-    L: subject.localities,
-    O: subject.organizations,
-    OU: subject.organizationalUnits,
-    CN: [subject.commonName],
-  };
   // Pass each name attribute as an object. In a string, the X.509 library would interpret quotes, backslashes and a
   // leading '#'.
   return new x509.Name(
-    Object.entries(attributes).flatMap(([type, values = []]) =>
-      values.map((value) => ({ [type]: [type === 'C' ? { printableString: value } : { utf8String: value }] })),
-    ),
+    listSubjectAttributes(subject).map(([type, value]) => ({
+      [type]: [type === 'C' ? { printableString: value } : { utf8String: value }],
+    })),
   );
 }
 

@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { randomBytes, X509Certificate } from 'node:crypto';
 import { issueCertificate, generatePrivateKeyPem, type CertificateAuthority } from '../../src/effects/certificate.ts';
 
@@ -14,6 +15,15 @@ export async function createTestCa(notAfter = farFuture): Promise<CertificateAut
   const key = generatePrivateKeyPem(random);
   const request = { usage: 'ca', subject: { commonName: 'authority' }, notBefore, notAfter } as const;
   return { key, certificate: await issueCertificate(key, request, random) };
+}
+
+/** Creates a CA that may sign only the names below `example.org`. */
+export function createConstrainedTestCa(): CertificateAuthority {
+  const request = 'req -x509 -newkey ed25519 -nodes -keyout - -days 30000 -subj /CN=constrained';
+  const extensions = '-addext keyUsage=keyCertSign -addext nameConstraints=critical,permitted;DNS:.example.org';
+  const pem = execFileSync('openssl', `${request} ${extensions}`.split(' '), { encoding: 'utf8', stdio: 'pipe' });
+  const start = pem.indexOf('-----BEGIN CERTIFICATE');
+  return { key: pem.slice(0, start), certificate: pem.slice(start) };
 }
 
 /** Issues a certificate with the subject `CN=member`. Returns it as Secret data in cert-manager's format. */

@@ -33,6 +33,14 @@ export interface ParsedCertificate {
    * CA only if it has both.
    */
   readonly isCA: boolean;
+  /** The number of intermediate CAs that may follow this CA, if it is limited. */
+  readonly maxPathLength?: number;
+  /** The names that this CA may sign, such as `DNS:.example.org`, `IP:192.0.2.0/24` and `DirName:O=Example`. */
+  readonly nameConstraints?: { readonly permitted: readonly string[]; readonly excluded: readonly string[] };
+  /** Why clients reject this certificate anywhere in the chain of a server. It completes the clause "it …". */
+  readonly defect?: string;
+  /** The algorithm that signed this certificate, if clients consider it too weak. */
+  readonly weakSignature?: string;
 }
 
 /** The expiry of a certificate in use. Times are in milliseconds since the epoch. */
@@ -65,6 +73,19 @@ export interface CertificateSubject {
   readonly countries?: readonly string[] | undefined;
   readonly provinces?: readonly string[] | undefined;
   readonly localities?: readonly string[] | undefined;
+}
+
+/** Returns the attributes of a subject in the order of the certificate, such as `['CN', 'api']`. */
+export function listSubjectAttributes(subject: CertificateSubject): (readonly [type: string, value: string])[] {
+  const attributes = {
+    C: subject.countries,
+    ST: subject.provinces,
+    L: subject.localities,
+    O: subject.organizations,
+    OU: subject.organizationalUnits,
+    CN: [subject.commonName],
+  };
+  return Object.entries(attributes).flatMap(([type, values = []]) => values.map((value) => [type, value] as const));
 }
 
 /** The content of a certificate to issue. Times are milliseconds since the epoch. */

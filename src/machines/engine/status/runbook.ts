@@ -138,7 +138,7 @@ export const commonRunbook = (group: string): Runbook => ({
   CertificateInvalid: {
     requiresUserAction: true,
     description:
-      'A newly issued TLS certificate is invalid for clients, so the operator has not deployed it. Fix the problem that the condition message describes, or configure a different certificate issuer in the spec.',
+      'Clients would reject a new TLS certificate, so the operator has not deployed it. Fix the problem that the condition message describes, or configure a different certificate issuer in the spec.',
     commands: [describeObjectCommand, editSpecCommand],
     docsPage: 'secure/tls.md',
   },

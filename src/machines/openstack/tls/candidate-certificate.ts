@@ -3,6 +3,7 @@ import { Builtin } from '../../../kube/object.ts';
 import { toKubernetesTime } from '../../../kube/time.ts';
 import {
   getOverdueTime,
+  listSubjectAttributes,
   type CertificateExpiry,
   type ParsedCertificate,
   type CertificateSubject,
@@ -10,6 +11,7 @@ import {
 import type { Observation, SecretGenerators } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext, type CachedSecret } from '../../engine/render-context.ts';
 import { mergePemBundles } from './ca-bundle.ts';
+import { validateCertificatePath } from './certificate-path.ts';
 import {
   earliestExpiryTime,
   leafCertificateLifetime,
@@ -98,6 +100,8 @@ function candidateFromCASecret(scope: RenderContext<TlsSpec>, dnsNames: readonly
   } as const;
   const parameters = JSON.stringify({ subject, keyType, duration: lifetime.duration });
   const stored = getCachedSecret(scope, managedResourceName(scope, CertificateSecretID.api))?.digests[parametersKey];
+  const attributes = listSubjectAttributes(subject).map(([type, value]) => `${type}=${value}`);
+  const validationError = validateCertificatePath({ ...request, subject: attributes.join(', ') }, chain);
   const isCurrent = (served: ParsedCertificate): boolean =>
     stored === scope.digest(base64(parameters)) && listMissingHosts(scope, dnsNames, served).length === 0;
   return {
@@ -109,7 +113,7 @@ function candidateFromCASecret(scope: RenderContext<TlsSpec>, dnsNames: readonly
     },
     caBundle,
     replaceAt: (served) => (isCurrent(served) ? certificateRenewalTime(scope.now, served, lifetime, chain) : 0),
-    problem: findCertificateProblem(scope, name, 'spec.tls.caSecretName', chain, validateCAChain(chain)),
+    problem: findCertificateProblem(scope, name, 'spec.tls.caSecretName', chain, validationError),
   };
 }
 
@@ -154,14 +158,6 @@ export function apiCertificateLifetime({ cr }: RenderContext<TlsSpec>): Certific
   };
 }
 
-function validateCAChain(chain: readonly ParsedCertificate[]): string | undefined {
-  const [nonCA, root] = [chain.find(({ isCA }) => !isCA), chain.at(-1)];
-  if (nonCA !== undefined)
-    return `'${nonCA.subject}' is not a CA certificate. A CA certificate requires CA:TRUE and the key usage keyCertSign`;
-  if (root?.issuer === root?.subject) return undefined;
-  return `the certificate chain is incomplete: '${root?.subject}' is signed by '${root?.issuer}'. Add the certificate of that CA to the key 'ca.crt'`;
-}
-
 function candidateFromCertManager(scope: RenderContext<TlsSpec>, dnsNames: readonly string[]): CandidateCertificate {
   const name = managedResourceName(scope, certManagerCertificateId);
   const secret = getCachedSecret(scope, name);
@@ -176,7 +172,7 @@ function candidateFromCertManager(scope: RenderContext<TlsSpec>, dnsNames: reado
     const [missingList, actualList] = [missingNames.join(', '), actualNames.join(', ') || 'none'];
     if (missingNames.length > 0)
       return `the certificate lacks the required names ${missingList}. Its names are: ${actualList}`;
-    if (trusted.some(({ pem }) => pem === chain.at(-1)?.pem)) return validateCAChain(chain.slice(1));
+    if (trusted.some(({ pem }) => pem === chain.at(-1)?.pem)) return validateCertificatePath(chain[0]!, chain.slice(1));
     const issuer = chain.at(-1)?.issuer;
     return caSecretName === name
       ? `the certificate is signed by the CA '${issuer}', but the certificate's Secret lacks that CA. Store the CA certificate in the key 'ca.crt' of a Secret, and set spec.tls.caSecretName to the name of that Secret`

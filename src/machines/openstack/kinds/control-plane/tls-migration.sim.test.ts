@@ -1,5 +1,9 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { createTestCa, issueTestTlsSecretData } from '../../../../../test/support/certificates.ts';
+import {
+  createConstrainedTestCa,
+  createTestCa,
+  issueTestTlsSecretData,
+} from '../../../../../test/support/certificates.ts';
 import {
   conditionOf,
   isReady,
@@ -194,6 +198,7 @@ describe('a user-provided CA', () => {
       [{ 'tls.crt': 'soon' }, 'CertificateInvalid', 'tls.crt', 'PEM'],
       [{ ...caSecretData(validCA), 'tls.key': (await createTestCa()).key }, 'CertificateInvalid', 'tls.key'],
       [await issueTestTlsSecretData(validCA, ['example.org']), 'CertificateInvalid', 'CN=member', 'CA:TRUE'],
+      [caSecretData(createConstrainedTestCa()), 'CertificateInvalid', 'CN=constrained', 'c-keystone-api.default.svc'],
       [
         caSecretData(await createTestCa(Date.parse('2020-02-03'))),
         'CertificateExpired',
@@ -262,6 +267,8 @@ describe('a cert-manager issuer', () => {
     await expectReported('CertificateInvalid', 'example.org', 'c-keystone-api.default.svc');
     await issue(first, (texts) => ({ ...texts, 'ca.crt': '' }));
     await expectReported('CertificateInvalid', 'CN=authority', 'ca.crt', 'tls.caSecretName');
+    await issue(createConstrainedTestCa());
+    await expectReported('CertificateInvalid', 'CN=constrained', 'c-keystone-api.default.svc');
     expect(pods()).toEqual(before);
 
     await writeSecret('root', { 'ca.crt': first.certificate });
