@@ -197,10 +197,10 @@ export function certificateStatus(scope: RenderContext<TlsSpec>): CertificateSta
   const served = getServedCertificate(scope);
   if (served === undefined) return {};
   const { certificate, caBundle, expiry } = served;
-  const candidate = buildCandidateCertificate(
-    scope,
-    certificate.dnsNames.filter((name) => name.endsWith(`.${scope.namespace}.svc`)),
-  );
+  const candidate = buildCandidateCertificate(scope, [
+    ...certificate.dnsNames.filter((name) => name.endsWith(`.${scope.namespace}.svc`)),
+    ...splitCertificateHosts(scope).dnsNames,
+  ]);
   const next =
     candidate.problem === undefined && candidate.caBundle !== caBundle ? { nextCABundle: candidate.caBundle } : {};
   return {
