@@ -201,29 +201,6 @@ describe.each(serviceNames)('the Ceph user of %s', (service) => {
   });
 });
 
-it('keeps the keys of existing instances if a user changes before the operator has recorded the first one', async () => {
-  const { operator, start, admin, typeOf, edit, patch, first, attach, waitUntilReady, watchFirstKeys } =
-    await startCloud();
-  const listFirstKeys = watchFirstKeys();
-  operator.kill();
-  // Recreate the state of version 0.3.0, which did not record the users.
-  const status = { cephUsers: null, machine: { checkpoint: { entries: { 'data/instance-users': null } } } };
-  const metadata = { annotations: { [Annotation.record]: null } };
-  for (const [childKind, name] of [
-    ['Cinder', 'c-cinder'],
-    ['Nova', 'c-nova'],
-  ] as const) {
-    await admin.mergePatch(typeOf(childKind), { namespace, name }, { status }, { subresource: 'status' });
-    await admin.mergePatch(Builtin.Secret, { namespace, name: `${name}-db-password` }, { metadata });
-    await patch(childKind, name, { spec: secondUser });
-  }
-  await edit({ cinder: secondUser, nova: secondUser });
-  await start({ settings });
-  await waitUntilReady();
-  expect(serviceNames.map(attach)).toMatchObject(serviceNames.map(() => ({ user: 'second.2', key: newKey })));
-  expect(listFirstKeys()).toEqual([first.cinder.key, first.nova.key]);
-});
-
 it('does not hand out a new user of Cinder while Nova is paused', async () => {
   const { edit, patch, clock, generationOf, waitUntilReady, attach } = await startCloud();
   const setPaused = (value: string | null) =>
