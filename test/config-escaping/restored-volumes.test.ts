@@ -17,7 +17,7 @@ import { renderConfigFiles, renderJobContainer } from './render.ts';
 import { prepareServiceJobs, withMountedFiles } from './schema-job.ts';
 import { runSubprocess } from './subprocess.ts';
 
-const readScript = (path: string) => asset(import.meta.url, `../../src/machines/openstack/${path}`);
+const readScript = (path: `${string}.${'py' | 'sh'}`) => asset(import.meta.url, `../../src/machines/openstack/${path}`);
 const importScript = readScript('backup/scripts/import.sh');
 const auditProgram = withPythonModules(
   { audit: readScript('service/scripts/audit.py'), ...volumeLockModule },

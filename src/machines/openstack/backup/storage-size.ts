@@ -62,11 +62,13 @@ export function planBackupSpace(scope: RenderContext<CommonSpec & { testRestore:
     'OpenStackBackup',
   );
   const previous = backups
-    .flatMap(({ status }) => (status?.sizeBytes === undefined ? [] : status))
-    .toSorted((a, b) => (a.backupTime ?? '').localeCompare(b.backupTime ?? '', 'en'))
+    .flatMap(({ status }) =>
+      status?.sizeBytes === undefined ? [] : [{ time: status.backupTime ?? '', bytes: status.sizeBytes }],
+    )
+    .toSorted((a, b) => a.time.localeCompare(b.time, 'en'))
     .at(-1);
   const copies = 1 + (scope.cr.spec.testRestore ? expansionFactor : 1);
-  return planWorkSpace(scope, previous?.sizeBytes ?? 0, growthFactor * copies);
+  return planWorkSpace(scope, previous?.bytes ?? 0, growthFactor * copies);
 }
 
 /** Returns the space for a downloaded dump of `dumpBytes`. */
