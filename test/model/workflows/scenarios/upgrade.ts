@@ -187,7 +187,7 @@ export const upgradeScenarios: readonly WorkflowScenario[] = [
     workflow,
     title: 'upgrade that skips an LTS version',
     specs: { OVNNetwork: { release: oldRelease } },
-    start: inSequence(setOvnImage('example.org/ovn-nb-db-server:26.09'), setOvnImage(null)),
+    start: inSequence(setOvnImage('quay.io/openstack.kolla/ovn-nb-db-server:26.09'), setOvnImage(null)),
     statusOnlyMutants: refusesInAnyState,
   },
   brokerScenario,

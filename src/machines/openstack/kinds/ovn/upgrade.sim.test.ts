@@ -133,7 +133,7 @@ describe('An OVN upgrade', () => {
   it('is refused before a Pod changes if it skips an LTS version', async () => {
     await start();
     await deploy({ release: '2025.1' });
-    const image = 'example.org/ovn-nb-db-server:26.09';
+    const image = 'quay.io/openstack.kolla/ovn-nb-db-server:26.09';
     const order = recordOrder('26.09');
     await cloud.apply('OVNNetwork', 'ovn', { image });
     await cloud.clock.advance(600_000);

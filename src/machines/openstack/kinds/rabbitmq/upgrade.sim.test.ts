@@ -157,7 +157,7 @@ describe('a RabbitMQ upgrade', () => {
     const repair = cloud.world.overridePodBehavior(isNew, { imageMissing: true });
     // In a single edit, OVN would wait for RabbitMQ.
     await change({ ovnNetwork: { release: '2026.2' } }, kind);
-    expect(conditionOf(cloud.cr('OVNNetwork', 'q-ovn'), 'Ready')?.message).toContain('spec.ovnNetwork.release');
+    expect(conditionOf(cloud.cr('OVNNetwork', 'q-ovn'), 'Ready')?.reason).toBe('ChangeHeld');
     await request('2026.2');
     expect(conditionOf(cloud.cr('RabbitMQ', 'q-rabbitmq'), 'Ready')?.reason).toBe('ChangeHeld');
     await request(null);
