@@ -116,6 +116,13 @@ async function deploy(): Promise<void> {
   await installOperator();
   await createRestrictedNamespace(namespace);
   await allowPrivilegedPods(namespace);
+  const request = 'req -x509 -newkey rsa:2048 -noenc -keyout - -subj /CN=test -days 365 -addext keyUsage=keyCertSign';
+  const [key, certificate] = execFileSync('openssl', request.split(' '), { encoding: 'utf8', stdio: 'pipe' }).split(
+    /(?=-----BEGIN CERTIFICATE)/,
+  );
+  const stringData = { 'tls.key': key, 'tls.crt': certificate };
+  await applyObject({ apiVersion: 'v1', kind: 'Secret', metadata: { name: 'ca', namespace }, stringData });
+  const tls = { caSecretName: 'ca' };
   const refs = (...ids: string[]) => Object.fromEntries(ids.map((id) => [`${id}Ref`, `${cloudName}-${id}`]));
   const networkMappings = [{ providerNetwork: 'physnet1', bridge: 'br-ex', interface: 'uplink0' }];
   const specs = {
@@ -128,8 +135,8 @@ async function deploy(): Promise<void> {
       // The API server accepts the NetworkPolicy only without the host bits.
       networkPolicy: { nodeCIDRs: ['10.89.0.5/24'] },
     },
-    Keystone: { ...refs('mariadb', 'memcached'), tls: {} },
-    Neutron: { ...refs('mariadb', 'memcached', 'rabbitmq', 'keystone', 'ovn'), tls: {} },
+    Keystone: { ...refs('mariadb', 'memcached'), tls },
+    Neutron: { ...refs('mariadb', 'memcached', 'rabbitmq', 'keystone', 'ovn'), tls },
   };
   for (const [kind, spec] of Object.entries(specs)) {
     const name = kind === 'OVNNetwork' ? ovn : `${cloudName}-${kind.toLowerCase()}`;
