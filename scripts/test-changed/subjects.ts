@@ -34,7 +34,7 @@ export const subjects: readonly (readonly [sources: string, ...tests: string[]])
   [`${os}/**`, 'model/kinds.sim', 'scenarios/reference-cloud.sim', 'compatibility/deployments'],
   [`${os}/**/*.{py,sh}`, 'config-escaping/assets'],
   [`${os}/backup/**`, 'e2e/{day2/backup,operations/operations,storage/restore}'],
-  [`${os}/ceph/**`, 'ceph-check/*', 'e2e/storage/control-plane'],
+  [`${os}/ceph/**`, 'ceph-check/*', 'e2e/{install/running-instance,storage/control-plane}'],
   [`${os}/clustering/**`, 'simulation/clusters.sim', 'e2e/ha/{nodes,scaling}'],
   [`${os}/config/**`, 'e2e/site/site'],
   [`${os}/credentials/**`, 'model/workflows/*.sim', 'e2e/{day2/disruptions,ha/credentials}'],
