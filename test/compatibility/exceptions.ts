@@ -23,6 +23,22 @@ export const exceptions: Readonly<Record<string, Exception>> = {
     upgradeStep: 'Move the address to `endpoints.public.service.address`',
     edits: [],
   },
+  'a compute node reserves more memory': {
+    upgradeStep: 'To keep the old capacity, set `reserved_host_memory_mb` to `512`',
+    edits: [],
+  },
+  'a node with a link fault is not ready': {
+    upgradeStep: 'repair the link or lower `tunnelMTU`',
+    edits: [],
+  },
+  'a protected cloud denies the foreground deletion of a child': {
+    upgradeStep: 'Omit the flag, or first annotate the resource with `allow-deletion`',
+    edits: [],
+  },
+  'the web UI has a random host name': {
+    upgradeStep: 'open the printed link in Chrome, Edge or Firefox',
+    edits: [],
+  },
   'an upgrade waits for a backup or an approval': {
     upgradeStep: 'create or record a backup before you change a release, or set the annotation `approve-change`',
     edits: [],
