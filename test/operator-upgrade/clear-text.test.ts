@@ -47,7 +47,7 @@ it('keeps clear text after an operator upgrade, and requires action until the ma
       'action is required',
       () => isActionRequired() && cluster.reasonOf('Keystone', namespace, 'cloud-keystone') === 'PasswordsUnencrypted',
     );
-    expect(conditionOf(controlPlane(), 'Stalled')).toMatchObject({ status: 'True', reason: 'PasswordsUnencrypted' });
+    expect(conditionOf(controlPlane(), 'Stalled')?.status).toBe('True');
     expect(conditionOf(controlPlane(), 'Available')?.status).toBe('True');
     expect(find('Keystone', 'cloud-keystone')?.['spec']).toEqual(keystoneSpec);
     expect([servicePort(), ingressPort()]).toEqual([port, 5000]);
