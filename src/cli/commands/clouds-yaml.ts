@@ -70,24 +70,15 @@ async function printCloudsYaml(context: CommandContext, isInternal: boolean): Pr
   const publicUrl = isInternal ? undefined : status.publicEndpoint;
   const url = publicUrl ?? status.apiEndpoint ?? '';
   const cloud = owner?.name ?? name;
-  // Clients do not trust the CA of the in-cluster endpoint by default, so the file must name a CA bundle.
-  const needsCaBundle = publicUrl === undefined && url.startsWith('https:');
-  const caFile = publicUrl !== undefined && spec.tls?.passthrough === true ? saveCAFile(context, cloud, cr) : undefined;
+  const cacert = publicUrl === undefined ? requestCAFile(context, cloud, cr) : saveCAFile(context, cloud, cr);
   const cloudConfig = {
     auth: { auth_url: url, ...adminUserIdentity, password },
     region_name: spec.region,
     interface: publicUrl === undefined ? 'internal' : 'public',
     identity_api_version: 3,
-    ...(needsCaBundle ? { cacert: `${cloud}.crt` } : {}),
-    ...(caFile === undefined ? {} : { cacert: caFile }),
+    ...(cacert === undefined ? {} : { cacert }),
   };
   cli.print(renderCloudsYaml(cloud, cloudConfig));
-  if (needsCaBundle)
-    cli.printError(
-      sanitizeForTerminal(
-        `The generated clouds.yaml refers to a CA certificate file. To create that file, run: kubectl get -n ${namespace} keystone/${name} -o jsonpath='{.status.certificate.caBundle}' >${cloud}.crt\n`,
-      ),
-    );
   if (publicUrl === undefined)
     cli.printError(
       sanitizeForTerminal(
@@ -97,12 +88,24 @@ async function printCloudsYaml(context: CommandContext, isInternal: boolean): Pr
   return ExitCode.success;
 }
 
+/** Returns the name of the CA file for an in-cluster endpoint with TLS, and prints the command that creates it. */
+function requestCAFile({ cli }: CommandContext, cloud: string, { metadata, status }: Keystone): string | undefined {
+  if (status?.apiEndpoint?.startsWith('https:') !== true) return undefined;
+  cli.printError(
+    sanitizeForTerminal(
+      `The generated clouds.yaml refers to a CA certificate file. To create that file, run: kubectl get -n ${metadata.namespace} keystone/${metadata.name} -o jsonpath='{.status.certificate.caBundle}' >${cloud}.crt\n`,
+    ),
+  );
+  return `${cloud}.crt`;
+}
+
 /**
- * Saves the CAs of the APIs, and returns the path. openstacksdk accepts a CA only as a file. The name depends on the
- * content, so that clouds with the same name do not overwrite each other's CA.
+ * Saves the CAs of the APIs if external clients see their certificates, and returns the path. openstacksdk accepts a CA
+ * only as a file. The name depends on the content, so that clouds with the same name do not overwrite each other's CA.
  */
-function saveCAFile({ cli }: CommandContext, cloud: string, { spec, status }: Keystone): string {
-  const bundle = mergePemBundles(status?.certificate?.caBundle, spec?.tls?.caBundle, spec?.tls?.nextCABundle);
+function saveCAFile({ cli }: CommandContext, cloud: string, { spec, status }: Keystone): string | undefined {
+  if (spec?.tls?.passthrough !== true) return undefined;
+  const bundle = mergePemBundles(status?.certificate?.caBundle, spec.tls.caBundle, spec.tls.nextCABundle);
   const path = cli.saveClientFile(`${cloud}-${hash('sha256', bundle).slice(0, 12)}.crt`, bundle);
   cli.printError(sanitizeForTerminal(`Saved the CA of the APIs as ${path}. The generated clouds.yaml refers to it.\n`));
   return path;
