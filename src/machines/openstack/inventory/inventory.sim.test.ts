@@ -159,7 +159,7 @@ it('gives an account with the interface public no Secret until the APIs are expo
 
   const service = { type: 'NodePort', address: '192.0.2.7', nodePorts: { keystone: 30_500 } };
   await patch('OpenStackControlPlane', 'c', { spec: { endpoints: { public: { ingress: null, service } } } });
-  await settle();
+  await clock.advanceUntil(() => readSecret('c-account-laptop', 'clouds.yaml').includes('192.0.2.7'));
   expect(JSON.parse(readSecret('c-account-laptop', 'clouds.yaml')).clouds.laptop).toMatchObject({
     cacert: 'ca.crt',
     auth: { auth_url: 'https://192.0.2.7:30500/v3' },
