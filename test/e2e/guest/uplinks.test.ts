@@ -85,7 +85,8 @@ it('hands over the routers of a gateway without a carrier, except on the last wo
       `return of the first uplink, and ${rejoin.toFixed(1)} after the return of the second one.`,
   );
   expect(handOver).toBeLessThan(20);
-  expect(rejoin).toBeLessThan(handOver);
+  // OVN pauses the router until its two gateways have a BFD session again.
+  expect(rejoin).toBeLessThan(10);
 });
 
 it('moves no router if all uplinks lose their carrier together', async () => {
