@@ -112,6 +112,7 @@ describe('the page of guarantees', () => {
     'Backups and restores',
     'Copies of a cloud',
     'Compute hosts',
+    'Running instances',
   ])('cites a test of the gate for each guarantee under "%s"', (heading) => {
     const section = listGuarantees(page.split(/^## /m).find((text) => text.startsWith(`${heading}\n`)) ?? '');
     expect(section).not.toEqual([]);
