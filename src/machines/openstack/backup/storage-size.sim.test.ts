@@ -13,28 +13,32 @@ function readSpace({ job }: Cloud, name: string) {
   return [...limits, containers[0]?.resources?.requests?.['ephemeral-storage']];
 }
 
-it('limits a backup by the real volume of MariaDB, and requests space according to the previous backup', async () => {
-  const cloud = await startCloud();
-  const { admin, apply, cr, get, override, until } = cloud;
-  const backUp = async (name: string, spec = {}) => {
-    await apply('OpenStackBackup', name, { ...backupSpec, ...spec });
-    await until(() => isReady(cr('OpenStackBackup', name)));
-    return readSpace(cloud, `${name}-upload`);
-  };
-  override('verify', { terminationMessage: `verified ${4 * gibibyte} keystone=2025.2` });
-  expect(await backUp('first')).toEqual(['21Gi', undefined]);
-  expect(readSpace(cloud, 'first-verify')).toEqual(['20Gi', undefined]);
+it(
+  'limits a backup by the real volume of MariaDB, and requests space according to the previous backup',
+  { tags: 'gate' },
+  async () => {
+    const cloud = await startCloud();
+    const { admin, apply, cr, get, override, until } = cloud;
+    const backUp = async (name: string, spec = {}) => {
+      await apply('OpenStackBackup', name, { ...backupSpec, ...spec });
+      await until(() => isReady(cr('OpenStackBackup', name)));
+      return readSpace(cloud, `${name}-upload`);
+    };
+    override('verify', { terminationMessage: `verified ${4 * gibibyte} keystone=2025.2` });
+    expect(await backUp('first')).toEqual(['21Gi', undefined]);
+    expect(readSpace(cloud, 'first-verify')).toEqual(['20Gi', undefined]);
 
-  const [type, name] = [Builtin.PersistentVolumeClaim, 'data-c-mariadb-0'];
-  await admin.mergePatch(type, { namespace, name }, { spec: { resources: { requests: { storage: '200Gi' } } } });
-  await until(() => get(type, name)?.status?.capacity?.['storage'] === '200Gi');
-  expect(await backUp('second')).toEqual(['401Gi', '10Gi']);
-  expect(await backUp('tested', { testRestore: true })).toEqual(['401Gi', '45Gi']);
-  expect(await backUp('limited', { resources: { limits: { 'ephemeral-storage': '1Ti' } } })).toEqual([
-    '1Ti',
-    undefined,
-  ]);
-});
+    const [type, name] = [Builtin.PersistentVolumeClaim, 'data-c-mariadb-0'];
+    await admin.mergePatch(type, { namespace, name }, { spec: { resources: { requests: { storage: '200Gi' } } } });
+    await until(() => get(type, name)?.status?.capacity?.['storage'] === '200Gi');
+    expect(await backUp('second')).toEqual(['401Gi', '10Gi']);
+    expect(await backUp('tested', { testRestore: true })).toEqual(['401Gi', '45Gi']);
+    expect(await backUp('limited', { resources: { limits: { 'ephemeral-storage': '1Ti' } } })).toEqual([
+      '1Ti',
+      undefined,
+    ]);
+  },
+);
 
 it('restores a backup of another installation only into a volume that is large enough', async () => {
   const cloud = await startCloud();
