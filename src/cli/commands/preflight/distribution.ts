@@ -1,6 +1,7 @@
 /** Checks that the images of the node agents can run on the operating system of their nodes. */
 import type { KubeClient } from '../../../kube/client.ts';
 import { Builtin, ofType, type KubeObject } from '../../../kube/object.ts';
+import { imageTag } from '../../../machines/openstack/upgrade/releases.ts';
 import { matchesLabelSelector } from './objects.ts';
 import { formatNames, orPassed, warning, type Finding } from './result.ts';
 
@@ -16,7 +17,7 @@ export async function checkDistribution(
     .flatMap((object) => ofType(Builtin.DaemonSet, object)?.spec?.template.spec ?? [])
     .filter(({ containers }) =>
       containers.some(
-        ({ image = '', securityContext }) => securityContext?.privileged && /:[^/@]*rocky[^/]*$/.test(image),
+        ({ image = '', securityContext }) => securityContext?.privileged && imageTag(image).includes('rocky'),
       ),
     );
   if (agents.length === 0) return [];

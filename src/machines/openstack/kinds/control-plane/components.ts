@@ -190,11 +190,7 @@ export function defineComponents(
           }),
           ...haRollout.specOverrides(scope, kind.type.kind, configured),
           ...(isOpenStackService(kind) && serviceFields(scope, kind)),
-          ...(kind === keystone &&
-            inheritLdapDomains(
-              configured as LdapSpec,
-              getComponent(scope, keystone, id)?.spec as LdapSpec | undefined,
-            )),
+          ...(kind === keystone && inheritLdapDomains(configured as LdapSpec, getComponent(scope, keystone, id)?.spec)),
           ...(kind === rabbitmq && {
             notifications: brokerNotifications(scope.cr.spec.notifications, listExchanges(scope.cr.spec, services)),
           }),
