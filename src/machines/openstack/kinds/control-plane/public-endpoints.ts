@@ -223,8 +223,12 @@ function checkSlot(scope: RenderContext<ControlPlaneTlsSpec>, slot: ExposureSlot
 function checkTlsPort(scope: RenderContext<ControlPlaneTlsSpec>, slot: ExposureSlot): EndpointNotReady | undefined {
   const resource = getApiResource(scope, slot.api);
   if (slot.method !== serviceExposureMethod || !isOnTlsPort(slot.live) || resource === undefined) return undefined;
+  // A certificate does not depend on the port, so a new port is published even while the API has a fault.
+  const [published, next] = [urlInSpec(resource, slot.api), slotUrl(scope, slot)].map((url) => URL.parse(url ?? ''));
   const isPublished =
-    getTlsSpec(resource).tls?.hosts !== undefined && urlInSpec(resource, slot.api) === slotUrl(scope, slot);
+    getTlsSpec(resource).tls?.hosts !== undefined &&
+    published?.protocol === next?.protocol &&
+    published?.hostname === next?.hostname;
   if (isPublished || hasPublicCertificate(scope, slot, resource)) return undefined;
   const message = `waiting for ${resource.kind}/${resource.metadata.name} to serve a certificate for ${listServiceHosts(scope, slot).join(', ')}`;
   return { reason: 'BackendUnavailable', message };

@@ -49,9 +49,7 @@ it('serves all APIs with TLS at one address and on fixed node ports, and opens n
 
   expect(cloud.publicUrl()).toBe('https://192.0.2.7:30500');
   expect(cloud.portOf('keystone-public')).toMatchObject({ nodePort: 30_500, targetPort: 13_000 });
-  expect(cloud.portOf('horizon-public')?.targetPort).toBe(
-    cloud.portOf('horizon-web')?.port,
-  );
+  expect(cloud.portOf('horizon-public')?.targetPort).toBe(cloud.portOf('horizon-web')?.port);
   expect(cloud.portOf('novnc-public')).toMatchObject({ nodePort: 30_608, targetPort: 6080 });
   expect(cloud.cr('Nova', 'cloud-nova')?.spec).toMatchObject({ consoleEndpoint: 'https://192.0.2.7:30608' });
   expect(['nova', 'glance', 'horizon'].filter((each) => !cloud.isCertified(each, '192.0.2.7'))).toEqual([]);
@@ -60,6 +58,15 @@ it('serves all APIs with TLS at one address and on fixed node ports, and opens n
   await cloud.change(exposedBy({ address: '2001:db8:0::7', nodePorts: { keystone: 30_501 } }));
   expect(cloud.publicUrl()).toBe('https://[2001:db8::7]:30501');
   expect([...modes]).toEqual(['Required']);
+});
+
+it('publishes a new node port while the certificate of the API cannot be renewed', async () => {
+  const cloud = await startCloud();
+  await cloud.change(exposedBy({ type: 'NodePort', address: '192.0.2.7', nodePorts: { keystone: 30_500 } }));
+  await cloud.change({ tls: { caSecretName: 'missing' } }, () => isResourceNotReady(cloud.keystone()!));
+  await cloud.change(exposedBy({ nodePorts: { keystone: 30_501 } }), () => cloud.publicUrl()?.endsWith('1') === true);
+  expect(cloud.publicUrl()).toBe('https://192.0.2.7:30501');
+  expect(cloud.portOf('keystone-public')?.nodePort).toBe(30_501);
 });
 
 it('serves clear text on the same node port only while the manifest requests it', async () => {
