@@ -66,6 +66,7 @@ export const subjects: readonly (readonly [sources: string, ...tests: string[]])
   // The programs in Pods, which their tests take from a rendered Pod
   [`${os}/backup/**`, 'config-escaping/{backup-*,restored-volumes}'],
   [`${kinds}/cinder/**`, 'config-escaping/restored-volumes'],
+  [`${kinds}/nova/scripts/audit_instances.py`, 'config-escaping/restored-volumes'],
   [`${os}/config/**`, 'config-escaping/{broker-url,config-check,options,url-json-env}'],
   [`${os}/credentials/**`, 'config-escaping/{account-rights,database-password,identity,rabbitmq}'],
   [`${os}/database/**`, 'config-escaping/{database-password,keystone-migration,service-records}'],

@@ -6,7 +6,9 @@ import { dirname, join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { asset, withPythonModules } from '../../src/machines/engine/asset.ts';
-import { volumeLockModule } from '../../src/machines/openstack/backup/restore-lock.ts';
+import { jobOutputPatterns } from '../../src/machines/openstack/job-outputs.ts';
+import { cinderAudit } from '../../src/machines/openstack/kinds/cinder/audit.ts';
+import { novaAudit } from '../../src/machines/openstack/kinds/nova/audit.ts';
 import { cinder } from '../../src/machines/openstack/kinds/cinder/index.ts';
 import { supportedReleases } from '../../src/machines/openstack/upgrade/releases.ts';
 import { testCeph } from '../support/ceph.ts';
@@ -19,9 +21,8 @@ import { runSubprocess } from './subprocess.ts';
 
 const readScript = (path: `${string}.${'py' | 'sh'}`) => asset(import.meta.url, `../../src/machines/openstack/${path}`);
 const importScript = readScript('backup/scripts/import.sh');
-const auditProgram = withPythonModules(
-  { audit: readScript('service/scripts/audit.py'), ...volumeLockModule },
-  readScript('kinds/cinder/scripts/audit_volumes.py'),
+const auditPrograms = [cinderAudit, novaAudit].map(({ script }) =>
+  withPythonModules({ audit: readScript('service/scripts/audit.py') }, script),
 );
 const auditSettings = { config: '/etc/cinder/cinder.conf', user: 'cinder', pools: { 'rbd-ceph': 'volumes' } };
 const releases = Object.keys(supportedReleases);
@@ -45,7 +46,7 @@ describe.each(byTier({ gate: releases.slice(-1), nightly: releases }))('Cinder %
     // The scenario writes the restored rows itself, so the dump is empty.
     writeFileSync(join(server.folder, 'databases.sql.gz'), gzipSync(''));
     const runImport = ['bash', '--norc', '-c', importScript, 'import', server.clientCommand('admin.cnf')[1] ?? ''];
-    const program = [python, join(import.meta.dirname, 'restored_volumes.py'), preload, auditProgram];
+    const program = [python, join(import.meta.dirname, 'restored_volumes.py'), preload, ...auditPrograms];
     const { code, stdout, stderr } = await runSubprocess(
       withMountedFiles(server, { ...job, command: [...program, ...runImport] }),
       JSON.stringify({ lockReason: /^reason='(.*)'$/m.exec(importScript)?.[1] }),
@@ -72,9 +73,25 @@ describe.each(byTier({ gate: releases.slice(-1), nightly: releases }))('Cinder %
 
   it('keeps a volume with an outdated record locked until it is repaired', () => {
     expect(results).toMatchObject({
-      differences: ['busy used', 'changed interrupted', 'missing deleted', 'resized extended', 'resized migrated'],
+      differences: [
+        'busy used',
+        'changed interrupted',
+        'locked stopped',
+        'missing deleted',
+        'resized extended',
+        'resized migrated',
+      ],
       outdated: { extended: 'locked', used: 'locked', interrupted: 'locked', deleted: 'accepted' },
       repaired: { extended: 'accepted', used: 'accepted', interrupted: 'accepted', reattached: 'locked' },
+    });
+  });
+
+  it('keeps a volume locked that was attached after the backup to an instance that is now stopped', () => {
+    expect(results).toMatchObject({
+      withoutNode: [expect.stringMatching(/ volumes=unknown$/), true, 'locked'],
+      novaOutput: expect.stringMatching(jobOutputPatterns.audit),
+      outdated: { stopped: 'locked' },
+      repaired: { stopped: 'accepted' },
     });
   });
 

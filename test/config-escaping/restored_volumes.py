@@ -1,16 +1,19 @@
-"""Usage: restored_volumes.py PRELOAD AUDIT_PROGRAM IMPORT_COMMAND...
+"""Usage: restored_volumes.py PRELOAD CINDER_AUDIT NOVA_AUDIT IMPORT_COMMAND...
 
 Migrates Cinder's database, and sends requests to its real API during a restore. Prints their results as JSON. The message
-queue, Glance, Nova and Ceph are fakes.
+queue, Glance, Nova, libvirt and Ceph are fakes.
 """
 
 import contextlib
 import gc
 import io
 import json
+import os
+import socket
 import subprocess
 import sys
 import uuid
+from pathlib import Path
 from types import SimpleNamespace
 from unittest import mock
 
@@ -27,7 +30,7 @@ from cinder.common.config import CONF  # noqa: E402
 from cinder.db import api as db  # noqa: E402
 from cinder.db import migration  # noqa: E402
 
-preload, audit_program, *import_command = sys.argv[1:]
+preload, cinder_audit, nova_audit, *import_command = sys.argv[1:]
 CONF(["--config-file", "/etc/cinder/cinder.conf"], project="cinder")
 migration.db_sync()
 rpc.init(CONF)
@@ -129,17 +132,41 @@ def delete_with_instance(volume, locked_reason):
     return delete(volume)
 
 
-def audit():
+def audit_nova(is_reachable=True):
+    """Runs Nova's audit with an empty database and one stopped domain. Returns its termination message."""
+    sys.modules["libvirt"] = libvirt = mock.MagicMock(libvirtError=OSError)
+    domain = mock.Mock(**{"UUIDString.return_value": instance, "isActive.return_value": False})
+    domain.info.return_value = (5, 1024, 0, 1, 0)
+    disks = "".join(f"<disk><serial>{each}</serial></disk>" for each in domain_volumes)
+    domain.XMLDesc.return_value = (
+        f"<domain><!-- openstack.org/xmlns/libvirt/nova --><devices>{disks}</devices></domain>"
+    )
+    libvirt.openReadOnly().__enter__().listAllDomains.return_value = [domain]
+    libvirt.openReadOnly.side_effect = None if is_reachable else OSError
+    with (
+        mock.patch.dict(os.environ, AUDIT=json.dumps({**audit_settings, "nodes": {"node": "127.0.0.1"}, "pki": ""})),
+        mock.patch.object(socket, "create_connection"),
+        mock.patch("sqlalchemy.create_engine"),
+        mock.patch("time.sleep"),
+        contextlib.redirect_stdout(io.StringIO()),
+    ):
+        exec(nova_audit, {})
+    return Path(os.environ["OUTPUT"]).read_text(encoding="utf-8")
+
+
+def audit(nova_output=""):
+    os.environ["AUDIT"] = json.dumps({**audit_settings, "novaVolumes": nova_output.partition(" volumes=")[2]})
     names = {volume: name for name, volume in volumes.items()}
     with contextlib.redirect_stdout(io.StringIO()) as output, mock.patch("time.sleep"):
         try:
-            exec(audit_program, {})
+            exec(cinder_audit, {})
         except SystemExit as error:
             return error.code
     differences = map(json.loads, output.getvalue().splitlines())
     return sorted(f"{each['difference']} {names[each['id']]}" for each in differences)
 
 
+audit_settings = json.loads(os.environ["AUDIT"])
 instance = str(uuid.uuid4())
 requests = {
     "delete": delete,
@@ -157,7 +184,8 @@ requests = {
     "revert": revert,
     "restore backup": restore_backup,
 }
-volumes = {name: create_volume() for name in (*requests, "extended", "used", "deleted")}
+volumes = {name: create_volume() for name in (*requests, "extended", "used", "deleted", "stopped")}
+domain_volumes = [volumes["stopped"]]
 volumes |= {name: create_volume(instance) for name in ("confirmed", "reattached", "migrated")}
 volumes["interrupted"] = create_volume(status="error")
 set_image(volumes["extended"], gib=3)
@@ -177,9 +205,14 @@ images.popitem()  # cinder-volume deletes the image of the new volume.
 rados.Rados.side_effect = TimeoutError("Ceph is unreachable")
 results["withoutCeph"] = [audit(), delete(volumes["delete"])]
 rados.Rados.side_effect = None
-results["differences"] = audit()
+output = audit_nova(is_reachable=False)
+results["withoutNode"] = [output, "unchecked stopped" in audit(output), delete(volumes["stopped"])]
+results["novaOutput"] = audit_nova()
+results["differences"] = audit(results["novaOutput"])
 results["matching"] = send_all()
-results["outdated"] = {name: delete(volumes[name]) for name in ("extended", "used", "interrupted", "deleted")}
+results["outdated"] = {
+    name: delete(volumes[name]) for name in ("extended", "used", "interrupted", "deleted", "stopped")
+}
 results["extensions"] = [act(volumes["extended"], "os-extend", {"new_size": size}) for size in (2, 3)]
 results["attachments"] = [attach(volumes["migrated"], each) for each in (str(uuid.uuid4()), instance)]
 results["withInstance"] = {
@@ -190,6 +223,9 @@ results["withInstance"] = {
 db.volume_update(admin, volumes["extended"], {"size": 3, "status": "available"})
 act(volumes["interrupted"], "os-reset_status", {"status": "available"}, roles=ADMIN)
 set_image(volumes["used"])
-audit()
-results["repaired"] = {name: delete(volumes[name]) for name in ("extended", "used", "interrupted", "reattached")}
+domain_volumes.clear()
+audit(audit_nova())
+results["repaired"] = {
+    name: delete(volumes[name]) for name in ("extended", "used", "interrupted", "reattached", "stopped")
+}
 print(json.dumps(results))

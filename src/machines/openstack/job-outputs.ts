@@ -26,8 +26,11 @@ export const jobOutputPatterns = {
   verification: new RegExp(`^verified \\d{1,15} ${releases}${missingKeys}$`),
   /** The result of an OVN sync that could not create every object. A complete sync reports nothing. */
   incompleteSync: /^incomplete$/,
-  /** The counts of an audit: `audit none` or `audit <difference>:<type>=<count>,…`. `!` marks a dangerous type. */
-  audit: /^audit (none|[a-z]+:[a-z]+!?=\d+(,[a-z]+:[a-z]+!?=\d+)*)$/,
+  /**
+   * The counts of an audit: `audit none` or `audit <difference>:<type>=<count>,…`. `!` marks a dangerous type.
+   * Nova adds ` volumes=<ID prefix>,…` for the volumes that differ, or ` volumes=unknown` if it cannot list them all.
+   */
+  audit: /^audit (none|[a-z]+:[a-z]+!?=\d+(,[a-z]+:[a-z]+!?=\d+)*)( volumes=(unknown|[0-9a-f]{8}(,[0-9a-f]{8})*))?$/,
   /** The unknown options in `extraConfig`: `unknown <total> <index>[=<closest section>/<closest name>] …`. */
   unknownOptions: /^unknown \d{1,4}( \d{1,4}(=(DEFAULT|[-a-z0-9_.:]{1,64})\/[a-z0-9_]{1,64})?){1,4}$/,
   /** The optional patches whose targets a new image lacks: `skipped <name> …`. */

@@ -7,6 +7,7 @@ import type { Checkpoint } from '../../engine/checkpoint.ts';
 import type { ConditionInput } from '../../engine/kind.ts';
 import { type ManagedResource, type Observation, unneeded } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
+import { readStatusCheckpoint, type StoredResource } from '../../engine/status/stored-status.ts';
 import { getLiveJob, jobResource } from '../../resources/jobs/job.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
 import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
@@ -22,9 +23,12 @@ export const auditJobId = 'audit';
 const id = auditJobId;
 export const auditConditionType = 'DataConsistent';
 export const auditPendingReason = 'AuditPending';
+const auditFailedReason = 'AuditFailed';
 
 /** While dangerous differences remain, the audit repeats at this interval, so that its condition clears by itself. */
 const repeatIntervalMs = 15 * 60_000;
+/** The result of another service's audit does not trigger a reconcile. */
+const pollIntervalMs = 10_000;
 
 const auditModule = asset(import.meta.url, 'scripts/audit.py');
 
@@ -36,12 +40,39 @@ export interface AuditOptions<Spec> {
   readonly container: (scope: RenderContext<Spec>) => Omit<ContainerOptions, 'name' | 'command'>;
   /** Returns false if the service has no real objects to compare. Defaults to true. */
   readonly isEnabled?: (spec: Spec) => boolean;
+  /** Returns the services whose audits must end first, because `settings` reads them with `readAuditOutput`. */
+  readonly after?: (scope: RenderContext<Spec>) => readonly StoredResource[];
 }
 
 /** The time at which the last repetition of an audit became due, in milliseconds since the epoch. */
 const repetitionEntry = defineEntry('audit-repetition', 'data', z.number());
 
 const getAcceptedData = ({ handledRequests }: Checkpoint): string => handledRequests['acceptedData'] ?? '';
+const getRequest = ({ metadata }: Pick<StoredResource, 'metadata'>) =>
+  metadata.annotations?.[Annotation.audit]?.slice(0, 64);
+
+function isAuditRequested(service: Pick<StoredResource, 'metadata'>, checkpoint: Checkpoint): boolean {
+  const { mode } = parseDataAcceptance(getAcceptedData(checkpoint));
+  return getRequest(service) !== undefined || mode === 'restored' || mode === 'moved';
+}
+
+/**
+ * Returns the result of the audit of another service on the same database server. Returns undefined if that result is
+ * older than the data that `checkpoint` has accepted, or than the last request.
+ */
+export function readAuditOutput(service: StoredResource, checkpoint: Checkpoint): string | undefined {
+  const other = readStatusCheckpoint(service);
+  const inputs = other?.jobs[id];
+  const isCurrent =
+    inputs?.['data'] === getAcceptedData(checkpoint) && inputs['request'] === (getRequest(service) ?? '');
+  return isCurrent ? other?.jobOutputs[id] : undefined;
+}
+
+/** A failed audit does not count, because it may never succeed. */
+function isAuditExpected(service: StoredResource, checkpoint: Checkpoint): boolean {
+  const hasFailed = service.status?.conditions?.some(({ reason }) => reason === auditFailedReason) === true;
+  return isAuditRequested(service, checkpoint) && readAuditOutput(service, checkpoint) === undefined && !hasFailed;
+}
 
 /**
  * Declares the `-audit` Job, which never affects the readiness of the service. It runs after a restore, and when the
@@ -62,10 +93,9 @@ export function auditJob<Spec>(
     inputs: (scope) => {
       const database = verifyDatabaseDataID(scope);
       if (typeof database !== 'string') return database;
-      const request = scope.cr.metadata.annotations?.[Annotation.audit]?.slice(0, 64) ?? '';
       return {
         data: getAcceptedData(scope.checkpoint),
-        request,
+        request: getRequest(scope.cr) ?? '',
         repetition: String(repetitionEntry.read(scope.checkpoint) ?? ''),
       };
     },
@@ -79,13 +109,15 @@ export function auditJob<Spec>(
   const disabled = optionalResource(job, () => ({ ...unneeded, message: 'No audit is requested' }));
   const observe = (scope: RenderContext<Spec>): Observation => {
     const { cr, checkpoint } = scope;
-    const { mode } = parseDataAcceptance(getAcceptedData(checkpoint));
-    const isRequested = Annotation.audit in (cr.metadata.annotations ?? {}) || mode === 'restored' || mode === 'moved';
-    if (options.isEnabled?.(cr.spec) === false || !isRequested) return disabled.observe(scope);
+    if (options.isEnabled?.(cr.spec) === false || !isAuditRequested(cr, checkpoint)) return disabled.observe(scope);
     const { stalled: _, ...current } = job.observe(scope);
-    const precondition = listComponentPods(scope, api).some(isPodReady) ? undefined : 'the API is available';
+    const awaited = options.after?.(scope).find((service) => isAuditExpected(service, checkpoint));
+    const precondition = listComponentPods(scope, api).some(isPodReady)
+      ? awaited && `the audit of ${awaited.kind}/${awaited.metadata.name} has finished`
+      : 'the API is available';
     const observation = current.completed ? current : holdUntilSafe(scope, job, schemaJobs, current, precondition);
     const condition = describeAudit(scope, observation);
+    if (!observation.completed && awaited) return { ...observation, condition, requeueAt: scope.now + pollIntervalMs };
     if (!observation.completed || condition.status !== 'False') return { ...observation, condition };
     const due = Date.parse(getLiveJob(scope, id)?.metadata.creationTimestamp ?? '') + repeatIntervalMs;
     if (scope.now < due) return { ...observation, condition, requeueAt: due };
@@ -115,7 +147,7 @@ function describeAudit<Spec>(scope: RenderContext<Spec>, observation: Observatio
     return {
       type,
       status: 'Unknown',
-      reason: 'AuditFailed',
+      reason: auditFailedReason,
       message: `The audit of ${service} has failed. ${message}`,
     };
   if (output === undefined)

@@ -1,17 +1,16 @@
 /** Cinder, the Block Storage service: its API, scheduler, volume service and backup service on Ceph RBD. */
 
 import { Builtin } from '../../../../kube/object.ts';
-import { asset, shellCommand, withPythonModules } from '../../../engine/asset.ts';
+import { asset, shellCommand } from '../../../engine/asset.ts';
 import type { RenderContext } from '../../../engine/render-context.ts';
 import { instanceUserStatus, instanceUserStatusFields } from '../../ceph/instance-users.ts';
-import { volumeLockModule } from '../../backup/restore-lock.ts';
 import { middlewareSections } from '../../config/component-config.ts';
 import { defineOpenStackService } from '../../service/define-service.ts';
 import { castellanRestrictedOptions } from '../../config/forbidden-options.ts';
-import { relatedServiceImage } from '../../pods/images.ts';
 import { allowNodeRequests } from '../../credentials/node-user.ts';
-import { configFileMounts, withRelaxedPythonGc } from '../../service/service-container.ts';
+import { withRelaxedPythonGc } from '../../service/service-container.ts';
 import { infrequentReadiness, type ContainerOptions } from '../../../resources/pods/pod-spec.ts';
+import { cinderAudit } from './audit.ts';
 import { cinderApiPort } from './client.ts';
 import { backendSection, cinderConfigPath, cinderSections } from './config.ts';
 import { cleanUpJob, volumeTypesJob } from './jobs.ts';
@@ -24,7 +23,6 @@ const loadPolicyScript = asset(import.meta.url, 'scripts/load_policy.py');
 const apiPatches = patchScript(['cinder-internal-keystone', 'cinder-restored-volumes']);
 const workerPatches = patchScript(['cinder-heartbeat', 'cinder-root-helper']);
 const hasHeartbeatsScript = asset(import.meta.url, 'scripts/has_heartbeats.sh');
-const auditScript = withPythonModules(volumeLockModule, asset(import.meta.url, 'scripts/audit_volumes.py'));
 
 /**
  * The requests that nova-compute sends without the token of a user: when it confirms a resize, offloads a shelved
@@ -78,21 +76,7 @@ export const cinder = defineOpenStackService({
   messaging: {},
   notificationExchange: 'openstack',
   storage: [ceph],
-  audit: {
-    script: auditScript,
-    settings: ({ cr: { spec } }) => {
-      const pools = Object.fromEntries(spec.backends.map(({ name, pool }) => [backendSection(name), pool]));
-      return { config: cinderConfigPath, user: spec.rbd.user, pools };
-    },
-    container: (scope) => ({
-      image: relatedServiceImage(scope, 'cinder-api', 'cinder-volume'),
-      user: uid,
-      mounts: configFileMounts(scope, {
-        [cinderConfigPath]: 'cinder.conf',
-        ...ceph.mountedFiles(scope.cr.spec, ['rbd']),
-      }),
-    }),
-  },
+  audit: cinderAudit,
   api: {
     port: cinderApiPort,
     wsgi: 'cinder.wsgi.api:application',

@@ -64,14 +64,21 @@ def list_rbd_images(
     return images
 
 
-def report(find_differences: Callable[[], Iterable[Difference]]) -> None:
-    """Prints each difference as one line of JSON, and writes the counts to the termination message."""
+def report(
+    find_differences: Callable[[], Iterable[Difference]],
+    format_suffix: Callable[[list[Difference]], str] = lambda _: "",
+) -> None:
+    """Prints each difference as one line of JSON, and writes the counts to the termination message.
+
+    `format_suffix` returns the rest of that message. It gets all differences of the last pass, also unconfirmed ones.
+    """
     try:
-        differences = sorted(find_differences())
+        differences = latest = sorted(find_differences())
         if differences:
             time.sleep(CONFIRMATION_SECONDS)
             earlier = {each[:3] for each in differences}
-            differences = sorted(each for each in find_differences() if each[:3] in earlier)
+            latest = sorted(find_differences())
+            differences = [each for each in latest if each[:3] in earlier]
     except Exception as error:
         # The status quotes the end of the log, so a traceback would hide the cause.
         sys.exit(f"{type(error).__name__}: {error}")
@@ -79,4 +86,5 @@ def report(find_differences: Callable[[], Iterable[Difference]]) -> None:
         print(json.dumps(each._asdict()))
     counts = Counter(f"{each.difference}:{each.type}{'!' if each.dangerous else ''}" for each in differences)
     summary = ",".join(f"{name}={count}" for name, count in counts.items()) or "none"
-    Path(os.environ.get("OUTPUT", "/dev/termination-log")).write_text("audit " + summary, encoding="utf-8")
+    message = f"audit {summary}{format_suffix(latest)}"
+    Path(os.environ.get("OUTPUT", "/dev/termination-log")).write_text(message, encoding="utf-8")

@@ -1,6 +1,7 @@
 """Compares Cinder's volumes with the RBD images in its pools, and releases the locked volumes that match.
 
 `settings["pools"]` maps the configuration section of each backend to its pool. `settings["user"]` is the Ceph user.
+`settings["novaVolumes"]` has the ID prefixes of the volumes whose attachments differ in Nova's audit, or is `unknown`.
 """
 
 import re
@@ -14,7 +15,7 @@ from audit import Difference, connect_to_database, list_rbd_images, query, repor
 from volume_lock import VOLUME_LOCK
 
 GIB = 1 << 30
-VOLUMES = """SELECT id, COALESCE(_name_id, id) AS name_id, size, host, status,
+VOLUMES = """SELECT id, COALESCE(_name_id, id) AS name_id, size, host, status, multiattach,
   COALESCE(updated_at, created_at) < UTC_TIMESTAMP() - INTERVAL 1 HOUR AS is_old,
   EXISTS (SELECT 1 FROM volume_attachment a
     WHERE a.volume_id = volumes.id AND a.deleted = 0 AND a.attach_status != 'reserved') AS is_attached
@@ -82,6 +83,13 @@ def compare_volume(volume: Any, image: Optional[Image], is_locked: bool) -> Iter
     if is_locked and image.is_open and not volume.is_attached:
         remedy = f"Stop the client that `rbd status {image.pool}/volume-{volume.name_id}` lists."
         yield Difference("volume", volume.id, "busy", "Its image is in use, but no attachment is recorded.", remedy)
+    # A stopped instance is not a client of Ceph, so only its domain shows that it has the volume.
+    elif is_locked and volume.id[:8] in settings["novaVolumes"].split(","):
+        remedy = "Apply the remedy that the audit of Nova lists for this volume."
+        yield Difference("volume", volume.id, "locked", "Its attachments differ from those of the instances.", remedy)
+    elif is_locked and settings["novaVolumes"] == "unknown" and (volume.multiattach or not volume.is_attached):
+        remedy = "Make the audit of Nova succeed, and repair the unchecked nodes and moved volumes that it lists."
+        yield Difference("volume", volume.id, "unchecked", "A stopped instance may have it attached.", remedy)
     # The image of an encrypted volume also holds a LUKS header.
     if (actual := image.size // GIB) != volume.size and volume.status not in ("creating", "downloading"):
         remedy = (

@@ -3,6 +3,7 @@
 `settings["nodes"]` maps each node's name to its address. `settings["pki"]` is the directory of the client certificate.
 """
 
+import re
 import socket
 from collections import defaultdict
 from collections.abc import Iterator
@@ -19,6 +20,8 @@ INSTANCES = """SELECT i.uuid, i.host, i.vm_state, i.task_state, i.launched_at, i
   ON m.instance_uuid = i.uuid AND m.key = 'locked_reason' AND m.deleted = 0 WHERE i.deleted = 0"""
 ATTACHMENTS = "SELECT instance_uuid, volume_id FROM block_device_mapping WHERE deleted = 0 AND volume_id IS NOT NULL"
 UNDO = "To keep it as it is, undo the restore."
+# A termination message has at most 4096 bytes.
+MAX_LISTED_VOLUMES = 256
 
 
 class Domain(NamedTuple):
@@ -156,5 +159,13 @@ def find_differences() -> Iterator[Difference]:
         yield Difference("node", node, "unchecked", "libvirt does not respond on port 16514.", remedy)
 
 
+def format_volumes(differences: list[Difference]) -> str:
+    """Tells the audit of Cinder which volumes must stay locked, by the first eight digits of their IDs."""
+    prefixes = {each.id[:8] for each in differences if each.type == "volume" and re.match("[0-9a-f]{8}", each.id)}
+    if len(prefixes) > MAX_LISTED_VOLUMES or any(each.type == "node" for each in differences):
+        return " volumes=unknown"
+    return " volumes=" + ",".join(sorted(prefixes)) if prefixes else ""
+
+
 libvirt.registerErrorHandler(lambda *_: None, None)
-report(find_differences)
+report(find_differences, format_volumes)
