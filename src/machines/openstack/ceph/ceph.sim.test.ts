@@ -1,3 +1,4 @@
+import type { V1PodSpec } from '@kubernetes/client-node';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { createCephKeySecrets, testCeph } from '../../../../test/support/ceph.ts';
 import {
@@ -8,6 +9,7 @@ import {
   namespace,
 } from '../../../../test/support/test-cluster.ts';
 import { Builtin } from '../../../kube/object.ts';
+import { listSecretMounts } from '../../resources/pods/pod-spec.ts';
 import { Annotation } from '../operator.ts';
 
 const onCeph = { ceph: testCeph, rbd: {} };
@@ -94,19 +96,41 @@ describe('the Ceph check', () => {
     expect(readFile('glance-api.conf')).toContain('rbd_store_pool = images\n');
   });
 
-  it('restarts the API with a new key only after Ceph has accepted that key', async () => {
-    const { deploy, faults, setKey, waitForReason, waitFor, waitUntilReady, api, readFile } =
+  it('restarts the API with a new key only after Ceph has accepted that key', { tags: 'gate' }, async () => {
+    const { cluster, deploy, faults, setKey, waitForReason, waitUntilReady, api, readFile } =
       await startGlanceFixture();
     await deploy(onCeph);
     const template = JSON.stringify(api()?.spec?.template);
+    const readKeyringOf = (name: string) =>
+      listSecretMounts(cluster.get(Builtin.Deployment, name)?.spec?.template.spec as V1PodSpec)
+        .flatMap(({ keys = [] }) => keys.filter((key) => key.endsWith('.keyring')))
+        .map(readFile);
+    const [accepted, replaced] = [readKeyringOf('glance-api'), [`[client.glance]\nkey = ${newKey}\n`]];
     faults.inject('ceph-fail:wrong-key');
     await setKey(newKey);
-    await waitFor(() => readFile('ceph-rbd.keyring') === `[client.glance]\nkey = ${newKey}\n`);
     await waitForReason('CephKeyRejected');
+    await cluster.clock.advance(60_000);
+    expect([readKeyringOf('glance-api'), readKeyringOf('glance-ceph-check')]).toEqual([accepted, replaced]);
     expect(JSON.stringify(api()?.spec?.template)).toBe(template);
     faults.clear();
     await waitUntilReady();
+    expect(readKeyringOf('glance-api')).toEqual(replaced);
     expect(JSON.stringify(api()?.spec?.template)).not.toBe(template);
+  });
+
+  it('restarts no API Pod if a rejected key is reverted', async () => {
+    const { cluster, deploy, faults, setKey, waitForReason, waitUntilReady, api } = await startGlanceFixture();
+    await deploy(onCeph);
+    const [key, generation] = [cluster.readSecret('ceph-glance', 'userKey'), api()?.metadata.generation];
+    faults.inject('ceph-fail:wrong-key');
+    await setKey(newKey);
+    await waitForReason('CephKeyRejected');
+    await cluster.clock.advance(60_000);
+    await setKey(key);
+    await cluster.clock.advance(10_000);
+    faults.clear();
+    await waitUntilReady();
+    expect(api()?.metadata.generation).toBe(generation);
   });
 
   it('does not delay other changes during a Ceph outage', async () => {

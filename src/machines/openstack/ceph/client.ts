@@ -49,7 +49,7 @@ interface CephClientOptions<Spec> {
 
 /** The objects and files that connect a service to Ceph. The service uses them only if `spec.ceph` is set. */
 interface CephClient<Spec> extends StorageClient<Spec> {
-  /** Returns `ceph.conf` and the keyrings, for the `-config` Secret. */
+  /** Returns `ceph.conf` and the keyrings that have passed the check, for the `-config` Secret. */
   readonly files: (scope: RenderContext<Spec>) => FileTemplates;
   /**
    * Maps the mount paths of `ceph.conf` and the keyrings to their keys in the `-config` Secret. Each Ceph user of the
@@ -103,7 +103,7 @@ export function defineCephClient<Spec extends CephSpec & PodScheduling>(
       .map(({ user, keyring }) => [`/etc/ceph/ceph.client.${user}.keyring`, keyring]);
     return isEnabled(spec) ? { [cephConfigPath]: 'ceph.conf', ...Object.fromEntries(keyrings) } : {};
   };
-  const files: CephClient<Spec>['files'] = ({ cr: { spec } }) => {
+  const requestedFiles: CephClient<Spec>['files'] = ({ cr: { spec } }) => {
     if (spec.ceph === undefined) return {};
     const keyrings = listUsers(spec).map((each) => [
       each.keyring,
@@ -113,34 +113,39 @@ export function defineCephClient<Spec extends CephSpec & PodScheduling>(
   };
   const configBlocker = (scope: RenderContext<Spec>) => checkStorageChange(scope, options.locations);
 
-  const { secrets, check, claim, hasPassed, isClaimed, holdUntilChecked } = defineStorageCheck<Spec>({
-    id: cephCheckId,
-    system: 'Ceph',
-    isEnabled,
-    address: settings,
-    secrets: Object.keys(options.users).map((field) =>
-      userSecret<Spec>({
-        id: `${field}-key`,
-        name: (spec) => listUsers(spec).find((user) => user.field === field)?.secretName,
-        key: 'userKey',
-        field: `${field}.secretName`,
-      }),
-    ),
-    files,
-    configBlocker,
-    image: options.image,
-    uid: options.uid,
-    script: cephCheckScript,
-    env: ({ cr }) => {
-      const { targets, ...cluster } = settings(cr.spec);
-      return {
-        CEPH_CHECK: JSON.stringify({ ...cluster, targets: targets.map(({ secretName: _, ...target }) => target) }),
-      };
-    },
-    mountedFiles: ({ cr }) => mountedFiles(cr.spec),
-    digest,
-    describeExitCode: (spec, exitCode) => describeCephExitCode(settings(spec), exitCode),
-  });
+  const { secrets, check, checkFiles, claim, hasPassed, isClaimed, findKeptEntry, holdUntilChecked } =
+    defineStorageCheck<Spec>({
+      id: cephCheckId,
+      system: 'Ceph',
+      isEnabled,
+      address: settings,
+      secrets: Object.keys(options.users).map((field) =>
+        userSecret<Spec>({
+          id: `${field}-key`,
+          name: (spec) => listUsers(spec).find((user) => user.field === field)?.secretName,
+          key: 'userKey',
+          field: `${field}.secretName`,
+        }),
+      ),
+      files: requestedFiles,
+      configBlocker,
+      image: options.image,
+      uid: options.uid,
+      script: cephCheckScript,
+      env: ({ cr }) => {
+        const { targets, ...cluster } = settings(cr.spec);
+        return {
+          CEPH_CHECK: JSON.stringify({ ...cluster, targets: targets.map(({ secretName: _, ...target }) => target) }),
+        };
+      },
+      mountedFiles: ({ cr }) => mountedFiles(cr.spec),
+      digest,
+      describeExitCode: (spec, exitCode) => describeCephExitCode(settings(spec), exitCode),
+    });
+  const files: CephClient<Spec>['files'] = (scope) => {
+    const kept = listUsers(scope.cr.spec).flatMap(({ keyring }) => findKeptEntry(scope, keyring) ?? []);
+    return { ...requestedFiles(scope), ...Object.fromEntries(kept.map((ref) => [ref.key, [ref]])) };
+  };
   const getInstanceUser: CephClient<Spec>['getInstanceUser'] = (scope) => {
     const { spec } = scope.cr;
     const rbd = listUsers(spec).find(({ field }) => field === 'rbd');
@@ -169,6 +174,7 @@ export function defineCephClient<Spec extends CephSpec & PodScheduling>(
   return {
     secrets,
     check: { ...check, observe },
+    checkFiles,
     claim,
     files,
     mountedFiles,

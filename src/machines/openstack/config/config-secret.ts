@@ -89,10 +89,19 @@ export function configSecret<Spec>(options: {
 }
 
 /**
+ * Returns a reference to the current value of an entry in the Secret `-<id>`, with which a template keeps that value.
+ * It does not require the ownership signature, which is invalid after the loss of the operator's key. The operator
+ * never writes to a Secret that it does not own.
+ */
+export function liveEntryRef(scope: RenderContext<unknown>, id: string, key: string): SecretValueRef {
+  return { secret: managedResourceName(scope, id), key, providedBy: 'user', encoding: 'verbatim' };
+}
+
+/**
  * Returns true if the referenced certificate or key is damaged. The configuration Secret then keeps its existing copy
  * until the certificate is reissued.
  */
-function isDamagedPem<Spec>(
+export function isDamagedPem<Spec>(
   { lookup, namespace }: RenderContext<Spec>,
   { secret, key, encoding }: SecretValueRef,
 ): boolean {

@@ -446,6 +446,7 @@ function buildStandardSteps(
       id: 'config',
       files: (scope) => ({
         ...options.files?.(scope),
+        ...Object.fromEntries(storage.flatMap(({ checkFiles }) => Object.entries(checkFiles(scope)))),
         ...(isKeystoneClient && catalogJobFiles(scope, entry)),
         ...brokerUrlFiles(scope),
         ...databaseSqlFiles(getServiceDatabase(scope, migration.baseNames)),

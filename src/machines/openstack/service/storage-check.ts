@@ -8,7 +8,9 @@ import type { FileTemplates, Hold, ManagedResource, Observation } from '../../en
 import { ownedObjectExists } from '../../engine/ownership.ts';
 import { cachedPerContext, managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { asset, withPythonModules } from '../../engine/asset.ts';
+import type { SecretValueRef } from '../../engine/secret-template.ts';
 import type { UndeterminedState } from '../../resources/applied-resource.ts';
+import { secretDigest } from '../../resources/data/secret.ts';
 import { wrapWithInstances } from '../../resources/for-each.ts';
 import { optionalWorkload } from '../../resources/optional-resource.ts';
 import {
@@ -21,6 +23,7 @@ import {
 import { listComponentPods } from '../../resources/pods/pods.ts';
 import { diagnoseExitCode, type CheckFailure } from '../../resources/workloads/check-failure.ts';
 import { deploymentResource } from '../../resources/workloads/workload.ts';
+import { liveEntryRef } from '../config/config-secret.ts';
 import { kollaVenvBinary } from './service-container.ts';
 import { defineStoreClaim } from './store-claim.ts';
 import { getInstallationID, storeOwnerEnv, storeOwnerModule, withStoreOwner } from './store-owner.ts';
@@ -35,7 +38,7 @@ interface StorageCheckOptions<Spec> {
   readonly address: (spec: Spec) => unknown;
   /** The user-provided Secrets that hold the keys. */
   readonly secrets: readonly ManagedResource<Spec>[];
-  /** Returns the files that `mountedFiles` refers to. */
+  /** Returns the files that `mountedFiles` refers to, with the current values of the user's Secrets. */
   readonly files: (scope: RenderContext<Spec>) => FileTemplates;
   /** See `StorageClient`. The storage is not claimed before the confirmation. */
   readonly configBlocker: (scope: RenderContext<Spec>) => UndeterminedState | undefined;
@@ -44,7 +47,7 @@ interface StorageCheckOptions<Spec> {
   /** A Python program from `withCheckLoop`. Before it writes, it must claim the object that `$OWNER_MARKER` names. */
   readonly script: string;
   readonly env: (scope: RenderContext<Spec>) => NonNullable<ContainerOptions['env']>;
-  /** Maps each mount path to a key of the `-config` Secret. */
+  /** Maps each mount path to a key of `files`. */
   readonly mountedFiles: (scope: RenderContext<Spec>) => Readonly<Record<string, string>>;
   /** Returns a digest of the settings and keys. A change of the digest restarts the check Pod. */
   readonly digest: (scope: RenderContext<Spec>) => string;
@@ -60,6 +63,8 @@ export interface StorageClient<Spec> {
   readonly secrets: readonly ManagedResource<Spec>[];
   /** The Deployment whose Pod is ready while the check passes. */
   readonly check: ManagedResource<Spec>;
+  /** Returns the entries of the `-config` Secret that only the check mounts. They can have keys that it has not accepted. */
+  readonly checkFiles: (scope: RenderContext<Spec>) => FileTemplates;
   /** Runs the check once with the newest spec, before the configuration of a running service names other storage. */
   readonly claim: {
     readonly input: ManagedResource<Spec>;
@@ -79,12 +84,24 @@ export interface StorageClient<Spec> {
   readonly configBlocker?: (scope: RenderContext<Spec>) => UndeterminedState | undefined;
 }
 
-interface StorageCheck<Spec> extends Pick<StorageClient<Spec>, 'secrets' | 'check' | 'claim' | 'holdUntilChecked'> {
+interface StorageCheck<Spec> extends Pick<
+  StorageClient<Spec>,
+  'secrets' | 'check' | 'checkFiles' | 'claim' | 'holdUntilChecked'
+> {
   /** Returns true if the check is disabled, or has passed once with the current settings and keys. */
   readonly hasPassed: (scope: RenderContext<Spec>) => boolean;
   /** Returns true if the check has last passed with the current settings, even if the keys have changed since. */
   readonly isClaimed: (scope: RenderContext<Spec>) => boolean;
+  /**
+   * Returns true if the `-config` Secret must keep its keys, because the check has not passed with the new ones. If the
+   * settings have changed too, the claim checks the keys before that Secret changes.
+   */
+  readonly hasUncheckedKeys: (scope: RenderContext<Spec>) => boolean;
+  /** Returns a reference to an entry of the `-config` Secret if it exists and `hasUncheckedKeys` is true. */
+  readonly findKeptEntry: (scope: RenderContext<Spec>, key: string) => SecretValueRef | undefined;
 }
+
+const checkFileKey = (id: string, file: string): string => `${id}.${file}`;
 
 const checkLoopModule = asset(import.meta.url, 'scripts/check_loop.py');
 
@@ -127,6 +144,7 @@ export function defineStorageCheck<Spec extends PodScheduling>(options: StorageC
   const isClaimed = (scope: RenderContext<Spec>): boolean =>
     scope.checkpoint.digests[ownerKey] === getInstallationID(scope) &&
     scope.checkpoint.digests[addressKey] === hashAddress(scope, options);
+  const hasUncheckedKeys = cachedPerContext((scope: RenderContext<Spec>) => isClaimed(scope) && !hasPassed(scope));
   const untilChecked = waitingFor<Spec>(({ scope, managed, action }) => {
     // The check starts only after all Secrets exist.
     if (managed.type === Builtin.Secret && (action.verb === 'create' || !isProvisioned(scope.checkpoint, scope.cr)))
@@ -145,9 +163,16 @@ export function defineStorageCheck<Spec extends PodScheduling>(options: StorageC
   return {
     secrets: options.secrets,
     check: { ...deployment, observe },
+    checkFiles: (scope) =>
+      Object.fromEntries(Object.entries(options.files(scope)).map(([file, text]) => [checkFileKey(id, file), text])),
     claim: defineStorageClaim(options, needsClaim),
     hasPassed,
     isClaimed,
+    hasUncheckedKeys,
+    findKeptEntry: (scope, key) => {
+      const ref = liveEntryRef(scope, 'config', key);
+      return hasUncheckedKeys(scope) && secretDigest(scope, ref) !== undefined ? ref : undefined;
+    },
     holdUntilChecked: (resource) =>
       wrapWithInstances(resource, (each) =>
         withHold(each, (pending) => untilChecked(pending) ?? untilConfirmed(pending)),
@@ -217,7 +242,11 @@ function checkDeployment<Spec extends PodScheduling>(options: StorageCheckOption
     config: options.digest,
     pod: (scope) => {
       const secret = managedResourceName(scope, 'config');
-      const files = Object.entries(options.mountedFiles(scope)).map(([path, file]) => ({ path, secret, file }));
+      const files = Object.entries(options.mountedFiles(scope)).map(([path, file]) => ({
+        path,
+        secret,
+        file: checkFileKey(options.id, file),
+      }));
       return restrictedPodSpec(scope, {
         ...checkContainer(scope, options),
         name: options.id,

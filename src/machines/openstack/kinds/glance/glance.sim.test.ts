@@ -1,3 +1,4 @@
+import { rootCertificates } from 'node:tls';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { createCephKeySecrets, testCeph } from '../../../../../test/support/ceph.ts';
 import {
@@ -98,17 +99,45 @@ describe('Glance on S3', () => {
   });
 
   it('restarts the API with a new key only after the server has accepted that key', async () => {
-    const { cluster, deploy, failCheck, waitForReason, waitUntilReady, ready, api } = await startFixture();
+    const { cluster, deploy, failCheck, waitForReason, waitUntilReady, ready, api, readConfig } = await startFixture();
     await deploy({ s3 });
     const generation = api()?.metadata.generation;
     const repair = failCheck(30);
     await cluster.admin.mergePatch(Builtin.Secret, { namespace, name: 's3' }, { stringData: { accessKeyID: 'new' } });
     await waitForReason('S3KeyRejected');
     expect(ready()?.message).toContain('spec.s3.secretName');
+    await cluster.clock.advance(60_000);
     expect(api()?.metadata.generation).toBe(generation);
+    expect(readConfig()).toContain('s3_store_access_key = key-id\n');
     repair();
     await waitUntilReady();
     expect(api()?.metadata.generation).not.toBe(generation);
+    expect(readConfig()).toContain('s3_store_access_key = new\n');
+  });
+
+  it('adds and removes the CA only after the check has passed with that change', async () => {
+    const { cluster, deploy, failCheck, waitForReason, waitUntilReady, readConfig } = await startFixture();
+    await deploy({ s3 });
+    const [ca = ''] = rootCertificates;
+    const mountsCA = (name: string) =>
+      JSON.stringify(cluster.get(Builtin.Deployment, name)?.spec).includes('s3-ca.pem');
+    const readUses = () => [
+      cluster.readSecret('glance-config', 's3-ca.pem') !== '',
+      readConfig().includes('s3_store_cacert'),
+      mountsCA('glance-api'),
+    ];
+    for (const hasCA of [true, false]) {
+      const repair = failCheck(20);
+      const data = { 'ca.crt': hasCA ? btoa(ca) : null };
+      await cluster.admin.mergePatch(Builtin.Secret, { namespace, name: 's3' }, { data });
+      await waitForReason('S3CertificateInvalid');
+      await cluster.clock.advance(60_000);
+      expect(mountsCA('glance-s3-check')).toBe(hasCA);
+      expect(readUses()).toEqual([!hasCA, !hasCA, !hasCA]);
+      repair();
+      await waitUntilReady();
+      expect(readUses()).toEqual([hasCA, hasCA, hasCA]);
+    }
   });
 
   it('drops the volume or a bucket only after a confirmation', async () => {

@@ -33,10 +33,37 @@ const secretRef = ({ secretName }: S3Spec, key: string, encoding: 'ini' | 'certi
   encoding,
 });
 
-/** Returns the CA of the S3 server as a file for the `-config` Secret, if the user's Secret has one. */
-export function s3Files(scope: Scope): FileTemplates {
+/** Returns the CA of the S3 server as a file, if the user's Secret has one. */
+function requestedCAFiles(scope: Scope): FileTemplates {
   const ca = scope.cr.spec.s3 && secretRef(scope.cr.spec.s3, 'ca.crt', 'certificates');
   return ca && secretDigest(scope, ca) !== undefined ? { [caFile.key]: [ca] } : {};
+}
+
+/** Returns the CA with which the check has passed. Adding or removing the CA also waits for the check. */
+function acceptedCAFiles(scope: Scope): FileTemplates {
+  if (!glanceS3.hasUncheckedKeys(scope)) return requestedCAFiles(scope);
+  const kept = glanceS3.findKeptEntry(scope, caFile.key);
+  if (kept !== undefined) return { [caFile.key]: [kept] };
+  // A deleted `-config` Secret does not show whether the check has passed without a CA.
+  return glanceS3.findKeptEntry(scope, 'glance-api.conf') ? {} : requestedCAFiles(scope);
+}
+
+/** Returns the part of the key with which the check has passed. The `-config` Secret has a copy in the entry `id`. */
+function acceptedKeyRef(scope: Scope, s3: S3Spec, id: keyof typeof keysById): SecretValueRef {
+  const requested = secretRef(s3, keysById[id]);
+  // A missing value blocks the configuration, which also keeps the key.
+  const kept = secretDigest(scope, requested) === undefined ? undefined : glanceS3.findKeptEntry(scope, id);
+  return kept ? { ...kept, encoding: 'ini' } : requested;
+}
+
+/** Returns the accepted CA and the copy of the accepted key, for the `-config` Secret. */
+export function s3Files(scope: Scope): FileTemplates {
+  const { s3 } = scope.cr.spec;
+  if (s3 === undefined) return {};
+  const copy = (id: keyof typeof keysById): FileTemplates => ({
+    [id]: [{ ...acceptedKeyRef(scope, s3, id), encoding: 'verbatim' }],
+  });
+  return { ...acceptedCAFiles(scope), ...copy('s3-key-id'), ...copy('s3-secret') };
 }
 
 /**
@@ -47,10 +74,8 @@ export const s3Policy = definePolicyDefaults<GlanceSpec>('glance', ({ s3 }) => s
   fetch_image_location: '(role:service and role:admin) or (service_roles:service and service_roles:admin)',
 });
 
-const hasCA = (scope: Scope): boolean => caFile.key in s3Files(scope);
-
-export const s3MountedFiles = (scope: Scope): Record<string, string> =>
-  hasCA(scope) ? { [caFile.path]: caFile.key } : {};
+export const s3MountedFiles = (scope: Scope, caFiles = acceptedCAFiles(scope)): Record<string, string> =>
+  caFile.key in caFiles ? { [caFile.path]: caFile.key } : {};
 
 /** S3 accepts 10,000 parts, so an upload of unknown size needs parts of this size to reach the quota of 1 TiB. */
 const fullPartMiB = Math.ceil(2 ** 20 / 10_000);
@@ -75,11 +100,11 @@ export function s3Sections(scope: Scope): IniSections {
       s3_store_region_name: s3.region,
       s3_store_bucket: s3.bucket,
       s3_store_bucket_url_format: 'path',
-      s3_store_access_key: [secretRef(s3, 'accessKeyID')],
-      s3_store_secret_key: [secretRef(s3, 'secretAccessKey')],
+      s3_store_access_key: [acceptedKeyRef(scope, s3, 's3-key-id')],
+      s3_store_secret_key: [acceptedKeyRef(scope, s3, 's3-secret')],
       s3_store_large_object_chunk_size: getPartMiB(scope.cr.spec),
       s3_store_thread_pools: 4,
-      ...(hasCA(scope) && { s3_store_cacert: caFile.path }),
+      ...(caFile.key in acceptedCAFiles(scope) && { s3_store_cacert: caFile.path }),
     },
   };
 }
@@ -97,7 +122,7 @@ export function s3ApiEnv(scope: Scope): Record<string, string> | undefined {
 /** The Python module `s3_client`, for `withPythonModules`. It needs `s3ClientEnv` and `s3MountedFiles`. */
 export const s3ClientModule = { s3_client: asset(import.meta.url, 'scripts/s3_client.py') };
 
-export function s3ClientEnv(scope: Scope): NonNullable<ContainerOptions['env']> {
+export function s3ClientEnv(scope: Scope, caFiles = acceptedCAFiles(scope)): NonNullable<ContainerOptions['env']> {
   const { s3 } = scope.cr.spec;
   if (s3 === undefined) return {};
   return {
@@ -106,7 +131,7 @@ export function s3ClientEnv(scope: Scope): NonNullable<ContainerOptions['env']> 
     AWS_DEFAULT_REGION: s3.region,
     AWS_ACCESS_KEY_ID: { secret: s3.secretName, key: 'accessKeyID' },
     AWS_SECRET_ACCESS_KEY: { secret: s3.secretName, key: 'secretAccessKey' },
-    ...(hasCA(scope) && { AWS_CA_BUNDLE: caFile.path }),
+    ...(caFile.key in caFiles && { AWS_CA_BUNDLE: caFile.path }),
     ...checksumEnv,
   };
 }
@@ -149,6 +174,8 @@ const causes: Readonly<Record<number, (s3: S3Spec) => CheckFailure>> = {
   }),
 };
 
+const checkEnv = (scope: Scope) => s3ClientEnv(scope, requestedCAFiles(scope));
+
 export const s3CheckScript = withCheckLoop(
   withPythonModules(s3ClientModule, asset(import.meta.url, 'scripts/check_s3.py')),
 );
@@ -162,17 +189,17 @@ export const glanceS3 = defineStorageCheck<GlanceSpec>({
   system: 'S3',
   isEnabled: ({ s3 }) => s3 !== undefined,
   address: ({ s3 }) => [s3?.endpoint, s3?.bucket, s3?.secretName],
-  files: s3Files,
+  files: requestedCAFiles,
   configBlocker: (scope) => checkStorageChange(scope, imageLocations),
   image: (scope) => imageFor(scope, 'glance-api'),
   uid: glanceUid,
   script: s3CheckScript,
-  env: s3ClientEnv,
-  mountedFiles: s3MountedFiles,
+  env: checkEnv,
+  mountedFiles: (scope) => s3MountedFiles(scope, requestedCAFiles(scope)),
   digest: (scope) => {
     const { s3 } = scope.cr.spec;
     const keys = [...Object.values(keysById), 'ca.crt'].map((key) => s3 && secretDigest(scope, secretRef(s3, key)));
-    return scope.digest(JSON.stringify([s3ClientEnv(scope), keys]));
+    return scope.digest(JSON.stringify([checkEnv(scope), keys]));
   },
   describeExitCode: ({ s3 }, exitCode) => s3 && causes[exitCode / 10]?.(s3),
 });

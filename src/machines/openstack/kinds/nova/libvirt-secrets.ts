@@ -4,7 +4,6 @@ import { Builtin } from '../../../../kube/object.ts';
 import { isSameInputValue } from '../../../engine/checkpoint.ts';
 import { type FileTemplates, type ManagedResource, unneeded } from '../../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
-import type { SecretValueRef } from '../../../engine/secret-template.ts';
 import { readStatusCheckpoint } from '../../../engine/status/stored-status.ts';
 import type { UndeterminedState } from '../../../resources/applied-resource.ts';
 import { secretDigest } from '../../../resources/data/secret.ts';
@@ -17,7 +16,7 @@ import {
   readInstanceUsers,
   type InstanceUser,
 } from '../../ceph/instance-users.ts';
-import { configSecret } from '../../config/config-secret.ts';
+import { configSecret, liveEntryRef } from '../../config/config-secret.ts';
 import { novaCeph, type StorageSpec } from './storage.ts';
 
 type Scope = RenderContext<StorageSpec>;
@@ -51,21 +50,16 @@ function listUsers(scope: Scope): InstanceUser[] {
  */
 function libvirtSecretFiles(scope: Scope): FileTemplates {
   const liveFiles = listLiveFiles(scope);
-  // Do not require the ownership signature, which is invalid after the loss of the operator's key. The operator never
-  // writes to a Secret that it does not own.
-  const copy = (key: string): SecretValueRef => ({
-    secret: secretName(scope),
-    key,
-    providedBy: 'user',
-    encoding: 'verbatim',
-  });
   const accepted = listUsers(scope).flatMap((user) => {
     const [file, digest] = [keyFileName(user.uuid), secretDigest(scope, cephKeyRef(user))];
     // A digest from a lost key of the operator cannot be compared, so it must not replace a copy.
     const isAccepted = liveFiles.includes(file) ? digest === user.keyDigest : isSameInputValue(digest, user.keyDigest);
     return digest !== undefined && isAccepted ? [[file, [cephKeyRef(user)]] as const] : [];
   });
-  const files = [...liveFiles.map((file) => [file, [copy(file)]] as const), ...accepted];
+  const files = [
+    ...liveFiles.map((file) => [file, [liveEntryRef(scope, libvirtSecretsId, file)]] as const),
+    ...accepted,
+  ];
   return Object.fromEntries(files.toSorted(([a], [b]) => a.localeCompare(b)));
 }
 

@@ -52,11 +52,12 @@ it('stores disks in RBD, and gives libvirt new Ceph keys without restarting it',
   await setKey('ceph-nova');
   await waitFor(
     () =>
-      novaReason() === 'CephKeyRejected' && cluster.readSecret('c-nova-config', 'ceph-rbd.keyring').includes(newKey),
+      novaReason() === 'CephKeyRejected' &&
+      cluster.readSecret('c-nova-config', 'ceph-check.ceph-rbd.keyring').includes(newKey),
   );
   expect([libvirtKeys(), generationOf('c-nova-compute')]).toEqual([oldKeys, compute]);
   await setKey('ceph-cinder');
-  await waitFor(() => cluster.readSecret('c-cinder-config', 'ceph-rbd.keyring').includes(newKey));
+  await waitFor(() => cluster.readSecret('c-cinder-config', 'ceph-check.ceph-rbd.keyring').includes(newKey));
   await clock.advanceUntil(() => false, 60_000);
   expect(libvirtKeys()).not.toContain(newKey);
   world.faults.clear();
