@@ -12,6 +12,8 @@ import { isPlainHttpServed, apiCertificateDirectory } from '../../tls/api-tls.ts
 import { certificateWithDedicatedCA, type InternalCertificate } from '../../tls/internal-certificate.ts';
 import { dayMs } from '../../tls/lifetime.ts';
 import { apiCertificateSecretName } from '../../tls/served-certificate.ts';
+import type { SecretValueRef } from '../../../engine/secret-template.ts';
+import { isDamagedPem, liveEntryRef, nodeConfigSecretId } from '../../config/config-secret.ts';
 import type { IniSections } from '../../config/secret-encodings.ts';
 import { CertificateSecretID } from '../../tls/certificate-secrets.ts';
 import { libraryLogLevels } from '../../config/logging.ts';
@@ -144,6 +146,8 @@ export function computeVncConfigSection(spec: VncConsoleSpec): IniSections[strin
 /** Maps the file names that QEMU expects to the keys of the certificate Secret. */
 const qemuCertificateFileNames = { 'ca-cert.pem': 'ca.crt', 'server-cert.pem': 'tls.crt', 'server-key.pem': 'tls.key' };
 
+type CertificateFile = readonly [name: string, template: readonly [SecretValueRef]];
+
 /** The host directory from which QEMU reads its VNC certificate. */
 export const qemuVncCertificateDirectory = '/run/libvirt/vnc-pki';
 
@@ -156,14 +160,16 @@ export function qemuVncCertificate(scope: RenderContext<VncConsoleSpec>): {
   kollaFileMappings: KollaFile[];
 } {
   const secret = transportSecretName(scope);
-  // Install the certificate as long as it exists, even if consoles are now disabled. An existing instance
-  // keeps its VNC console across a soft reboot.
-  const hasCertificate = secretDigest(scope, { secret, key: 'tls.key' }) !== undefined;
-  if (!hasVncConsoles(scope.cr.spec) && !hasCertificate) return { files: {}, kollaFileMappings: [] };
+  const names = Object.entries(qemuCertificateFileNames);
+  const issued = names.map(([name, key]): CertificateFile => [name, [{ secret, key, encoding: 'pem' }]]);
+  const copied = names.map(([name]): CertificateFile => [name, [liveEntryRef(scope, nodeConfigSecretId, name)]]);
+  const isUsable = ([, [ref]]: CertificateFile) => secretDigest(scope, ref) !== undefined && !isDamagedPem(scope, ref);
+  // An instance keeps its VNC console until a hard reboot, even if consoles are now disabled. The certificate is then
+  // not reissued, so the nodes keep their copy if its Secret is deleted or damaged.
+  const files = hasVncConsoles(scope.cr.spec) ? issued : [issued, copied].find((each) => each.every(isUsable));
+  if (files === undefined) return { files: {}, kollaFileMappings: [] };
   return {
-    files: Object.fromEntries(
-      Object.entries(qemuCertificateFileNames).map(([name, key]) => [name, [{ secret, key, encoding: 'pem' }]]),
-    ),
+    files: Object.fromEntries(files),
     kollaFileMappings: Object.keys(qemuCertificateFileNames).map((key) => ({
       key,
       dest: `${qemuVncCertificateDirectory}/${key}`,

@@ -30,7 +30,7 @@ const services = {
 type Service = keyof typeof services;
 const serviceNames = ['cinder', 'nova'] as const;
 
-async function startCloud() {
+async function startCloud(fields: object = {}) {
   const labels = {
     'openstack.k8s.io/compute': `${namespace}.c-nova`,
     'openstack.k8s.io/network': `${namespace}.c-ovn`,
@@ -40,6 +40,7 @@ async function startCloud() {
     ceph: testCeph,
     cinder: {},
     nova: { virtType: 'qemu', rbd: {} },
+    ...fields,
   };
   const cluster = await createReadyCluster([[kind, 'c', spec]], {
     nodes: [{ name: 'a', labels }, { name: 'control' }],
@@ -181,6 +182,7 @@ describe.each(serviceNames)('the Ceph user of %s', (service) => {
     await cloud.clock.advance(120_000);
     expect(listFirstKeys()).toEqual([cloud.first.cinder.key, cloud.first.nova.key]);
     expect(cloud.readSecret('c-nova-node-config', 'ceph-rbd.keyring')).toContain(cloud.first.nova.key);
+    expect(cloud.readSecret('c-cinder-config', 'ceph-rbd.keyring')).toContain(cloud.first.cinder.key);
   });
 
   it('is planned as disruptive for instances if its key is replaced, but not if another user replaces it', async () => {
@@ -309,6 +311,22 @@ it('rejects an override of a fixed value that instances store', async () => {
       edit({ nova: { extraConfig: [{ file: 'nova.conf', section, key, value: 'x' }] } }),
       key,
     ).rejects.toThrow('extraConfig');
+});
+
+it('keeps the console certificate on the nodes after consoles are disabled and its Secret is deleted', async () => {
+  const endpoints = { public: { service: { type: 'NodePort', address: '192.0.2.7' }, consoles: true } };
+  const { edit, waitUntilReady, deleteSecret, readSecret, clock, get } = await startCloud({ endpoints });
+  const certificate = ['ca.crt', 'tls.crt', 'tls.key'].map((key) => readSecret('c-nova-transport', key));
+  expect(certificate).not.toContain('');
+  await edit({ endpoints: { public: { consoles: false } } });
+  await waitUntilReady();
+  await deleteSecret('c-nova-transport');
+  await clock.advance(60_000);
+  await waitUntilReady();
+  expect(get(Builtin.Secret, 'c-nova-transport')).toBeUndefined();
+  const files = ['ca-cert.pem', 'server-cert.pem', 'server-key.pem'];
+  expect(files.map((file) => readSecret('c-nova-node-config', file))).toEqual(certificate);
+  expect(readSecret('c-nova-node-config', 'nova-compute.json')).toContain('/run/libvirt/vnc-pki/server-key.pem');
 });
 
 it('keeps the paths that running instances have opened', async () => {
