@@ -63,3 +63,8 @@ it('audits the volumes with the result of the audit of Nova for the same restore
   stopFailing();
   expect(await cloud.audit('repaired')).toBe('');
 });
+
+it('does not wait for a Nova with the fake driver', async () => {
+  const cloud = await startCloud('fake');
+  expect(await cloud.audit('first')).toBe('');
+});
