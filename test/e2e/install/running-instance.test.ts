@@ -30,6 +30,7 @@ const run = promisify(execFile);
 
 let ceph: RealCeph;
 let guest: Guest;
+let firstBootId: string;
 /** The checksum of the data on each attached volume, by device. */
 const checksums: Record<string, string> = {};
 
@@ -49,6 +50,7 @@ beforeAll(async () => {
   ceph = new RealCeph();
   guest = await bootGuest('survivor');
   await attachVolume('vdb');
+  firstBootId = await readBootId();
 });
 beforeEach(({ onTestFailed }) => onTestFailed(async () => console.log(await dumpClusterState([namespace])), 120_000));
 // The next files need the current image, even if this one has failed.
@@ -102,7 +104,7 @@ async function waitUntilSettled(): Promise<void> {
 it('keeps the instance running and its clients connected during an upgrade of the operator', async () => {
   const listMigrations = async () =>
     (await listJobRuns(namespace)).filter(({ name }) => /-(db-sync|cell-setup)$/.test(name)).map(({ uid }) => uid);
-  const [bootId, migrations, url] = [await readBootId(), await listMigrations(), await readStatus('.publicEndpoint')];
+  const [migrations, url] = [await listMigrations(), await readStatus('.publicEndpoint')];
   expect(migrations).not.toEqual([]);
   expect(url).toMatch(/^http:\/\//);
   const oldLibvirtPods = (await listLibvirtPods()).map(({ metadata }) => metadata.name);
@@ -117,7 +119,7 @@ it('keeps the instance running and its clients connected during an upgrade of th
   await waitFor('new libvirt Pods', 900, hasNewLibvirt, 5000);
   await waitForReadyReason(namespace, controlPlane, 'PasswordsUnencrypted', 600);
 
-  expect(await readBootId()).toBe(bootId);
+  expect(await readBootId()).toBe(firstBootId);
   await expectIntactVolumes();
   expect(await listMigrations()).toEqual(migrations);
   expect(await readStatus('.publicEndpoint')).toBe(url);
@@ -128,6 +130,8 @@ it('lets the openstack client log in through a node port with a verified certifi
   const { port } = new URL(await readStatus('.publicEndpoint'));
   await patchSpec({ endpoints: { public: { service: { backendTLS: true } } } });
   await waitUntilSettled();
+  // Every Pod now has the template of this version.
+  expect(await readBootId()).toBe(firstBootId);
   expect(await readStatus('.publicEndpoint')).toBe(`https://${nodeAddress}:${port}/v3`);
   await expect(fetch(`http://${nodeAddress}:${port}/v3`).then((response) => response.json())).rejects.toThrow();
 
