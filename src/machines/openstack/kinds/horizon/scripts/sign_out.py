@@ -5,6 +5,7 @@ user has left, which the session no longer holds. The patch `keystone-revoke-cha
 """
 
 import logging
+import posixpath
 from typing import Any
 
 from django.conf import settings
@@ -28,7 +29,7 @@ def revoke_first_token(request: Any, **_: Any) -> None:
     session = get_session(original_ip=get_client_ip(request), timeout=10)
     headers = {"X-Auth-Token": token, "X-Subject-Token": token}
     try:
-        url = settings.OPENSTACK_KEYSTONE_URL + "/auth/tokens"
+        url = posixpath.join(settings.OPENSTACK_KEYSTONE_URL, "auth/tokens")
         session.delete(url, headers=headers, authenticated=False, connect_retries=2, status_code_retries=2)
     except (exceptions.Unauthorized, exceptions.NotFound):
         pass  # The token has expired, or is already revoked.
