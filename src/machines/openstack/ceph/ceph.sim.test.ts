@@ -102,7 +102,7 @@ describe('the Ceph check', () => {
     await deploy(onCeph);
     const template = JSON.stringify(api()?.spec?.template);
     const readKeyringOf = (name: string) =>
-      listSecretMounts(cluster.get(Builtin.Deployment, name)?.spec?.template.spec as V1PodSpec)
+      listSecretMounts(cluster.get(Builtin.Deployment, name)?.spec?.template.spec as unknown as V1PodSpec)
         .flatMap(({ keys = [] }) => keys.filter((key) => key.endsWith('.keyring')))
         .map(readFile);
     const [accepted, replaced] = [readKeyringOf('glance-api'), [`[client.glance]\nkey = ${newKey}\n`]];
