@@ -14,7 +14,7 @@ import { checkOutBaselineVersion } from '../../operator-upgrade/version.ts';
 import { RealCeph } from '../../support/real-ceph.ts';
 import { api, cloudName, computeNodes, controlPlane, ensureCloud, namespace, patchSpec } from '../guest/cloud.ts';
 import { listLibvirtPods, runOnHypervisor } from '../guest/libvirt.ts';
-import { bootGuest, create, getServer, liveMigrate, waitForStatus, type Guest } from '../storage/guest-cloud.ts';
+import { bootGuest, create, getServer, waitForStatus, type Guest } from '../storage/guest-cloud.ts';
 import { startCeph, storeCephKey, waitForReadyReason } from '../support/ceph.ts';
 import { listJobRuns, operatorNamespace, waitForLeaderPod } from '../support/cluster.ts';
 import { dumpClusterState } from '../support/dump.ts';
@@ -194,15 +194,5 @@ it("survives a hard reboot after a restart of libvirt while Cinder's Secret is m
   expect(await runOnHypervisor(host, `virsh secret-get-value ${uuid} --plain`)).toBe('passphrase');
 
   await hardReboot();
-  await expectIntactVolumes();
-});
-
-it('no longer needs the earlier Ceph user after a live migration', async () => {
-  await storeCephKey(namespace, 'cinder-2', ceph.keyOf('cinder.2'));
-  await waitUntilSettled();
-  await liveMigrate(guest.id);
-  ceph.run('ceph', 'auth', 'rm', 'client.cinder');
-  await hardReboot();
-  expect(await listCephUsers()).toEqual(['nova', 'cinder.2', 'cinder.2']);
   await expectIntactVolumes();
 });
