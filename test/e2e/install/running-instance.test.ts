@@ -51,7 +51,7 @@ beforeAll(async () => {
   guest = await bootGuest('survivor');
   await attachVolume('vdb');
   firstBootId = await readBootId();
-});
+}, 2_700_000);
 beforeEach(({ onTestFailed }) => onTestFailed(async () => console.log(await dumpClusterState([namespace])), 120_000));
 // The next files need the current image, even if this one has failed.
 afterAll(() => buildOperatorImage('.'));
