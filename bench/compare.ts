@@ -101,7 +101,7 @@ const benchmarks: Readonly<Record<string, Benchmark>> = {
     },
   },
   sandbox: {
-    args: (folder) => [join(folder, 'src/sandbox-main.ts'), '--once'],
+    args: (folder) => [join(folder, 'scripts/start-sandbox.ts'), '--once'],
     metrics: { 's until all is Ready': /([\d.]+) s {2}All \d+ resources are Ready/ },
   },
   commands: {

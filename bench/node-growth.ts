@@ -5,7 +5,7 @@
  */
 import { resolve } from 'node:path';
 import { Builtin } from '../src/kube/object.ts';
-import { INSTANT_DELAYS } from '../src/sandbox/nodes/delays.ts';
+import { INSTANT_DELAYS } from '../src/tools/sandbox/nodes/delays.ts';
 import { parseScriptArgs } from '../test/support/script-args.ts';
 
 const { values } = parseScriptArgs({

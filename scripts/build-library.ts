@@ -14,7 +14,7 @@ const folder = mkdtempSync(join(tmpdir(), 'library-'));
 try {
   execFileSync('node_modules/.bin/tsc', ['-p', 'tsconfig.lib.json', '--outDir', `${folder}/lib`], { stdio: 'inherit' });
   // The library reads these files at run time.
-  for (const file of globSync(['machines/resources/**/*.{py,sh}', 'web/generated/client.*'], { cwd: 'src' }))
+  for (const file of globSync(['machines/resources/**/*.{py,sh}', 'tools/web/generated/client.*'], { cwd: 'src' }))
     cpSync(`src/${file}`, `${folder}/lib/${file}`);
   cpSync('LICENSE', `${folder}/LICENSE`);
   const { name, version, license, type, engines, dependencies, peerDependencies } = manifest;

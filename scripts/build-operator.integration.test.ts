@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Metafile } from 'esbuild';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { version } from '../src/version.ts';
+import { version } from '../src/runtime/version.ts';
 import { buildOperator } from './build-operator.ts';
 
 describe('the operator bundle', () => {
@@ -20,7 +20,7 @@ describe('the operator bundle', () => {
   it('contains no sandbox, workbench or test code', () => {
     const inputs = Object.keys(metafile.inputs);
     expect(inputs).toContain('src/runtime/main.ts');
-    expect(inputs.filter((path) => /^(src\/(sandbox|playground)|test\/)/.test(path))).toEqual([]);
+    expect(inputs.filter((path) => /^(src\/tools\/(sandbox|playground)|test\/)/.test(path))).toEqual([]);
   });
 
   it('contains no development dependency', () => {

@@ -24,14 +24,14 @@ const requireLazyLibraries: Plugin = {
 
 /**
  * Writes the operator to `outdir`: the bundle `bundle.js`, its V8 code cache `bundle.cache`, and the entry point
- * `operator.js`, which loads both. `lib` holds the lazy libraries, and `plan-main.js` computes the plans of the web UI.
+ * `operator.js`, which loads both. `lib` holds the lazy libraries, and `plan.js` computes the plans of the web UI.
  *
  * @returns The metafiles of the bundle and of the libraries.
  */
 export async function buildOperator(outdir: string): Promise<{ bundle: Metafile; libraries: Metafile }> {
   const { metafile } = await build({
     ...bundleOptions,
-    entryPoints: { bundle: 'src/main.ts' },
+    entryPoints: { bundle: 'src/entry/operator.ts' },
     outdir,
     target: 'node26',
     banner: { js: '(function (require, __dirname) {' },
@@ -55,7 +55,7 @@ export async function buildOperator(outdir: string): Promise<{ bundle: Metafile;
   });
   await build({
     ...bundleOptions,
-    entryPoints: ['src/plan-main.ts'],
+    entryPoints: ['src/entry/plan.ts'],
     outdir,
     target: 'node26',
     banner: { js: "var require = process.getBuiltinModule('node:module').createRequire(process.execPath);" },

@@ -14,11 +14,11 @@ import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { build } from 'esbuild';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { ExitCode } from '../src/cli/command.ts';
+import { ExitCode } from '../src/tools/cli/command.ts';
 import { buildKubectlPlugin } from './build-plugin.ts';
 
 it('the bundle of status contains no definition of a kind', async () => {
-  const entryPoints = ['src/cli/status-main.ts'];
+  const entryPoints = ['src/entry/plugin-status.ts'];
   const { metafile } = await build({
     entryPoints,
     bundle: true,
@@ -28,7 +28,7 @@ it('the bundle of status contains no definition of a kind', async () => {
     metafile: true,
   });
   const inputs = Object.keys(metafile.inputs);
-  expect(inputs).toContain('src/cli/commands/status.ts');
+  expect(inputs).toContain('src/tools/cli/commands/status.ts');
   expect(inputs.filter((path) => path.startsWith('src/machines/openstack/kinds/'))).toEqual([]);
 });
 

@@ -15,7 +15,7 @@ const nodeVersionCheck = readFileSync(new URL('require-node.cjs', import.meta.ur
  */
 export async function buildKubectlPlugin(
   file: string,
-  entryPoints = { main: 'src/cli/main.ts', status: 'src/cli/status-main.ts' },
+  entryPoints = { main: 'src/entry/plugin.ts', status: 'src/entry/plugin-status.ts' },
 ): Promise<void> {
   const [main, status] = await Promise.all([buildBundle(entryPoints.main), buildBundle(entryPoints.status)]);
   await build({

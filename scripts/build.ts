@@ -7,6 +7,6 @@ rmSync('dist', { recursive: true, force: true });
 const { bundle, libraries } = await buildOperator('dist');
 await buildKubectlPlugin('dist/kubectl-openstack');
 // The web UI serves these files at run time.
-for (const name of ['client.css', 'client.js']) cpSync(`src/web/generated/${name}`, `dist/generated/${name}`);
+for (const name of ['client.css', 'client.js']) cpSync(`src/tools/web/generated/${name}`, `dist/generated/${name}`);
 for (const [path, { bytes }] of Object.entries({ ...bundle.outputs, ...libraries.outputs }))
   console.log(`${path}  ${(bytes / 1024).toFixed(0)} KiB`);

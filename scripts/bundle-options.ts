@@ -11,7 +11,7 @@ const escapeWebSources: Plugin = {
   name: 'escape-web-sources',
   setup(hooks) {
     const escape = (character: string): string => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
-    hooks.onLoad({ filter: /\/src\/(web|diagnosis|diagram|markup)\/.*\.ts$/ }, ({ path }) => ({
+    hooks.onLoad({ filter: /\/src\/tools\/(web|diagnosis|diagram|markup)\/.*\.ts$/ }, ({ path }) => ({
       contents: readFileSync(path, 'utf8').replaceAll(/[\u0080-\uffff]/g, escape),
       loader: 'ts',
     }));

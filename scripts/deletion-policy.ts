@@ -1,4 +1,4 @@
-import { buildAdmissionPolicy } from '../src/codegen/admission-policy.ts';
+import { buildAdmissionPolicy } from '../src/tools/codegen/admission-policy.ts';
 import { Builtin } from '../src/kube/object.ts';
 import type { KindDefinition } from '../src/machines/engine/kind.ts';
 import type { ComponentSection } from '../src/machines/openstack/kinds/control-plane/spec.ts';

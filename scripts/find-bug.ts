@@ -1,7 +1,7 @@
 /** Runs the model test of an example that has a bug, and opens the shortest failing path in a browser. */
 import { pathToFileURL } from 'node:url';
 import { faultyGuestbook, runsOneVersion } from '../examples/guestbook-bug.ts';
-import { openFile } from '../src/cli/desktop.ts';
+import { openFile } from '../src/tools/cli/desktop.ts';
 import { runModelTest } from '../src/testing/index.ts';
 
 console.log("Testing a Guestbook with a bug: the guard 'server stopped' of its upgrade is always true.\n");

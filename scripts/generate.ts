@@ -6,36 +6,36 @@ import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { dirname } from 'node:path';
 import { stringify } from 'yaml';
 import { guestbook } from '../examples/guestbook.ts';
-import { renderCliReference } from '../src/cli/run.ts';
-import { renderFlagReference } from '../src/flags.ts';
-import { sandboxFlagGroups } from '../src/sandbox-flags.ts';
+import { renderCliReference } from '../src/tools/cli/run.ts';
+import { renderFlagReference } from '../src/entry/flags.ts';
+import { sandboxFlagGroups } from '../src/entry/sandbox-flags.ts';
 import { renderAnnotationReference } from './annotation-reference.ts';
 import { renderPatchReference } from './patch-reference.ts';
-import { updateAccountPolicy } from '../src/codegen/account-policy.ts';
+import { updateAccountPolicy } from '../src/tools/codegen/account-policy.ts';
 import { buildDeletionAdmissionPolicies } from './deletion-policy.ts';
 import { listComponentSections } from '../src/machines/openstack/kinds/control-plane/components.ts';
 import { isOpenStackService } from '../src/machines/openstack/service/service-descriptor.ts';
-import { buildSecretAdmissionPolicy } from '../src/codegen/secret-policy.ts';
-import { buildCrd } from '../src/codegen/crd.ts';
-import { buildImageAdmissionPolicy } from '../src/codegen/image-policy.ts';
+import { buildSecretAdmissionPolicy } from '../src/tools/codegen/secret-policy.ts';
+import { buildCrd } from '../src/tools/codegen/crd.ts';
+import { buildImageAdmissionPolicy } from '../src/tools/codegen/image-policy.ts';
 import {
   leaderElectionRules,
   operatorNamespaceRules,
   buildPlannerRoles,
   buildRbacRules,
   type PolicyRule,
-} from '../src/codegen/rbac.ts';
-import { renderPortReference } from '../src/codegen/port-reference.ts';
+} from '../src/tools/codegen/rbac.ts';
+import { renderPortReference } from '../src/tools/codegen/port-reference.ts';
 import { updateApiImageTable } from './service-images.ts';
-import { renderCrdReference } from '../src/codegen/crd-reference.ts';
-import { renderConditionReasonsPage } from '../src/codegen/condition-reasons.ts';
+import { renderCrdReference } from '../src/tools/codegen/crd-reference.ts';
+import { renderConditionReasonsPage } from '../src/tools/codegen/condition-reasons.ts';
 import { serializeKindOutline } from '../src/machines/engine/kind-outline.ts';
 import { kinds, openStackControlPlane } from '../src/machines/index.ts';
 import { renderMetricsReference } from '../src/runtime/server/metrics-reference.ts';
 import { systemClock } from '../src/runtime/system.ts';
-import { getDiagram } from '../src/diagram/layout.ts';
-import { renderMermaid } from '../src/diagram/mermaid.ts';
-import { renderSvg } from '../src/diagram/svg.ts';
+import { getDiagram } from '../src/tools/diagram/layout.ts';
+import { renderMermaid } from '../src/tools/diagram/mermaid.ts';
+import { renderSvg } from '../src/tools/diagram/svg.ts';
 import { renderHelmValues } from './helm-values.ts';
 import { buildRuleFile, renderAlertRunbooks } from './monitoring/alerts.ts';
 import { renderDashboard } from './monitoring/dashboard.ts';
@@ -144,7 +144,7 @@ files.set(
   'docs/reference/helm-values.md',
   renderHelmValues(readFileSync('charts/openstack-operator/values.yaml', 'utf8')),
 );
-files.set('src/cli/generated/kind-outlines.json', `[\n${kinds.map(serializeKindOutline).join(',\n')}\n]\n`);
+files.set('src/tools/cli/generated/kind-outlines.json', `[\n${kinds.map(serializeKindOutline).join(',\n')}\n]\n`);
 files.set('docs/reference/cli.md', await renderCliReference());
 files.set('docs/reference/runtime-patches.md', renderPatchReference());
 files.set('docs/reference/ports.md', renderPortReference(kinds));
@@ -166,7 +166,7 @@ for (const kind of kinds) {
 files.set('examples/guestbook.svg', renderSvg(getDiagram(guestbook), { isStandalone: true }));
 
 const workflowCoverage = listCoveredTransitions(registeredWorkflows);
-files.set('src/web/generated/workflow-coverage.json', `${JSON.stringify(workflowCoverage, undefined, 1)}\n`);
+files.set('src/tools/web/generated/workflow-coverage.json', `${JSON.stringify(workflowCoverage, undefined, 1)}\n`);
 
 for (const [path, text] of await buildWebAssets()) files.set(path, text);
 

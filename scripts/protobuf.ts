@@ -1,5 +1,5 @@
 /**
- * Generates `src/sandbox/http/body/protobuf-fields.ts` from the Kubernetes Go types. Run it after you add a built-in
+ * Generates `src/tools/sandbox/http/body/protobuf-fields.ts` from the Kubernetes Go types. Run it after you add a built-in
  * kind to the sandbox.
  *
  * Usage: `node scripts/protobuf.ts [MODULES]`, where MODULES is the directory of the k8s.io modules that
@@ -11,7 +11,7 @@ import { join } from 'node:path';
 import { Builtin } from '../src/kube/object.ts';
 
 const modulesDir = process.argv[2] ?? join(homedir(), 'go', 'pkg', 'mod', 'k8s.io');
-const OUTPUT_PATH = 'src/sandbox/http/body/protobuf-fields.ts';
+const OUTPUT_PATH = 'src/tools/sandbox/http/body/protobuf-fields.ts';
 
 /** The parsed `types.go` of a Go package: its struct bodies, named types and import aliases. */
 interface GoPackage {

@@ -1,4 +1,4 @@
-/** The entry point of `npm start`. It runs `src/sandbox-main.ts` with a cheaper way to load its modules (ADR 25). */
+/** The entry point of `npm start`. It runs `src/entry/sandbox.ts` with a cheaper way to load its modules (ADR 25). */
 import { enableCompileCache, registerHooks } from 'node:module';
 import { compileCacheDir } from './compile-cache.ts';
 import { kubernetesClientSubset } from './library-subsets.ts';
@@ -14,4 +14,4 @@ const hooks = registerHooks({
 });
 await import('@kubernetes/client-node');
 hooks.deregister();
-await import('../src/sandbox-main.ts');
+await import('../src/entry/sandbox.ts');

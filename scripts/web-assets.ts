@@ -39,14 +39,14 @@ export type IconName = keyof typeof iconShapes;
 export async function buildWebAssets(): Promise<Map<string, string>> {
   const { outputFiles } = await build({
     entryPoints: [
-      { in: 'src/web/client/main.ts', out: 'client' },
-      { in: 'src/web/styles/index.css', out: 'client' },
-      { in: 'src/web/client/workbench.ts', out: 'workbench' },
-      { in: 'src/web/styles/workbench.css', out: 'workbench' },
-      { in: 'src/web/client/report.ts', out: 'client.report' },
-      { in: 'src/web/styles/report.css', out: 'client.report' },
+      { in: 'src/tools/web/client/main.ts', out: 'client' },
+      { in: 'src/tools/web/styles/index.css', out: 'client' },
+      { in: 'src/tools/web/client/workbench.ts', out: 'workbench' },
+      { in: 'src/tools/web/styles/workbench.css', out: 'workbench' },
+      { in: 'src/tools/web/client/report.ts', out: 'client.report' },
+      { in: 'src/tools/web/styles/report.css', out: 'client.report' },
     ],
-    outdir: 'src/web/generated',
+    outdir: 'src/tools/web/generated',
     bundle: true,
     minify: true,
     format: 'esm',
@@ -58,7 +58,7 @@ export async function buildWebAssets(): Promise<Map<string, string>> {
   });
   return new Map([
     ...outputFiles.map(({ path, text }) => [relative('.', path), text] as const),
-    ['src/web/pages/icon-shapes.ts', renderIconModule()],
+    ['src/tools/web/pages/icon-shapes.ts', renderIconModule()],
   ]);
 }
 

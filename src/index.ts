@@ -32,7 +32,7 @@ export { optionalResource } from './machines/resources/optional-resource.ts';
 export { restrictedPodSpec } from './machines/resources/pods/pod-spec.ts';
 export { listComponentPods } from './machines/resources/pods/pods.ts';
 
-export { buildCrd } from './codegen/crd.ts';
-export { buildManifests } from './codegen/manifests.ts';
+export { buildCrd } from './tools/codegen/crd.ts';
+export { buildManifests } from './tools/codegen/manifests.ts';
 export { runCli } from './library/cli.ts';
 export { runOperator, type RunOperatorOptions } from './runtime/main.ts';

@@ -7,7 +7,7 @@ function findRegexLiterals(): Map<string, RegExp> {
   const literal =
     /(?<=(?:[(,=:!&|?[{>]|^|return)\s*)\/(?![*/])((?:[^/\\\n[]|\\.|\[(?:[^\]\\\n]|\\.)*\])+)\/([dgimsuvy]*)/g;
   const found = new Map<string, RegExp>();
-  for (const file of globSync('src/**/*.ts', { exclude: ['src/sandbox/**', '**/*.test.ts'] })) {
+  for (const file of globSync('src/**/*.ts', { exclude: ['src/tools/sandbox/**', '**/*.test.ts'] })) {
     for (const [index, line] of readFileSync(file, 'utf8').split('\n').entries()) {
       if (/^\s*(\*|\/[/*])/.test(line)) continue;
       for (const [, source = '', flags = ''] of line.matchAll(literal))

@@ -29,7 +29,7 @@ describe('the check for type assertions on Kubernetes objects', () => {
   });
 
   it('finds none in the operator', () => {
-    const files = globSync('src/**/*.ts', { exclude: ['src/sandbox/**', '**/*.test.ts'] });
+    const files = globSync('src/**/*.ts', { exclude: ['src/tools/sandbox/**', '**/*.test.ts'] });
     const assertions = files.flatMap((file) =>
       readFileSync(file, 'utf8')
         .split('\n')

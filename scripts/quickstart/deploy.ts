@@ -1,20 +1,20 @@
 import { spawnSync } from 'node:child_process';
 import { delimiter, resolve } from 'node:path';
-import { requireConfirmation } from '../../src/cli/command.ts';
-import { readManifests } from '../../src/cli/commands/plan/input.ts';
-import { prompt } from '../../src/cli/desktop.ts';
-import { defaultOperatorNamespace } from '../../src/cli/openstack-installation.ts';
-import { checkOperatorHealth } from '../../src/cli/operator-health.ts';
+import { requireConfirmation } from '../../src/tools/cli/command.ts';
+import { readManifests } from '../../src/tools/cli/commands/plan/input.ts';
+import { prompt } from '../../src/tools/cli/desktop.ts';
+import { defaultOperatorNamespace } from '../../src/tools/cli/openstack-installation.ts';
+import { checkOperatorHealth } from '../../src/tools/cli/operator-health.ts';
 import { openStackOperator } from '../../src/machines/openstack/operator.ts';
-import { requireCompatibleState } from '../../src/cli/resources.ts';
-import { parseOperatorFlags, reportFatalError } from '../../src/flags.ts';
+import { requireCompatibleState } from '../../src/tools/cli/resources.ts';
+import { parseOperatorFlags, reportFatalError } from '../../src/entry/flags.ts';
 import type { KubeClient } from '../../src/kube/client.ts';
 import { sleep } from '../../src/kube/clock.ts';
 import { ignoreApiError } from '../../src/kube/errors.ts';
 import { Builtin } from '../../src/kube/object.ts';
 import { kinds } from '../../src/machines/index.ts';
 import { systemClock as clock } from '../../src/runtime/system.ts';
-import { UsageError } from '../../src/usage-error.ts';
+import { UsageError } from '../../src/runtime/usage-error.ts';
 import {
   formatObjects,
   isOwned,

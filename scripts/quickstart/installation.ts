@@ -1,14 +1,14 @@
 /** The cluster-scoped objects of the quickstart. Their label is the only record of what the quickstart created. */
-import { readManifests } from '../../src/cli/commands/plan/input.ts';
+import { readManifests } from '../../src/tools/cli/commands/plan/input.ts';
 import {
   defaultOperatorNamespace,
   operatorName,
   operatorPodSelector,
   quickstartLabel,
-} from '../../src/cli/openstack-installation.ts';
-import { checkOperatorHealth } from '../../src/cli/operator-health.ts';
+} from '../../src/tools/cli/openstack-installation.ts';
+import { checkOperatorHealth } from '../../src/tools/cli/operator-health.ts';
 import { openStackOperator } from '../../src/machines/openstack/operator.ts';
-import { buildCrd } from '../../src/codegen/crd.ts';
+import { buildCrd } from '../../src/tools/codegen/crd.ts';
 import type { KubeClient } from '../../src/kube/client.ts';
 import { sleep } from '../../src/kube/clock.ts';
 import { ignoreApiError } from '../../src/kube/errors.ts';

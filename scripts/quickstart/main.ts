@@ -1,7 +1,7 @@
 /** `npm run quickstart` and `npm run quickstart:remove` (ADR 25). Run this file from the root of the repository. */
 import { Command, Option } from 'commander';
-import { parseDurationMs, yesOption } from '../../src/cli/command.ts';
-import { addFlags, parseNamespace, reportFatalError } from '../../src/flags.ts';
+import { parseDurationMs, yesOption } from '../../src/tools/cli/command.ts';
+import { addFlags, parseNamespace, reportFatalError } from '../../src/entry/flags.ts';
 import { HttpKubeClient } from '../../src/runtime/client/client.ts';
 import { loadKubeConfig } from '../../src/runtime/client/kubeconfig.ts';
 import { systemClock as clock } from '../../src/runtime/system.ts';

@@ -28,7 +28,9 @@ export async function runOperatorProcess(args: readonly string[], signal: AbortS
   await mkdir(dirname(operatorLog), { recursive: true });
   const log = await open(operatorLog, 'a');
   try {
-    await runProcess(process.execPath, ['src/main.ts', ...args], signal, { stdio: ['ignore', log.fd, log.fd] });
+    await runProcess(process.execPath, ['src/entry/operator.ts', ...args], signal, {
+      stdio: ['ignore', log.fd, log.fd],
+    });
   } finally {
     await log.close();
   }

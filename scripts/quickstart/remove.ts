@@ -1,9 +1,9 @@
-import { requireConfirmation } from '../../src/cli/command.ts';
-import { formatNames } from '../../src/cli/commands/preflight/result.ts';
-import { PersistentVolume } from '../../src/cli/commands/preflight/storage.ts';
-import { prompt } from '../../src/cli/desktop.ts';
-import { listCustomResources } from '../../src/cli/resource-entries.ts';
-import { formatResourceKey } from '../../src/diagnosis/keys.ts';
+import { requireConfirmation } from '../../src/tools/cli/command.ts';
+import { formatNames } from '../../src/tools/cli/commands/preflight/result.ts';
+import { PersistentVolume } from '../../src/tools/cli/commands/preflight/storage.ts';
+import { prompt } from '../../src/tools/cli/desktop.ts';
+import { listCustomResources } from '../../src/tools/cli/resource-entries.ts';
+import { formatResourceKey } from '../../src/tools/diagnosis/keys.ts';
 import type { KubeClient } from '../../src/kube/client.ts';
 import { ignoreApiError } from '../../src/kube/errors.ts';
 import { Builtin, refOf } from '../../src/kube/object.ts';

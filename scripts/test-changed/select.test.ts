@@ -22,7 +22,7 @@ it.each([
 
 it.each([
   [`${kinds}/rabbitmq/scripts/start_member.sh`, /galera|web-ui|helm-chart/],
-  ['src/web/pages/overview.ts', /e2e|config-escaping|simulation/],
+  ['src/tools/web/pages/overview.ts', /e2e|config-escaping|simulation/],
   ['src/kube/object.ts', /e2e/],
   ['scripts/test-changed/select.test.ts', /./],
   ['LICENSE', /./],

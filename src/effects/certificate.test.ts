@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { TerminalError } from '../kube/errors.ts';
 import type { CertificateRequest, PrivateKeyType } from '../machines/engine/certificates.ts';
-import { seededRandom } from '../sandbox/test-fixtures.ts';
+import { seededRandom } from '../tools/sandbox/test-fixtures.ts';
 import { issueCertificate, generatePrivateKeyPem, type CertificateAuthority } from './certificate.ts';
 
 const random = seededRandom();

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { ownedObject, defaultNamespaceRef, createTestEffectContext } from '../../test/support/effect-context.ts';
 import { mentioning, mentions } from '../../test/support/messages.ts';
 import { Builtin, type KubeObject, type ResourceType } from '../kube/object.ts';
-import { buildObject, buildSecret, buildPodTemplate } from '../sandbox/test-fixtures.ts';
+import { buildObject, buildSecret, buildPodTemplate } from '../tools/sandbox/test-fixtures.ts';
 import { createObject } from './create.ts';
 import { Annotation } from '../machines/openstack/operator.ts';
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { ownedObject, defaultNamespaceRef, createTestEffectContext } from '../../test/support/effect-context.ts';
 import { Builtin } from '../kube/object.ts';
-import { buildSecret } from '../sandbox/test-fixtures.ts';
+import { buildSecret } from '../tools/sandbox/test-fixtures.ts';
 import { createGeneratedSecret } from './generate.ts';
 
 const keys = { password: { generate: 'password', length: 32 } } as const;

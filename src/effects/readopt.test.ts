@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { ownedObject, defaultNamespaceRef, createTestEffectContext } from '../../test/support/effect-context.ts';
 import { Builtin } from '../kube/object.ts';
-import { buildSecret } from '../sandbox/test-fixtures.ts';
+import { buildSecret } from '../tools/sandbox/test-fixtures.ts';
 import { relabelObject } from './readopt.ts';
 
 const action = { type: Builtin.Secret, object: ownedObject(Builtin.Secret, 'p') };

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { seededRandom } from '../sandbox/test-fixtures.ts';
+import { seededRandom } from '../tools/sandbox/test-fixtures.ts';
 import { generateSecretData, buildSecretRotationPatch } from './secret-generators.ts';
 
 const createRandom = seededRandom();

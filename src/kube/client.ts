@@ -2,7 +2,7 @@ import type { KubeObject, ObjectRef, ResourceType } from './object.ts';
 
 /**
  * The operator's only interface to the Kubernetes API. It is implemented by the HTTP client in `src/runtime` and by the
- * in-process API server in `src/sandbox`. Methods fail only with `ApiError`. Returned objects may be shared, so copy an
+ * in-process API server in `src/tools/sandbox`. Methods fail only with `ApiError`. Returned objects may be shared, so copy an
  * object before modifying it.
  */
 export interface KubeClient {

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { matchesLabelSelector } from '../sandbox/store/selector.ts';
+import { matchesLabelSelector } from '../tools/sandbox/store/selector.ts';
 import { negateSelectors, toTerm } from './node-selector-terms.ts';
 
 const key = fc.constantFrom('a', 'b', 'c');

@@ -10,10 +10,10 @@ import { redis } from '../../examples/redis/redis.ts';
 import { createTestCli } from '../../test/support/cli.ts';
 import { visibleText } from '../../test/support/messages.ts';
 import { startTestWebServer, type TestWebServer } from '../../test/support/web-server.ts';
-import { runProgram } from '../cli/program.ts';
+import { runProgram } from '../tools/cli/program.ts';
 import { Builtin, type KubeObject } from '../kube/object.ts';
 import { createTestCluster, isReady, type TestCluster } from '../testing/test-cluster.ts';
-import { loopbackAuthenticator } from '../web/access/access.ts';
+import { loopbackAuthenticator } from '../tools/web/access/access.ts';
 import { createProgram } from './cli.ts';
 
 const kinds = [redis, redisBackup];

@@ -1,22 +1,22 @@
 /** The command line of an operator that is built with the library. */
 import { Option, type Command } from 'commander';
 import { stringify } from 'yaml';
-import type { CommandDefinition } from '../cli/command.ts';
-import { graphCommand } from '../cli/commands/graph.ts';
-import { historyCommand } from '../cli/commands/history.ts';
-import { pauseCommand } from '../cli/commands/pause.ts';
-import { createPlanCommand } from '../cli/commands/plan/plan.ts';
-import { resumeCommand } from '../cli/commands/resume.ts';
-import { retryCommand } from '../cli/commands/retry.ts';
-import { statusCommand } from '../cli/commands/status.ts';
-import { traceCommand } from '../cli/commands/trace.ts';
-import { uiCommand } from '../cli/commands/ui/ui.ts';
-import { whyCommand } from '../cli/commands/why.ts';
-import type { CliEnvironment } from '../cli/environment.ts';
-import { runInProcess } from '../cli/process.ts';
-import { runProgram, type GlobalFlags, type Program } from '../cli/program.ts';
-import { buildManifests } from '../codegen/manifests.ts';
-import { integerParser, ipFamilyOption, parseImageList } from '../flag-parsers.ts';
+import type { CommandDefinition } from '../tools/cli/command.ts';
+import { graphCommand } from '../tools/cli/commands/graph.ts';
+import { historyCommand } from '../tools/cli/commands/history.ts';
+import { pauseCommand } from '../tools/cli/commands/pause.ts';
+import { createPlanCommand } from '../tools/cli/commands/plan/plan.ts';
+import { resumeCommand } from '../tools/cli/commands/resume.ts';
+import { retryCommand } from '../tools/cli/commands/retry.ts';
+import { statusCommand } from '../tools/cli/commands/status.ts';
+import { traceCommand } from '../tools/cli/commands/trace.ts';
+import { uiCommand } from '../tools/cli/commands/ui/ui.ts';
+import { whyCommand } from '../tools/cli/commands/why.ts';
+import type { CliEnvironment } from '../tools/cli/environment.ts';
+import { runInProcess } from '../tools/cli/process.ts';
+import { runProgram, type GlobalFlags, type Program } from '../tools/cli/program.ts';
+import { buildManifests } from '../tools/codegen/manifests.ts';
+import { integerParser, ipFamilyOption, parseImageList } from '../runtime/flag-parsers.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
 import { getOperatorOf } from '../machines/engine/operator-definition.ts';
 import { createLogReader } from '../runtime/client/pod-log.ts';
@@ -101,7 +101,7 @@ function addOperatorCommands(
       const webUi: WebUiOptions = {
         address: { host: '127.0.0.1', port: webPort },
         mount: async (...args) =>
-          (await import('../web/access/in-cluster.ts')).mountInClusterWebUi(...args, planEntry, createLogReader),
+          (await import('../tools/web/access/in-cluster.ts')).mountInClusterWebUi(...args, planEntry, createLogReader),
       };
       const overrides = { imagePrefix, allowedImages: [...settings.allowedImages, ...allowedImages] };
       setExitCode(
@@ -115,5 +115,5 @@ function addOperatorCommands(
     });
   root
     .command(planServerCommand, { hidden: true })
-    .action(async () => (await import('../plan/plan-server.ts')).servePlanRequest(kinds));
+    .action(async () => (await import('../tools/plan/plan-server.ts')).servePlanRequest(kinds));
 }

@@ -4,7 +4,7 @@ import { isReady, createTestCluster } from '../../test/support/test-cluster.ts';
 import { mentioning, mentions } from '../../test/support/messages.ts';
 import { ApiError } from '../kube/errors.ts';
 import { Builtin, qualifiedResourceName } from '../kube/object.ts';
-import { buildCrd } from '../codegen/crd.ts';
+import { buildCrd } from '../tools/codegen/crd.ts';
 import { kinds } from '../machines/index.ts';
 import { openStackOperator } from '../machines/openstack/operator.ts';
 import { findUnavailableCrds, logUnavailableCrds } from './crd-check.ts';

@@ -4,8 +4,8 @@ import { mentions } from '../../test/support/messages.ts';
 import { ApiError } from '../kube/errors.ts';
 import { Builtin } from '../kube/object.ts';
 import { isSameInputValue } from '../machines/engine/checkpoint.ts';
-import { createSandboxClient } from '../sandbox/api/client.ts';
-import { buildObject, seededRandom, createTestApi } from '../sandbox/test-fixtures.ts';
+import { createSandboxClient } from '../tools/sandbox/api/client.ts';
+import { buildObject, seededRandom, createTestApi } from '../tools/sandbox/test-fixtures.ts';
 import { createDigestFunction, watchAndRestoreDigestKey, loadDigestFunction } from './digest.ts';
 import { openStackOperator } from '../machines/openstack/operator.ts';
 

@@ -1,7 +1,7 @@
 /** The leader publishes its version and settings on its Lease, so that a plan can run the controller in the same way. */
 import type { Lease } from '../kube/object.ts';
 import type { OperatorConfig, OperatorDefinition } from '../machines/engine/operator-definition.ts';
-import { version } from '../version.ts';
+import { version } from './version.ts';
 
 export interface LeaderInfo {
   readonly identity: string;

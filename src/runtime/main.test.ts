@@ -7,7 +7,7 @@ import { text } from 'node:stream/consumers';
 import { expect, it } from 'vitest';
 import { createTestCluster } from '../../test/support/test-cluster.ts';
 import { mentioning } from '../../test/support/messages.ts';
-import { startSandboxHttpServer } from '../sandbox/http/server.ts';
+import { startSandboxHttpServer } from '../tools/sandbox/http/server.ts';
 
 it('the operator exits with an error if its HTTP port is already in use', async ({ signal }) => {
   const cloud = await createTestCluster();
@@ -19,7 +19,7 @@ it('the operator exits with an error if its HTTP port is already in use', async 
     const contexts = [{ name: 's', context: { cluster: 's', user: 's' } }];
     writeFileSync(kubeconfig, JSON.stringify({ clusters, users, contexts, 'current-context': 's' }));
     const flags = ['--http-port', new URL(api.url).port, '--operator-namespace', 'operator'];
-    const operator = spawn(process.execPath, ['src/main.ts', '--kubeconfig', kubeconfig, ...flags], {
+    const operator = spawn(process.execPath, ['src/entry/operator.ts', '--kubeconfig', kubeconfig, ...flags], {
       signal,
       killSignal: 'SIGKILL',
     });

@@ -4,7 +4,7 @@ import { conditionOf, isReady, createTestCluster, type TestCluster } from '../..
 import { Builtin, type KubeObject, refOf } from '../kube/object.ts';
 import type { TransitionRecord } from '../machines/engine/status/stored-status.ts';
 import { kinds } from '../machines/index.ts';
-import type { PodBehavior } from '../sandbox/nodes/behavior.ts';
+import type { PodBehavior } from '../tools/sandbox/nodes/behavior.ts';
 import { Annotation } from '../machines/openstack/operator.ts';
 
 let cloud: TestCluster;

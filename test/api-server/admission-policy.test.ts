@@ -11,9 +11,9 @@ import { findCelRule, celMessagePattern, readPolicyRules } from '../support/cel-
 import { applyAll, kubectl } from './kubectl.ts';
 import { testClusterEnv, OperatorProcess } from './operator.ts';
 import { Annotation, deletionPolicyName, ENABLED_LABEL } from '../../src/machines/openstack/operator.ts';
-import { buildRbacRules } from '../../src/codegen/rbac.ts';
+import { buildRbacRules } from '../../src/tools/codegen/rbac.ts';
 import { kinds } from '../../src/machines/index.ts';
-import { checkDeletionProtection, checkNamespace } from '../../src/cli/commands/preflight/installation.ts';
+import { checkDeletionProtection, checkNamespace } from '../../src/tools/cli/commands/preflight/installation.ts';
 import { HttpKubeClient } from '../../src/runtime/client/client.ts';
 import { loadKubeConfig } from '../../src/runtime/client/kubeconfig.ts';
 import { systemClock as clock } from '../../src/runtime/system.ts';

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import type { KubeClient } from '../../src/kube/client.ts';
 import { isApiError } from '../../src/kube/errors.ts';
-import { buildImageAdmissionPolicy } from '../../src/codegen/image-policy.ts';
+import { buildImageAdmissionPolicy } from '../../src/tools/codegen/image-policy.ts';
 import { kinds } from '../../src/machines/index.ts';
 import { resourceTypeOf } from '../scenarios/harness.ts';
 import { applyAll } from './kubectl.ts';

@@ -30,7 +30,7 @@ describe('an etcd restore while the operator is running', () => {
   it.each(cases)(
     'is detected, and later spec changes are reconciled (restart: $restart, leader election: $leaderElect)',
     async ({ restart, leaderElect }) => {
-      const harness = await startApiServerHarness(new OperatorProcess(['src/main.ts'], { leaderElect }));
+      const harness = await startApiServerHarness(new OperatorProcess(['src/entry/operator.ts'], { leaderElect }));
       try {
         const scene = new ScenarioContext(harness, await harness.createNamespace());
         for (const kind of ['MariaDB', 'Memcached', 'Keystone']) await scene.create(kind, kind.toLowerCase());

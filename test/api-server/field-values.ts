@@ -1,5 +1,5 @@
 import { ApiError } from '../../src/kube/errors.ts';
-import { admitCustomResource } from '../../src/sandbox/schema/custom-resource.ts';
+import { admitCustomResource } from '../../src/tools/sandbox/schema/custom-resource.ts';
 import { getCrdForKind, getKindDefinition, buildCustomResource } from './validation-cases.ts';
 import { type OpenApiSchema, getCrdSchema } from './validation/schema-constraints.ts';
 import { withCephIfUsed } from '../support/ceph.ts';

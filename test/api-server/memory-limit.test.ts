@@ -13,7 +13,9 @@ const manifest = readFileSync('config/operator/deployment.yaml', 'utf8');
 const [, heapLimitFlag] = /value: (--max-old-space-size=\d+)/.exec(manifest) ?? [];
 if (heapLimitFlag === undefined) throw new Error('The Deployment of the operator does not set a heap limit');
 
-beforeAll(async () => (harness = await startApiServerHarness(new OperatorProcess([heapLimitFlag, 'src/main.ts']))));
+beforeAll(
+  async () => (harness = await startApiServerHarness(new OperatorProcess([heapLimitFlag, 'src/entry/operator.ts']))),
+);
 afterAll(() => harness?.end());
 
 it('reconciles within the heap limit of its manifest when a namespace has 120 MB of Secrets with its label', async () => {

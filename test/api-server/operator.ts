@@ -36,7 +36,7 @@ export class OperatorProcess {
   #url = '';
 
   /** `nodeArgs` holds the Node flags and the entry point. By default, the operator runs from source. */
-  constructor(nodeArgs: readonly string[] = ['src/main.ts'], options: OperatorOptions = {}) {
+  constructor(nodeArgs: readonly string[] = ['src/entry/operator.ts'], options: OperatorOptions = {}) {
     this.#nodeArgs = nodeArgs;
     this.#options = options;
   }

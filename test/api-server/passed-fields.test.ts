@@ -3,7 +3,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { isApiError } from '../../src/kube/errors.ts';
 import { Builtin, type KubeObject, type ResourceType } from '../../src/kube/object.ts';
 import { Annotation } from '../../src/machines/openstack/operator.ts';
-import { mergePatch } from '../../src/sandbox/json.ts';
+import { mergePatch } from '../../src/tools/sandbox/json.ts';
 import { ScenarioContext, valueAtPath } from '../scenarios/harness.ts';
 import { startApiServerHarness } from './harness.ts';
 import { getKindDefinition } from './validation-cases.ts';

@@ -8,10 +8,10 @@ import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, 
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
-import { runCli } from '../../src/cli/run.ts';
+import { runCli } from '../../src/tools/cli/run.ts';
 import { Builtin, ofType, type KubeObject } from '../../src/kube/object.ts';
 import { Label } from '../../src/machines/engine/annotations.ts';
-import type { PodBehavior } from '../../src/sandbox/nodes/behavior.ts';
+import type { PodBehavior } from '../../src/tools/sandbox/nodes/behavior.ts';
 import { backupSpec, restoreSpec, startCloud, type Cloud } from '../support/backup-cloud.ts';
 import { createTestCli } from '../support/cli.ts';
 import { launchedCommand } from '../support/launched-command.ts';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { evacuateScript } from '../../src/cli/commands/evacuate/evacuate.ts';
+import { evacuateScript } from '../../src/tools/cli/commands/evacuate/evacuate.ts';
 import { runSubprocess, virtualTime } from './subprocess.ts';
 
 /** Replaces openstacksdk with a cloud that has one instance. Each read returns the next entry of `$STATES`. */

@@ -5,7 +5,7 @@ import {
   evaluateNode,
   type NodeFacts,
   type NodeRequirements,
-} from '../../src/cli/commands/preflight/node-checks.ts';
+} from '../../src/tools/cli/commands/preflight/node-checks.ts';
 import { runSubprocess } from './subprocess.ts';
 
 const computeNode: NodeRequirements = {

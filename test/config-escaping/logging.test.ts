@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
-import { createRequestFilter } from '../../src/cli/commands/logs/request-filter.ts';
+import { createRequestFilter } from '../../src/tools/cli/commands/logs/request-filter.ts';
 import { condenseJsonLog } from '../../src/machines/openstack/config/logging.ts';
 import { patchScript } from '../../src/machines/openstack/patches/load.ts';
 import { supportedReleases } from '../../src/machines/openstack/upgrade/releases.ts';

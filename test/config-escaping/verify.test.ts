@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { buildSmokeTest } from '../../src/cli/commands/verify/verify.ts';
+import { buildSmokeTest } from '../../src/tools/cli/commands/verify/verify.ts';
 import { kinds } from '../../src/machines/index.ts';
 import { runSubprocess } from './subprocess.ts';
 

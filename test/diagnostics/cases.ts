@@ -1,6 +1,6 @@
-import type { clusterFaults } from '../../src/sandbox/faults/cluster-faults.ts';
-import type { FaultName } from '../../src/sandbox/faults/fault-spec.ts';
-import type { PodFaultName } from '../../src/sandbox/faults/pod-faults.ts';
+import type { clusterFaults } from '../../src/tools/sandbox/faults/cluster-faults.ts';
+import type { FaultName } from '../../src/tools/sandbox/faults/fault-spec.ts';
+import type { PodFaultName } from '../../src/tools/sandbox/faults/pod-faults.ts';
 
 /**
  * A test case that injects a fault into one service of a Ready control plane. It includes the diagnosis that the

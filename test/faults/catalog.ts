@@ -1,4 +1,4 @@
-import { baseFaults } from '../../src/sandbox/faults/catalog.ts';
+import { baseFaults } from '../../src/tools/sandbox/faults/catalog.ts';
 import { resourceFaults } from '../../src/testing/model/resource-faults.ts';
 import { controlPlaneFaults } from './control-plane-faults.ts';
 

@@ -4,9 +4,9 @@ import type { KubeClient } from '../../src/kube/client.ts';
 import { refOf, type KubeObject } from '../../src/kube/object.ts';
 import { kinds } from '../../src/machines/index.ts';
 import { rejectionExitCode } from '../../src/machines/openstack/service/check-job.ts';
-import type { AsyncRepair, Fault, FaultControls, Repair } from '../../src/sandbox/faults/fault.ts';
-import { podFaults } from '../../src/sandbox/faults/pod-faults.ts';
-import { isRecord, recordAt, type JsonObject } from '../../src/sandbox/json.ts';
+import type { AsyncRepair, Fault, FaultControls, Repair } from '../../src/tools/sandbox/faults/fault.ts';
+import { podFaults } from '../../src/tools/sandbox/faults/pod-faults.ts';
+import { isRecord, recordAt, type JsonObject } from '../../src/tools/sandbox/json.ts';
 
 /** A simulated cluster with a control plane. */
 interface Cloud {

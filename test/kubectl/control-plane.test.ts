@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { buildKubectlPlugin } from '../../scripts/build-plugin.ts';
-import { version } from '../../src/version.ts';
+import { version } from '../../src/runtime/version.ts';
 import { SandboxProcess, kubectlTimeoutFlag } from './sandbox.ts';
 
 it('shows a control plane starting up, including which service blocks it and why', async () => {

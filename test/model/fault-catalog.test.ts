@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { clusterFaults } from '../../src/sandbox/faults/cluster-faults.ts';
-import { requestFaults, watchEventFaults } from '../../src/sandbox/faults/connection-faults.ts';
-import { objectFaults } from '../../src/sandbox/faults/object-faults.ts';
-import { podFaults } from '../../src/sandbox/faults/pod-faults.ts';
-import { serviceFaults } from '../../src/sandbox/faults/service-faults.ts';
+import { clusterFaults } from '../../src/tools/sandbox/faults/cluster-faults.ts';
+import { requestFaults, watchEventFaults } from '../../src/tools/sandbox/faults/connection-faults.ts';
+import { objectFaults } from '../../src/tools/sandbox/faults/object-faults.ts';
+import { podFaults } from '../../src/tools/sandbox/faults/pod-faults.ts';
+import { serviceFaults } from '../../src/tools/sandbox/faults/service-faults.ts';
 import { resourceFaults } from '../../src/testing/model/resource-faults.ts';
 import { faultCatalog } from '../faults/catalog.ts';
 import { controlPlaneFaults } from '../faults/control-plane-faults.ts';

@@ -1,8 +1,8 @@
 import type { KubeClient } from '../../src/kube/client.ts';
 import { Builtin, refOf, qualifiedResourceName, type KubeObject, type ResourceType } from '../../src/kube/object.ts';
 import { Label } from '../../src/machines/engine/annotations.ts';
-import { buildCrd } from '../../src/codegen/crd.ts';
-import { buildRbacRules } from '../../src/codegen/rbac.ts';
+import { buildCrd } from '../../src/tools/codegen/crd.ts';
+import { buildRbacRules } from '../../src/tools/codegen/rbac.ts';
 import type { KindDefinition } from '../../src/machines/engine/kind.ts';
 import { Reflector } from '../../src/runtime/cache/reflector.ts';
 import { Store } from '../../src/runtime/cache/store.ts';

@@ -1,5 +1,5 @@
 /**
- * Replays the model tests of some kinds, and updates src/web/generated/coverage.json.
+ * Replays the model tests of some kinds, and updates src/tools/web/generated/coverage.json.
  * See docs/contributing/model-testing.md.
  *
  * Usage: npx node test/model/run.ts [KIND...] [--transitions] [--every N] [--members] [--real] [--verbose] [--write]
@@ -7,8 +7,8 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { cloudKinds } from '../../src/machines/index.ts';
-import { buildStateMachineGraph } from '../../src/diagram/graph.ts';
-import { hashTransitions, type TransitionCoverage } from '../../src/web/coverage.ts';
+import { buildStateMachineGraph } from '../../src/tools/diagram/graph.ts';
+import { hashTransitions, type TransitionCoverage } from '../../src/tools/web/coverage.ts';
 import { clusteredSpecByKind } from '../support/clustered-specs.ts';
 import { startRealCluster } from '../support/real-cluster.ts';
 import { parseScriptArgs } from '../support/script-args.ts';
@@ -81,7 +81,7 @@ for (const kind of selected) {
   failed += report.failures.length + report.coverageErrors.length;
 }
 if (values.write && failed === 0) {
-  const file = join(import.meta.dirname, '../../src/web/generated/coverage.json');
+  const file = join(import.meta.dirname, '../../src/tools/web/generated/coverage.json');
   const known = JSON.parse(readFileSync(file, 'utf8')) as Record<string, TransitionCoverage>;
   const all = names.flatMap((name) => {
     const found = coverage[name] ?? known[name];

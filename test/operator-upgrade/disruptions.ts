@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { KubeObject } from '../../src/kube/object.ts';
-import type { StoreEvent } from '../../src/sandbox/store/store.ts';
+import type { StoreEvent } from '../../src/tools/sandbox/store/store.ts';
 import { conditionStatusOf, qualifiedNameOf, statusOf } from './objects.ts';
 import { API_GROUP } from '../../src/machines/openstack/operator.ts';
 import { getTransitionHistory } from '../../src/machines/engine/status/run.ts';

@@ -1,7 +1,7 @@
 // @module-tag data-safety
 /** Replaces the operator in both directions, and while work is in progress. */
 import { expect, it } from 'vitest';
-import type { StoreEvent } from '../../src/sandbox/store/store.ts';
+import type { StoreEvent } from '../../src/tools/sandbox/store/store.ts';
 import { findRepeatedWork, withoutRolloutEvents } from './disruptions.ts';
 import { loadSampleManifest } from './samples.ts';
 import {

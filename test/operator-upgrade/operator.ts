@@ -1,5 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { OperatorVersion } from './version.ts';
 
@@ -13,7 +14,10 @@ export class VersionedOperatorProcess {
   constructor(version: OperatorVersion, kubeconfig: string, flags: readonly string[]) {
     this.version = version;
     const args = ['--kubeconfig', kubeconfig, '--http-port', '0', '--log-format', 'json', ...flags];
-    this.#child = spawn(process.execPath, [join(version.folder, 'src', 'main.ts'), ...args], {
+    // Versions up to 0.3.0 start from `src/main.ts`.
+    const oldEntry = join(version.folder, 'src/main.ts');
+    const entry = existsSync(oldEntry) ? oldEntry : join(version.folder, 'src/entry/operator.ts');
+    this.#child = spawn(process.execPath, [entry, ...args], {
       stdio: ['ignore', 'pipe', 'pipe'],
     });
     this.#exited = once(this.#child, 'exit');

@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import type { StoreEvent } from '../../src/sandbox/store/store.ts';
+import type { StoreEvent } from '../../src/tools/sandbox/store/store.ts';
 import { UpgradeTestCluster } from './cluster.ts';
 import { findDisruptions, getPersistedStates, withoutRolloutEvents } from './disruptions.ts';
 import { qualifiedNameOf } from './objects.ts';

@@ -1,7 +1,7 @@
 import { systemClock } from '../../src/runtime/system.ts';
-import { startSandboxHttpServer } from '../../src/sandbox/http/server.ts';
-import { seededRandom } from '../../src/sandbox/test-fixtures.ts';
-import { startSimulatedCluster } from '../../src/sandbox/cluster.ts';
+import { startSandboxHttpServer } from '../../src/tools/sandbox/http/server.ts';
+import { seededRandom } from '../../src/tools/sandbox/test-fixtures.ts';
+import { startSimulatedCluster } from '../../src/tools/sandbox/cluster.ts';
 import { createHttpConnection, type ApiServerTarget } from './http.ts';
 
 /** Starts the sandbox API server and its controllers on a free local port. */

@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { ApiError } from '../../src/kube/errors.ts';
 import type { KubeObject } from '../../src/kube/object.ts';
 import { kinds } from '../../src/machines/index.ts';
-import { mergePatch } from '../../src/sandbox/json.ts';
-import { admitCustomResource } from '../../src/sandbox/schema/custom-resource.ts';
+import { mergePatch } from '../../src/tools/sandbox/json.ts';
+import { admitCustomResource } from '../../src/tools/sandbox/schema/custom-resource.ts';
 import {
   type AcceptedResourceCase,
   acceptedResourceCases,

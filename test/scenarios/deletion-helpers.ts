@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
 import { createTestCli } from '../support/cli.ts';
-import { runCli } from '../../src/cli/run.ts';
+import { runCli } from '../../src/tools/cli/run.ts';
 import { isApiError } from '../../src/kube/errors.ts';
 import { Builtin, refOf, qualifiedResourceName, type ObjectRef } from '../../src/kube/object.ts';
 import { kinds } from '../../src/machines/index.ts';

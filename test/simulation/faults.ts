@@ -1,6 +1,6 @@
 /** The faults of the catalog that the simulation injects into requests and watch events. A seed selects them by index. */
 
-import type { RequestFaultName, WatchEventFaultName } from '../../src/sandbox/faults/connection-faults.ts';
+import type { RequestFaultName, WatchEventFaultName } from '../../src/tools/sandbox/faults/connection-faults.ts';
 import { faultCatalog } from '../faults/catalog.ts';
 import type { SimulatedRequest } from './network.ts';
 

@@ -2,8 +2,8 @@ import { Builtin, type KubeObject, type ResourceType } from '../../src/kube/obje
 import type { Clock } from '../../src/kube/clock.ts';
 import { Label } from '../../src/machines/engine/annotations.ts';
 import type { KindDefinition } from '../../src/machines/engine/kind.ts';
-import type { SandboxApi } from '../../src/sandbox/api/api.ts';
-import type { StoreEvent } from '../../src/sandbox/store/store.ts';
+import type { SandboxApi } from '../../src/tools/sandbox/api/api.ts';
+import type { StoreEvent } from '../../src/tools/sandbox/store/store.ts';
 import type { SimulatedRequest } from './network.ts';
 import { fakeReleaseName } from '../support/fake-release.ts';
 import { MANAGED_BY } from '../../src/machines/openstack/operator.ts';

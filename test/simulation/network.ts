@@ -7,8 +7,8 @@ import {
   type RequestFailure,
   type RequestFaultName,
   type WatchEventFaultName,
-} from '../../src/sandbox/faults/connection-faults.ts';
-import type { ObjectStore } from '../../src/sandbox/store/store.ts';
+} from '../../src/tools/sandbox/faults/connection-faults.ts';
+import type { ObjectStore } from '../../src/tools/sandbox/store/store.ts';
 import { faultCatalog } from '../faults/catalog.ts';
 import type { SimulatedProcess } from './process.ts';
 

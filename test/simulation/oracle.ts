@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { type KubeObject, type ResourceType, Builtin } from '../../src/kube/object.ts';
-import type { SandboxApi } from '../../src/sandbox/api/api.ts';
+import type { SandboxApi } from '../../src/tools/sandbox/api/api.ts';
 import { getPath } from './invariant-context.ts';
 import { Annotation } from '../../src/machines/openstack/operator.ts';
 

@@ -1,4 +1,4 @@
-import { seededRandom } from '../../src/sandbox/test-fixtures.ts';
+import { seededRandom } from '../../src/tools/sandbox/test-fixtures.ts';
 import { watchEventFaults, processPauseFaults, requestFaultsFor } from './faults.ts';
 import type { BugInjection } from './operator-replicas.ts';
 import type { FaultProfile } from './network.ts';

@@ -1,5 +1,5 @@
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
-import type { PodFaultDetails, PodFaultName } from '../../src/sandbox/faults/pod-faults.ts';
+import type { PodFaultDetails, PodFaultName } from '../../src/tools/sandbox/faults/pod-faults.ts';
 import { checkpointFieldDiffIds, jobRunDiffIds, recreationDiffIds, revertedJobDiffIds } from './may-differ.ts';
 import { getPath, isConditionTrue } from './invariant-context.ts';
 import type { UserAction, ScenarioContext, SimulationWorkload } from './workload.ts';

@@ -2,9 +2,9 @@ import { Builtin, type KubeObject, type ResourceType } from '../../src/kube/obje
 import { VirtualClock } from '../../src/kube/virtual-clock.ts';
 import { Label } from '../../src/machines/engine/annotations.ts';
 import { kinds as allKinds } from '../../src/machines/index.ts';
-import type { StoreEvent } from '../../src/sandbox/store/store.ts';
-import { seededRandom } from '../../src/sandbox/test-fixtures.ts';
-import { startSimulatedCluster, type SimulatedCluster } from '../../src/sandbox/cluster.ts';
+import type { StoreEvent } from '../../src/tools/sandbox/store/store.ts';
+import { seededRandom } from '../../src/tools/sandbox/test-fixtures.ts';
+import { startSimulatedCluster, type SimulatedCluster } from '../../src/tools/sandbox/cluster.ts';
 import { faultCatalog } from '../faults/catalog.ts';
 import {
   OperatorReplicas,

@@ -1,4 +1,4 @@
-import type { RequestFaultName, WatchEventFaultName } from '../../src/sandbox/faults/connection-faults.ts';
+import type { RequestFaultName, WatchEventFaultName } from '../../src/tools/sandbox/faults/connection-faults.ts';
 import { watchEventFaults, processPauseFaults, requestFaultsFor } from './faults.ts';
 import type { FaultProfile } from './network.ts';
 import type { SimulationReport } from './simulation.ts';

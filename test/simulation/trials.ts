@@ -1,8 +1,8 @@
 import { inspect } from 'node:util';
-import { seededRandom } from '../../src/sandbox/test-fixtures.ts';
+import { seededRandom } from '../../src/tools/sandbox/test-fixtures.ts';
 import { isGate } from '../support/tier.ts';
 import { simulationCampaigns, type CampaignName, type CampaignSampleSize } from './campaigns.ts';
-import type { RequestFaultName, WatchEventFaultName } from '../../src/sandbox/faults/connection-faults.ts';
+import type { RequestFaultName, WatchEventFaultName } from '../../src/tools/sandbox/faults/connection-faults.ts';
 import { processPauseFaults } from './faults.ts';
 import { enumerateSingleFaults, singleFaultProfile, type SingleFault } from './single-faults.ts';
 import type { BugInjection } from './operator-replicas.ts';

@@ -1,7 +1,7 @@
 import type { KubeClient, WatchEvent, WatchOptions } from '../../src/kube/client.ts';
 import { qualifiedResourceName, type KubeObject, type ResourceType } from '../../src/kube/object.ts';
 import { sleep } from '../../src/kube/clock.ts';
-import { requestFailures, toApiError } from '../../src/sandbox/faults/connection-faults.ts';
+import { requestFailures, toApiError } from '../../src/tools/sandbox/faults/connection-faults.ts';
 import { faultCatalog } from '../faults/catalog.ts';
 import type { SimulatedNetwork } from './network.ts';
 import type { SimulatedProcess } from './process.ts';

@@ -1,7 +1,7 @@
 import type { KubeClient } from '../../src/kube/client.ts';
 import type { KubeObject, ResourceType } from '../../src/kube/object.ts';
-import type { PodFaultDetails, PodFaultName } from '../../src/sandbox/faults/pod-faults.ts';
-import type { SimulatedClusterOptions } from '../../src/sandbox/cluster.ts';
+import type { PodFaultDetails, PodFaultName } from '../../src/tools/sandbox/faults/pod-faults.ts';
+import type { SimulatedClusterOptions } from '../../src/tools/sandbox/cluster.ts';
 import type { DelayedRequests, SimulatedRequest } from './network.ts';
 
 /** The API that a test scenario uses to act as a user, inspect the cluster and advance virtual time. */

@@ -3,8 +3,8 @@ import type { KubeClient } from '../../src/kube/client.ts';
 import { Builtin, type ObjectRef, type ResourceType } from '../../src/kube/object.ts';
 import { Label } from '../../src/machines/engine/annotations.ts';
 import { Annotation } from '../../src/machines/openstack/operator.ts';
-import { encryptKeyFile } from '../../src/sandbox/nodes/backup-behavior.ts';
-import type { PodBehavior } from '../../src/sandbox/nodes/behavior.ts';
+import { encryptKeyFile } from '../../src/tools/sandbox/nodes/backup-behavior.ts';
+import type { PodBehavior } from '../../src/tools/sandbox/nodes/behavior.ts';
 import { generateBackupKeyPair } from './backup-keys.ts';
 import { createReadyCluster, namespace } from './test-cluster.ts';
 

@@ -1,5 +1,5 @@
 import { fakeLogReader } from './pod-log.ts';
-import type { CliEnvironment } from '../../src/cli/environment.ts';
+import type { CliEnvironment } from '../../src/tools/cli/environment.ts';
 import type { KubeClient } from '../../src/kube/client.ts';
 import type { Clock } from '../../src/kube/clock.ts';
 import { Builtin } from '../../src/kube/object.ts';

@@ -1,7 +1,7 @@
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
 import { Label } from '../../src/machines/engine/annotations.ts';
 import { getStoredRevision } from '../../src/machines/engine/revision.ts';
-import { recordAt } from '../../src/sandbox/json.ts';
+import { recordAt } from '../../src/tools/sandbox/json.ts';
 import { type DrainTool, startDrain } from './drain.ts';
 import { isReady, namespace, createReadyCluster } from './test-cluster.ts';
 import { Annotation, defaultOperatorConfig } from '../../src/machines/openstack/operator.ts';

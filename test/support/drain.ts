@@ -1,9 +1,9 @@
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
-import type { SandboxApi } from '../../src/sandbox/api/api.ts';
-import { evictPod } from '../../src/sandbox/http/eviction.ts';
-import { recordAt, recordsAt } from '../../src/sandbox/json.ts';
-import { toleratesTaint } from '../../src/sandbox/nodes/nodes.ts';
-import { StatusError } from '../../src/sandbox/status-errors.ts';
+import type { SandboxApi } from '../../src/tools/sandbox/api/api.ts';
+import { evictPod } from '../../src/tools/sandbox/http/eviction.ts';
+import { recordAt, recordsAt } from '../../src/tools/sandbox/json.ts';
+import { toleratesTaint } from '../../src/tools/sandbox/nodes/nodes.ts';
+import { StatusError } from '../../src/tools/sandbox/status-errors.ts';
 
 /** A model of a tool that drains nodes through the Eviction API. No model evicts the Pods of DaemonSets. */
 export interface DrainTool {

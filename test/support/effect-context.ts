@@ -3,9 +3,9 @@ import type { KubeClient } from '../../src/kube/client.ts';
 import type { KubeObject, ResourceType } from '../../src/kube/object.ts';
 import { Label } from '../../src/machines/engine/annotations.ts';
 import { ownershipSignature } from '../../src/machines/engine/signature.ts';
-import type { SandboxApi } from '../../src/sandbox/api/api.ts';
-import { createSandboxClient } from '../../src/sandbox/api/client.ts';
-import { buildObject, seededRandom, createTestApi } from '../../src/sandbox/test-fixtures.ts';
+import type { SandboxApi } from '../../src/tools/sandbox/api/api.ts';
+import { createSandboxClient } from '../../src/tools/sandbox/api/client.ts';
+import { buildObject, seededRandom, createTestApi } from '../../src/tools/sandbox/test-fixtures.ts';
 import { digest } from './render-context.ts';
 import { Annotation, MANAGED_BY, openStackOperator } from '../../src/machines/openstack/operator.ts';
 

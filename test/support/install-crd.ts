@@ -1,5 +1,5 @@
 import { Builtin, type ResourceType } from '../../src/kube/object.ts';
-import { buildStubCrd } from '../../src/plan/assumptions.ts';
+import { buildStubCrd } from '../../src/tools/plan/assumptions.ts';
 import type { TestCluster } from './test-cluster.ts';
 
 /**

@@ -7,7 +7,7 @@ import {
   restrictedOptionNames,
 } from '../../src/machines/openstack/config/forbidden-options.ts';
 import { isOpenStackService } from '../../src/machines/openstack/service/service-descriptor.ts';
-import { admitCustomResource } from '../../src/sandbox/schema/custom-resource.ts';
+import { admitCustomResource } from '../../src/tools/sandbox/schema/custom-resource.ts';
 import {
   getCrdForKind,
   getKindDefinition,

@@ -4,7 +4,7 @@ import { expect } from 'vitest';
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
 import type { StoredResource } from '../../src/machines/engine/status/stored-status.ts';
 import { kinds } from '../../src/machines/index.ts';
-import type { Plan } from '../../src/plan/schema.ts';
+import type { Plan } from '../../src/tools/plan/schema.ts';
 import { HttpKubeClient } from '../../src/runtime/client/client.ts';
 import { loadKubeConfig } from '../../src/runtime/client/kubeconfig.ts';
 import { systemClock as clock } from '../../src/runtime/system.ts';

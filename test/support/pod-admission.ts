@@ -1,5 +1,5 @@
 import { ApiError } from '../../src/kube/errors.ts';
-import type { SimulatedCluster } from '../../src/sandbox/cluster.ts';
+import type { SimulatedCluster } from '../../src/tools/sandbox/cluster.ts';
 
 export const rejectedLabel = { rejected: 'true' };
 

@@ -3,9 +3,9 @@ import { onTestFinished } from 'vitest';
 import type { KubeObject } from '../../src/kube/object.ts';
 import { kinds } from '../../src/machines/index.ts';
 import { defaultOperatorConfig } from '../../src/machines/openstack/operator.ts';
-import { readClusterCopy } from '../../src/plan/cluster-copy.ts';
-import { withRemovals } from '../../src/plan/manifests.ts';
-import { createPlan } from '../../src/plan/plan.ts';
+import { readClusterCopy } from '../../src/tools/plan/cluster-copy.ts';
+import { withRemovals } from '../../src/tools/plan/manifests.ts';
+import { createPlan } from '../../src/tools/plan/plan.ts';
 import { cephKeySecrets, testCeph } from './ceph.ts';
 import { createReadyCluster, namespace } from './test-cluster.ts';
 

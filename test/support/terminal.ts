@@ -2,8 +2,8 @@ import { expect } from 'vitest';
 import { createTestCli } from './cli.ts';
 import { keystoneStack, createReadyCluster, createTestCluster, type TestCluster } from './test-cluster.ts';
 import { LeaderElector } from '../../src/runtime/leader-election.ts';
-import type { CliEnvironment } from '../../src/cli/environment.ts';
-import { runCli } from '../../src/cli/run.ts';
+import type { CliEnvironment } from '../../src/tools/cli/environment.ts';
+import { runCli } from '../../src/tools/cli/run.ts';
 import { stableText } from './messages.ts';
 
 /**

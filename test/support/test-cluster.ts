@@ -4,8 +4,8 @@ import { Builtin, type KubeObject, type ResourceType } from '../../src/kube/obje
 import { VirtualClock } from '../../src/kube/virtual-clock.ts';
 import { kinds as allKinds } from '../../src/machines/index.ts';
 import type { Operator } from '../../src/runtime/operator.ts';
-import { seededRandom } from '../../src/sandbox/test-fixtures.ts';
-import { startSimulatedCluster, type SimulatedClusterOptions } from '../../src/sandbox/cluster.ts';
+import { seededRandom } from '../../src/tools/sandbox/test-fixtures.ts';
+import { startSimulatedCluster, type SimulatedClusterOptions } from '../../src/tools/sandbox/cluster.ts';
 import type { OperatorConfig } from '../../src/machines/engine/operator-definition.ts';
 import { defaultOperatorConfig } from '../../src/machines/openstack/operator.ts';
 import {

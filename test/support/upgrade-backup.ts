@@ -3,7 +3,7 @@ import { refOf, type KubeObject } from '../../src/kube/object.ts';
 import { getControllerRef } from '../../src/machines/engine/ownership.ts';
 import type { StoredResource } from '../../src/machines/engine/status/stored-status.ts';
 import { API_GROUP, Annotation } from '../../src/machines/openstack/operator.ts';
-import type { SimulatedCluster } from '../../src/sandbox/cluster.ts';
+import type { SimulatedCluster } from '../../src/tools/sandbox/cluster.ts';
 
 /** Returns the arguments with which kubectl records a backup of each MariaDB in the namespace. */
 export function recordBackupArgs(namespace: string): string[] {

@@ -4,9 +4,9 @@ import { fakeLogReader } from './pod-log.ts';
 import { startHealthAndMetricsServer } from '../../src/runtime/server/http.ts';
 import type { OperatorView } from '../../src/runtime/server/operator-view.ts';
 import { systemClock } from '../../src/runtime/system.ts';
-import { createDryRunPatch, type RequestAuthenticator } from '../../src/web/access/access.ts';
-import { createPlan } from '../../src/plan/plan.ts';
-import { mountWebUiAndApi, type WebUiExtension } from '../../src/web/web.ts';
+import { createDryRunPatch, type RequestAuthenticator } from '../../src/tools/web/access/access.ts';
+import { createPlan } from '../../src/tools/plan/plan.ts';
+import { mountWebUiAndApi, type WebUiExtension } from '../../src/tools/web/web.ts';
 import type { TestCluster } from '../../src/testing/test-cluster.ts';
 import { visibleText } from './messages.ts';
 

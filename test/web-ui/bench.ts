@@ -9,12 +9,12 @@ import { kinds } from '../../src/machines/index.ts';
 import { startWebServer } from '../../src/runtime/server/http.ts';
 import { systemClock } from '../../src/runtime/system.ts';
 import type { OperatorView } from '../../src/runtime/server/operator-view.ts';
-import { loopbackAuthenticator } from '../../src/web/access/access.ts';
-import { getDiagram } from '../../src/diagram/layout.ts';
-import { renderSvg } from '../../src/diagram/svg.ts';
-import { loadWebAssets } from '../../src/web/assets.ts';
-import { createPlan } from '../../src/plan/plan.ts';
-import { mountWebUiAndApi } from '../../src/web/web.ts';
+import { loopbackAuthenticator } from '../../src/tools/web/access/access.ts';
+import { getDiagram } from '../../src/tools/diagram/layout.ts';
+import { renderSvg } from '../../src/tools/diagram/svg.ts';
+import { loadWebAssets } from '../../src/tools/web/assets.ts';
+import { createPlan } from '../../src/tools/plan/plan.ts';
+import { mountWebUiAndApi } from '../../src/tools/web/web.ts';
 import { fakeViewWithMemcacheds, openBrowser, openMonitoredPage, unavailableDryRun, waitUntilLive } from './harness.ts';
 
 const print = (line: string): void => console.log(line);

@@ -1,6 +1,6 @@
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { runCli } from '../../src/cli/run.ts';
+import { runCli } from '../../src/tools/cli/run.ts';
 import { Builtin } from '../../src/kube/object.ts';
 import type { CustomResourceStatus } from '../../src/machines/engine/status/stored-status.ts';
 import { systemClock } from '../../src/runtime/system.ts';

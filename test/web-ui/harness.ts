@@ -4,7 +4,7 @@ import { chromium, type Browser, type BrowserContext, type Page } from 'playwrig
 import { Registry } from '@prometheus-io/client';
 import { fakeLogReader } from '../support/pod-log.ts';
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
-import { buildCrd } from '../../src/codegen/crd.ts';
+import { buildCrd } from '../../src/tools/codegen/crd.ts';
 import { toMachineValue } from '../../src/machines/engine/machine/state-value.ts';
 import { readStoredStatus } from '../../src/machines/engine/status/stored-status.ts';
 import type { KindDefinition } from '../../src/machines/engine/kind.ts';
@@ -13,17 +13,17 @@ import { createOperator, type Operator } from '../../src/runtime/operator.ts';
 import { startHealthAndMetricsServer, type HttpServer } from '../../src/runtime/server/http.ts';
 import type { OperatorView } from '../../src/runtime/server/operator-view.ts';
 import { systemClock, systemRandom } from '../../src/runtime/system.ts';
-import { startSimulatedCluster, type SimulatedCluster } from '../../src/sandbox/cluster.ts';
+import { startSimulatedCluster, type SimulatedCluster } from '../../src/tools/sandbox/cluster.ts';
 import {
   createDryRunPatch,
   loopbackAuthenticator,
   type RequestAuthenticator,
   type DryRunPatch,
-} from '../../src/web/access/access.ts';
-import { createPlan } from '../../src/plan/plan.ts';
-import { mountWebUiAndApi, type WebUiExtension } from '../../src/web/web.ts';
-import { createWorkbench } from '../../src/playground/workbench.ts';
-import { SkippableClock } from '../../src/sandbox/skippable-clock.ts';
+} from '../../src/tools/web/access/access.ts';
+import { createPlan } from '../../src/tools/plan/plan.ts';
+import { mountWebUiAndApi, type WebUiExtension } from '../../src/tools/web/web.ts';
+import { createWorkbench } from '../../src/tools/playground/workbench.ts';
+import { SkippableClock } from '../../src/tools/sandbox/skippable-clock.ts';
 import { silentLogger } from '../support/test-cluster.ts';
 import { API_GROUP, API_VERSION, defaultOperatorConfig } from '../../src/machines/openstack/operator.ts';
 import { backUpBeforeUpgrades } from '../support/upgrade-backup.ts';

@@ -1,17 +1,17 @@
 /** Checks that the overview, the resource page, the CLI and the `kubectl get` columns agree in every sandbox fault. */
 import { expect, it, onTestFinished } from 'vitest';
-import { runCli } from '../../src/cli/run.ts';
+import { runCli } from '../../src/tools/cli/run.ts';
 import type { Clock } from '../../src/kube/clock.ts';
 import { kinds } from '../../src/machines/index.ts';
 import { HttpKubeClient } from '../../src/runtime/client/client.ts';
 import { KubeCredentials } from '../../src/runtime/client/credentials.ts';
 import { systemClock } from '../../src/runtime/system.ts';
-import { startSimulatedCluster } from '../../src/sandbox/cluster.ts';
-import type { FaultName } from '../../src/sandbox/faults/fault-spec.ts';
-import { cephExitCodes } from '../../src/sandbox/faults/service-faults.ts';
-import { startSandboxHttpServer } from '../../src/sandbox/http/server.ts';
-import { loopbackAuthenticator } from '../../src/web/access/access.ts';
-import { healthGlyphs, type ResourceHealth } from '../../src/diagnosis/health.ts';
+import { startSimulatedCluster } from '../../src/tools/sandbox/cluster.ts';
+import type { FaultName } from '../../src/tools/sandbox/faults/fault-spec.ts';
+import { cephExitCodes } from '../../src/tools/sandbox/faults/service-faults.ts';
+import { startSandboxHttpServer } from '../../src/tools/sandbox/http/server.ts';
+import { loopbackAuthenticator } from '../../src/tools/web/access/access.ts';
+import { healthGlyphs, type ResourceHealth } from '../../src/tools/diagnosis/health.ts';
 import { createCephKeySecrets, testCeph } from '../support/ceph.ts';
 import { createTestCli, renewOperatorLease } from '../support/cli.ts';
 import { visibleText } from '../support/messages.ts';

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { allowAllAuthorizer } from '../../src/web/access/access.ts';
+import { allowAllAuthorizer } from '../../src/tools/web/access/access.ts';
 import { everyNthInGate } from '../support/tier.ts';
 import { loadMermaidBundle } from './mermaid.ts';
 import {

@@ -7,7 +7,7 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Page } from 'playwright-core';
 import { readStoredStatus } from '../../src/machines/engine/status/stored-status.ts';
-import { allowAllAuthorizer } from '../../src/web/access/access.ts';
+import { allowAllAuthorizer } from '../../src/tools/web/access/access.ts';
 import {
   fakeViewWithMemcacheds,
   openBrowser,

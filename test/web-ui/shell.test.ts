@@ -1,7 +1,7 @@
 import { gzipSync } from 'node:zlib';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { loadWebAssets } from '../../src/web/assets.ts';
+import { loadWebAssets } from '../../src/tools/web/assets.ts';
 import {
   findAccessibilityViolations,
   getMachineState,

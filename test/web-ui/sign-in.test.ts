@@ -1,7 +1,7 @@
 import type { Locator } from 'playwright-core';
 import { expect, it, onTestFinished } from 'vitest';
-import { allowAllAuthorizer, getBearerToken, type RequestAuthenticator } from '../../src/web/access/access.ts';
-import { HttpProblemError } from '../../src/web/api/problem.ts';
+import { allowAllAuthorizer, getBearerToken, type RequestAuthenticator } from '../../src/tools/web/access/access.ts';
+import { HttpProblemError } from '../../src/tools/web/api/problem.ts';
 import {
   findAccessibilityViolations,
   fakeViewWithMemcacheds,

@@ -4,7 +4,7 @@ import { digest } from '../../../test/support/render-context.ts';
 import { Builtin, qualifiedResourceName, type KubeObject, type ResourceType } from '../../kube/object.ts';
 import { Label } from '../../machines/engine/annotations.ts';
 import { kinds } from '../../machines/index.ts';
-import { buildObject } from '../../sandbox/test-fixtures.ts';
+import { buildObject } from '../../tools/sandbox/test-fixtures.ts';
 import { parseCustomResource } from '../controller/snapshot.ts';
 import { cacheTransform } from './transform.ts';
 import { Annotation, MANAGED_BY, API_GROUP, openStackOperator } from '../../machines/openstack/operator.ts';

@@ -5,7 +5,7 @@ import { KubernetesLabel, Label, OMITTED_FINALIZERS_MARKER } from '../../machine
 import { namespacedDigest } from '../../machines/engine/digest.ts';
 import { ownershipSignature } from '../../machines/engine/signature.ts';
 import type { CachedSecret, CachedPod } from '../../machines/engine/render-context.ts';
-import { buildDeployment, buildJob, buildObject } from '../../sandbox/test-fixtures.ts';
+import { buildDeployment, buildJob, buildObject } from '../../tools/sandbox/test-fixtures.ts';
 import { possiblyOwnedFilter, cacheTransform } from './transform.ts';
 import { Annotation, FINALIZER, MANAGED_BY, API_GROUP, openStackOperator } from '../../machines/openstack/operator.ts';
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { Builtin, type KubeObject } from '../../kube/object.ts';
-import { createSandboxClient } from '../../sandbox/api/client.ts';
-import { buildSecret, createTestApi } from '../../sandbox/test-fixtures.ts';
+import { createSandboxClient } from '../../tools/sandbox/api/client.ts';
+import { buildSecret, createTestApi } from '../../tools/sandbox/test-fixtures.ts';
 import { EventRecorder } from './event-recorder.ts';
 
 const warning = { type: 'Warning', reason: 'SecretChanged', message: 'the Secret was edited' } as const;

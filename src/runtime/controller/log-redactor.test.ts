@@ -3,8 +3,8 @@ import type { KubeClient } from '../../kube/client.ts';
 import { ApiError } from '../../kube/errors.ts';
 import { Builtin, type KubeObject } from '../../kube/object.ts';
 import { VirtualClock } from '../../kube/virtual-clock.ts';
-import { createSandboxClient } from '../../sandbox/api/client.ts';
-import { buildObject, buildSecret, createTestApi } from '../../sandbox/test-fixtures.ts';
+import { createSandboxClient } from '../../tools/sandbox/api/client.ts';
+import { buildObject, buildSecret, createTestApi } from '../../tools/sandbox/test-fixtures.ts';
 import { PodLogRedactor, type RedactionScope } from './log-redactor.ts';
 import { openStackOperator } from '../../machines/openstack/operator.ts';
 

@@ -13,8 +13,8 @@ import { hostnameLabel } from '../../kube/node-fit.ts';
 import { Builtin, PersistentVolume } from '../../kube/object.ts';
 import { kinds } from '../../machines/index.ts';
 import { Annotation, defaultOperatorConfig, MANAGED_BY } from '../../machines/openstack/operator.ts';
-import { readClusterCopy } from '../../plan/cluster-copy.ts';
-import { createPlan } from '../../plan/plan.ts';
+import { readClusterCopy } from '../../tools/plan/cluster-copy.ts';
+import { createPlan } from '../../tools/plan/plan.ts';
 
 const cordon = { unschedulable: true };
 const podLabels = { team: 'a' };

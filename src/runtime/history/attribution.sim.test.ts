@@ -12,11 +12,11 @@ import {
   describeEntry,
   listChangedChildren,
   listPeriods,
-} from '../../diagnosis/history/activity.ts';
+} from '../../tools/diagnosis/history/activity.ts';
 import { Builtin } from '../../kube/object.ts';
 import { listRevisions } from '../../machines/engine/status/run.ts';
 import { kinds } from '../../machines/index.ts';
-import { buildWaterfall } from '../../web/waterfall.ts';
+import { buildWaterfall } from '../../tools/web/waterfall.ts';
 
 let cloud: TestCluster;
 const controlPlane = () => cloud.cr('OpenStackControlPlane', 'cloud')!;

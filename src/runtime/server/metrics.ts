@@ -3,7 +3,7 @@ import { qualifiedResourceName, type ResourceType } from '../../kube/object.ts';
 import type { Clock } from '../../kube/clock.ts';
 import type { ReflectorStats } from '../cache/reflector.ts';
 import type { ApiRequestInfo } from '../client/client.ts';
-import { version } from '../../version.ts';
+import { version } from '../version.ts';
 import type { WorkQueueHooks } from '../queue/work-queue.ts';
 import type { OperatorDefinition } from '../../machines/engine/operator-definition.ts';
 

@@ -3,7 +3,7 @@ import { type KubeObject, type ResourceType, ofType } from '../../kube/object.ts
 import type { KindDefinition } from '../../machines/engine/kind.ts';
 import { loadDigestFunction } from '../../runtime/digest.ts';
 import type { Operator } from '../../runtime/operator.ts';
-import { podFaults } from '../../sandbox/faults/pod-faults.ts';
+import { podFaults } from '../../tools/sandbox/faults/pod-faults.ts';
 import { type OperatorConfig, getOperatorOf } from '../../machines/engine/operator-definition.ts';
 import { namespace, createTestCluster } from '../test-cluster.ts';
 import type { ObjectChange } from '../report/trace.ts';

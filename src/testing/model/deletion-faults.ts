@@ -2,7 +2,7 @@ import { Builtin } from '../../kube/object.ts';
 import type { ManagedResource } from '../../machines/engine/managed-resource.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
 import type { DeletionStep, StepProgress } from '../../machines/engine/machine/machine-input.ts';
-import { objectFaults } from '../../sandbox/faults/object-faults.ts';
+import { objectFaults } from '../../tools/sandbox/faults/object-faults.ts';
 import type { PodFault } from './cluster.ts';
 import type { FaultTiming } from './graph.ts';
 import { getLiveObject, injectObjectFault, type FaultTarget } from './fault-target.ts';

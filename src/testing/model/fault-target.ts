@@ -4,8 +4,8 @@ import type { KindDefinition } from '../../machines/engine/kind.ts';
 import type { ManagedResource } from '../../machines/engine/managed-resource.ts';
 import type { RenderContext } from '../../machines/engine/render-context.ts';
 import type { StoredResource } from '../../machines/engine/status/stored-status.ts';
-import type { AsyncRepair } from '../../sandbox/faults/fault.ts';
-import { objectFaults } from '../../sandbox/faults/object-faults.ts';
+import type { AsyncRepair } from '../../tools/sandbox/faults/fault.ts';
+import { objectFaults } from '../../tools/sandbox/faults/object-faults.ts';
 import type { ModelCluster } from './cluster.ts';
 import { liveRenderContext } from './observed.ts';
 

@@ -3,7 +3,7 @@ import type { ManagedResource } from '../../machines/engine/managed-resource.ts'
 import type { StepProgress } from '../../machines/engine/machine/machine-input.ts';
 import { selectorLabels } from '../../machines/engine/ownership.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
-import type { AsyncRepair } from '../../sandbox/faults/fault.ts';
+import type { AsyncRepair } from '../../tools/sandbox/faults/fault.ts';
 import type { PodFault } from './cluster.ts';
 import type { StepChange, FaultTiming } from './graph.ts';
 import type { FaultTarget } from './fault-target.ts';

@@ -1,6 +1,6 @@
 /** Records the changes in a cluster for the report of a failed path. */
 import type { KubeClient } from '../../kube/client.ts';
-import type { SimulatedCluster } from '../../sandbox/cluster.ts';
+import type { SimulatedCluster } from '../../tools/sandbox/cluster.ts';
 import type { Actor, ObjectChange, Trace } from '../report/trace.ts';
 
 type ChangeListener = (change: ObjectChange) => void;

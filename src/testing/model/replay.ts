@@ -14,7 +14,7 @@ import { getTransitionHistory } from '../../machines/engine/status/run.ts';
 import { isOutageTransition } from '../../machines/engine/status/status.ts';
 import { readStoredStatus, type StoredResource } from '../../machines/engine/status/stored-status.ts';
 import { firstPodStatusDelayMs } from '../../machines/resources/clustering/cluster-members.ts';
-import type { AsyncRepair } from '../../sandbox/faults/fault.ts';
+import type { AsyncRepair } from '../../tools/sandbox/faults/fault.ts';
 import type { ModelCluster } from './cluster.ts';
 import { isSameStepChange, type FaultSelection } from './fault-selection.ts';
 import {

@@ -1,4 +1,4 @@
-import { toCoverageKey } from '../../diagram/coverage.ts';
+import { toCoverageKey } from '../../tools/diagram/coverage.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
 import type { MachineTransition } from '../../machines/engine/machine/machine.ts';
 import { type ModelCluster, openSandboxCluster } from './cluster.ts';

@@ -12,7 +12,7 @@ import { toMachineValue } from '../../machines/engine/machine/state-value.ts';
 import type { ManagedResource } from '../../machines/engine/managed-resource.ts';
 import { selectorLabels } from '../../machines/engine/ownership.ts';
 import { readStoredStatus } from '../../machines/engine/status/stored-status.ts';
-import { repairedByOperator, type AsyncRepair, type Fault } from '../../sandbox/faults/fault.ts';
+import { repairedByOperator, type AsyncRepair, type Fault } from '../../tools/sandbox/faults/fault.ts';
 import {
   getCustomResource,
   getLiveObject,

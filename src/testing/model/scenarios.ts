@@ -4,7 +4,7 @@ import type { KindDefinition } from '../../machines/engine/kind.ts';
 import type { ManagedResource } from '../../machines/engine/managed-resource.ts';
 import { selectorLabels } from '../../machines/engine/ownership.ts';
 import type { StoredResource } from '../../machines/engine/status/stored-status.ts';
-import { objectFaults } from '../../sandbox/faults/object-faults.ts';
+import { objectFaults } from '../../tools/sandbox/faults/object-faults.ts';
 import { conditionOf, isReady } from '../test-cluster.ts';
 import type { ModelCluster } from './cluster.ts';
 import { getCustomResource, injectObjectFault, patchTargetSpec, type FaultTarget } from './fault-target.ts';

@@ -1,7 +1,7 @@
 import type { ManagedResource } from '../../machines/engine/managed-resource.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
 import type { StepProgress } from '../../machines/engine/machine/machine-input.ts';
-import type { AsyncRepair } from '../../sandbox/faults/fault.ts';
+import type { AsyncRepair } from '../../tools/sandbox/faults/fault.ts';
 import type { ModelCluster } from './cluster.ts';
 import type { FaultTiming } from './graph.ts';
 import { getLiveObject, injectObjectFault, renderContextOfTarget, type FaultTarget } from './fault-target.ts';

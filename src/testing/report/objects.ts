@@ -4,7 +4,7 @@ import { Builtin, ofType, type KubeObject } from '../../kube/object.ts';
 import { truncateMessage } from '../../machines/engine/status/truncate.ts';
 import type { OperatorDefinition } from '../../machines/engine/operator-definition.ts';
 import { readStoredStatus } from '../../machines/engine/status/stored-status.ts';
-import { listSecretValues } from '../../plan/differences.ts';
+import { listSecretValues } from '../../tools/plan/differences.ts';
 import { redactSecrets } from '../../runtime/controller/redact-secrets.ts';
 import { conditionOf, isReady } from '../test-cluster.ts';
 

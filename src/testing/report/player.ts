@@ -1,26 +1,26 @@
 /**
- * Renders the steps of a failed test. The page contains every step. `src/web/client/report.ts` shows the elements whose
+ * Renders the steps of a failed test. The page contains every step. `src/tools/web/client/report.ts` shows the elements whose
  * attribute `data-steps` includes the selected step.
  */
-import { formatStepDuration } from '../../diagnosis/duration.ts';
-import { summarizeResource } from '../../diagnosis/summary.ts';
-import { inspectedCanvasWidth, shortStateName } from '../../diagram/geometry.ts';
-import { getDiagram, layoutStateMachine } from '../../diagram/layout.ts';
+import { formatStepDuration } from '../../tools/diagnosis/duration.ts';
+import { summarizeResource } from '../../tools/diagnosis/summary.ts';
+import { inspectedCanvasWidth, shortStateName } from '../../tools/diagram/geometry.ts';
+import { getDiagram, layoutStateMachine } from '../../tools/diagram/layout.ts';
 import {
   buildResourceOverlay,
   currentMoment,
   findEdge,
   labelBlockedEdges,
   type MachineMoment,
-} from '../../diagram/overlay.ts';
-import { renderSvg } from '../../diagram/svg.ts';
-import { selectVisibleNodes } from '../../diagram/visible-nodes.ts';
+} from '../../tools/diagram/overlay.ts';
+import { renderSvg } from '../../tools/diagram/svg.ts';
+import { selectVisibleNodes } from '../../tools/diagram/visible-nodes.ts';
 import type { KubeObject } from '../../kube/object.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
-import { html, unescapedHtml, type Html } from '../../markup/html.ts';
-import { renderLegend } from '../../web/pages/canvas.ts';
-import { capitalize, renderIcon } from '../../web/pages/components.ts';
-import type { IconName } from '../../web/pages/icon-shapes.ts';
+import { html, unescapedHtml, type Html } from '../../tools/markup/html.ts';
+import { renderLegend } from '../../tools/web/pages/canvas.ts';
+import { capitalize, renderIcon } from '../../tools/web/pages/components.ts';
+import type { IconName } from '../../tools/web/pages/icon-shapes.ts';
 import type { FieldChange, Redact } from './objects.ts';
 import { expandTransition, type Actor, type StepWrite, type TraceStep } from './trace.ts';
 

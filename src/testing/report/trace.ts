@@ -1,8 +1,8 @@
 /** Divides the recording of a failed test into the steps that its report shows (ADR 26). */
-import { listReplayFrames } from '../../diagnosis/history/replay.ts';
-import { summarizeResource } from '../../diagnosis/summary.ts';
-import type { StateMachineGraph } from '../../diagram/graph.ts';
-import { getDiagram } from '../../diagram/layout.ts';
+import { listReplayFrames } from '../../tools/diagnosis/history/replay.ts';
+import { summarizeResource } from '../../tools/diagnosis/summary.ts';
+import type { StateMachineGraph } from '../../tools/diagram/graph.ts';
+import { getDiagram } from '../../tools/diagram/layout.ts';
 import type { KubeObject } from '../../kube/object.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
 import { readStoredStatus } from '../../machines/engine/status/stored-status.ts';

@@ -1,4 +1,4 @@
-import { mergePatch } from '../../../src/sandbox/json.ts';
+import { mergePatch } from '../../../src/tools/sandbox/json.ts';
 import {
   celRuleMatching,
   integerFieldCases,

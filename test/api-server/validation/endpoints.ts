@@ -1,5 +1,5 @@
 import * as services from '../../../src/machines/openstack/kinds/services.ts';
-import { mergePatch } from '../../../src/sandbox/json.ts';
+import { mergePatch } from '../../../src/tools/sandbox/json.ts';
 import {
   nestAtPath,
   enumFieldCases,

@@ -137,7 +137,7 @@ describe('Horizon', () => {
   });
 
   it('passes the step sign-in of kubectl openstack verify', async () => {
-    const args = ['src/cli/main.ts', 'verify', '-n', namespace, '-o', 'json'];
+    const args = ['src/entry/plugin.ts', 'verify', '-n', namespace, '-o', 'json'];
     const env = { ...process.env, KUBECONFIG: readClusterInfo().kubeconfig };
     const { stdout } = await promisify(execFile)(process.execPath, args, { env });
     expect(JSON.parse(stdout).items).toContainEqual(expect.objectContaining({ step: 'sign-in', ok: true }));

@@ -1,7 +1,7 @@
 // @module-tag data-safety
 /** A minimal control plane that keeps its data on servers outside the cluster. The tests run in order. */
 import { beforeAll, describe, expect, it } from 'vitest';
-import { recordAt } from '../../../src/sandbox/json.ts';
+import { recordAt } from '../../../src/tools/sandbox/json.ts';
 import type { StoredResource } from '../../../src/machines/engine/status/stored-status.ts';
 import { startMySQL, type MySQLServer } from '../../support/mysql-server.ts';
 import { createRestrictedNamespace, ensureOperator, readSecretData, waitForCondition } from '../support/cluster.ts';

@@ -1,6 +1,6 @@
 /** Octavia with the OVN provider, as a project member uses it. */
 import { describe, expect, it } from 'vitest';
-import { recordAt, recordsAt } from '../../../src/sandbox/json.ts';
+import { recordAt, recordsAt } from '../../../src/tools/sandbox/json.ts';
 import { outside } from '../guest/cloud.ts';
 import { openPage, submitPassword } from '../services/browser.ts';
 import { allowDeletion, waitForCondition } from '../support/cluster.ts';

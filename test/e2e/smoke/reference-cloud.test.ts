@@ -3,7 +3,7 @@
 import { randomUUID } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { allowedUpgradeTargets, defaultRelease } from '../../../src/machines/openstack/upgrade/releases.ts';
-import type { Plan } from '../../../src/plan/schema.ts';
+import type { Plan } from '../../../src/tools/plan/schema.ts';
 import { expectPlanToComeTrue } from '../../support/plan-oracle.ts';
 import { spawnKubectlPlugin, spawnKubectlPluginWithInput } from '../../support/plugin.ts';
 import { readReferenceCloud } from '../../support/reference-cloud.ts';

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import type { V1PodStatus } from '@kubernetes/client-node';
-import { adminClientPodSpec } from '../../../src/cli/commands/verify/admin-pod.ts';
+import { adminClientPodSpec } from '../../../src/tools/cli/commands/verify/admin-pod.ts';
 import type { KubeObject } from '../../../src/kube/object.ts';
 import { defaultRelease } from '../../../src/machines/openstack/upgrade/releases.ts';
 import { applyObject, getObject, kubectl, waitFor } from './kubectl.ts';

@@ -1,8 +1,8 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Plan } from '../../../src/plan/schema.ts';
-import { mergePatch } from '../../../src/sandbox/json.ts';
+import { Plan } from '../../../src/tools/plan/schema.ts';
+import { mergePatch } from '../../../src/tools/sandbox/json.ts';
 import { spawnKubectlPlugin } from '../../support/plugin.ts';
 import { kubectl, readClusterInfo } from './kubectl.ts';
 import { controlPlaneNamespace, controlPlaneRef } from './minimal-control-plane.ts';

@@ -1,8 +1,8 @@
 import type { KubeObject, ResourceType } from '../../../src/kube/object.ts';
 import type { Clock } from '../../../src/kube/clock.ts';
 import type { KindDefinition } from '../../../src/machines/engine/kind.ts';
-import type { SandboxApi } from '../../../src/sandbox/api/api.ts';
-import type { StoreEvent } from '../../../src/sandbox/store/store.ts';
+import type { SandboxApi } from '../../../src/tools/sandbox/api/api.ts';
+import type { StoreEvent } from '../../../src/tools/sandbox/store/store.ts';
 import type { SimulatedRequest } from '../../simulation/network.ts';
 import type { InvariantChecker, InvariantContext } from '../../simulation/invariant-context.ts';
 import { createInvariantCheckers } from '../../simulation/invariants.ts';

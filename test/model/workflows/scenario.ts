@@ -2,8 +2,8 @@ import type { KubeClient } from '../../../src/kube/client.ts';
 import type { KubeObject, ResourceType } from '../../../src/kube/object.ts';
 import type { RenderContext } from '../../../src/machines/engine/render-context.ts';
 import type { StoredResource } from '../../../src/machines/engine/status/stored-status.ts';
-import type { PodFaultDetails, PodFaultName } from '../../../src/sandbox/faults/pod-faults.ts';
-import type { SimulatedNode } from '../../../src/sandbox/nodes/nodes.ts';
+import type { PodFaultDetails, PodFaultName } from '../../../src/tools/sandbox/faults/pod-faults.ts';
+import type { SimulatedNode } from '../../../src/tools/sandbox/nodes/nodes.ts';
 import type { OperatorConfig } from '../../../src/machines/engine/operator-definition.ts';
 
 /** The operations with which a scenario acts as a user. The cluster has at most one custom resource of each kind. */

@@ -3,7 +3,7 @@ import { Builtin, type KubeObject } from '../../../src/kube/object.ts';
 import { Label } from '../../../src/machines/engine/annotations.ts';
 import { mariadb } from '../../../src/machines/openstack/kinds/mariadb/index.ts';
 import { Annotation } from '../../../src/machines/openstack/operator.ts';
-import type { StoreEvent } from '../../../src/sandbox/store/store.ts';
+import type { StoreEvent } from '../../../src/tools/sandbox/store/store.ts';
 import { formatKindAndName, getPath, type InvariantChecker, type InvariantContext } from '../invariant-context.ts';
 
 /**

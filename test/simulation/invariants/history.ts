@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Condition, KubeObject } from '../../../src/kube/object.ts';
-import { RunIndex } from '../../../src/diagnosis/history/activity.ts';
+import { RunIndex } from '../../../src/tools/diagnosis/history/activity.ts';
 import { Label } from '../../../src/machines/engine/annotations.ts';
 import { isIncident, listRuns, type Run } from '../../../src/machines/engine/status/run.ts';
 import {

@@ -1,6 +1,6 @@
 import { Builtin, type KubeObject } from '../../../src/kube/object.ts';
 import { Label } from '../../../src/machines/engine/annotations.ts';
-import type { StoreEvent } from '../../../src/sandbox/store/store.ts';
+import type { StoreEvent } from '../../../src/tools/sandbox/store/store.ts';
 import {
   getPath,
   findStoredObject,

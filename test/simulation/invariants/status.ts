@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { KubeObject } from '../../../src/kube/object.ts';
 import { Label } from '../../../src/machines/engine/annotations.ts';
-import type { StoreEvent } from '../../../src/sandbox/store/store.ts';
+import type { StoreEvent } from '../../../src/tools/sandbox/store/store.ts';
 import type { KindDefinition } from '../../../src/machines/engine/kind.ts';
 import {
   descendantStates,

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { conditionOf, createReadyCluster, isReady, type TestCluster } from '../../../../test/support/test-cluster.ts';
 import { Builtin } from '../../../kube/object.ts';
-import { summarizeResource } from '../../../diagnosis/summary.ts';
+import { summarizeResource } from '../../../tools/diagnosis/summary.ts';
 import type { StoredResource } from './stored-status.ts';
 import { kinds } from '../../index.ts';
 

@@ -16,7 +16,7 @@ import {
 } from '../../../../test/support/backup-cloud.ts';
 import { startComputeCluster } from '../../../../test/support/compute-cluster.ts';
 import { kinds } from '../../index.ts';
-import { buildActivityTimeline } from '../../../diagnosis/history/activity.ts';
+import { buildActivityTimeline } from '../../../tools/diagnosis/history/activity.ts';
 import { rejectedLabel, rejectLabeledPods } from '../../../../test/support/pod-admission.ts';
 import { conditionOf, isReady, namespace } from '../../../../test/support/test-cluster.ts';
 import { isGate } from '../../../../test/support/tier.ts';

@@ -21,7 +21,7 @@ import {
   getDatabaseDataID,
   verifyDatabaseDataID,
 } from './database.ts';
-import { metadataNameRule } from '../../../codegen/crd.ts';
+import { metadataNameRule } from '../../../tools/codegen/crd.ts';
 import { renderTemplate } from '../../../../test/support/secret-template.ts';
 
 interface Spec {

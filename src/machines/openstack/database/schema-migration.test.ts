@@ -9,8 +9,8 @@ import {
   type TestCluster,
 } from '../../../../test/support/test-cluster.ts';
 import { Builtin } from '../../../kube/object.ts';
-import { evictPod } from '../../../sandbox/http/eviction.ts';
-import { recordAt } from '../../../sandbox/json.ts';
+import { evictPod } from '../../../tools/sandbox/http/eviction.ts';
+import { recordAt } from '../../../tools/sandbox/json.ts';
 import { Annotation, defaultOperatorConfig } from '../operator.ts';
 
 // A short deadline saves the periodic reconciles of several virtual hours.

@@ -8,7 +8,7 @@ import {
 } from '../../../../test/support/test-cluster.ts';
 import { mentioning } from '../../../../test/support/messages.ts';
 import { Builtin } from '../../../kube/object.ts';
-import { recordAt, recordsAt } from '../../../sandbox/json.ts';
+import { recordAt, recordsAt } from '../../../tools/sandbox/json.ts';
 import { defaultOperatorConfig } from '../operator.ts';
 
 const podSecurityLabel = 'pod-security.kubernetes.io/enforce';

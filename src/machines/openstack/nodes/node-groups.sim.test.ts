@@ -4,7 +4,7 @@ import { nodeOf, startComputeCluster, type ComputeCluster } from '../../../../te
 import { mentioning } from '../../../../test/support/messages.ts';
 import { conditionOf, isReady, namespace } from '../../../../test/support/test-cluster.ts';
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
-import { recordAt } from '../../../sandbox/json.ts';
+import { recordAt } from '../../../tools/sandbox/json.ts';
 import { Label } from '../../engine/annotations.ts';
 import { Annotation } from '../operator.ts';
 

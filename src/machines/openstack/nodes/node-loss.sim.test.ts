@@ -10,7 +10,7 @@ import {
 import { conditionOf, isReady } from '../../../../test/support/test-cluster.ts';
 import { byTier } from '../../../../test/support/tier.ts';
 import { Builtin, refOf, type KubeObject } from '../../../kube/object.ts';
-import { recordAt } from '../../../sandbox/json.ts';
+import { recordAt } from '../../../tools/sandbox/json.ts';
 import { isSettled } from '../../engine/status/dependencies.ts';
 
 let cloud: ComputeCluster;

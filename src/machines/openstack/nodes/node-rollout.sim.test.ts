@@ -8,10 +8,10 @@ import {
   type ComputeCluster,
 } from '../../../../test/support/compute-cluster.ts';
 import { numbersIn } from '../../../../test/support/messages.ts';
-import { forbiddenError } from '../../../sandbox/status-errors.ts';
+import { forbiddenError } from '../../../tools/sandbox/status-errors.ts';
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import { isSettled } from '../../engine/status/dependencies.ts';
-import { recordAt } from '../../../sandbox/json.ts';
+import { recordAt } from '../../../tools/sandbox/json.ts';
 
 let cloud: ComputeCluster;
 afterEach(() => cloud.stop());

@@ -8,10 +8,10 @@ import {
   nodeOf,
   type ComputeCluster,
 } from '../../../../test/support/compute-cluster.ts';
-import { runCli } from '../../../cli/run.ts';
+import { runCli } from '../../../tools/cli/run.ts';
 import { Builtin } from '../../../kube/object.ts';
 import { renderResourceMetrics } from '../../../runtime/server/resource-metrics.ts';
-import { recordAt } from '../../../sandbox/json.ts';
+import { recordAt } from '../../../tools/sandbox/json.ts';
 import { kinds } from '../../index.ts';
 import { Annotation } from '../operator.ts';
 

@@ -5,7 +5,7 @@ import { expect, it } from 'vitest';
 import { createTestCli } from '../../../../test/support/cli.ts';
 import { testProvider } from '../../../../test/support/identity.ts';
 import { readReferenceCloud } from '../../../../test/support/reference-cloud.ts';
-import { runCli } from '../../../cli/run.ts';
+import { runCli } from '../../../tools/cli/run.ts';
 import { supportedReleases } from '../upgrade/releases.ts';
 
 /** Returns the output of the `images` command for a cloud with every feature that has an image of its own. */

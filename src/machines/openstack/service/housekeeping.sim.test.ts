@@ -8,7 +8,7 @@ import {
   type ResourceManifest,
 } from '../../../../test/support/test-cluster.ts';
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
-import type { PodBehavior } from '../../../sandbox/nodes/behavior.ts';
+import type { PodBehavior } from '../../../tools/sandbox/nodes/behavior.ts';
 import { Label } from '../../engine/annotations.ts';
 import { housekeepingConditionType } from './housekeeping.ts';
 import { Annotation } from '../operator.ts';

@@ -12,8 +12,8 @@ import {
 } from '../../../../test/support/test-cluster.ts';
 import { recordBackup } from '../../../../test/support/upgrade-backup.ts';
 import { Builtin } from '../../../kube/object.ts';
-import { readClusterCopy } from '../../../plan/cluster-copy.ts';
-import { createPlan } from '../../../plan/plan.ts';
+import { readClusterCopy } from '../../../tools/plan/cluster-copy.ts';
+import { createPlan } from '../../../tools/plan/plan.ts';
 import { podTemplateImages } from '../../engine/images.ts';
 import { kinds } from '../../index.ts';
 import { Annotation, defaultOperatorConfig } from '../operator.ts';

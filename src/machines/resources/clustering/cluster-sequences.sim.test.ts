@@ -5,7 +5,7 @@ import { conditionOf, isReady, namespace, createTestCluster } from '../../../../
 import { clusteredSpecByKind } from '../../../../test/support/clustered-specs.ts';
 import { byTier, firstSeed } from '../../../../test/support/tier.ts';
 import { Builtin, type ResourceType } from '../../../kube/object.ts';
-import { seededRandom } from '../../../sandbox/test-fixtures.ts';
+import { seededRandom } from '../../../tools/sandbox/test-fixtures.ts';
 import { Annotation } from '../../openstack/operator.ts';
 
 const seeds = Array.from({ length: byTier({ gate: 3, onDemand: 200 }) }, (_, index) => firstSeed + index);

@@ -5,7 +5,7 @@ import { createCephKeySecrets, testCeph } from '../../../../../test/support/ceph
 import { pinToNode, startComputeCluster } from '../../../../../test/support/compute-cluster.ts';
 import { isReady, namespace } from '../../../../../test/support/test-cluster.ts';
 import { Builtin } from '../../../../kube/object.ts';
-import type { PodBehavior } from '../../../../sandbox/nodes/behavior.ts';
+import type { PodBehavior } from '../../../../tools/sandbox/nodes/behavior.ts';
 import { Annotation } from '../../operator.ts';
 
 async function startCloud(virtType: string) {

@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { conditionOf, createReadyCluster, isReady, namespace } from '../../../../../test/support/test-cluster.ts';
-import { recordAt } from '../../../../sandbox/json.ts';
+import { recordAt } from '../../../../tools/sandbox/json.ts';
 import { Label } from '../../../engine/annotations.ts';
 import { isResourceNotReady } from '../../../engine/status/dependencies.ts';
 import { Annotation } from '../../operator.ts';

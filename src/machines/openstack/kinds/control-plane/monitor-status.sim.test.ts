@@ -1,9 +1,9 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { createTestCli, renewOperatorLease } from '../../../../../test/support/cli.ts';
 import { conditionOf, createReadyCluster, isReady, namespace } from '../../../../../test/support/test-cluster.ts';
-import { runCli } from '../../../../cli/run.ts';
+import { runCli } from '../../../../tools/cli/run.ts';
 import { Builtin } from '../../../../kube/object.ts';
-import { recordAt } from '../../../../sandbox/json.ts';
+import { recordAt } from '../../../../tools/sandbox/json.ts';
 import { Label } from '../../../engine/annotations.ts';
 import { isResourceNotReady } from '../../../engine/status/dependencies.ts';
 import { isIncident, listRuns } from '../../../engine/status/run.ts';

@@ -13,9 +13,9 @@ import {
   type TestCluster,
 } from '../../../../../test/support/test-cluster.ts';
 import { Builtin, type KubeObject } from '../../../../kube/object.ts';
-import { readClusterCopy } from '../../../../plan/cluster-copy.ts';
-import { createPlan } from '../../../../plan/plan.ts';
-import { isJsonEqual, recordAt } from '../../../../sandbox/json.ts';
+import { readClusterCopy } from '../../../../tools/plan/cluster-copy.ts';
+import { createPlan } from '../../../../tools/plan/plan.ts';
+import { isJsonEqual, recordAt } from '../../../../tools/sandbox/json.ts';
 import { Label } from '../../../engine/annotations.ts';
 import { fileCopyComponent } from '../../../engine/pod-override.ts';
 import { kinds, openStackControlPlane } from '../../../index.ts';

@@ -14,7 +14,7 @@ import {
 } from '../../../../../test/support/test-cluster.ts';
 import { listOutages } from '../../../../../test/support/runs.ts';
 import { Builtin } from '../../../../kube/object.ts';
-import type { PodBehavior } from '../../../../sandbox/nodes/behavior.ts';
+import type { PodBehavior } from '../../../../tools/sandbox/nodes/behavior.ts';
 import { Label } from '../../../engine/annotations.ts';
 
 const lab = { ...testDirectory, domain: 'lab', urls: ['ldap://lab.example.org'] };

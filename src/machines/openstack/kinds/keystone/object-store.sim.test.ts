@@ -7,9 +7,9 @@ import {
   keystoneStack,
   namespace,
 } from '../../../../../test/support/test-cluster.ts';
-import { runCli } from '../../../../cli/run.ts';
+import { runCli } from '../../../../tools/cli/run.ts';
 import { Builtin } from '../../../../kube/object.ts';
-import type { PodBehavior } from '../../../../sandbox/nodes/behavior.ts';
+import type { PodBehavior } from '../../../../tools/sandbox/nodes/behavior.ts';
 import { Label } from '../../../engine/annotations.ts';
 
 const objectStore = { publicURL: 'https://rgw.example.org', internalURL: 'http://rgw.ceph.svc:8080' };

@@ -18,7 +18,7 @@ import { conditionOf, isReady, namespace } from '../../../../../test/support/tes
 import { everyNthInGate, isGate } from '../../../../../test/support/tier.ts';
 import { Builtin, type KubeObject } from '../../../../kube/object.ts';
 import { Annotation } from '../../operator.ts';
-import { recordAt } from '../../../../sandbox/json.ts';
+import { recordAt } from '../../../../tools/sandbox/json.ts';
 
 const node = { name: 'n1' };
 const nodeSelector = { 'kubernetes.io/hostname': 'control' };

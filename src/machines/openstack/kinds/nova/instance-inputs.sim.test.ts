@@ -4,8 +4,8 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { cephKeySecrets, testCeph } from '../../../../../test/support/ceph.ts';
 import { conditionOf, createReadyCluster, isReady, namespace } from '../../../../../test/support/test-cluster.ts';
 import { Builtin, type KubeObject } from '../../../../kube/object.ts';
-import { readClusterCopy } from '../../../../plan/cluster-copy.ts';
-import { createPlan } from '../../../../plan/plan.ts';
+import { readClusterCopy } from '../../../../tools/plan/cluster-copy.ts';
+import { createPlan } from '../../../../tools/plan/plan.ts';
 import { kinds } from '../../../index.ts';
 import { Annotation, defaultOperatorConfig } from '../../operator.ts';
 

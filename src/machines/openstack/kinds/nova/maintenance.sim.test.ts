@@ -10,7 +10,7 @@ import {
 import { mentions } from '../../../../../test/support/messages.ts';
 import { conditionOf, isReady } from '../../../../../test/support/test-cluster.ts';
 import { Builtin, type KubeObject } from '../../../../kube/object.ts';
-import { recordAt, recordsAt } from '../../../../sandbox/json.ts';
+import { recordAt, recordsAt } from '../../../../tools/sandbox/json.ts';
 import { Label } from '../../../engine/annotations.ts';
 
 let cloud: ComputeCluster;

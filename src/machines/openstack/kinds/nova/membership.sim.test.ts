@@ -8,7 +8,7 @@ import {
 import { mentioning } from '../../../../../test/support/messages.ts';
 import { conditionOf, isReady } from '../../../../../test/support/test-cluster.ts';
 import { Builtin } from '../../../../kube/object.ts';
-import { recordsAt } from '../../../../sandbox/json.ts';
+import { recordsAt } from '../../../../tools/sandbox/json.ts';
 
 let cloud: ComputeCluster;
 const listPods = () => cloud.world.api.store.list(Builtin.Pod).filter((pod) => nodeOf(pod) === 'n1');

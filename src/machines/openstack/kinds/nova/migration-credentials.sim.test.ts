@@ -7,7 +7,7 @@ import {
 } from '../../../../../test/support/compute-cluster.ts';
 import { conditionOf, isReady, namespace } from '../../../../../test/support/test-cluster.ts';
 import { Builtin } from '../../../../kube/object.ts';
-import { recordAt } from '../../../../sandbox/json.ts';
+import { recordAt } from '../../../../tools/sandbox/json.ts';
 
 let cloud: ComputeCluster;
 const ids = ['libvirt-tls', 'qemu-tls'];

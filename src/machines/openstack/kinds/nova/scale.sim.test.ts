@@ -4,10 +4,10 @@ import { nodeOf, startComputeCluster, type ComputeCluster } from '../../../../..
 import { isReady, namespace } from '../../../../../test/support/test-cluster.ts';
 import { startTestWebServer } from '../../../../../test/support/web-server.ts';
 import { Builtin, refOf } from '../../../../kube/object.ts';
-import { readClusterCopy } from '../../../../plan/cluster-copy.ts';
-import { createPlan } from '../../../../plan/plan.ts';
-import { recordAt, recordsAt } from '../../../../sandbox/json.ts';
-import { loopbackAuthenticator } from '../../../../web/access/access.ts';
+import { readClusterCopy } from '../../../../tools/plan/cluster-copy.ts';
+import { createPlan } from '../../../../tools/plan/plan.ts';
+import { recordAt, recordsAt } from '../../../../tools/sandbox/json.ts';
+import { loopbackAuthenticator } from '../../../../tools/web/access/access.ts';
 import { kinds } from '../../../index.ts';
 import { defaultOperatorConfig } from '../../operator.ts';
 import { allowedUpgradeTargets, defaultRelease } from '../../upgrade/releases.ts';

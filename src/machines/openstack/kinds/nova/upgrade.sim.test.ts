@@ -9,7 +9,7 @@ import {
 } from '../../../../../test/support/test-cluster.ts';
 import { mentioning } from '../../../../../test/support/messages.ts';
 import { Builtin, type KubeObject } from '../../../../kube/object.ts';
-import { recordAt } from '../../../../sandbox/json.ts';
+import { recordAt } from '../../../../tools/sandbox/json.ts';
 import { Label } from '../../../engine/annotations.ts';
 import { podTemplateImages } from '../../../engine/images.ts';
 

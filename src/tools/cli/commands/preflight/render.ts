@@ -1,0 +1,53 @@
+/** Finds the objects that manifests result in, by running the controller in a simulated cluster that lacks nothing. */
+import { Builtin, type KubeObject } from '../../../../kube/object.ts';
+import type { KindDefinition } from '../../../../machines/engine/kind.ts';
+import { createEmptyCopy, type CopyOptions } from '../../../plan/cluster-copy.ts';
+import { describeObject } from '../../../plan/manifests.ts';
+import { selectCloudObjects } from '../plan/input.ts';
+import { orPassed, unknown, type Finding } from './result.ts';
+import { defaultClassPlaceholder } from './storage.ts';
+
+export interface RenderedCloud {
+  /** The custom resources and their objects, except for Secrets. */
+  readonly objects: readonly KubeObject[];
+  /** Reports whether the simulation completed. If it did not, `objects` is incomplete. */
+  readonly findings: readonly Finding[];
+}
+
+/** @throws PlanError if a manifest is invalid. */
+export async function renderCloud(
+  kinds: readonly KindDefinition[],
+  manifests: readonly KubeObject[],
+  options: CopyOptions,
+): Promise<RenderedCloud> {
+  // The simulation is loaded on demand, so that it does not delay the start of other commands.
+  const { Simulation } = await import('../../../plan/simulation.ts');
+  const simulation = new Simulation(
+    kinds,
+    createEmptyCopy({ ...options, settings: { ...options.settings, allowPrivileged: true } }),
+  );
+  try {
+    const { api } = simulation.world;
+    for (const { metadata } of api.store.list(Builtin.StorageClass)) api.delete(Builtin.StorageClass, metadata);
+    api.create(Builtin.StorageClass, defaultClassPlaceholder);
+    const objects = selectCloudObjects(kinds, options.namespace, manifests);
+    simulation.apply(objects.map((object) => ({ verb: 'apply', object })));
+    await simulation.run();
+    const names = new Set(objects.map(describeObject));
+    const problems = simulation
+      .listUnready()
+      .filter((resource) => names.has(describeObject(resource)))
+      .map((resource) =>
+        unknown(
+          `${describeObject(resource)} does not become Ready in a simulation, so the other checks cover only a part of it: ${resource.status?.conditions?.find(({ type }) => type === 'Ready')?.message}`,
+          'Correct the manifest, and include all custom resources that it depends on. For custom images, use --operator-flags.',
+        ),
+      );
+    return {
+      objects: simulation.listObjects().filter(({ kind }) => kind !== 'Secret'),
+      findings: orPassed(problems, 'The custom resources are valid and become Ready in a simulation.'),
+    };
+  } finally {
+    simulation.stop();
+  }
+}

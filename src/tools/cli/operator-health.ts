@@ -1,0 +1,121 @@
+import type { KubeClient } from '../../kube/client.ts';
+import { ignoreApiError, isApiError } from '../../kube/errors.ts';
+import { Builtin, type KubeObject, type Lease } from '../../kube/object.ts';
+import { sleep, type Clock } from '../../kube/clock.ts';
+import type { SuggestedAction } from '../diagnosis/advice.ts';
+import type { OperatorDefinition } from '../../machines/engine/operator-definition.ts';
+
+/** Returns the label selector of the operator's Pods. */
+export const getPodSelector = ({ name }: OperatorDefinition): string => `app.kubernetes.io/name=${name}`;
+/** Returns the label of the objects that `npm run quickstart` created. Its value is the namespace of the cloud. */
+export const getQuickstartLabel = ({ group }: OperatorDefinition): string => `${group}/quickstart`;
+
+/** Whether the operator is running, according to its leader Lease. */
+export type OperatorHealth =
+  | { readonly state: 'running'; readonly renewedAt: string }
+  /** The Lease is no longer renewed. `since` is the time of the last renewal. */
+  | { readonly state: 'unresponsive'; readonly since?: string }
+  /** The leader Lease does not exist, which means that no operator has ever become the leader in this namespace. */
+  | { readonly state: 'notFound' }
+  /** The user lacks permission to read the Lease. */
+  | { readonly state: 'forbidden' };
+
+/** Returns the namespace of the operator that manages a custom resource. The operator records it in an annotation. */
+export function getOperatorNamespace(operator: OperatorDefinition, { metadata }: KubeObject): string {
+  return metadata.annotations?.[operator.annotations.operator] ?? operator.name;
+}
+
+/**
+ * Checks whether the operator is running. A running operator renews its leader Lease every two seconds. If the Lease
+ * appears expired, the function polls it for four seconds, because the local clock may be wrong.
+ */
+export async function checkOperatorHealth(
+  operator: OperatorDefinition,
+  client: KubeClient,
+  clock: Clock,
+  namespace: string,
+): Promise<OperatorHealth> {
+  const readLease = () => client.get(Builtin.Lease, { namespace, name: operator.name });
+  try {
+    const first = await readLease();
+    if (isLeaseFresh(first, clock.now())) return { state: 'running', renewedAt: first.spec?.renewTime ?? '' };
+    for (let attempt = 0; attempt < 4; attempt++) {
+      await sleep(clock, 1000);
+      const { spec } = await readLease();
+      if (!!spec?.holderIdentity && spec.renewTime !== first.spec?.renewTime)
+        return { state: 'running', renewedAt: new Date(clock.now()).toISOString() };
+    }
+    const since = first.spec?.renewTime;
+    return since === undefined ? { state: 'unresponsive' } : { state: 'unresponsive', since };
+  } catch (error) {
+    if (isApiError(error, 'NotFound')) return { state: 'notFound' };
+    if (isApiError(error, 'Forbidden')) return { state: 'forbidden' };
+    throw error;
+  }
+}
+
+function isLeaseFresh({ spec = {} }: Lease, now: number): boolean {
+  const { holderIdentity, renewTime = '', leaseDurationSeconds = 15 } = spec;
+  const ageMs = now - Date.parse(renewTime);
+  return !!holderIdentity && ageMs > -2000 && ageMs < leaseDurationSeconds * 1000;
+}
+
+/**
+ * Returns advice for when the operator does not renew its Lease. The advice depends on the state of the operator's
+ * Deployment.
+ */
+export async function adviceForMissingLeader(
+  operator: OperatorDefinition,
+  client: KubeClient,
+  namespace: string,
+): Promise<SuggestedAction> {
+  const logsCommand = `kubectl -n ${namespace} logs deployment/${operator.name} --tail=50`;
+  const noLeaderAdvice = {
+    description: 'The operator Pods are running, but none holds the leader election Lease. Check their logs.',
+    commands: [logsCommand],
+  };
+  return (await diagnoseOperatorDeployment(operator, client, namespace)) ?? noLeaderAdvice;
+}
+
+/**
+ * Returns advice if the operator's Deployment is missing, is scaled to zero or has no ready Pod. Returns undefined if a
+ * Pod is ready or the user may not read the Deployment.
+ */
+export async function diagnoseOperatorDeployment(
+  operator: OperatorDefinition,
+  client: KubeClient,
+  namespace: string,
+): Promise<SuggestedAction | undefined> {
+  const inspectCommands = [`kubectl -n ${namespace} get deployment,pods`, `kubectl -n ${namespace} describe pods`];
+  try {
+    const { spec, status } = await client.get(Builtin.Deployment, { namespace, name: operator.name });
+    if (spec?.replicas === 0) {
+      const scaleCommand = `kubectl -n ${namespace} scale deployment/${operator.name} --replicas=2`;
+      return {
+        description: `The operator is not running, because Deployment/${operator.name} is scaled to zero replicas. Scale it up.`,
+        commands: [scaleCommand],
+      };
+    }
+    const hasReadyPod = (status?.readyReplicas ?? 0) > 0;
+    return hasReadyPod
+      ? undefined
+      : {
+          description: `No operator Pod is ready. Check the status and Events of the Pods in namespace ${namespace}.`,
+          commands: inspectCommands,
+        };
+  } catch (error) {
+    if (isApiError(error, 'NotFound')) {
+      const live = await ignoreApiError(client.get(Builtin.Namespace, { name: namespace }), 'NotFound', 'Forbidden');
+      if (live?.metadata.labels?.[getQuickstartLabel(operator)] !== undefined)
+        return {
+          description:
+            'The operator runs outside this cluster, and only while the quickstart runs. If it has stopped, start it again.',
+          commands: ['npm run quickstart'],
+        };
+      const description = `Deployment/${operator.name} does not exist in namespace ${namespace}. Install the operator.`;
+      return { description, commands: [operator.installation.operator] };
+    }
+    if (isApiError(error, 'Forbidden')) return undefined;
+    throw error;
+  }
+}

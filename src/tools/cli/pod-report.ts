@@ -1,0 +1,118 @@
+import { ignoreApiError } from '../../kube/errors.ts';
+import type { KubeClient } from '../../kube/client.ts';
+import { Builtin, type ResourceType, type Workload, type Pod, omitUndefined } from '../../kube/object.ts';
+import { getControllerRef } from '../../machines/engine/ownership.ts';
+import { hasTerminalPhase } from '../../machines/resources/pods/pods.ts';
+import { listEventsForObject } from '../../runtime/controller/list-events.ts';
+import type { ResourceRef } from '../diagnosis/root-cause.ts';
+import { findFailingContainer } from '../diagnosis/children.ts';
+import { summarizeEvents } from '../diagnosis/events.ts';
+
+/** Live details of a failing Pod. They supplement the status of the custom resource. */
+export interface PodReport {
+  readonly name: string;
+  /** The Pod's `deletionTimestamp`, which is the end of its termination grace period. */
+  readonly deletionTimestamp?: string;
+  readonly container?: string;
+  readonly restarts: number;
+  /** The most recent termination of the container. */
+  readonly lastTermination?: { readonly at: string; readonly exitCode: number; readonly reason: string };
+  /** The most recent probe failure. */
+  readonly probe?: { readonly at: string; readonly message: string; readonly count: number };
+  /** The Pod's node, if that node is not Ready. */
+  readonly unreachableNode?: { readonly name: string; readonly since: string };
+}
+
+/** A probe failure explains an unready Pod only if the Pod became unready within this time after the failure. */
+const probeLagMs = 60_000;
+
+/**
+ * Returns a report on a Pod, or on the first unready Pod of a workload. Returns undefined if there is no such Pod or
+ * the user may not read it.
+ */
+export async function fetchPodReport(
+  client: KubeClient,
+  namespace: string,
+  object: ResourceRef,
+): Promise<PodReport | undefined> {
+  const pod = await findAffectedPod(client, namespace, object);
+  if (pod === undefined) return undefined;
+  const { name, deletionTimestamp } = pod.metadata;
+  const container = findFailingContainer(pod);
+  const { initContainerStatuses = [], containerStatuses = [] } = pod.status ?? {};
+  const containerStatus = [...initContainerStatuses, ...containerStatuses].find(
+    (candidate) => candidate.name === container,
+  );
+  const termination = containerStatus?.state?.terminated ?? containerStatus?.lastState?.terminated;
+  const lastTermination = termination && {
+    at: termination.finishedAt ?? '',
+    exitCode: termination.exitCode ?? 0,
+    reason: termination.reason ?? '',
+  };
+  const probe = await findProbeFailure(client, namespace, pod);
+  const unreachableNode = await findUnreachableNode(client, pod.spec?.nodeName);
+  // Do not report a DaemonSet Pod on an unreachable node. A DaemonSet rollout skips such nodes, so the Pod cannot be
+  // what blocks it.
+  if (unreachableNode !== undefined && getControllerRef(pod)?.kind === Builtin.DaemonSet.kind) return undefined;
+  return {
+    name,
+    restarts: containerStatus?.restartCount ?? 0,
+    ...omitUndefined({ deletionTimestamp, container, lastTermination, probe, unreachableNode }),
+  };
+}
+
+async function findProbeFailure(client: KubeClient, namespace: string, pod: Pod): Promise<PodReport['probe']> {
+  const { uid = '' } = pod.metadata;
+  const events =
+    (await ignoreApiError(
+      listEventsForObject(client, { uid, namespace }, new AbortController().signal),
+      'NotFound',
+      'Forbidden',
+    )) ?? [];
+  const unreadySince = Date.parse(
+    pod.status?.conditions?.find(({ type }) => type === 'Ready')?.lastTransitionTime ?? '',
+  );
+  // Ignore old probe failures, such as those during startup, because they do not explain the current problem.
+  const probe = summarizeEvents(events).find(
+    ({ reason, at }) => reason === 'Unhealthy' && !(Date.parse(at) < unreadySince - probeLagMs),
+  );
+  return probe && { at: probe.at, message: probe.message, count: probe.count };
+}
+
+async function findAffectedPod(
+  client: KubeClient,
+  namespace: string,
+  { kind, name }: ResourceRef,
+): Promise<Pod | undefined> {
+  if (kind === 'Pod') return ignoreApiError(client.get(Builtin.Pod, { namespace, name }), 'NotFound', 'Forbidden');
+  const type = workloadTypes.find((candidate) => candidate.kind === kind);
+  const workload = type && (await ignoreApiError(client.get(type, { namespace, name }), 'NotFound', 'Forbidden'));
+  const labels = Object.entries(workload?.spec?.selector.matchLabels ?? {}).map((pair) => pair.join('='));
+  if (labels.length === 0) return undefined;
+  const list = await ignoreApiError(
+    client.list(Builtin.Pod, { namespace, labelSelector: labels.join(',') }),
+    'NotFound',
+    'Forbidden',
+  );
+  return list?.items.find((pod) => !isPodReady(pod) && !hasTerminalPhase(pod));
+}
+
+const workloadTypes: readonly ResourceType<Workload>[] = [Builtin.StatefulSet, Builtin.Deployment, Builtin.DaemonSet];
+
+function isPodReady({ metadata, status }: Pod): boolean {
+  const { containerStatuses = [] } = status ?? {};
+  const areContainersReady = containerStatuses.length > 0 && containerStatuses.every(({ ready }) => ready);
+  return areContainersReady && metadata.deletionTimestamp === undefined;
+}
+
+async function findUnreachableNode(
+  client: KubeClient,
+  name: string | undefined,
+): Promise<PodReport['unreachableNode']> {
+  const node =
+    name === undefined ? undefined : await ignoreApiError(client.get(Builtin.Node, { name }), 'NotFound', 'Forbidden');
+  const { conditions = [] } = node?.status ?? {};
+  const ready = conditions.find(({ type }) => type === 'Ready');
+  if (name === undefined || ready === undefined || ready.status === 'True') return undefined;
+  return { name, since: ready.lastTransitionTime ?? '' };
+}

@@ -1,0 +1,66 @@
+import type { KubeClient } from '../../kube/client.ts';
+import { isApiError } from '../../kube/errors.ts';
+import { Builtin, type KubeObject, type ResourceType } from '../../kube/object.ts';
+import { Label } from '../../machines/engine/annotations.ts';
+import { Annotation, MANAGED_BY } from '../../machines/openstack/operator.ts';
+import { listPaginated } from './pagination.ts';
+
+/** The CLI searches these built-in types to find a custom resource's objects. */
+export const managedObjectTypes = [
+  Builtin.Secret,
+  Builtin.PersistentVolumeClaim,
+  Builtin.Service,
+  Builtin.Deployment,
+  Builtin.StatefulSet,
+  Builtin.DaemonSet,
+  Builtin.Job,
+] as const satisfies readonly ResourceType[];
+
+/**
+ * Lists the operator-managed objects that have no owner reference: retained data and orphaned objects. Returns
+ * undefined if the user lacks permission to list them.
+ */
+export async function listOwnerlessManagedObjects(
+  client: KubeClient,
+  namespace: string | undefined,
+): Promise<KubeObject[] | undefined> {
+  try {
+    const lists = await Promise.all(managedObjectTypes.map((type) => listManagedObjects(client, type, namespace)));
+    return lists.flat().filter(({ metadata }) => (metadata.ownerReferences ?? []).length === 0);
+  } catch (error) {
+    if (isApiError(error, 'Forbidden')) return undefined;
+    throw error;
+  }
+}
+
+/**
+ * Lists the objects of one type that have the operator's managed-by label. Each result contains only the kind, the
+ * metadata and the fields that `selectFields` returns.
+ */
+export async function listManagedObjects(
+  client: KubeClient,
+  type: ResourceType,
+  namespace: string | undefined,
+  selectFields: (object: KubeObject) => object = () => ({}),
+): Promise<KubeObject[]> {
+  const objects: KubeObject[] = [];
+  const listOptions = {
+    limit: 500,
+    labelSelector: `${Label.managedBy}=${MANAGED_BY}`,
+    ...(namespace === undefined ? {} : { namespace }),
+  };
+  for await (const item of listPaginated(client, type, listOptions)) {
+    const { metadata } = item;
+    objects.push({ apiVersion: '', kind: type.kind, metadata, ...selectFields({ ...item, kind: type.kind }) });
+  }
+  return objects;
+}
+
+/**
+ * Returns the `Kind/name` in the owner annotation. The value is not verified, and any user with write access can set
+ * it.
+ */
+export function getAnnotatedOwner({ metadata }: KubeObject): string | undefined {
+  const annotation = metadata.annotations?.[Annotation.owner];
+  return annotation?.split('/').slice(0, 2).join('/');
+}

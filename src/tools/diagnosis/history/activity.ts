@@ -1,0 +1,195 @@
+/** Joins the runs of several custom resources by the IDs that they carry (ADR 6). */
+
+import type { KubeObject } from '../../../kube/object.ts';
+import {
+  describeChange,
+  findRootPeriod,
+  formatRevisionID,
+  formatRunID,
+  isIncident,
+  listRuns,
+  type Change,
+  type Disruption,
+  type Run,
+} from '../../../machines/engine/status/run.ts';
+import { getResourceIdentity } from '../keys.ts';
+
+/** A run with the resource that it belongs to. */
+export interface ResourceRun extends Run {
+  readonly kind: string;
+  readonly namespace: string;
+  readonly name: string;
+}
+
+/** One user action or one incident, with its effects on other resources. */
+export interface TimelineEntry extends ResourceRun {
+  /** The changes of other resources that this change has caused, oldest first. */
+  readonly children: readonly ResourceRun[];
+  /** The other resources that were disrupted because of this run, each as `Kind/name`. */
+  readonly affected: readonly string[];
+  /** The incidents that began while this change or one of its children was rolling out. */
+  readonly incidents: readonly ResourceRun[];
+  /** The change that this change is a part of, or during whose rollout this incident began. */
+  readonly parent?: ResourceRun;
+}
+
+export const nameOf = ({ kind, name }: Pick<ResourceRun, 'kind' | 'name'>): string => `${kind}/${name}`;
+const byStart = (a: Run, b: Run): number => Date.parse(a.startTime) - Date.parse(b.startTime) || a.id - b.id;
+
+/** The runs of several resources, and the links between them. */
+export class RunIndex {
+  readonly #runs = new Map<KubeObject, ResourceRun[]>();
+  readonly #byID = new Map<string, { run: ResourceRun; validFrom: string }>();
+
+  constructor(resources: readonly KubeObject[]) {
+    for (const cr of resources) {
+      const runs = listRuns(cr).map((run) => ({ ...getResourceIdentity(cr), ...run }));
+      this.#runs.set(cr, runs);
+      // The numbers start again if a resource is recreated or loses its status.
+      const validFrom = runs[0]?.type === 'Resync' ? runs[0].startTime : (cr.metadata.creationTimestamp ?? '');
+      for (const run of runs) {
+        const isFirst = run.type === 'Deployment' || run.type === 'Operation';
+        const edits = run.changes.flatMap(({ id }) => id ?? []);
+        for (const id of [formatRunID(cr, run.id), ...(isFirst ? [formatRevisionID(cr, 1)] : []), ...edits])
+          if (!this.#byID.has(`${run.namespace} ${id}`)) this.#byID.set(`${run.namespace} ${id}`, { run, validFrom });
+      }
+    }
+  }
+
+  listRuns(cr: KubeObject): readonly ResourceRun[] {
+    return this.#runs.get(cr) ?? [];
+  }
+
+  /** Returns the run with an ID that `source` carries, unless it is `source` itself. */
+  find(source: ResourceRun, id: string | undefined): ResourceRun | undefined {
+    const found = this.#byID.get(`${source.namespace} ${id}`);
+    if (found === undefined || found.run === source) return undefined;
+    return Date.parse(source.endTime ?? '') < Date.parse(found.validFrom) ? undefined : found.run;
+  }
+
+  /** Returns the user actions that a change belongs to. The result includes `run` if it is such an action itself. */
+  findRootChanges(run: ResourceRun, seen: readonly Run[] = []): ResourceRun[] {
+    const edits = run.changes.map(({ origin, id }) => origin ?? id);
+    const ids = run.origin !== undefined || edits.length === 0 ? [run.origin, ...edits] : edits;
+    const roots = ids.flatMap((id) => {
+      const parent = this.find(run, id);
+      if (parent === undefined || isIncident(parent) || seen.includes(parent)) return run;
+      return this.findRootChanges(parent, [...seen, run]);
+    });
+    return [...new Set(roots)];
+  }
+
+  /** Returns the incident that has caused a period of `run`. That is `run` itself if no other incident has. */
+  findRootIncident(run: ResourceRun, period: Disruption | undefined, seen: readonly Run[] = []): ResourceRun {
+    const cause = this.find(run, period?.origin);
+    if (cause === undefined || !isIncident(cause) || seen.includes(cause)) return run;
+    return this.findRootIncident(cause, findRootPeriod(cause), [...seen, run]);
+  }
+
+  /** Returns the edit of a user from which an edit of `run` derives, and the run that has it. */
+  findRootEdit(run: ResourceRun, edit: Change): { run: ResourceRun; edit: Change } {
+    const parent = this.find(run, edit.origin);
+    const original = parent?.changes.findLast(({ id }) => id === edit.origin) ?? parent?.changes.at(-1);
+    return parent && original ? { run: parent, edit: original } : { run, edit };
+  }
+
+  /** Returns the periods of a run, except those that a child has caused for another change of the same resource. */
+  listOwnPeriods(run: ResourceRun): Disruption[] {
+    if (run.changes.length === 0) return run.disruptions;
+    return run.disruptions.filter(({ origin }) => {
+      const cause = this.find(run, origin);
+      return !cause || this.findRootChanges(cause).some((root) => root === run || nameOf(root) !== nameOf(run));
+    });
+  }
+
+  findRoots(run: ResourceRun): ResourceRun[] {
+    if (!isIncident(run)) return this.findRootChanges(run);
+    const periods = run.disruptions.length === 0 ? [undefined] : run.disruptions;
+    return [...new Set(periods.map((period) => this.findRootIncident(run, period)))];
+  }
+}
+
+/**
+ * Returns the changes and incidents of the resources in `selected`, newest first.
+ *
+ * A run is listed only as an effect of its cause if that resource is selected too. The search for causes covers the
+ * resources in `all`. If several resources are selected, runs that only waited for another resource are omitted.
+ */
+export function buildActivityTimeline(selected: readonly KubeObject[], all = selected): TimelineEntry[] {
+  const index = new RunIndex(all);
+  const runs = all.flatMap((cr) => index.listRuns(cr)).sort(byStart);
+  const roots = new Map(runs.map((run) => [run, index.findRoots(run)]));
+  const effects = groupByTargets(runs, (run) => roots.get(run)?.filter((root) => root !== run) ?? []);
+  const findSuspects = (run: ResourceRun): ResourceRun[] => {
+    const change = isIncident(run) && roots.get(run)?.includes(run) ? index.find(run, run.origin) : undefined;
+    return change === undefined ? [] : [...new Set([...(roots.get(change) ?? []), change])];
+  };
+  const incidents = groupByTargets(runs, findSuspects);
+  const listed = new Set(selected.flatMap((cr) => index.listRuns(cr)));
+  const entries = [...listed].flatMap((run): TimelineEntry[] => {
+    const others = roots.get(run)?.filter((root) => root !== run) ?? [];
+    const isEffect = roots.get(run)?.every((root) => root !== run && listed.has(root)) === true;
+    if (selected.length > 1 && (isEffect || (run.type === 'Wait' && run.disruptions.length === 0))) return [];
+    const own = effects.get(run) ?? [];
+    const disrupted = own.filter((each) => each.disruptions.length > 0 && nameOf(each) !== nameOf(run));
+    const [parent] = isIncident(run) ? findSuspects(run) : others;
+    const period = isIncident(run) ? findRootPeriod(run) : undefined;
+    const root = period?.node === undefined ? index.findRootIncident(run, period) : run;
+    return [
+      {
+        ...run,
+        message: root === run ? run.message : `${nameOf(root)}: ${root.message}`,
+        disruptions: index.listOwnPeriods(run),
+        children: isIncident(run) ? [] : own,
+        affected: [...new Set(disrupted.map(nameOf))],
+        incidents: incidents.get(run) ?? [],
+        ...(parent && { parent }),
+      },
+    ];
+  });
+  return entries.sort((a, b) => byStart(b, a));
+}
+
+function groupByTargets(runs: readonly ResourceRun[], findTargets: (run: ResourceRun) => readonly ResourceRun[]) {
+  const groups = new Map<ResourceRun, ResourceRun[]>();
+  for (const run of runs) for (const target of findTargets(run)) groups.getOrInsert(target, []).push(run);
+  return groups;
+}
+
+/** Returns the children that did work of their own. */
+export const listChangedChildren = ({ children }: TimelineEntry): ResourceRun[] =>
+  children.filter(({ type }) => type !== 'Wait');
+
+/** Returns the periods that count as the downtime of an entry. A change includes its children and its incidents. */
+export const listPeriods = (entry: Run & Partial<TimelineEntry>): Disruption[] =>
+  [entry, ...(entry.children ?? []), ...(entry.incidents ?? [])].flatMap(({ disruptions }) => disruptions);
+
+/** Returns true if the run lasted until `time` or longer. `time` is in epoch milliseconds. */
+export function isActiveSince({ endTime }: Run, time: number): boolean {
+  return endTime === undefined || Date.parse(endTime) >= time;
+}
+
+/** Returns the edits and the result of a run, with the most important fact first. */
+export function describeRun({ type, outcome, changes, message, deletedData, failedAttempts }: Run): string[] {
+  const isObvious = type === 'Change' && outcome === 'Completed' && changes.length > 0;
+  return [
+    ...changes.map(describeChange),
+    ...(deletedData === undefined ? [] : [`Deleted the data of ${deletedData.join(', ')}`]),
+    ...(isObvious ? [] : [message]),
+    ...(failedAttempts > 0 ? [`Failed attempts: ${failedAttempts}`] : []),
+  ];
+}
+
+/** Like `describeRun`, with the causes and the effects of the run. */
+export function describeEntry(entry: TimelineEntry): string[] {
+  const { parent, incidents, affected, disruptions, message } = entry;
+  const laterCauses = disruptions.filter(({ isError, cause }) => isError === true && cause.message !== message);
+  const reference = parent && `${parent.type} ${parent.id} of ${nameOf(parent)}`;
+  return [
+    ...describeRun(entry),
+    ...(reference === undefined ? [] : [`${isIncident(entry) ? 'Began during' : 'Part of'} ${reference}`]),
+    ...new Set(laterCauses.map(({ cause }) => `Other failure: ${cause.message}`)),
+    ...incidents.flatMap((incident) => (message === incident.message ? [] : `Failure: ${incident.message}`)),
+    ...(affected.length > 0 ? [`Also affected: ${affected.join(', ')}`] : []),
+  ];
+}

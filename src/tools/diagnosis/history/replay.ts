@@ -1,0 +1,74 @@
+import type { KubeObject } from '../../../kube/object.ts';
+import { getTransitionHistory, listRuns, type RunTransition } from '../../../machines/engine/status/run.ts';
+
+/** One recorded transition of a resource. The replay slider of the state diagram has one position for each frame. */
+export interface ReplayFrame extends RunTransition {
+  /**
+   * Identifies the frame in a URL. It is the time of the transition, followed by `_N` if `N` earlier frames have the
+   * same time. Unlike an index, it stays valid when the operator drops old history entries.
+   */
+  readonly key: string;
+}
+
+/** Returns the recorded transitions of a resource, oldest first. */
+export function listReplayFrames(cr: KubeObject): ReplayFrame[] {
+  let position = 0;
+  return getTransitionHistory(cr).map((transition, index, all) => {
+    position = all[index - 1]?.at === transition.at ? position + 1 : 0;
+    return { ...transition, key: position === 0 ? transition.at : `${transition.at}_${position}` };
+  });
+}
+
+/**
+ * Returns the index of the frame that `at` selects. `at` is the key of a frame, or an RFC 3339 time that selects the
+ * last frame at or before that time. Returns -1 if all frames are later, and undefined if `at` is not a valid time.
+ */
+export function findFrameIndex(frames: readonly ReplayFrame[], at: string): number | undefined {
+  const time = Date.parse(at.split('_')[0] ?? '');
+  if (Number.isNaN(time)) return undefined;
+  const index = frames.findIndex(({ key }) => key === at);
+  return index >= 0 ? index : frames.findLastIndex((frame) => Date.parse(frame.at) <= time);
+}
+
+/**
+ * Returns the state that a region had after `frames[index]`. `workflow` is undefined for the provisioning region.
+ * Returns undefined if the region has no recorded transitions.
+ */
+export function stateAtFrame(
+  frames: readonly ReplayFrame[],
+  index: number,
+  workflow: string | undefined,
+): string | undefined {
+  const isInRegion = (frame: ReplayFrame): boolean => frame.workflow === workflow;
+  return frames.slice(0, index + 1).findLast(isInRegion)?.to ?? frames.find(isInRegion)?.from;
+}
+
+/** A period that a region spent in one state. The times are in epoch milliseconds. */
+export interface StateVisit {
+  readonly state: string;
+  readonly workflow: string | undefined;
+  readonly start: number;
+  /** Undefined if the region is still in the state. */
+  readonly end: number | undefined;
+  /** The state that the region entered next. Undefined if the region is still in `state`. */
+  readonly next: string | undefined;
+}
+
+/** Returns the period that follows each transition, until the next transition of the same region. */
+export function toStateVisits(transitions: readonly Pick<RunTransition, 'at' | 'to' | 'workflow'>[]): StateVisit[] {
+  return transitions.map(({ at, to, workflow }, index) => {
+    const next = transitions.find((later, position) => position > index && later.workflow === workflow);
+    // The history records only the compound state `Deleting`. Replace it with its initial child state.
+    const state = to === 'Deleting' ? 'Deleting.Requested' : to;
+    return { state, workflow, start: Date.parse(at), end: next && Date.parse(next.at), next: next?.to };
+  });
+}
+
+/** Like `toStateVisits`, but starts with the time in `Pending` if the history reaches back to the first deployment. */
+export function listStateVisits(cr: KubeObject, transitions: readonly RunTransition[] = getTransitionHistory(cr)) {
+  const runs = listRuns(cr);
+  const [first] = runs;
+  const isComplete =
+    (first?.type === 'Deployment' || first?.type === 'Operation') && runs.every(({ truncated }) => truncated !== true);
+  return toStateVisits([...(isComplete ? [{ at: first.startTime, to: 'Pending' }] : []), ...transitions]);
+}

@@ -1,0 +1,337 @@
+import * as z from 'zod';
+import { type KubeObject, type Condition, omitUndefined } from '../../kube/object.ts';
+import type { KindOutline } from '../../machines/engine/kind-outline.ts';
+import { workflowStates } from '../../machines/engine/machine/state-value.ts';
+import { getControllerRef } from '../../machines/engine/ownership.ts';
+import { blockerCategories } from '../../machines/engine/status/blocker-category.ts';
+import { assessHealth, healthValues } from '../../machines/engine/status/health.ts';
+import {
+  readStoredStatus,
+  type StoredResource,
+  type CustomResourceStatus,
+} from '../../machines/engine/status/stored-status.ts';
+import { findLastSpecWriteTime } from './history/managed-fields.ts';
+import { formatResourceKey, parseResourceKey } from './keys.ts';
+import { isPauseRequest } from '../../machines/engine/annotations.ts';
+
+/** A one-row summary of a custom resource, derived only from its metadata and status. */
+export const ResourceSummary = z.object({
+  kind: z.string(),
+  namespace: z.string(),
+  name: z.string(),
+  uid: z.string(),
+  health: z
+    .enum(healthValues)
+    .describe(
+      'Overall health. done: Ready. active: the first deployment or a planned change is in progress. waiting: blocked by another resource. failed: failing and retried automatically. actionRequired: needs manual intervention. paused: reconciliation is paused. unknown: the operator has not reconciled the current spec.',
+    ),
+  state: z.string().describe('Current state of the state machine, such as DBSynced or Deleting.Stopped'),
+  activity: z
+    .enum(['Upgrading', 'Progressing'])
+    .optional()
+    .describe('Present while a planned change is in progress and nothing has failed'),
+  step: z.string().optional().describe('Progress of the planned change, such as 2/5 Migrating'),
+  workflows: z
+    .array(
+      z.object({
+        name: z.string(),
+        state: z.string(),
+        category: z.enum(['planned', 'fault']),
+        step: z.int(),
+        total: z.int(),
+        message: z.string(),
+      }),
+    )
+    .readonly()
+    .optional()
+    .describe('Workflows that are not idle'),
+  workflowStates: z.array(z.string()).optional().describe('Current state of each workflow, such as Upgrade.Migrating'),
+  since: z.string().optional().describe('Time when the resource entered this state, in RFC 3339 format'),
+  ready: z.enum(['True', 'False', 'Unknown']),
+  reason: z.string().describe('Reason of the Ready condition'),
+  available: z
+    .enum(['True', 'False', 'Unknown'])
+    .describe('Whether the resource is serving requests, even if it is not Ready'),
+  waitingFor: z
+    .string()
+    .optional()
+    .describe('Message that names the object that blocks the resource and describes the problem'),
+  cause: z
+    .object({
+      kind: z.string(),
+      name: z.string(),
+      reason: z.string(),
+      since: z.string(),
+      needs: z.enum(blockerCategories),
+    })
+    .optional()
+    .describe('Machine-readable form of waitingFor'),
+  stalled: z.boolean().describe('Whether manual intervention is required'),
+  paused: z.boolean(),
+  failures: z.int().describe('Number of failed attempts of the Job that is being retried'),
+  retryAt: z.string().optional(),
+  generation: z.int(),
+  observedGeneration: z.int(),
+  created: z.string().optional(),
+  owner: z
+    .object({ kind: z.string(), name: z.string() })
+    .optional()
+    .describe('Resource that created this one and controls its spec'),
+});
+export type ResourceSummary = z.infer<typeof ResourceSummary>;
+
+/**
+ * Summarizes a custom resource, even if its status is missing or malformed. Pass `now` (epoch milliseconds) to detect
+ * an overdue reconcile. The health becomes `unknown` if a spec change waits longer than `reconcileGracePeriodMs`.
+ */
+export function summarizeResource(kind: KindOutline, cr: StoredResource, now?: number): ResourceSummary {
+  const status = readStoredStatus(cr);
+  const { metadata } = cr;
+  const { ready, available, stalled, readyGeneration, reason } = summarizeConditions(cr, status);
+  const { state, machine, cause, waitingFor, observedGeneration = 0 }: Partial<CustomResourceStatus> = status ?? {};
+  const { attempts = {}, retryAt }: Partial<CustomResourceStatus['machine']> = machine ?? {};
+  const failures = Math.max(0, ...Object.values(attempts).map(({ failures }) => failures));
+  const paused = isPauseRequest(metadata.annotations?.[kind.operator.annotations.paused]);
+  const reconciledGeneration = Math.max(observedGeneration, readyGeneration);
+  const isReconcileOverdue =
+    now !== undefined && now - unreconciledSince(cr, reconciledGeneration, now) > reconcileGracePeriodMs;
+  const controllerRef = getControllerRef(cr);
+  const { step, workflows }: Partial<CustomResourceStatus> = status ?? {};
+  const { health, activity } = assessHealth(kind, {
+    ...status,
+    state: state ?? 'Pending',
+    isReady: ready === 'True',
+    isStalled: stalled,
+    isPaused: paused,
+    isRetrying: failures > 0,
+  });
+  return {
+    kind: kind.declaration.kind,
+    namespace: metadata.namespace ?? '',
+    name: metadata.name,
+    uid: metadata.uid ?? '',
+    health: isReconcileOverdue ? 'unknown' : health,
+    state: state ?? 'Pending',
+    ready,
+    available,
+    reason,
+    stalled,
+    paused,
+    failures,
+    generation: metadata.generation ?? 0,
+    observedGeneration: reconciledGeneration,
+    ...omitUndefined({
+      since: status && stateSince(status, ready),
+      waitingFor: waitingFor ?? readWaitingFor(cr),
+      workflowStates: listWorkflowStates(kind, status),
+      activity,
+      step,
+      workflows,
+      cause,
+      retryAt,
+      created: metadata.creationTimestamp,
+      owner: controllerRef && { kind: controllerRef.kind, name: controllerRef.name },
+    }),
+  };
+}
+
+function listWorkflowStates(kind: KindOutline, status: CustomResourceStatus | undefined): string[] | undefined {
+  return status && kind.plan.workflows && workflowStates(status.machine.value);
+}
+
+function summarizeConditions(cr: StoredResource, status: CustomResourceStatus | undefined) {
+  const conditions = status?.conditions ?? readRawConditions(cr);
+  const storedReady = conditions.find(({ type }) => type === 'Ready');
+  // Report a resource that is being deleted as not Ready. Its stored Ready condition can still be True until the
+  // operator reconciles the deletion.
+  const isStale = cr.metadata.deletionTimestamp !== undefined && storedReady?.status === 'True';
+  const ready = isStale ? ({ ...storedReady, status: 'False', reason: 'Deleting' } as const) : storedReady;
+  return {
+    ready: ready?.status ?? 'Unknown',
+    reason: ready?.reason ?? 'NotSeen',
+    readyGeneration: ready?.observedGeneration ?? 0,
+    available: conditions.find(({ type }) => type === 'Available')?.status ?? 'Unknown',
+    stalled: conditions.some(({ type, status }) => type === 'Stalled' && status === 'True'),
+  };
+}
+
+/**
+ * Returns when the resource entered its current state. A failed component can make the Ready condition False while the
+ * state stays `Ready`. In that case, this returns when the condition changed.
+ */
+function stateSince({ state, machine, conditions }: CustomResourceStatus, ready: ResourceSummary['ready']): string {
+  const isDegraded = state === 'Ready' && ready === 'False';
+  return conditions.find(({ type }) => isDegraded && type === 'Ready')?.lastTransitionTime ?? machine.since;
+}
+
+/**
+ * Returns the `status.waitingFor` message, or a default message during deletion. This reads the unparsed status,
+ * because an invalid spec can leave the status without `status.machine`.
+ */
+function readWaitingFor(cr: StoredResource): string | undefined {
+  const stored = asString(cr.status?.waitingFor);
+  return stored ?? (cr.metadata.deletionTimestamp === undefined ? undefined : 'The resource is being deleted');
+}
+
+/** Time within which a running operator is expected to reconcile a spec change. */
+export const reconcileGracePeriodMs = 15_000;
+
+/**
+ * The estimated time of each unreconciled spec change, in epoch milliseconds. The estimate is the time when this
+ * process first summarized the changed object.
+ */
+const firstSeenTimes = new WeakMap<KubeObject, number>();
+
+/**
+ * Returns the time of the resource's unreconciled spec change, in epoch milliseconds. Returns Infinity if there is no
+ * such change. The time comes from `managedFields`. Cached objects lack that field, so the fallback is the time when
+ * this process first saw the change.
+ */
+function unreconciledSince(cr: KubeObject, reconciledGeneration: number, now: number): number {
+  if (reconciledGeneration >= (cr.metadata.generation ?? 1)) return Infinity;
+  const at = findLastSpecWriteTime(cr) ?? (reconciledGeneration > 0 ? undefined : cr.metadata.creationTimestamp);
+  if (at !== undefined) return Date.parse(at);
+  if (!firstSeenTimes.has(cr)) firstSeenTimes.set(cr, now);
+  return firstSeenTimes.get(cr) ?? now;
+}
+
+function readRawConditions(cr: StoredResource): readonly Condition[] {
+  const { conditions } = cr.status ?? {};
+  return Array.isArray(conditions) ? conditions : [];
+}
+
+function asString(value: unknown): string | undefined {
+  return typeof value === 'string' ? value : undefined;
+}
+
+/**
+ * Returns the message that explains the resource's readiness. The web UI, the HTTP API and the CLI all show this
+ * message.
+ */
+export function getStatusMessage({
+  waitingFor,
+  ready,
+  health,
+  generation,
+  observedGeneration,
+  activity,
+  workflows,
+}: ResourceSummary): string {
+  if (ready === 'Unknown') return waitingFor ?? 'The operator has not reconciled this resource yet';
+  if (health === 'unknown' && observedGeneration < generation)
+    return 'The spec changed, but the operator has not reconciled the change yet';
+  return (
+    waitingFor ??
+    (activity && workflows?.[0]?.message) ??
+    (health === 'unknown' ? 'The resource was Ready when the operator last reconciled it' : 'The resource is Ready')
+  );
+}
+
+/** Returns the state as `kubectl get` shows it, including the progress of a change: `Upgrading 2/5 Migrating`. */
+export function describeState({
+  state,
+  activity = state,
+  step,
+}: {
+  state: string;
+  activity?: string | undefined;
+  step?: string | undefined;
+}): string {
+  if (step === undefined) return activity;
+  return state === 'Degraded' ? `${state} (at ${step})` : `${activity} ${step}`;
+}
+
+/** Returns true if the resource is not Ready, or if the reconcile of its latest spec change is overdue. */
+export function isUnreadyOrOutdated({ ready, health, generation, observedGeneration }: ResourceSummary): boolean {
+  return ready !== 'True' || (health === 'unknown' && observedGeneration < generation);
+}
+
+/** Returns true if the resource is not Ready and its `status.cause` names `other`. */
+export function isBlockedBy(
+  { cause, ready }: ResourceSummary,
+  other: { readonly kind: string; readonly name: string },
+): boolean {
+  return ready !== 'True' && cause?.kind === other.kind && cause.name === other.name;
+}
+
+/** Counts the resources whose Ready condition is True. A paused resource is counted too if its condition is True. */
+export function countReadyResources(summaries: readonly ResourceSummary[]): number {
+  return summaries.filter(({ ready }) => ready === 'True').length;
+}
+
+/** Filter for resource lists. A resource must match every field that is set. */
+export const ResourceFilter = z.strictObject({
+  kind: z.string().optional(),
+  namespace: z.string().optional(),
+  state: z
+    .string()
+    .optional()
+    .describe('State name. A parent state, such as Deleting, also matches its nested states.'),
+  health: z.enum(healthValues).optional(),
+  waitingOn: z.string().optional().describe('Object that the resource is waiting for, as Kind/name'),
+  q: z
+    .string()
+    .max(200)
+    .optional()
+    .describe('Search terms. Each must occur in the kind, namespace, name or waitingFor message.'),
+});
+export type ResourceFilter = z.infer<typeof ResourceFilter>;
+
+export function matchesFilter(summary: ResourceSummary, filter: ResourceFilter): boolean {
+  const { kind, namespace, state, health, waitingOn, q } = filter;
+  if (kind !== undefined && summary.kind.toLowerCase() !== kind.toLowerCase()) return false;
+  if (namespace !== undefined && summary.namespace !== namespace) return false;
+  if (state !== undefined && !isInState(summary, state)) return false;
+  if (health !== undefined && summary.health !== health) return false;
+  if (waitingOn !== undefined) {
+    const [blockerKind = '', name = ''] = waitingOn.split('/');
+    if (!isBlockedBy(summary, { kind: blockerKind, name })) return false;
+  }
+  return q === undefined || matchesSearch(summary, q);
+}
+
+function isInState({ state, activity, workflowStates = [] }: ResourceSummary, wanted: string): boolean {
+  return [state, activity, ...workflowStates].includes(wanted) || state.startsWith(`${wanted}.`);
+}
+
+function matchesSearch({ kind, namespace, name, waitingFor = '' }: ResourceSummary, terms: string): boolean {
+  const text = `${kind}/${namespace}/${name} ${waitingFor}`.toLowerCase();
+  return terms
+    .toLowerCase()
+    .split(/\s+/)
+    .every((word) => text.includes(word));
+}
+
+/** Sorts by kind (in the order of `kinds`), then by namespace and name. */
+export function sortSummaries(kinds: readonly KindOutline[], summaries: readonly ResourceSummary[]): ResourceSummary[] {
+  return summaries
+    .map((summary) => ({ summary, key: sortKeyOf(kinds, summary) }))
+    .sort((a, b) => (a.key < b.key ? -1 : 1))
+    .map(({ summary }) => summary);
+}
+
+function sortKeyOf(
+  kinds: readonly KindOutline[],
+  { kind, namespace, name }: ReturnType<typeof parseResourceKey>,
+): string {
+  const index = kinds.findIndex(({ type }) => type.kind === kind);
+  return `${String(index < 0 ? 999 : index).padStart(3, '0')}\u0000${namespace}\u0000${name}`;
+}
+
+/**
+ * Returns one page of a list sorted by `sortSummaries`. The page holds up to `limit` items that follow the key `after`,
+ * even if that key's resource was deleted. Pass the returned `next` as `after` to get the next page.
+ */
+export function paginateSummaries(
+  kinds: readonly KindOutline[],
+  list: readonly ResourceSummary[],
+  limit: number,
+  after: string | undefined,
+): { items: readonly ResourceSummary[]; next?: string; remaining: number } {
+  const cursor = after === undefined ? '' : sortKeyOf(kinds, parseResourceKey(after));
+  const following = list.filter((summary) => sortKeyOf(kinds, summary) > cursor);
+  const items = following.slice(0, limit);
+  const last = items.at(-1);
+  const remaining = following.length - items.length;
+  return { items, remaining, ...(remaining > 0 && last !== undefined ? { next: formatResourceKey(last) } : {}) };
+}

@@ -1,0 +1,160 @@
+import { memoizeByIdentity } from '../../../kube/memoize.ts';
+import { Builtin, type KubeObject } from '../../../kube/object.ts';
+import type { SandboxApi } from '../api/api.ts';
+import { formatTimestamp } from '../api/deletion.ts';
+import { recordAt, recordsAt } from '../json.ts';
+import {
+  isBlockedByCordon,
+  hasSameSchedulingProperties,
+  toleratesNodeTaints,
+  matchesNodeSelection,
+} from '../nodes/nodes.ts';
+import { SimulatedController, enqueueObject, objectRefFromKey } from './controller.ts';
+import { recordWarningEvent } from './events.ts';
+import { isPodFinished, isTerminating, getPodPhase, upsertCondition } from './pods.ts';
+import { sumRequestsOnNode, findInsufficientResources } from './node-resources.ts';
+import { pvcNamesOf } from './volumes.ts';
+
+/** Starts the scheduler. It binds a Pod to a feasible node once all of the Pod's PVCs are bound. */
+export function startScheduler(api: SandboxApi, delayMs: () => number): SimulatedController {
+  const unschedulable = new Set<string>();
+  const unschedulableIn = (namespace: string | undefined): string[] =>
+    [...unschedulable].filter((key) => key.startsWith(`${namespace}/`));
+  return (
+    new SimulatedController({
+      api,
+      delayMs,
+      reconcile: (key) => {
+        unschedulable.delete(key);
+        if (!schedulePod(api, key)) unschedulable.add(key);
+      },
+    })
+      .on(Builtin.Pod, (event) => (event.type === 'ADDED' || isTerminating(event.object) ? enqueueObject(event) : []))
+      // A deleted or finished Pod frees its resources, so retry all unschedulable Pods.
+      .on(Builtin.Pod, ({ type, object }) => (type === 'DELETED' || isPodFinished(object) ? [...unschedulable] : []))
+      .on(Builtin.Node, ({ object, previous }) =>
+        previous !== undefined && hasSameSchedulingProperties(object, previous) ? [] : [...unschedulable],
+      )
+      .on(Builtin.PersistentVolumeClaim, ({ object }) => unschedulableIn(object.metadata.namespace))
+  );
+}
+
+/** Tries to bind a Pod to a node. Returns false if the Pod is unschedulable. */
+function schedulePod(api: SandboxApi, key: string): boolean {
+  const pod = api.find(Builtin.Pod, objectRefFromKey(key));
+  if (pod === undefined || recordAt(pod, 'spec')['nodeName'] !== undefined) return true;
+  if (isTerminating(pod)) {
+    // Mark a terminating, unscheduled Pod as failed, because no kubelet will update its status. The real Pod garbage
+    // collector does the same.
+    if (!isPodFinished(pod)) setStatus(api, pod, { ...recordAt(pod, 'status'), phase: 'Failed' });
+    return true;
+  }
+  const nodes = api.store.list(Builtin.Node);
+  const requested = memoizeByIdentity((node: KubeObject) => sumRequestsOnNode(api, node));
+  const pvcProblem = findPvcProblem(api, pod);
+  const excluded = nodesExcludedByPodAffinity(api, pod);
+  const rejections = nodes.map((node) => filterNode(pod, node, requested, excluded));
+  const feasible = nodes.filter((_, i) => rejections[i]?.length === 0);
+  const node = pvcProblem === undefined ? leastLoadedNode(feasible, requested) : undefined;
+  const now = formatTimestamp(api.clock.now());
+  if (node !== undefined) {
+    const bound = api.update(Builtin.Pod, pod.metadata, (live) => ({
+      ...live,
+      spec: { ...recordAt(live, 'spec'), nodeName: node.metadata.name },
+    }));
+    const scheduled = { type: 'PodScheduled', status: 'True', lastProbeTime: null, lastTransitionTime: now };
+    setStatus(api, bound, { ...recordAt(bound, 'status'), conditions: [scheduled] });
+    return true;
+  }
+  const message =
+    nodes.length === 0
+      ? 'no nodes available to schedule pods'
+      : `0/${nodes.length} nodes are available: ${pvcProblem ?? `${summarizeReasons(rejections.flat())}.`}`;
+  const condition = { type: 'PodScheduled', status: 'False', reason: 'Unschedulable', message, lastProbeTime: null };
+  const conditions = upsertCondition(recordsAt(pod, 'status', 'conditions'), { ...condition, lastTransitionTime: now });
+  setStatus(api, pod, { ...recordAt(pod, 'status'), phase: getPodPhase(pod), conditions });
+  recordWarningEvent(api, pod, 'FailedScheduling', message, 'default-scheduler');
+  return false;
+}
+
+function setStatus(api: SandboxApi, pod: KubeObject, status: object): void {
+  api.update(Builtin.Pod, pod.metadata, (live) => ({ ...live, status }), { subresource: 'status' });
+}
+
+function findPvcProblem(api: SandboxApi, pod: KubeObject): string | undefined {
+  const { namespace = '' } = pod.metadata;
+  const claims = pvcNamesOf(pod).map(
+    (name) => [name, api.find(Builtin.PersistentVolumeClaim, { namespace, name })] as const,
+  );
+  for (const [name, claim] of claims) {
+    if (claim === undefined) return `persistentvolumeclaim "${name}" not found.`;
+    if (isTerminating(claim)) return `persistentvolumeclaim "${name}" is being deleted.`;
+  }
+  const isUnbound = claims.some(([, claim]) => recordAt(claim, 'status')['phase'] !== 'Bound');
+  return isUnbound ? 'pod has unbound immediate PersistentVolumeClaims.' : undefined;
+}
+
+/**
+ * Returns the reasons why the Pod cannot run on the node, or an empty list if it can. Only the first failing scheduler
+ * filter is reported.
+ */
+function filterNode(
+  pod: KubeObject,
+  node: KubeObject,
+  requested: RequestedByNode,
+  excluded: ReadonlyMap<string, string>,
+): readonly string[] {
+  const spec = recordAt(pod, 'spec');
+  const tolerations = recordsAt(spec, 'tolerations');
+  if (isBlockedByCordon(node, tolerations)) return ['node(s) were unschedulable'];
+  if (!toleratesNodeTaints(node, tolerations)) return ['node(s) had untolerated taint(s)'];
+  if (!matchesNodeSelection(spec, node)) return ["node(s) didn't match Pod's node affinity/selector"];
+  const shortages = findInsufficientResources(pod, node, requested(node));
+  const violation = excluded.get(node.metadata.name);
+  return shortages.length === 0 && violation !== undefined ? [violation] : shortages;
+}
+
+/**
+ * Maps the name of each node that violates the Pod's required affinity or anti-affinity to the reason. Affinity needs a
+ * matching Pod in the node's topology domain, and anti-affinity needs none.
+ */
+function nodesExcludedByPodAffinity(api: SandboxApi, pod: KubeObject): ReadonlyMap<string, string> {
+  const excluded = (['podAntiAffinity', 'podAffinity'] as const).flatMap((kind) =>
+    recordsAt(pod, 'spec', 'affinity', kind, 'requiredDuringSchedulingIgnoredDuringExecution').flatMap((term) => {
+      const nodes = api.store.list(Builtin.Node);
+      const zoneOf = ({ metadata }: KubeObject): string | undefined => metadata.labels?.[String(term['topologyKey'])];
+      const hosts = api.store
+        .selectPods(pod.metadata.namespace, term['labelSelector'])
+        .filter((other) => !isPodFinished(other))
+        .map((other) => recordAt(other, 'spec')['nodeName']);
+      const occupiedZones = nodes.filter(({ metadata }) => hosts.includes(metadata.name)).map(zoneOf);
+      const isOccupied = (node: KubeObject) => zoneOf(node) !== undefined && occupiedZones.includes(zoneOf(node));
+      const reason = `node(s) didn't match pod ${kind === 'podAffinity' ? '' : 'anti-'}affinity rules`;
+      return nodes
+        .filter((node) => isOccupied(node) !== (kind === 'podAffinity'))
+        .map(({ metadata }) => [metadata.name, reason] as const);
+    }),
+  );
+  return new Map(excluded);
+}
+
+type RequestedByNode = (node: KubeObject) => ReturnType<typeof sumRequestsOnNode>;
+
+/** Returns the node with the fewest Pods. */
+function leastLoadedNode(nodes: readonly KubeObject[], requested: RequestedByNode): KubeObject | undefined {
+  const podCount = (node: KubeObject): number => requested(node)['pods'] ?? 0;
+  return nodes.toSorted((a, b) => podCount(a) - podCount(b))[0];
+}
+
+/**
+ * Summarizes why nodes were rejected, with a count per reason, such as `1 node(s) were unschedulable, 2 Insufficient
+ * memory`.
+ */
+function summarizeReasons(reasons: readonly string[]): string {
+  const counts = new Map<string, number>();
+  for (const reason of reasons) counts.set(reason, (counts.get(reason) ?? 0) + 1);
+  return [...counts]
+    .map(([reason, count]) => `${count} ${reason}`)
+    .sort()
+    .join(', ');
+}

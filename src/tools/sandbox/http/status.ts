@@ -1,0 +1,39 @@
+import { ApiError, type ApiErrorReason } from '../../../kube/errors.ts';
+import type { JsonObject } from '../json.ts';
+import { StatusError } from '../status-errors.ts';
+
+const STATUS_REASONS: Readonly<Partial<Record<ApiErrorReason, string>>> = {
+  ServerError: 'InternalError',
+  Unsupported: 'UnsupportedMediaType',
+};
+
+/** Converts an error to an HTTP status code and a metav1.Status body. Unknown errors become a 500. */
+export function errorToStatusResponse(error: unknown): { readonly code: number; readonly body: JsonObject } {
+  const apiError =
+    error instanceof ApiError
+      ? error
+      : new StatusError(
+          'ServerError',
+          `Internal error occurred: ${error instanceof Error ? error.message : String(error)}`,
+          500,
+        );
+  const code = apiError.code === 0 ? 500 : apiError.code;
+  const details = apiError instanceof StatusError ? apiError.details : undefined;
+  const reason =
+    (apiError instanceof StatusError ? apiError.statusReason : undefined) ??
+    STATUS_REASONS[apiError.reason] ??
+    apiError.reason;
+  return {
+    code,
+    body: {
+      kind: 'Status',
+      apiVersion: 'v1',
+      metadata: {},
+      status: 'Failure',
+      message: apiError.message,
+      ...(reason === '' ? {} : { reason }),
+      ...(details === undefined ? {} : { details: { ...details } }),
+      code,
+    },
+  };
+}

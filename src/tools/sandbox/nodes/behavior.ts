@@ -1,0 +1,43 @@
+import type { KubeObject } from '../../../kube/object.ts';
+import { recordAt, recordsAt } from '../json.ts';
+
+/**
+ * The simulated behavior of a Pod's containers. Times are in milliseconds. Omitted times default to the cluster's
+ * delays.
+ */
+export interface PodBehavior {
+  pullMs?: number;
+  readyAfterMs?: number;
+  /**
+   * The time until the container exits. By default, a Job's container exits after the cluster's `run` delay, and other
+   * containers run forever.
+   */
+  runMs?: number;
+  exitCode?: number;
+  /** The container's log. With `FallbackToLogsOnError`, the end of the log becomes the termination message. */
+  log?: string;
+  terminationMessage?: string;
+  /** The container exits with an error shortly after each start. */
+  crash?: boolean;
+  /** If true, a non-zero exit of the container is reported with the reason `OOMKilled`. */
+  outOfMemory?: boolean;
+  /** The node evicts the Pod shortly after it starts. */
+  evicted?: boolean;
+  neverReady?: boolean;
+  /** The program does not load a renewed certificate, so its container restarts. */
+  reloadFails?: boolean;
+  /** The container never exits. */
+  hang?: boolean;
+  /** Image pulls fail because the image does not exist. */
+  imageMissing?: boolean;
+}
+
+export function hasReadinessOrStartupProbe(pod: KubeObject): boolean {
+  return recordsAt(pod, 'spec', 'containers').some(
+    ({ readinessProbe, startupProbe }) => readinessProbe !== undefined || startupProbe !== undefined,
+  );
+}
+
+export function runsToCompletion(pod: KubeObject): boolean {
+  return recordAt(pod, 'spec')['restartPolicy'] !== 'Always';
+}

@@ -1,0 +1,97 @@
+import * as z from 'zod';
+import { parseCustomResource } from '../../runtime/controller/snapshot.ts';
+import type { Authorizer } from './access/access.ts';
+import type { WebContext } from './context.ts';
+import { ResourceSummary, summarizeResource, isBlockedBy } from '../diagnosis/summary.ts';
+import { formatResourceKey } from '../diagnosis/keys.ts';
+import { isControlledBy, getOwnedCustomKinds } from '../diagnosis/owned.ts';
+
+/** The dependency graph of custom resources. Each edge stands for a reference in a spec or for ownership. */
+export const DependencyGraph = z.object({
+  resources: z.array(
+    ResourceSummary.extend({
+      depth: z.int().describe('Depth in the dependency graph. 0 means that the kind has no dependencies.'),
+    }),
+  ),
+  edges: z.array(
+    z.object({
+      from: z.string().describe('Dependent resource, as Kind/namespace/name'),
+      to: z.string().describe('Dependency, as Kind/namespace/name'),
+      blocking: z.boolean().describe('Whether the dependent resource is currently waiting for the dependency'),
+      exists: z.boolean().describe('Whether the dependency exists'),
+      owned: z.boolean().describe('Whether the dependent resource created and owns the dependency'),
+    }),
+  ),
+});
+export type DependencyGraph = z.infer<typeof DependencyGraph>;
+
+/** Builds the dependency graph of the resources that the user may list, optionally limited to one namespace. */
+export function buildDependencyGraph(
+  { view }: WebContext,
+  authorizer: Authorizer,
+  namespace?: string,
+): DependencyGraph {
+  const depths = new Map<string, number>();
+  const depthOf = (kind: string): number => {
+    const cached = depths.get(kind);
+    if (cached !== undefined) return cached;
+    depths.set(kind, 0);
+    const definition = view.kinds.find(({ declaration }) => declaration.kind === kind);
+    const dependencyKinds = [
+      ...Object.values(definition?.plan.dependencies ?? {}).map((dependency) => dependency.kind),
+      ...(definition === undefined ? [] : getOwnedCustomKinds(definition)),
+    ];
+    const depth = Math.max(0, ...dependencyKinds.map((other) => depthOf(other) + 1));
+    depths.set(kind, depth);
+    return depth;
+  };
+  const nodes: DependencyGraph['resources'] = [];
+  const edges: DependencyGraph['edges'] = [];
+  for (const kind of view.kinds) {
+    for (const cr of view.all(kind)) {
+      const crNamespace = cr.metadata.namespace ?? '';
+      if (
+        !authorizer.canView(kind.declaration.kind, crNamespace) ||
+        (namespace !== undefined && crNamespace !== namespace)
+      )
+        continue;
+      const summary = summarizeResource(kind, cr, view.now());
+      nodes.push({ ...summary, depth: depthOf(kind.declaration.kind) });
+      for (const child of getOwnedCustomKinds(kind).length === 0 ? [] : view.managedResources(kind, cr)) {
+        const { kind: childKind, metadata } = child;
+        if (
+          !isControlledBy(child, cr) ||
+          !getOwnedCustomKinds(kind).includes(childKind) ||
+          !authorizer.canView(childKind, crNamespace)
+        )
+          continue;
+        const to = formatResourceKey({ kind: childKind, namespace: crNamespace, name: metadata.name });
+        edges.push({
+          from: formatResourceKey(summary),
+          to,
+          blocking: isBlockedBy(summary, { kind: childKind, name: metadata.name }),
+          exists: true,
+          owned: true,
+        });
+      }
+      const parsed = parseCustomResource(kind, cr);
+      if (typeof parsed === 'string') continue;
+      for (const dependency of Object.values(kind.plan.dependencies ?? {})) {
+        if (!authorizer.canView(dependency.kind, crNamespace)) continue;
+        const name = dependency.ref(parsed.spec);
+        if (name === undefined) continue;
+        const dependencyDefinition = view.kinds.find(({ declaration }) => declaration.kind === dependency.kind);
+        edges.push({
+          from: formatResourceKey(summary),
+          to: formatResourceKey({ kind: dependency.kind, namespace: crNamespace, name }),
+          blocking: isBlockedBy(summary, { kind: dependency.kind, name }),
+          exists:
+            dependencyDefinition !== undefined &&
+            view.find(dependencyDefinition, { namespace: crNamespace, name }) !== undefined,
+          owned: false,
+        });
+      }
+    }
+  }
+  return { resources: nodes, edges };
+}

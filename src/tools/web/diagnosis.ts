@@ -1,0 +1,257 @@
+import * as z from 'zod';
+import type { KubeObject } from '../../kube/object.ts';
+import { goalState, type KindDefinition } from '../../machines/engine/kind.ts';
+import { evaluateGuard, outgoingTransitions } from '../../machines/engine/machine/next-state.ts';
+import { deletionSteps, type StepStatus } from '../../machines/engine/machine/machine-input.ts';
+import type { MachineTransition } from '../../machines/engine/machine/machine.ts';
+import { readStoredStatus } from '../../machines/engine/status/stored-status.ts';
+import type { ResourceEvaluation, OperatorView } from '../../runtime/server/operator-view.ts';
+import type { Authorizer } from './access/access.ts';
+import { SuggestedAction, buildSuggestedAction } from '../diagnosis/advice.ts';
+import {
+  RootCause,
+  findBlockingStep,
+  findRootCause,
+  getBlockingObject,
+  ResourceRef,
+  followBlockingChain,
+} from '../diagnosis/root-cause.ts';
+import { findFailingContainer } from '../diagnosis/children.ts';
+import { getStatusMessage, summarizeResource, isBlockedBy, type ResourceSummary } from '../diagnosis/summary.ts';
+import { getOperatorOf } from '../../machines/engine/operator-definition.ts';
+
+/** The result of a state machine guard, with the observed value and the required value. */
+export const GuardDiagnosis = z.object({
+  name: z.string(),
+  path: z.string().describe('Name of the observed value that the guard reads'),
+  value: z.string(),
+  expected: z.string(),
+  object: z.string().optional().describe('Object that determines the value, as Kind/name'),
+  message: z.string(),
+});
+
+/** An outgoing transition and the result of its guard. */
+export const TransitionDiagnosis = z.object({
+  from: z.string(),
+  to: z.string(),
+  workflow: z.string().optional().describe('Workflow that the states belong to. Omitted for provisioning states.'),
+  direction: z
+    .enum(['forward', 'backward', 'other'])
+    .describe(
+      'forward: to a later state. backward: to an earlier state. other: for example, pausing or starting a workflow.',
+    ),
+  satisfied: z.boolean(),
+  guard: GuardDiagnosis.optional().describe('Omitted if the transition is unconditional'),
+});
+export type TransitionDiagnosis = z.infer<typeof TransitionDiagnosis>;
+
+/**
+ * The progress and health of one step, which is a stage of the resource's provisioning or deletion. `involvedObject` is
+ * the Kubernetes object that determines the step's status.
+ */
+export const StepDiagnosis = z.object({
+  name: z.string(),
+  progress: z.string(),
+  healthy: z.boolean(),
+  reason: z.string(),
+  message: z.string(),
+  involvedObject: ResourceRef.optional(),
+});
+
+/**
+ * Explains why a resource is in its current state. The explanation uses the same state machine evaluation as the
+ * reconciler.
+ */
+export const ResourceDiagnosis = z.object({
+  message: z.string().describe('Value of status.waitingFor, or a fixed message if the resource is Ready'),
+  state: z.string(),
+  transitions: z.array(TransitionDiagnosis).describe('Outgoing transitions of the current state, with their guards'),
+  steps: z.array(StepDiagnosis),
+  blockedBy: z.array(ResourceRef).describe('Object that blocks the resource'),
+  cause: RootCause.optional().describe('Root cause. Present only if the resource is waiting for another resource.'),
+  blocks: z.array(ResourceRef).describe('Resources in the same namespace that are waiting for this one'),
+  attempts: z.record(z.string(), z.int()).describe('Number of failed attempts for each owned object'),
+  retryAt: z.string().optional(),
+  advice: SuggestedAction.optional().describe('Suggested action for the root cause'),
+  commands: z.array(z.string()).describe('Commands of the suggested action'),
+});
+export type ResourceDiagnosis = z.infer<typeof ResourceDiagnosis>;
+
+/**
+ * Explains a resource's current state. `evaluation` is the state machine's result, or an error message if the
+ * evaluation failed. After a failure, the diagnosis has no steps or transitions.
+ */
+export function diagnoseResource(
+  view: OperatorView,
+  authorizer: Authorizer,
+  kind: KindDefinition,
+  cr: KubeObject,
+  evaluation: ResourceEvaluation | string,
+): ResourceDiagnosis {
+  const status = readStoredStatus(cr);
+  const summary = summarizeResource(kind, cr, view.now());
+  const attempts = Object.fromEntries(
+    Object.entries(status?.machine.attempts ?? {}).map(([child, { failures }]) => [child, failures]),
+  );
+  const findSummary = createSummaryLookup(view, authorizer, summary.namespace);
+  const cause = findRootCause(summary, findSummary);
+  const advice = suggestActionForResource(
+    view,
+    authorizer,
+    followBlockingChain(summary, findSummary).at(-1) ?? summary,
+  );
+  const common = {
+    message: getStatusMessage(summary),
+    attempts,
+    blocks: findBlockedResources(view, authorizer, kind, cr),
+    ...(cause === undefined ? {} : { cause }),
+    ...(advice === undefined ? {} : { advice }),
+    commands: advice?.commands ?? [],
+    ...(summary.retryAt === undefined ? {} : { retryAt: summary.retryAt }),
+  };
+  if (typeof evaluation === 'string') {
+    return { ...common, state: summary.state, transitions: [], steps: [], blockedBy: [] };
+  }
+  const { decision } = evaluation;
+  const steps = diagnoseSteps(kind, evaluation);
+  const blockingStep = selectBlockingStep(cr, steps);
+  const { namespace = '' } = cr.metadata;
+  const isVisible = ({ kind: refKind }: ResourceRef): boolean =>
+    authorizer.canView(refKind, namespace) || !view.kinds.some(({ declaration }) => declaration.kind === refKind);
+  const blockedBy =
+    blockingStep?.involvedObject !== undefined && isVisible(blockingStep.involvedObject)
+      ? [blockingStep.involvedObject]
+      : [];
+  return {
+    ...common,
+    state: decision.state,
+    transitions: diagnoseTransitions(kind, evaluation),
+    steps,
+    blockedBy,
+  };
+}
+
+/**
+ * Returns the suggested action for a resource. If a cached Pod blocks the resource, the commands name its failing
+ * container.
+ */
+export function suggestActionForResource(
+  view: OperatorView,
+  authorizer: Authorizer,
+  summary: ResourceSummary,
+): SuggestedAction | undefined {
+  const object = getBlockingObject(summary);
+  const found = object === undefined ? undefined : findVisibleResource(view, authorizer, summary.namespace, summary);
+  const pod =
+    found &&
+    view
+      .managedResources(found.kind, found.cr)
+      .find((child) => child.kind === object?.kind && child.metadata.name === object.name);
+  return buildSuggestedAction(getOperatorOf(view.kinds), summary, { container: pod && findFailingContainer(pod) });
+}
+
+/**
+ * Returns the progress and health of each provisioning step of a resource. For a resource that is being deleted, it
+ * returns the deletion steps instead.
+ */
+export function diagnoseSteps(
+  kind: KindDefinition,
+  { machineInput }: Pick<ResourceEvaluation, 'machineInput'>,
+): z.infer<typeof StepDiagnosis>[] {
+  const entries: [string, StepStatus | undefined][] =
+    machineInput.lifecycle === 'deleting'
+      ? Object.entries(machineInput.deletion)
+      : kind.stepNames.map((name) => [name, machineInput.steps[name]]);
+  return entries.flatMap(([name, stepStatus]) => {
+    if (stepStatus === undefined) return [];
+    const { progress, healthy, reason, message, involvedObject } = stepStatus;
+    return [{ name, progress, healthy, reason, message, ...(involvedObject === undefined ? {} : { involvedObject }) }];
+  });
+}
+
+/**
+ * Returns the step that keeps the resource from being Ready, according to its status conditions. If the conditions
+ * identify no such step, returns the first unfinished step, or else the first unhealthy step.
+ */
+export function selectBlockingStep(cr: KubeObject, steps: ResourceDiagnosis['steps']) {
+  const unhealthy = steps.filter(({ healthy }) => !healthy);
+  const reported = findBlockingStep(
+    cr,
+    unhealthy.map(({ name }) => name),
+  );
+  return (
+    steps.find(({ name }) => name === reported) ?? steps.find(({ progress }) => progress !== 'done') ?? unhealthy[0]
+  );
+}
+
+/** Returns all outgoing transitions of the current state, or an empty list if the resource could not be evaluated. */
+export function diagnoseTransitions(
+  kind: KindDefinition,
+  evaluation: ResourceEvaluation | string,
+): TransitionDiagnosis[] {
+  if (typeof evaluation === 'string') return [];
+  return outgoingTransitions(kind, evaluation.decision.value).map(({ guard: name, ...transition }) => {
+    const direction = directionOf(kind, transition);
+    if (name === undefined) return { ...transition, direction, satisfied: true };
+    const { satisfied, ...result } = evaluateGuard(kind, name, evaluation.machineInput);
+    return { ...transition, direction, satisfied, guard: { name, ...result } };
+  });
+}
+
+function directionOf(
+  kind: KindDefinition,
+  { from, to, workflow }: MachineTransition,
+): TransitionDiagnosis['direction'] {
+  const states = kind.plan.workflows?.find(({ name }) => name === workflow)?.states;
+  const order =
+    states !== undefined
+      ? Object.keys(states).map((state) => `${workflow}.${state}`)
+      : from.startsWith('Deleting.')
+        ? ['Requested', ...deletionSteps].map((state) => `Deleting.${state}`)
+        : ['Pending', ...kind.stepNames, goalState(kind)];
+  const [source, target] = [order.indexOf(from), order.indexOf(to)];
+  // Classify a transition as `other` if it leaves the ordered sequence of states. Starting a workflow (an operation
+  // that runs alongside provisioning) is also `other`, because an idle workflow is not expected to advance.
+  if (source < 0 || target < 0 || (workflow !== undefined && source === 0)) return 'other';
+  return target > source ? 'forward' : 'backward';
+}
+
+function findBlockedResources(
+  view: OperatorView,
+  authorizer: Authorizer,
+  kind: KindDefinition,
+  cr: KubeObject,
+): ResourceRef[] {
+  const self = { kind: kind.declaration.kind, name: cr.metadata.name };
+  return view.kinds.flatMap((other) =>
+    view.all(other).flatMap((dependent) => {
+      const { namespace } = dependent.metadata;
+      if (namespace !== cr.metadata.namespace || !authorizer.canView(other.declaration.kind, namespace ?? ''))
+        return [];
+      return isBlockedBy(summarizeResource(other, dependent), self)
+        ? [{ kind: other.declaration.kind, name: dependent.metadata.name }]
+        : [];
+    }),
+  );
+}
+
+/** Returns a function that summarizes a custom resource in `namespace`, if it exists and the user may list it. */
+function createSummaryLookup(view: OperatorView, authorizer: Authorizer, namespace: string) {
+  return (ref: ResourceRef): ResourceSummary | undefined => {
+    const found = findVisibleResource(view, authorizer, namespace, ref);
+    return found && summarizeResource(found.kind, found.cr);
+  };
+}
+
+/** Returns the referenced custom resource if it exists and the user may list it. */
+export function findVisibleResource(
+  view: OperatorView,
+  authorizer: Authorizer,
+  namespace = '',
+  ref: ResourceRef,
+): { readonly kind: KindDefinition; readonly cr: KubeObject } | undefined {
+  const kind = view.kinds.find(({ declaration }) => declaration.kind === ref.kind);
+  if (kind === undefined || !authorizer.canView(ref.kind, namespace)) return undefined;
+  const cr = view.find(kind, { namespace, name: ref.name });
+  return cr === undefined ? undefined : { kind, cr };
+}

@@ -1,0 +1,99 @@
+import { summarizeResource } from '../../diagnosis/summary.ts';
+import { formatBytes } from '../../../kube/quantity.ts';
+import type { StoredResource } from '../../../machines/engine/status/stored-status.ts';
+import { html, type Html } from '../../markup/html.ts';
+import type { Authorizer } from '../access/access.ts';
+import { listVisibleResources, requireStateMachine, type WebContext } from '../context.ts';
+import {
+  renderCard,
+  renderCommands,
+  renderEmptyState,
+  renderHtmlTable,
+  renderMessage,
+  renderPageHeader,
+  renderResourceBadge,
+  renderResourceLink,
+  renderTimestamp,
+  withQuery,
+} from './components.ts';
+import type { WebPage } from './page.ts';
+
+type Resource = StoredResource<
+  { schedule: string; suspend: boolean; keep: number },
+  Record<
+    'backupID' | 'lastBackupID' | 'undoBackupID' | 'nextBackupTime' | 'startTime' | 'completionTime' | 'release',
+    string
+  > & {
+    sizeBytes: number;
+  }
+>;
+
+const renderID = (id: string | undefined): Html | '' => (id === undefined ? '' : html`<code>${id}</code>`);
+
+/** The tables of the page. Each one also has the columns Name, Namespace and Status. */
+const sections: Readonly<
+  Record<string, { kind: string; columns: Record<string, (cr: Resource) => Html | string | number> }>
+> = {
+  Restores: {
+    kind: 'OpenStackRestore',
+    columns: {
+      Backup: ({ status }) => renderID(status?.backupID),
+      'Undo backup': ({ status }) => renderID(status?.undoBackupID),
+      Started: ({ status }) => renderTimestamp(status?.startTime),
+      Ended: ({ status }) => renderTimestamp(status?.completionTime),
+    },
+  },
+  Schedules: {
+    kind: 'OpenStackBackupSchedule',
+    columns: {
+      Schedule: ({ spec }) => renderID(spec?.schedule),
+      Keeps: ({ spec }) => spec?.keep ?? '',
+      'Last backup': ({ status }) => renderID(status?.lastBackupID),
+      'Next backup': ({ spec, status }) => (spec?.suspend === true ? 'Suspended' : (status?.nextBackupTime ?? '')),
+    },
+  },
+  Backups: {
+    kind: 'OpenStackBackup',
+    columns: {
+      ID: ({ status }) => renderID(status?.backupID),
+      Release: ({ status }) => status?.release ?? '',
+      Size: ({ status }) => (status?.sizeBytes === undefined ? '' : formatBytes(status.sizeBytes)),
+      Started: ({ status }) => renderTimestamp(status?.startTime),
+      Ended: ({ status }) => renderTimestamp(status?.completionTime),
+    },
+  },
+};
+
+/** Renders the restores, schedules and backups that the user may list, newest first. */
+export function renderBackupsPage(context: WebContext, authorizer: Authorizer, namespace: string | undefined): WebPage {
+  const all: Resource[] = listVisibleResources(context, authorizer, namespace).toSorted((a, b) =>
+    (b.metadata.creationTimestamp ?? '').localeCompare(a.metadata.creationTimestamp ?? ''),
+  );
+  const cards = Object.entries(sections).flatMap(([title, { kind, columns }]) => {
+    const rows = all
+      .filter((cr) => cr.kind === kind)
+      .map((cr) => {
+        const summary = summarizeResource(requireStateMachine(context, kind).kind, cr, context.view.now());
+        const status = html`${renderResourceBadge(summary)} ${summary.waitingFor && renderMessage(summary.waitingFor)}`;
+        return [
+          renderResourceLink(summary),
+          summary.namespace,
+          status,
+          ...Object.values(columns).map((cell) => cell(cr)),
+        ];
+      });
+    const headers = ['Name', 'Namespace', 'Status', ...Object.keys(columns)];
+    return rows.length === 0 ? [] : renderCard(title, renderHtmlTable(headers, rows));
+  });
+  const empty = renderEmptyState(
+    'database',
+    'No backups',
+    'No backup or schedule exists, or you do not have permission to list them. Create an OpenStackBackupSchedule.',
+  );
+  const flag = `-n ${namespace ?? all.find(({ kind }) => kind.startsWith('OpenStackBackup'))?.metadata.namespace ?? 'NAMESPACE'}`;
+  const commands = ['backup', 'backup list', 'restore BACKUP'].map((command) => `kubectl openstack ${command} ${flag}`);
+  const description = 'The backups that have a resource in the cluster. The storage can contain more.';
+  const body = html`${renderPageHeader('Backups', description)}
+  ${cards.length === 0 ? html`<div class="card">${empty}</div>` : [...cards, renderCard('Commands', html`<div class="card-body">${renderCommands(commands)}</div>`)]}`;
+  return { title: 'Backups', path: '/backups', streamQuery: withQuery('', { namespace }), body };
+}

@@ -1,0 +1,110 @@
+import type { Condition } from '../../../../kube/object.ts';
+import type { StoredResource } from '../../../../machines/engine/status/stored-status.ts';
+import { selectBlockingStep } from '../../diagnosis.ts';
+import { healthLabels, stepProgressLabel, type ResourceHealth } from '../../../diagnosis/health.ts';
+import { html, type Html } from '../../../markup/html.ts';
+import { getResourceWarnings } from '../../../diagnosis/warnings.ts';
+import {
+  renderCard,
+  renderCommands,
+  renderEmptyState,
+  renderHealthBadge,
+  renderHtmlTable,
+  renderResourceLink,
+  renderTimestamp,
+} from '../components.ts';
+import { linkifyResourceNames } from '../linkify.ts';
+import { renderOwnedResourcesSection } from '../services.ts';
+import { renderSuggestedAction } from '../suggested-action.ts';
+import type { ResourceTabContext } from './tab.ts';
+
+/** Renders the suggested action, the deployment steps, the main status fields and the conditions of a resource. */
+export function renderSummaryTab(tab: ResourceTabContext): Html {
+  const { context, authorizer, kind, cr, summary, diagnosis } = tab;
+  const { plugin } = kind.operator;
+  const target = `${summary.kind.toLowerCase()}/${summary.name} -n ${summary.namespace}`;
+  return html`${diagnosis.advice && renderCard('Suggested action', renderSuggestedAction(diagnosis.advice))}
+    ${renderOwnedResourcesSection(context, authorizer, kind, cr)}
+    ${getResourceWarnings(kind, cr).map((message) => html`<p class="warning">${linkifyResourceNames(context, authorizer, cr, message)}</p>`)}
+    <div class="columns">
+      ${renderCard('Steps', renderSteps(tab))}
+      <div>
+        ${renderCard('Details', renderDetails(tab))}
+        ${renderCard('Commands', renderCommands([...(plugin === undefined ? [] : [`${plugin} why ${target}`]), `kubectl describe ${target}`]))}
+      </div>
+    </div>
+    <details class="card" id="conditions">
+      <summary>Conditions</summary>
+      ${renderConditions(cr)}
+    </details>`;
+}
+
+/** Renders the table of provisioning steps. The step that blocks the resource shows the resource's health color. */
+function renderSteps({ context, authorizer, cr, summary, diagnosis: { steps } }: ResourceTabContext): Html {
+  if (steps.length === 0) return renderEmptyState('list', 'No steps', 'The operator cannot evaluate the current spec.');
+  const current = selectBlockingStep(cr, steps);
+  const rows = steps.map((step, index) => {
+    const isDone = step.progress === 'done';
+    const otherHealth: ResourceHealth = isDone ? (step.healthy ? 'done' : 'waiting') : 'unknown';
+    const health = step === current && summary.health !== 'done' ? summary.health : otherHealth;
+    const label =
+      health === 'done' ? 'done' : health === 'unknown' ? stepProgressLabel(step.progress) : healthLabels[health];
+    return [
+      html`<span class="mono">${step.name}</span>`,
+      health === 'unknown' ? html`<span class="note">${label}</span>` : renderHealthBadge(health, label),
+      step.message === steps[index - 1]?.message ? '' : linkifyResourceNames(context, authorizer, cr, step.message),
+    ];
+  });
+  return renderHtmlTable(['Step', 'Status', 'Message'], rows);
+}
+
+/** Status fields that only some kinds have, with their labels. */
+const optionalStatusFields = {
+  release: 'Release',
+  rollback: 'Rollback',
+  apiEndpoint: 'API endpoint',
+  northboundDBEndpoint: 'Northbound database',
+  southboundDBEndpoint: 'Southbound database',
+};
+
+function renderDetails({ cr, summary, authorizer, diagnosis }: ResourceTabContext): Html {
+  const { kind, namespace, owner, generation, observedGeneration } = summary;
+  const status: Readonly<Record<string, unknown>> = { ...cr.status };
+  const affected = diagnosis.blocks.map((ref) => html`${renderResourceLink({ ...ref, namespace })} `);
+  const facts: (readonly [string, Html | string | false | undefined])[] = [
+    ['Kind', html`<a href="/statemachines/${kind}">${kind}</a>`],
+    ['Namespace', namespace],
+    ['Owner', owner && authorizer.canView(owner.kind, namespace) && renderResourceLink({ ...owner, namespace })],
+    ['Created', renderTimestamp(summary.created)],
+    [
+      'Generation',
+      observedGeneration === generation ? String(generation) : `${generation} (${observedGeneration} reconciled)`,
+    ],
+    ...Object.entries(optionalStatusFields).map(([field, label]) => {
+      const value = status[field];
+      return [label, typeof value === 'string' && value] as const;
+    }),
+    ['Blocks', affected.length > 0 && html`${affected}`],
+  ];
+  return html`<dl class="facts">
+    ${facts.map(
+      ([label, value]) =>
+        value &&
+        html`<dt>${label}</dt>
+          <dd>${value}</dd>`,
+    )}
+  </dl>`;
+}
+
+function renderConditions(cr: StoredResource): Html {
+  const { conditions } = cr.status ?? {};
+  if (!Array.isArray(conditions)) return html`<p class="note">No conditions reported yet.</p>`;
+  return renderHtmlTable(
+    ['Condition', 'Status', 'Reason', 'Message', 'Since'],
+    conditions.map(({ type, status, reason, message, lastTransitionTime }: Partial<Condition>) => [
+      ...[type, status, reason, message].map((text) => text ?? ''),
+      renderTimestamp(lastTransitionTime),
+    ]),
+    { id: 'condition-table' },
+  );
+}
