@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Usage: deps.sh [cluster|node|images|browser|python|config-escaping|release|ceph|radosgw|buildah|capture|dns|physical-network|ldap|identity|vm|go]...
+# Usage: deps.sh [cluster|node|images|browser|python|programs|release|ceph|radosgw|buildah|capture|dns|physical-network|ldap|identity|vm|go]...
 # Installs the missing Debian packages for the given targets. Defaults to cluster.
 . "$(dirname "$0")/env.sh"
 
@@ -21,7 +21,7 @@ list_packages() {
     go) echo golang-go;;
     release) echo skopeo jq;;
     python) echo python3-venv util-linux;;
-    config-escaping) echo age haproxy iproute2 jq memcached mariadb-server-core mariadb-client util-linux dumb-init procps openssl gcc python3-dev libssl-dev libpcre2-dev;;
+    programs) echo age haproxy iproute2 jq memcached mariadb-server-core mariadb-client util-linux dumb-init procps openssl gcc python3-dev libssl-dev libpcre2-dev;;
     *) die "unknown target '$1'";;
   esac
 }

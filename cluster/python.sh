@@ -3,11 +3,11 @@
 # Creates a cached virtual environment from a requirements file and prints the path of its interpreter.
 # Defaults to the libraries that OpenStack uses to parse its configuration.
 . "$(dirname "$0")/env.sh"
-requirements=${1:-$here/../test/config-escaping/requirements.txt}
+requirements=${1:-$here/../test/programs/requirements.txt}
 # OpenStack services do not support the latest Python, and load Debian's python-ldap. They therefore use Debian's Python.
 # Tools use the version in .python-version, which uv finds in PATH or downloads.
 case $requirements in
-  *config-escaping/* | *images/releases/*) python=/usr/bin/python3;;
+  *test/programs/* | *images/releases/*) python=/usr/bin/python3;;
   *) python=$(<"$here/../.python-version");;
 esac
 venv=$oso_home/python/$({ echo "$python"; cat "$requirements"; } | sha256sum | cut -c 1-16)

@@ -9,7 +9,7 @@ it.each([
   [`${kinds}/mariadb/scripts/galera_agent.py`, `${kinds}/mariadb/galera.test.ts`],
   [`${kinds}/mariadb/scripts/galera_agent.py`, 'test/galera-sim/galera.sim.test.ts'],
   [`${kinds}/mariadb/scripts/galera_agent.py`, 'test/e2e/ha/galera.test.ts'],
-  ['src/machines/openstack/backup/scripts/archive.py', 'test/config-escaping/backup-archive.test.ts'],
+  ['src/machines/openstack/backup/scripts/archive.py', 'test/programs/backup-archive.test.ts'],
   ['src/machines/openstack/backup/deleted.ts', 'src/machines/openstack/backup/restore.sim.test.ts'],
   ['test/simulation/invariants/jobs.ts', 'test/simulation/data.sim.test.ts'],
   ['test/galera-sim/simulate.py', 'test/galera-sim/galera.sim.test.ts'],
@@ -22,7 +22,7 @@ it.each([
 
 it.each([
   [`${kinds}/rabbitmq/scripts/start_member.sh`, /galera|web-ui|helm-chart/],
-  ['src/tools/web/pages/overview.ts', /e2e|config-escaping|simulation/],
+  ['src/tools/web/pages/overview.ts', /e2e|programs|simulation/],
   ['src/kube/object.ts', /e2e/],
   ['scripts/test-changed/select.test.ts', /./],
   ['LICENSE', /./],

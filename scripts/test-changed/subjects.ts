@@ -32,7 +32,7 @@ export const subjects: readonly (readonly [sources: string, ...tests: string[]])
 
   // OpenStack
   [`${os}/**`, 'model/kinds.sim', 'scenarios/reference-cloud.sim', 'compatibility/deployments'],
-  [`${os}/**/*.{py,sh}`, 'config-escaping/assets'],
+  [`${os}/**/*.{py,sh}`, 'programs/assets'],
   [`${os}/backup/**`, 'e2e/{day2/backup,operations/operations,storage/restore}'],
   [`${os}/ceph/**`, 'ceph-check/*', 'e2e/{install/running-instance,storage/control-plane}'],
   [`${os}/clustering/**`, 'simulation/clusters.sim', 'e2e/ha/{nodes,scaling}'],
@@ -64,28 +64,29 @@ export const subjects: readonly (readonly [sources: string, ...tests: string[]])
   [`${kinds}/rabbitmq/**`, 'e2e/ha/{rabbitmq,server-upgrades}'],
 
   // The programs in Pods, which their tests take from a rendered Pod
-  [`${os}/backup/**`, 'config-escaping/{backup-*,restored-volumes}'],
-  [`${kinds}/cinder/**`, 'config-escaping/restored-volumes'],
-  [`${kinds}/nova/scripts/audit_instances.py`, 'config-escaping/restored-volumes'],
-  [`${os}/config/**`, 'config-escaping/{broker-url,config-check,options,url-json-env}'],
-  [`${os}/credentials/**`, 'config-escaping/{account-rights,database-password,identity,rabbitmq}'],
-  [`${os}/database/**`, 'config-escaping/{database-password,keystone-migration,service-records}'],
-  [`${os}/service/**`, 'config-escaping/{catalog,identity,options,paging,readiness,releases,service-clients}'],
-  [`${kinds}/memcached.ts`, 'config-escaping/{cache-clients,certificate-reload,memcached}'],
+  [`${os}/backup/**`, 'programs/{backup-*,restored-volumes}'],
+  [`${kinds}/cinder/**`, 'programs/restored-volumes'],
+  [`${kinds}/nova/scripts/audit_instances.py`, 'programs/restored-volumes'],
+  [`${os}/config/**`, 'configuration/{broker-url,options,url-json-env}', 'programs/config-check'],
+  [`${os}/credentials/**`, 'programs/{account-rights,database-password,identity,rabbitmq}'],
+  [`${os}/database/**`, 'programs/{database-password,keystone-migration,service-records}'],
   [
-    `${kinds}/{barbican,cinder,designate,glance,heat,manila,neutron,nova,octavia}/**`,
-    'config-escaping/service-clients',
+    `${os}/service/**`,
+    'configuration/options',
+    'programs/{catalog,identity,paging,readiness,releases,service-clients}',
   ],
-  [`${kinds}/{cinder,designate,heat,manila,octavia}/**`, 'config-escaping/{service-records,upgrade-programs}'],
-  [`${kinds}/{horizon,keystone}/**`, 'config-escaping/{identity,url-json-env}'],
-  [`${kinds}/nova/**`, 'config-escaping/migration-credentials'],
+  [`${kinds}/memcached.ts`, 'programs/{cache-clients,certificate-reload,memcached}'],
+  [`${kinds}/{barbican,cinder,designate,glance,heat,manila,neutron,nova,octavia}/**`, 'programs/service-clients'],
+  [`${kinds}/{cinder,designate,heat,manila,octavia}/**`, 'programs/{service-records,upgrade-programs}'],
+  [`${kinds}/{horizon,keystone}/**`, 'programs/identity', 'configuration/url-json-env'],
+  [`${kinds}/nova/**`, 'programs/migration-credentials'],
 
   // Installation and documentation
   ['{charts,config}/**', 'helm-chart/*', 'manifest-scans/*', 'api-server/admission-policy', 'e2e/install/install'],
   ['{scripts/monitoring,config/monitoring}/**', 'monitoring/*'],
   ['scripts/quickstart/**', '{compatibility,kubectl}/quickstart'],
   ['samples/**', 'kubectl/control-plane', 'operator-upgrade/upgrade'],
-  ['docs/{configure,operate,secure}/**', 'kubectl/how-to-configure', 'config-escaping/documented-commands'],
+  ['docs/{configure,operate,secure}/**', 'kubectl/how-to-configure', 'programs/documented-commands'],
   ['docs/tutorials/**', 'kubectl/tutorials'],
   ['docs/tutorials/deploy-a-cloud.md', 'e2e/guest/tutorial'],
 ];

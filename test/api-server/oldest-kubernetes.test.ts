@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { reservePort } from '../config-escaping/reserve-port.ts';
+import { reservePort } from '../programs/reserve-port.ts';
 import { toolCacheDir, toolPath } from '../support/tools.ts';
 import { testClusterEnv } from './operator.ts';
 

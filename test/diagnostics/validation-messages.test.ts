@@ -3,7 +3,7 @@ import { kinds } from '../../src/machines/index.ts';
 import * as services from '../../src/machines/openstack/kinds/services.ts';
 import { getCrdForKind } from '../api-server/validation-cases.ts';
 import { listFieldConstraints } from '../api-server/validation/schema-constraints.ts';
-import { hostileValues } from '../config-escaping/hostile-values.ts';
+import { hostileValues } from '../configuration/hostile-values.ts';
 import { renderTemplate } from '../support/secret-template.ts';
 
 // These tests snapshot the wording of validation errors. Other tests check which rule rejects which value.

@@ -4,10 +4,10 @@ import { forbiddenOptionMessages } from '../../src/machines/openstack/config/for
 import { kindByConfigFile, formatOptionVerdicts, optionNamesForFile, parseOptionList } from '../support/options.ts';
 
 /**
- * The file that lists every configuration option of every OpenStack service. `test/config-escaping/options.test.ts`
+ * The file that lists every configuration option of every OpenStack service. `test/configuration/options.test.ts`
  * checks the list against the installed OpenStack packages.
  */
-const path = new URL('../config-escaping/options.txt', import.meta.url);
+const path = new URL('../configuration/options.txt', import.meta.url);
 const options = parseOptionList(readFileSync(path, 'utf8'));
 
 it('accepts or rejects each OpenStack option in extraConfig as the snapshot lists', async () => {

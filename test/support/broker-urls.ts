@@ -1,5 +1,5 @@
 /**
- * Valid URLs for an external message broker. The operator must accept them. The tests in `test/config-escaping` also pass
+ * Valid URLs for an external message broker. The operator must accept them. The tests in `test/configuration` also pass
  * them to Nova and to oslo.messaging.
  */
 export const acceptedBrokerUrls = [

@@ -21,7 +21,7 @@ export function asset(moduleUrl: string, path: `${string}.${'py' | 'sh'}`): stri
  * Each import must have the form `from MODULE import NAMES`.
  */
 export function withPythonModules(modules: Readonly<Record<string, string>>, script: string): string {
-  const imports = new RegExp(`^from (${Object.keys(modules).join('|')}) import (\\([^)]*\\)|.*)\n`, 'gm');
+  const imports = new RegExp(`^from (?:pods\\.)?(${Object.keys(modules).join('|')}) import (\\([^)]*\\)|.*)\n`, 'gm');
   return Object.values(modules).join('') + script.replaceAll(imports, '');
 }
 

@@ -168,7 +168,7 @@ interface ForbiddenOption {
 
 /**
  * Config options that `extraConfig` must reject, with one or two examples per category. For the full list of allowed
- * and forbidden options, see test/config-escaping/options.txt.
+ * and forbidden options, see test/configuration/options.txt.
  */
 const forbiddenOptions: readonly ForbiddenOption[] = [
   { section: 'database', key: 'connection' },

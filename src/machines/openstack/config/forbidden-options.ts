@@ -22,7 +22,7 @@ export const forbiddenOptionMessages = {
  *
  * Classify an option by its effect, not by its name. For example, `password_regex` is harmless, but
  * `connection_parameters` can send the password to another host, and `pybasedir` changes the default path of a
- * template. test/config-escaping/options.txt lists every option with its group.
+ * template. test/configuration/options.txt lists every option with its group.
  */
 export interface RestrictedOptions extends Partial<Readonly<Record<keyof typeof forbiddenOptionMessages, string>>> {
   /**

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { insecureOptions } from './insecure-options.ts';
 
 it('lists only options that OpenStack declares', () => {
-  const lines = readFileSync('test/config-escaping/options.txt', 'utf8')
+  const lines = readFileSync('test/configuration/options.txt', 'utf8')
     .toLowerCase()
     .matchAll(/\[(.+)\] .+: (.+)/g);
   const declared = new Set(

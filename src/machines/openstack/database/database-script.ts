@@ -1,7 +1,7 @@
 import { asset, withPythonModules } from '../../engine/asset.ts';
 import { kollaVenvBinary } from '../service/service-container.ts';
 
-const modules = { service_database: asset(import.meta.url, 'scripts/service_database.py') };
+const modules = { service_database: asset(import.meta.url, '../../../pods/service_database.py') };
 
 /** Returns the command of a Python script that can import `service_database`. */
 export function databaseScriptCommand(script: string): readonly string[] {

@@ -34,7 +34,7 @@ export const placement = defineOpenStackService({
     '/etc/placement/placement.conf': (scope) => ({ DEFAULT: { state_path: '/tmp' }, cache: cacheConfigSection(scope) }),
   },
   checks: {
-    script: asset(import.meta.url, './scripts/placement_checks.py'),
+    script: asset(import.meta.url, 'placement/scripts/placement_checks.py'),
     adminPaths: ['/resource_providers', '/resource_providers/*/inventories', '/resource_providers/*/usages'],
   },
   restrictedOptions: [{ access: 'auth_strategy', code: 'pybasedir', wiring: 'tempdir state_path' }],

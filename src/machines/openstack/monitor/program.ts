@@ -2,7 +2,7 @@ import { asset, withPythonModules } from '../../engine/asset.ts';
 import { pagingModule } from '../service/paging-script.ts';
 import type { ServiceDescriptor } from '../service/service-descriptor.ts';
 
-const cloudChecksModule = asset(import.meta.url, 'scripts/cloud_checks.py');
+const cloudChecksModule = asset(import.meta.url, '../../../pods/cloud_checks.py');
 const monitorScript = asset(import.meta.url, 'scripts/monitor.py');
 
 /** Returns a self-contained Python program: the module `cloud_checks`, the checks of the services, and `script`. */

@@ -13,7 +13,7 @@ import { patchNames, runtimePatches, type PatchName } from './registry.ts';
 
 export const patchesConditionType = 'PatchesApplied';
 
-const checkScript = withPythonModules({ load_patch: loaderScript }, asset(import.meta.url, 'check_patches.py'));
+const checkScript = withPythonModules({ load_patch: loaderScript }, asset(import.meta.url, 'scripts/check_patches.py'));
 
 /** Returns the `python3` arguments that run `check_patches.py`. */
 export function patchCheckArguments(names: readonly PatchName[]): string[] {

@@ -10,7 +10,7 @@ import { patchNames, runtimePatches, type PatchName } from './registry.ts';
 
 type Env = Readonly<Record<string, string>>;
 
-export const loaderScript = asset(import.meta.url, 'load_patch.py');
+export const loaderScript = asset(import.meta.url, '../../../pods/load_patch.py');
 
 /**
  * Returns Python source that checks, applies and logs these patches in order. It is the same for all releases, because
@@ -75,7 +75,7 @@ export const siteModule = 'sitecustomize.py';
 
 /** The module of `sitePatches`, as a file for the configuration Secret. */
 export const sitePatchFiles = {
-  [siteModule]: [patchScript(serverPatches), asset(import.meta.url, 'load_cache_client.py')],
+  [siteModule]: [patchScript(serverPatches), asset(import.meta.url, 'scripts/load_cache_client.py')],
 } satisfies FileTemplates;
 
 /**

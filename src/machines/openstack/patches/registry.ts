@@ -37,7 +37,7 @@ interface RuntimePatch {
 }
 
 /** The Python module `ldap_probe`, for `withPythonModules`. */
-export const ldapProbeModule = { ldap_probe: asset(import.meta.url, '../service/scripts/ldap_probe.py') };
+export const ldapProbeModule = { ldap_probe: asset(import.meta.url, '../../../pods/ldap_probe.py') };
 
 /** The newest release for which the patches were reviewed. A test fails until it is the newest supported release. */
 const reviewed = '2026.2';
@@ -404,7 +404,7 @@ const patches = {
       `${ovsdb}.ovn_client:OVNClient.create_address_group`,
     ],
     onFailure: 'exit',
-    source: asset(import.meta.url, 'scripts/sync_ovn.py'),
+    source: asset(import.meta.url, 'scripts/complete_ovn_sync.py'),
   },
   'neutron-ovsdb-reconnect': {
     kinds: ['Neutron', 'Octavia'],

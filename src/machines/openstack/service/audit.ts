@@ -30,7 +30,7 @@ const repeatIntervalMs = 15 * 60_000;
 /** The result of another service's audit does not trigger a reconcile. */
 const pollIntervalMs = 10_000;
 
-const auditModule = asset(import.meta.url, 'scripts/audit.py');
+const auditModule = asset(import.meta.url, '../../../pods/audit.py');
 
 export interface AuditOptions<Spec> {
   /** A Python program that uses the module `audit`. */

@@ -12,7 +12,7 @@ export function kollaVenvBinary(executable: string): string {
 }
 
 /** Python source that makes garbage collection less frequent. It must run before OpenStack is imported. */
-export const relaxedGcScript = `${asset(import.meta.url, 'scripts/relaxed_gc.py')}\n`;
+export const relaxedGcScript = `${asset(import.meta.url, '../../../pods/relaxed_gc.py')}\n`;
 
 const runProgramScript = asset(import.meta.url, 'scripts/run_program.py');
 

@@ -40,7 +40,7 @@ export interface ServiceDescriptor {
 
 /** The checks of a service that the monitor and `kubectl openstack verify` run. */
 export interface ServiceChecks {
-  /** The source of the Python module `<service>_checks`. `monitor/scripts/cloud_checks.py` describes its functions. */
+  /** The source of the Python module `<service>_checks`. `pods/cloud_checks.py` describes its functions. */
   readonly script: string;
   /** The only paths that the module may read as an administrator. `*` stands for one segment. */
   readonly adminPaths?: readonly string[];

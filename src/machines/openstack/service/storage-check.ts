@@ -103,7 +103,7 @@ interface StorageCheck<Spec> extends Pick<
 
 const checkFileKey = (id: string, file: string): string => `${id}.${file}`;
 
-const checkLoopModule = asset(import.meta.url, 'scripts/check_loop.py');
+const checkLoopModule = asset(import.meta.url, '../../../pods/check_loop.py');
 
 /** Makes the modules `check_loop` and `store_owner` available to a Python script. */
 export const withCheckLoop = (script: string): string =>

@@ -14,7 +14,7 @@ import { Annotation, installationIDsPattern } from '../operator.ts';
 type Scope = RenderContext<unknown>;
 
 /** The Python module `store_owner`, for `withPythonModules`. It needs `storeOwnerEnv`. */
-export const storeOwnerModule = { store_owner: asset(import.meta.url, 'scripts/store_owner.py') };
+export const storeOwnerModule = { store_owner: asset(import.meta.url, '../../../pods/store_owner.py') };
 
 /** The exit code of a program that has found the marker of another installation. */
 export const storeInUseExitCode = 90;

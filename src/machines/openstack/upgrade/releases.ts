@@ -5,7 +5,7 @@ import type { StoredResource } from '../../engine/status/stored-status.ts';
 import { defineEntry } from '../../engine/checkpoint-entry.ts';
 
 /**
- * Facts about an OpenStack release. `test/config-escaping/releases.test.ts` checks them against the upstream packages.
+ * Facts about an OpenStack release. `test/programs/releases.test.ts` checks them against the upstream packages.
  */
 export interface OpenStackRelease {
   /**

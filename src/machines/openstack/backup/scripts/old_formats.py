@@ -1,6 +1,6 @@
 """Reads the backup formats that `archive.py` no longer writes. docs/reference/backup-format.md describes them.
 
-Each has a fixture in test/config-escaping/backup-formats. Version 0.2.0 needs no entry, because its backups are in the
+Each has a fixture in test/programs/backup-formats. Version 0.2.0 needs no entry, because its backups are in the
 current format, without an HMAC.
 """
 

@@ -20,8 +20,9 @@ from typing import Any, Optional
 
 import rados
 import rbd
-from check_loop import CheckError, run_checks
-from store_owner import STORE_IN_USE, claim_store
+
+from pods.check_loop import CheckError, run_checks
+from pods.store_owner import STORE_IN_USE, claim_store
 
 # These numbers must match `causes` in check.ts.
 UNREACHABLE, UNRESOLVABLE, KEY_REJECTED, WRONG_CLUSTER, NOT_FOUND, NO_PERMISSION, POOL_FULL, FAILING = range(1, 9)

@@ -6,7 +6,7 @@ import secrets
 import sys
 import time
 
-from keystone_client import Keystone, create_session, read_file
+from pods.keystone_client import Keystone, create_session, read_file
 
 clouds = json.loads(read_file("/etc/openstack/clouds.yaml"))["clouds"]
 url = os.environ["AUTH_URL"]

@@ -9,7 +9,7 @@ import os
 import sys
 from pathlib import Path
 
-from keystone_client import Keystone, read_file
+from pods.keystone_client import Keystone, read_file
 
 url, name = os.environ["AUTH_URL"], os.environ["CREDENTIAL"]
 keystone = Keystone(url, read_file("/etc/catalog/service-password"), os.environ["SERVICE_USER"], "service")

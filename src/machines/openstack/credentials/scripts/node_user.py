@@ -9,8 +9,16 @@ import os
 import sys
 from pathlib import Path
 
-from keystone_client import NODE_USER_DESCRIPTION, POLICY_EXEMPTIONS, Keystone, authenticate, create_session, read_file
 from keystoneauth1 import exceptions
+
+from pods.keystone_client import (
+    NODE_USER_DESCRIPTION,
+    POLICY_EXEMPTIONS,
+    Keystone,
+    authenticate,
+    create_session,
+    read_file,
+)
 
 url, service, name = os.environ["AUTH_URL"], os.environ["SERVICE_USER"], os.environ["CREDENTIAL"]
 keystone = Keystone(url, read_file("/etc/catalog/service-password"), service, "service")

@@ -8,9 +8,10 @@ import contextlib
 import json
 from typing import Any
 
-from entries import INVENTORY, OWNER, OWNER_PREFIX, RejectedError, check_owner, entry, finish, keystone, request
-from keystone_client import POLICY_EXEMPTIONS, create_session, read_file
 from keystoneauth1 import exceptions
+
+from entries import INVENTORY, OWNER, OWNER_PREFIX, RejectedError, check_owner, entry, finish, keystone, request
+from pods.keystone_client import POLICY_EXEMPTIONS, create_session, read_file
 
 RECORD = "inventory_role_assignments"
 

@@ -14,6 +14,7 @@ from typing import IO, Any
 from urllib.parse import urlsplit
 
 import requests
+
 from entries import (
     OWNER,
     RejectedError,

@@ -13,9 +13,10 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any, Optional
 
-from keystone_client import Keystone, read_file
 from keystoneauth1 import exceptions
-from paging import list_all
+
+from pods.keystone_client import Keystone, read_file
+from pods.paging import list_all
 
 INVENTORY = os.environ["INVENTORY"]
 OWNER_PREFIX = "Managed by OpenStackInventory "

@@ -7,7 +7,7 @@ import { castellanRestrictedOptions } from '../../config/forbidden-options.ts';
 import { kek, kekOption, projectKeysScript } from './kek.ts';
 
 const port = 9311;
-const loadPolicyScript = asset(import.meta.url, 'scripts/load_policy.py');
+const loadPolicyScript = asset(import.meta.url, 'scripts/load_barbican_policy.py');
 
 /**
  * The Barbican kind. Barbican is the OpenStack Key Manager service, which stores users' secrets encrypted in its
@@ -44,7 +44,7 @@ export const barbican = defineOpenStackService({
   encryptedValues: {
     [kek.secret.id]: 'SELECT plugin_meta FROM kek_data WHERE plugin_meta IS NOT NULL AND NOT deleted',
   },
-  checks: { script: asset(import.meta.url, '../scripts/barbican_checks.py') },
+  checks: { script: asset(import.meta.url, 'scripts/barbican_checks.py') },
   restrictedOptions: [
     {
       credential: 'kek login nss_password',

@@ -19,7 +19,7 @@ import { cinderFields, cinderValidationRules, type CinderSpec } from './spec.ts'
 import { cinderCeph as ceph, cinderUid as uid } from './storage.ts';
 import { patchScript } from '../../patches/load.ts';
 
-const loadPolicyScript = asset(import.meta.url, 'scripts/load_policy.py');
+const loadPolicyScript = asset(import.meta.url, 'scripts/load_cinder_policy.py');
 const apiPatches = patchScript(['cinder-internal-keystone', 'cinder-restored-volumes']);
 const workerPatches = patchScript(['cinder-heartbeat', 'cinder-root-helper']);
 const hasHeartbeatsScript = asset(import.meta.url, 'scripts/has_heartbeats.sh');
@@ -125,7 +125,7 @@ export const cinder = defineOpenStackService({
   },
   files: ceph.files,
   checks: {
-    script: asset(import.meta.url, '../scripts/cinder_checks.py'),
+    script: asset(import.meta.url, 'scripts/cinder_checks.py'),
     adminPaths: ['/v3/os-services', '/v3/scheduler-stats/get_pools', '/v3/volumes'],
   },
   restrictedOptions: [cinderRestrictedOptions, castellanRestrictedOptions],

@@ -108,7 +108,7 @@ export const glance = defineOpenStackService({
       cache: cacheConfigSection(scope),
     }),
   },
-  checks: { script: asset(import.meta.url, '../scripts/glance_checks.py') },
+  checks: { script: asset(import.meta.url, 'scripts/glance_checks.py') },
   restrictedOptions: [glanceRestrictedOptions, castellanRestrictedOptions],
   steps: ({ SecretsReady, ...steps }) => ({
     SecretsReady: {

@@ -17,7 +17,7 @@ import { generatedSecret, passwordGenerator } from '../../../resources/data/secr
 import { apiCAFileOption } from '../../tls/api-tls.ts';
 import { iniTemplate, type IniSections } from '../../config/secret-encodings.ts';
 
-const loadPolicyScript = asset(import.meta.url, 'scripts/load_policy.py');
+const loadPolicyScript = asset(import.meta.url, 'scripts/load_heat_policy.py');
 const purgeEngineRecords = databaseScriptCommand(asset(import.meta.url, 'scripts/purge_engine_records.py'));
 const configPath = '/etc/heat/heat.conf';
 
@@ -139,7 +139,7 @@ export const heat = defineOpenStackService({
   config: { [configPath]: heatSections },
   optionReaders: { [middlewareSections]: ['api'] },
   files: () => ({ [pasteFile]: pasteConfig }),
-  checks: { script: asset(import.meta.url, '../scripts/heat_checks.py') },
+  checks: { script: asset(import.meta.url, 'scripts/heat_checks.py') },
   restrictedOptions: [
     {
       credential: 'auth_encryption_key stack_domain_admin_password',

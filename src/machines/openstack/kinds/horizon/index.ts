@@ -58,7 +58,7 @@ const service: ServiceDescriptor = {
   usesApiVolume: () => false,
   hasAudit: () => false,
   rollback: 'supported',
-  checks: { script: asset(import.meta.url, '../scripts/horizon_checks.py') },
+  checks: { script: asset(import.meta.url, 'scripts/horizon_checks.py') },
   restrictedOptions: [],
   controlPlane: {
     readsPublicUrl: true,

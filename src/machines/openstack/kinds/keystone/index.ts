@@ -107,7 +107,7 @@ type Spec = ServiceSpec<typeof fields>;
 const checks = identityChecks<Spec>([ldapCheck, oidcCheck, objectStoreCheck]);
 
 const bootstrapScript = withKeystoneClient(asset(import.meta.url, 'scripts/bootstrap.py'));
-const loadPolicyScript = asset(import.meta.url, 'scripts/load_policy.py');
+const loadPolicyScript = asset(import.meta.url, 'scripts/load_keystone_policy.py');
 const tokenPatchesScript = patchScript(['access-rules', 'keystone-revoke-chain']);
 const escapeAlembicUrlScript = patchScript(['alembic-database-url']);
 
@@ -235,7 +235,7 @@ export const keystone = defineOpenStackService({
   }),
   encryptedValues: { [credentialKeys.secret.id]: 'SELECT encrypted_blob FROM credential' },
   checks: {
-    script: asset(import.meta.url, '../scripts/keystone_checks.py'),
+    script: asset(import.meta.url, 'scripts/keystone_checks.py'),
     adminPaths: ['/v3/services', '/v3/endpoints', '/v3/users', '/v3/projects', '/v3/role_assignments'],
   },
   restrictedOptions: [keystoneRestrictedOptions],

@@ -130,7 +130,7 @@ export const manila = defineOpenStackService({
     port: 8786,
     wsgi: 'manila.wsgi.api:application',
     healthPath: '/healthcheck',
-    preload: asset(import.meta.url, 'scripts/load_policy.py'),
+    preload: asset(import.meta.url, 'scripts/load_manila_policy.py'),
     mountedFiles: ({ cr }) => policy.mountedFiles(cr.spec),
   },
   workers: {
@@ -159,7 +159,7 @@ export const manila = defineOpenStackService({
   },
   files: (scope) => ({ ...ceph.files(scope), ...policy.files(scope.cr.spec) }),
   checks: {
-    script: asset(import.meta.url, '../scripts/manila_checks.py'),
+    script: asset(import.meta.url, 'scripts/manila_checks.py'),
     adminPaths: ['/v2/services', '/v2/scheduler-stats/pools'],
   },
   restrictedOptions: [manilaRestrictedOptions, castellanRestrictedOptions],

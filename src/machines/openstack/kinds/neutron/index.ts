@@ -41,7 +41,7 @@ import { patchScript } from '../../patches/load.ts';
 import { withEffectiveResources } from '../../../resources/pods/overrides.ts';
 import { usesIPv6 } from '../../../resources/network/ip-family.ts';
 
-const loadPolicyScript = asset(import.meta.url, 'scripts/load_policy.py');
+const loadPolicyScript = asset(import.meta.url, 'scripts/load_neutron_policy.py');
 const fillGeneveTable = databaseScriptCommand(asset(import.meta.url, 'scripts/fill_geneve_table.py'));
 const config = { '/etc/neutron/neutron.conf': neutronSections, '/etc/neutron/plugins/ml2/ml2_conf.ini': ml2Sections };
 
@@ -177,7 +177,7 @@ export const neutron = defineOpenStackService({
   files: (scope) => ({ ...ovnClientCertificateFiles(getOvnConnectionInfo(scope)), ...nodePolicy.files(scope.cr.spec) }),
   nodeFiles: metadataAgentConfigFiles,
   mountedFiles: (scope) => ovnClientCertificatePaths(getOvnConnectionInfo(scope)),
-  checks: { script: asset(import.meta.url, '../scripts/neutron_checks.py'), adminPaths: ['/v2.0/agents'] },
+  checks: { script: asset(import.meta.url, 'scripts/neutron_checks.py'), adminPaths: ['/v2.0/agents'] },
   restrictedOptions: [neutronRestrictedOptions],
   stepDescriptions: {
     SecretsReady: 'The Secrets that contain the passwords, the metadata proxy secret and the configuration exist.',

@@ -53,7 +53,7 @@ export const novaApiPorts = { api: 8774, metadata: 8775 };
 const databases = { api: 'nova_api', cell0: 'nova_cell0', cell: 'nova' };
 export const novaDatabaseNames = [databases.api, databases.cell, databases.cell0];
 
-const loadPolicyScript = asset(import.meta.url, 'scripts/load_policy.py');
+const loadPolicyScript = asset(import.meta.url, 'scripts/load_nova_policy.py');
 
 /** The programs of Nova's Jobs, by their key in the `-config` Secret. */
 const jobScripts: FileTemplates = {

@@ -256,7 +256,7 @@ export const nova = defineServiceKind({
   scalableComponents: novaControlComponents.filter((id) => id !== 'api'),
   configBlocker: (scope) => (usesFakeDriver(scope) ? southboundAddressBlocker(scope) : undefined),
   checks: {
-    script: asset(import.meta.url, '../scripts/nova_checks.py'),
+    script: asset(import.meta.url, 'scripts/nova_checks.py'),
     adminPaths: ['/v2.1/os-services', '/v2.1/servers'],
   },
   restrictedOptions: [novaRestrictedOptions, castellanRestrictedOptions],

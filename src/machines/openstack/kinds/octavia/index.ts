@@ -93,7 +93,7 @@ export const octavia = defineOpenStackService({
   configBlocker: (scope) => checkSameOvnNetwork(scope) ?? checkOvnAddresses(scope),
   files: (scope) => ovnClientCertificateFiles(getOvnConnectionInfo(scope)),
   mountedFiles: (scope) => ovnClientCertificatePaths(getOvnConnectionInfo(scope)),
-  checks: { script: asset(import.meta.url, '../scripts/octavia_checks.py') },
+  checks: { script: asset(import.meta.url, 'scripts/octavia_checks.py') },
   restrictedOptions: [
     castellanRestrictedOptions,
     {

@@ -31,12 +31,13 @@ from typing import Any, Optional
 from urllib.parse import urljoin
 
 import requests
-from cloud_checks import CHECKS, COLLECTORS, CannotCheckError, CheckError, Client, Context, Sample, describe_error
-from keystone_checks import find_keystone_drift
 from keystoneauth1 import exceptions
 from keystoneauth1.identity import v3
 from keystoneauth1.session import Session
+
+from keystone_checks import find_keystone_drift
 from nova_checks import check_instance
+from pods.cloud_checks import CHECKS, COLLECTORS, CannotCheckError, CheckError, Client, Context, Sample, describe_error
 
 REQUEST_SECONDS = 20
 RETRY_SECONDS = 20

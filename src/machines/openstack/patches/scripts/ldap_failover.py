@@ -15,7 +15,8 @@ from urllib.parse import quote
 import ldap
 from keystone.exception import LDAPServerConnectionError
 from keystone.identity.backends.ldap.common import BaseLdap
-from ldap_probe import is_handshake_late
+
+from pods.ldap_probe import is_handshake_late
 
 RETRY_SECONDS = 300
 SERVER_ERRORS = (LDAPServerConnectionError, ldap.TIMEOUT, ldap.CONNECT_ERROR, ldap.UNAVAILABLE, ldap.BUSY)

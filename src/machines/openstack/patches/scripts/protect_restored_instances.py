@@ -5,7 +5,8 @@ from typing import Any
 from nova import objects
 from nova import service as nova_service
 from nova.compute import power_state
-from restore_lock import LOCK_REASON, PREVIOUS_LOCK, is_restore_lock, matches_domain
+
+from pods.restore_lock import LOCK_REASON, PREVIOUS_LOCK, is_restore_lock, matches_domain
 
 
 def is_unconfirmed(instance: Any) -> bool:

@@ -16,8 +16,9 @@ from cinder.compute import nova
 from cinder.db import api as db
 from cinder.group import api as group_api
 from cinder.volume import api as volume_api
-from restore_lock import LOCK_REASON
-from volume_lock import VOLUME_LOCK
+
+from pods.restore_lock import LOCK_REASON
+from pods.volume_lock import VOLUME_LOCK
 
 
 def list_attachments(context: Any, volume_id: str) -> list[Any]:

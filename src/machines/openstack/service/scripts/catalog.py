@@ -10,8 +10,9 @@ import sys
 from pathlib import Path
 from typing import Any
 
-from keystone_client import Keystone, create_session, read_file
 from keystoneauth1.identity import v3
+
+from pods.keystone_client import Keystone, create_session, read_file
 
 OWNER_PREFIX = "openstack-operator: "
 ENTRY_FILE = Path("/etc/catalog/catalog.json")

@@ -13,7 +13,8 @@ from typing import Any, Optional
 import oslo_messaging
 from amqp.exceptions import NotFound, PreconditionFailed
 from oslo_config import cfg
-from store_owner import STORE_IN_USE, claim_store
+
+from pods.store_owner import STORE_IN_USE, claim_store
 
 
 def read_owner(connection: Any, marker: str) -> Optional[str]:

@@ -11,8 +11,9 @@ from typing import Any, NamedTuple, Optional
 
 import rbd
 import sqlalchemy
-from audit import Difference, connect_to_database, list_rbd_images, query, report, settings
-from volume_lock import VOLUME_LOCK
+
+from pods.audit import Difference, connect_to_database, list_rbd_images, query, report, settings
+from pods.volume_lock import VOLUME_LOCK
 
 GIB = 1 << 30
 VOLUMES = """SELECT id, COALESCE(_name_id, id) AS name_id, size, host, status, multiattach,

@@ -12,8 +12,9 @@ from pathlib import Path
 
 import dns.message
 import dns.query
-from central_client import connect_to_central
 from designate import objects
+
+from central_client import connect_to_central
 
 ZONE = "check.designate.invalid."
 INTERVAL_SECONDS = 30

@@ -9,9 +9,10 @@ servers of secondary zones. Before 2026.2, it also fails to remove a name server
 import json
 import sys
 
-from central_client import connect_to_central
 from designate import objects, policy, storage
 from designate.objects.adapters import DesignateAdapter
+
+from central_client import connect_to_central
 
 central, admin = connect_to_central()
 policy.init()

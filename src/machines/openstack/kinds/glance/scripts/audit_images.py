@@ -9,7 +9,7 @@ import re
 from collections.abc import Iterator
 from pathlib import Path
 
-from audit import Difference, list_rbd_images, query, report, settings
+from pods.audit import Difference, list_rbd_images, query, report, settings
 from s3_client import connect_to_s3
 
 LOCATIONS = """SELECT i.id, l.value FROM images i JOIN image_locations l ON l.image_id = i.id

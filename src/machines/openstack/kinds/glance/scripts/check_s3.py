@@ -8,9 +8,10 @@ from contextlib import suppress
 from typing import Optional
 
 from botocore import exceptions, parsers
-from check_loop import CheckError, run_checks
+
+from pods.check_loop import CheckError, run_checks
+from pods.store_owner import STORE_IN_USE, claim_store
 from s3_client import connect_to_s3
-from store_owner import STORE_IN_USE, claim_store
 
 # These numbers must match `causes` in s3.ts.
 UNREACHABLE, UNTRUSTED, KEY_REJECTED, KEY_UNUSABLE, NO_BUCKET, WRONG_REGION, NO_PERMISSION, FAILING = range(1, 9)

@@ -9,7 +9,8 @@ import os
 import sys
 
 import sqlalchemy
-from service_database import connect
+
+from pods.service_database import connect
 
 config_file, *command = sys.argv[1:]
 try:

@@ -9,7 +9,7 @@ import os
 import subprocess
 import sys
 
-from keystone_client import POLICY_EXEMPTIONS, WITHOUT_POLICIES_ENV, Keystone
+from pods.keystone_client import POLICY_EXEMPTIONS, WITHOUT_POLICIES_ENV, Keystone
 
 os.environ.update(WITHOUT_POLICIES_ENV)
 url, region = os.environ["OS_BOOTSTRAP_INTERNAL_URL"], os.environ["OS_BOOTSTRAP_REGION_ID"]

@@ -30,9 +30,10 @@ from pathlib import Path
 from typing import Any, Optional
 from urllib.parse import quote_plus, urlencode, urlsplit
 
-from keystone_client import Keystone
 from keystoneauth1 import exceptions
-from ldap_probe import is_handshake_late
+
+from pods.keystone_client import Keystone
+from pods.ldap_probe import is_handshake_late
 
 # These numbers must match `causes` in identity-check.ts.
 UNREACHABLE, REJECTED, MISCONFIGURED, MAPPING_FAILED, DEGRADED = range(1, 6)

@@ -19,8 +19,9 @@ from keystone import conf, exception
 from keystone.common import provider_api, sql
 from keystone.identity.backends.sql_model import LocalUser
 from keystone.server import wsgi
-from keystone_client import POLICY_EXEMPTIONS, WITHOUT_POLICIES_ENV
 from werkzeug.test import Client
+
+from pods.keystone_client import POLICY_EXEMPTIONS, WITHOUT_POLICIES_ENV
 
 os.environ.update(WITHOUT_POLICIES_ENV)
 # The status quotes the end of the log.

@@ -9,7 +9,8 @@ from collections.abc import Iterator
 from typing import Any, Optional
 
 import rados
-from audit import CEPH_TIMEOUTS, Difference, query, report, settings
+
+from pods.audit import CEPH_TIMEOUTS, Difference, query, report, settings
 
 GIB = 1 << 30
 # A subvolume has the ID of its share instance as its name, unless it was imported with `share adopt`.

@@ -10,7 +10,7 @@ import re
 import subprocess
 import sys
 
-from service_database import connect, read_option
+from pods.service_database import connect, read_option
 
 BATCH_SIZE = 4096
 MAX_ID = 2**24 - 1

@@ -15,9 +15,10 @@ import sys
 from functools import partial
 from typing import Any
 
-from keystone_client import create_session, read_file
 from keystoneauth1 import exceptions
-from paging import list_all
+
+from pods.keystone_client import create_session, read_file
+from pods.paging import list_all
 
 PREFIX = "node-groups-"
 

@@ -12,8 +12,9 @@ from typing import Any, NamedTuple, Optional
 from xml.etree import ElementTree
 
 import libvirt
-from audit import Difference, query, report, settings
-from restore_lock import is_restore_lock, matches_domain
+
+from pods.audit import Difference, query, report, settings
+from pods.restore_lock import is_restore_lock, matches_domain
 
 INSTANCES = """SELECT i.uuid, i.host, i.vm_state, i.task_state, i.launched_at, i.vcpus, i.memory_mb, i.locked_by, m.value
   FROM instances i LEFT JOIN instance_system_metadata m

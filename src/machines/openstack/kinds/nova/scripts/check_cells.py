@@ -10,7 +10,8 @@ import os
 import sys
 
 import sqlalchemy
-from service_database import connect
+
+from pods.service_database import connect
 
 CELL0_UUID = "00000000-0000-0000-0000-000000000000"
 config_file, cell_name, cell0_database, *command = sys.argv[1:]

@@ -21,9 +21,10 @@ import sys
 import time
 from typing import Any
 
-from keystone_client import create_session, read_file
 from keystoneauth1 import exceptions
-from paging import list_all
+
+from pods.keystone_client import create_session, read_file
+from pods.paging import list_all
 
 hosts = os.environ["HOSTS"].split()
 session = create_session(os.environ["AUTH_URL"], "nova", read_file("/etc/nova/service-password"), "service")

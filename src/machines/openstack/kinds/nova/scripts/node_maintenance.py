@@ -21,10 +21,11 @@ import time
 from datetime import datetime, timedelta, timezone
 from typing import Any, Optional
 
-from keystone_client import create_session, read_file
 from keystoneauth1 import exceptions
-from paging import list_all
-from restore_lock import LOCK_REASON
+
+from pods.keystone_client import create_session, read_file
+from pods.paging import list_all
+from pods.restore_lock import LOCK_REASON
 
 # Identifies the services that this program disabled. It never enables any other service.
 DISABLED_REASON = "Kubernetes node is cordoned (openstack-operator)"

@@ -4,6 +4,7 @@ import threading
 import time
 
 import uwsgi
+
 from load_balancers import LOG, Repairer, is_busy, list_ids, load
 
 INTERVAL_SECONDS = 30

@@ -8,9 +8,10 @@ import time
 from pathlib import Path
 from typing import Any
 
-from load_balancers import LOG, Repairer, is_busy, list_children, list_ids, load
 from octavia.api.drivers.driver_agent import driver_listener
 from octavia.common import service
+
+from load_balancers import LOG, Repairer, is_busy, list_children, list_ids, load
 
 # The API runs at the same time. A change that is still pending after this time counts as interrupted.
 CHANGE_SECONDS = 60

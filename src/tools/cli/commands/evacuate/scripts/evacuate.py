@@ -13,8 +13,9 @@ import time
 from typing import Any, Optional
 
 import openstack
-from paging import list_all
-from restore_lock import LOCK_REASON
+
+from pods.paging import list_all
+from pods.restore_lock import LOCK_REASON
 
 # Nova reports a stopped service as up for another minute.
 SERVICE_DOWN_SECONDS = 120

@@ -36,15 +36,16 @@ from typing import Any, Optional
 
 import openstack
 import requests
+
 from barbican_checks import read_secrets, secret_path, update_secret
-from cloud_checks import CheckError, Client, Context, describe_error, poll
 from designate_checks import read_zones, update_zone
 from heat_checks import read_stacks
 from manila_checks import call_manila, create_share, list_in_manila
 from neutron_checks import update_network
 from nova_checks import boot_instance
 from octavia_checks import delete_load_balancer, read_load_balancers, update_load_balancer
-from paging import list_all
+from pods.cloud_checks import CheckError, Client, Context, describe_error, poll
+from pods.paging import list_all
 from ssh_checks import SshTest, create_private_flavor, find_external_networks, wait_for_gateway
 
 PROJECT_TAG = "openstack-verify"

@@ -14,9 +14,9 @@ import time
 from collections.abc import Callable
 from typing import Any, Optional
 
-from cloud_checks import CheckError, Context, describe_error, poll
 from neutron_checks import update_network
 from nova_checks import describe_down_services, list_nova_services
+from pods.cloud_checks import CheckError, Context, describe_error, poll
 
 # A port that Neutron cannot activate fails after Nova's `vif_plugging_timeout`, which is 300 s.
 BUILD_SECONDS = 420

@@ -3,7 +3,7 @@
 import time
 from typing import Any
 
-from cloud_checks import CheckError, Context, ensure_one, monitored
+from pods.cloud_checks import CheckError, Context, ensure_one, monitored
 
 
 def secret_path(secret: Any) -> str:

@@ -4,7 +4,7 @@ import time
 from collections.abc import Iterator
 from typing import Any
 
-from cloud_checks import CheckError, Context, Sample, collected, ensure_one, list_down, monitored, sample_services
+from pods.cloud_checks import CheckError, Context, Sample, collected, ensure_one, list_down, monitored, sample_services
 
 VOLUME_STATUSES = ("attaching", "available", "creating", "deleting", "detaching", "error", "error_deleting", "in-use")
 

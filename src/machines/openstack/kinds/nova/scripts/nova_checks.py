@@ -4,7 +4,8 @@ import time
 from collections.abc import Iterator
 from typing import Any
 
-from cloud_checks import (
+from neutron_checks import require_own_network
+from pods.cloud_checks import (
     CannotCheckError,
     CheckError,
     Context,
@@ -15,7 +16,6 @@ from cloud_checks import (
     poll,
     sample_services,
 )
-from neutron_checks import require_own_network
 
 NOVA_CONTROLLERS = ("nova-scheduler", "nova-conductor")
 INSTANCE_STATUSES = ("active", "build", "error", "paused", "shelved_offloaded", "shutoff", "suspended", "verify_resize")

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { SecretValueRef, SecretTemplate } from '../../src/machines/engine/secret-template.ts';
 import { hostileValues, isRejectedByEncoding, randomUnicodeValues } from './hostile-values.ts';
-import { parseWithPython } from './subprocess.ts';
+import { parseWithPython } from '../programs/subprocess.ts';
 import { renderTemplate } from '../support/secret-template.ts';
 
 /** These tests cover values in URLs, JSON strings and environment variables. */

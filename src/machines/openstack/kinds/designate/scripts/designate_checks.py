@@ -3,7 +3,7 @@
 import time
 from typing import Any
 
-from cloud_checks import CheckError, Context, ensure_one, monitored, poll
+from pods.cloud_checks import CheckError, Context, ensure_one, monitored, poll
 
 
 @monitored("designate", "read")

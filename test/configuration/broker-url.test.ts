@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { acceptedBrokerUrls, unusableBrokerUrls } from '../support/broker-urls.ts';
-import { oldestAndNewestRelease, pythonPathForRelease } from './package-options.ts';
-import { runSubprocess } from './subprocess.ts';
+import { oldestAndNewestRelease, pythonPathForRelease } from '../programs/package-options.ts';
+import { runSubprocess } from '../programs/subprocess.ts';
 
 /** Prints each URL for which kombu gets the same credentials, hosts and virtual host as oslo.messaging has parsed. */
 const printUsableUrls = `import sys, kombu

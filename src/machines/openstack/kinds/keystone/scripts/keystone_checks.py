@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from typing import Any
 
-from cloud_checks import Context, monitored
+from pods.cloud_checks import Context, monitored
 
 
 @monitored("keystone", "read")

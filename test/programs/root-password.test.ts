@@ -1,7 +1,7 @@
 import { userInfo } from 'node:os';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { TerminalError } from '../../src/kube/errors.ts';
-import { hostileValues, isRejectedByEncoding, randomAsciiPasswords } from './hostile-values.ts';
+import { hostileValues, isRejectedByEncoding, randomAsciiPasswords } from '../configuration/hostile-values.ts';
 import { runSubprocess } from './subprocess.ts';
 import { mariadbFixture, MariaDBTestServer } from './mariadb-server.ts';
 import { renderConfigFiles } from './render.ts';

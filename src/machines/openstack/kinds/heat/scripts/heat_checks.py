@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from cloud_checks import Context, monitored
+from pods.cloud_checks import Context, monitored
 
 
 @monitored("heat", "read")

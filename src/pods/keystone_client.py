@@ -13,7 +13,8 @@ from urllib.parse import parse_qsl
 from keystoneauth1 import exceptions
 from keystoneauth1.identity import v3
 from keystoneauth1.session import Session
-from paging import list_all
+
+from pods.paging import list_all
 
 NODE_USER_DESCRIPTION = "openstack-operator: compute nodes"
 REQUEST_TIMEOUT_SECONDS = 120

@@ -2,7 +2,7 @@
 
 import time
 
-from cloud_checks import Context, ensure_one, monitored
+from pods.cloud_checks import Context, ensure_one, monitored
 
 
 @monitored("glance", "read")

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { keystone } from '../../src/machines/openstack/kinds/keystone/index.ts';
-import { hostileValues, isRejectedByEncoding, randomAsciiPasswords } from './hostile-values.ts';
+import { hostileValues, isRejectedByEncoding, randomAsciiPasswords } from '../configuration/hostile-values.ts';
 import { parseWithPython, runSubprocess } from './subprocess.ts';
 import { MariaDBTestServer } from './mariadb-server.ts';
 import { renderConfigFiles, renderJobContainer, type ResourceFixture } from './render.ts';

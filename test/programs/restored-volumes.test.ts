@@ -22,7 +22,7 @@ import { runSubprocess } from './subprocess.ts';
 const readScript = (path: `${string}.${'py' | 'sh'}`) => asset(import.meta.url, `../../src/machines/openstack/${path}`);
 const importScript = readScript('backup/scripts/import.sh');
 const auditPrograms = [cinderAudit, novaAudit].map(({ script }) =>
-  withPythonModules({ audit: readScript('service/scripts/audit.py') }, script),
+  withPythonModules({ audit: readScript('../../pods/audit.py') }, script),
 );
 const auditSettings = { config: '/etc/cinder/cinder.conf', user: 'cinder', pools: { 'rbd-ceph': 'volumes' } };
 const releases = Object.keys(supportedReleases);

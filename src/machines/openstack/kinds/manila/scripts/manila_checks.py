@@ -4,7 +4,7 @@ import time
 from collections.abc import Iterator
 from typing import Any
 
-from cloud_checks import (
+from pods.cloud_checks import (
     CheckError,
     Client,
     Context,

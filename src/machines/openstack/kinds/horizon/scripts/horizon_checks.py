@@ -1,6 +1,6 @@
 """The checks of Horizon, which has no catalog entry."""
 
-from cloud_checks import CheckError, Context, monitored
+from pods.cloud_checks import CheckError, Context, monitored
 
 
 @monitored("horizon", "read")

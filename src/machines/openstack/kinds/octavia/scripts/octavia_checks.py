@@ -3,8 +3,8 @@
 import time
 from typing import Any
 
-from cloud_checks import CheckError, Context, ensure_one, monitored, poll
 from neutron_checks import require_own_network
+from pods.cloud_checks import CheckError, Context, ensure_one, monitored, poll
 
 
 def call_octavia(context: Context, method: str, path: str = "", **options: Any) -> Any:

@@ -47,7 +47,7 @@ interface RunResult {
 }
 
 async function execute(...runs: Run[]): Promise<RunResult[]> {
-  const command = [process.env['TEST_PYTHON'] ?? '', 'test/config-escaping/verify_cloud.py'];
+  const command = [process.env['TEST_PYTHON'] ?? '', 'test/programs/verify_cloud.py'];
   const { stdout, stderr } = await runSubprocess(command, JSON.stringify({ script: buildSmokeTest(kinds), runs }));
   expect(stderr).toBe('');
   return JSON.parse(stdout) as RunResult[];

@@ -6,9 +6,9 @@ import { renderCloudsYaml } from '../../src/tools/cli/commands/clouds-yaml.ts';
 import { adminUserIdentity } from '../../src/tools/cli/commands/verify/admin-pod.ts';
 import { supportedReleases } from '../../src/machines/openstack/upgrade/releases.ts';
 import { hostileValues, randomUnicodeValues } from './hostile-values.ts';
-import { FakeKeystoneServer } from './fake-keystone.ts';
-import { pythonPathForRelease } from './package-options.ts';
-import { runSubprocess } from './subprocess.ts';
+import { FakeKeystoneServer } from '../programs/fake-keystone.ts';
+import { pythonPathForRelease } from '../programs/package-options.ts';
+import { runSubprocess } from '../programs/subprocess.ts';
 
 /** Prints the password that openstacksdk reads for each clouds.yaml entry, and a token for the last entry. */
 const program = `import json, sys

@@ -8,7 +8,7 @@ import {
   sharedOptionsFile,
   type ServiceOption,
 } from '../support/options.ts';
-import { type PackageOptionList, listPackageOptions, type OsloOptionName } from './package-options.ts';
+import { type PackageOptionList, listPackageOptions, type OsloOptionName } from '../programs/package-options.ts';
 
 const packageOf = (kind: string): string =>
   (['Heat', 'Placement'].includes(kind) ? 'openstack-' : '') + kind.toLowerCase();

@@ -11,7 +11,7 @@ import sys
 from pathlib import Path
 from typing import Any, Optional
 
-from load_patch import check_targets
+from pods.load_patch import check_targets
 
 REJECTED = 65
 

@@ -4,7 +4,7 @@ import time
 from collections.abc import Iterator
 from typing import Any
 
-from cloud_checks import CannotCheckError, CheckError, Context, Sample, collected, ensure_one, monitored
+from pods.cloud_checks import CannotCheckError, CheckError, Context, Sample, collected, ensure_one, monitored
 
 
 def list_own_networks(context: Context) -> Any:

@@ -2,8 +2,9 @@
 
 from collections.abc import Iterator
 
-from cloud_checks import CannotCheckError, Context, Sample, collected, monitored
 from keystoneauth1 import exceptions
+
+from pods.cloud_checks import CannotCheckError, Context, Sample, collected, monitored
 
 
 @monitored("placement", "read")

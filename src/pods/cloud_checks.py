@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, field
 from typing import Any, Optional, TypeVar
 
-from paging import list_all
+from pods.paging import list_all
 
 # The name, the labels and the value of a gauge.
 Sample = tuple[str, dict[str, str], float]

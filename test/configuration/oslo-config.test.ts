@@ -5,8 +5,8 @@ import { afterAll, expect, it } from 'vitest';
 import type { SecretTemplate } from '../../src/machines/engine/secret-template.ts';
 import { keystone } from '../../src/machines/openstack/kinds/keystone/index.ts';
 import { hostileValues, isRejectedByEncoding, randomUnicodeValues } from './hostile-values.ts';
-import { parseWithPython } from './subprocess.ts';
-import { renderConfigFiles } from './render.ts';
+import { parseWithPython } from '../programs/subprocess.ts';
+import { renderConfigFiles } from '../programs/render.ts';
 import { iniTemplate } from '../../src/machines/openstack/config/secret-encodings.ts';
 import { renderTemplate } from '../support/secret-template.ts';
 
