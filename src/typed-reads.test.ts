@@ -1,6 +1,6 @@
 import { globSync, readFileSync } from 'node:fs';
 import { describe, expect, expectTypeOf, it } from 'vitest';
-import type { KeystoneSpec } from './machines/openstack/service/identity.ts';
+import type { KeystoneSpec } from './machines/openstack/clients/identity.ts';
 import { Builtin, ofType, type KubeObject, type ResourceType } from './kube/object.ts';
 import type { Cached, CachedJob, CachedPod, CachedSecret } from './machines/engine/render-context.ts';
 import { mariadb } from './machines/openstack/kinds/mariadb/index.ts';

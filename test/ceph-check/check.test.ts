@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { cephCheckScript as script } from '../../src/machines/openstack/ceph/check.ts';
 import { cephClusterField, listMonitorAddresses } from '../../src/machines/openstack/ceph/spec.ts';
-import { storeInUseExitCode } from '../../src/machines/openstack/service/store-owner.ts';
+import { storeInUseExitCode } from '../../src/machines/openstack/clients/store-owner.ts';
 import { cephExitCodes } from '../../src/tools/sandbox/faults/service-faults.ts';
 import { RealCeph } from '../support/real-ceph.ts';
 

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { consoleProxyContainer, type VncConsoleSpec } from '../../src/machines/openstack/kinds/nova/consoles.ts';
-import { kollaVenvPath } from '../../src/machines/openstack/service/service-container.ts';
+import { kollaVenvPath } from '../../src/machines/openstack/pods/service-container.ts';
 import { createRenderContext } from '../support/render-context.ts';
 import { oldestAndNewestRelease, pythonPathForRelease } from './package-options.ts';
 import { reservePort } from './reserve-port.ts';

@@ -11,8 +11,8 @@ import {
   externalServerFiles,
 } from '../../src/machines/openstack/kinds/mariadb/external.ts';
 import { databaseSqlFiles } from '../../src/machines/openstack/database/database.ts';
-import { externalServerCommand } from '../../src/machines/openstack/database/external-server.ts';
-import { storeInUseExitCode } from '../../src/machines/openstack/service/store-owner.ts';
+import { externalServerCommand } from '../../src/machines/openstack/clients/external-server.ts';
+import { storeInUseExitCode } from '../../src/machines/openstack/clients/store-owner.ts';
 import { createTestCa } from '../support/certificates.ts';
 import { startMySQL, type MySQLServer } from '../support/mysql-server.ts';
 import { renderTemplate } from '../support/secret-template.ts';

@@ -11,7 +11,7 @@ import { heat } from '../../src/machines/openstack/kinds/heat/index.ts';
 import { horizon } from '../../src/machines/openstack/kinds/horizon/index.ts';
 import { keyDirectory } from '../../src/machines/openstack/kinds/horizon/settings.ts';
 import { checkScript } from '../../src/machines/openstack/kinds/keystone/identity-check.ts';
-import { withKeystoneClient } from '../../src/machines/openstack/service/keystone-client-script.ts';
+import { withKeystoneClient } from '../../src/machines/openstack/clients/keystone-client-script.ts';
 import { passwordOf, RealDirectory, RealProvider } from '../support/identity-servers.ts';
 import { prepareKeystone, waitOptions } from './keystone-server.ts';
 import { oldestAndNewestRelease } from './package-options.ts';

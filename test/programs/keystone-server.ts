@@ -4,7 +4,7 @@ import { chmodSync, closeSync, globSync, mkdirSync, openSync, readFileSync, syml
 import { basename, dirname, join } from 'node:path';
 import { expect, vi } from 'vitest';
 import { keystone } from '../../src/machines/openstack/kinds/keystone/index.ts';
-import { kollaVenvPath } from '../../src/machines/openstack/service/service-container.ts';
+import { kollaVenvPath } from '../../src/machines/openstack/pods/service-container.ts';
 import { killPidNamespace } from './container-process.ts';
 import { MariaDBTestServer } from './mariadb-server.ts';
 import { pythonPathForRelease } from './package-options.ts';

@@ -5,7 +5,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
-import { kollaVenvBinary, kollaVenvPath } from '../../src/machines/openstack/service/service-container.ts';
+import { kollaVenvBinary, kollaVenvPath } from '../../src/machines/openstack/pods/service-container.ts';
 import { launchedCommand } from '../support/launched-command.ts';
 import { isReady, type TestCluster } from '../support/test-cluster.ts';
 import { pythonPathForRelease } from './package-options.ts';

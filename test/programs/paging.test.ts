@@ -3,7 +3,7 @@
 import { globSync, readFileSync } from 'node:fs';
 import { beforeAll, expect, it } from 'vitest';
 import { withPythonModules } from '../../src/machines/engine/asset.ts';
-import { pagingModule } from '../../src/machines/openstack/service/paging-script.ts';
+import { pagingModule } from '../../src/machines/openstack/clients/paging-script.ts';
 import { runSubprocess } from './subprocess.ts';
 
 const all = 'abcde';

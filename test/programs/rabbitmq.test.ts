@@ -10,7 +10,7 @@ import { Builtin } from '../../src/kube/object.ts';
 import { heat } from '../../src/machines/openstack/kinds/heat/index.ts';
 import { rabbitmqTuningLines } from '../../src/machines/openstack/kinds/rabbitmq/tuning.ts';
 import { brokerClaimScript } from '../../src/machines/openstack/service/broker-claim.ts';
-import { storeInUseExitCode } from '../../src/machines/openstack/service/store-owner.ts';
+import { storeInUseExitCode } from '../../src/machines/openstack/clients/store-owner.ts';
 import { defaultRelease } from '../../src/machines/openstack/upgrade/releases.ts';
 import { createTestCa, issueTestTlsSecretData } from '../support/certificates.ts';
 import { launchedCommand } from '../support/launched-command.ts';

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { withRelaxedPythonGc } from '../../src/machines/openstack/service/service-container.ts';
+import { withRelaxedPythonGc } from '../../src/machines/openstack/pods/service-container.ts';
 import { runSubprocess } from './subprocess.ts';
 
 const python = process.env['TEST_PYTHON'] ?? '';

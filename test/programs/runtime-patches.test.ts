@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { jobOutputPatterns } from '../../src/machines/openstack/job-outputs.ts';
-import { patchCheckArguments } from '../../src/machines/openstack/patches/check.ts';
+import { patchCheckArguments } from '../../src/machines/openstack/service/patch-check.ts';
 import { disabledPatchesField, patchScript } from '../../src/machines/openstack/patches/load.ts';
 import { patchNames, runtimePatches, type PatchName } from '../../src/machines/openstack/patches/registry.ts';
 import { supportedReleases } from '../../src/machines/openstack/upgrade/releases.ts';

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { s3CheckScript } from '../../src/machines/openstack/kinds/glance/s3.ts';
 import { patchScript } from '../../src/machines/openstack/patches/load.ts';
-import { storeInUseExitCode } from '../../src/machines/openstack/service/store-owner.ts';
+import { storeInUseExitCode } from '../../src/machines/openstack/clients/store-owner.ts';
 import { defaultRelease } from '../../src/machines/openstack/upgrade/releases.ts';
 import { pythonPathForRelease } from './package-options.ts';
 import { runSubprocess } from './subprocess.ts';

@@ -3,7 +3,7 @@ import { dirname, join } from 'node:path';
 import { expect } from 'vitest';
 import type { KindDefinition } from '../../src/machines/engine/kind.ts';
 import type { Checkpoint } from '../../src/machines/engine/checkpoint.ts';
-import { kollaVenvPath } from '../../src/machines/openstack/service/service-container.ts';
+import { kollaVenvPath } from '../../src/machines/openstack/pods/service-container.ts';
 import { runSubprocess } from './subprocess.ts';
 import type { MariaDBTestServer } from './mariadb-server.ts';
 import { renderConfigFiles, renderJobContainer, type ResourceFixture, type HostPathRewriter } from './render.ts';

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { connect as connectTls } from 'node:tls';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { kollaVenvPath } from '../../src/machines/openstack/service/service-container.ts';
+import { kollaVenvPath } from '../../src/machines/openstack/pods/service-container.ts';
 import {
   renderUwsgiConfig,
   uwsgiContainerOptions,

@@ -4,7 +4,7 @@ import type { StoredResource } from '../engine/status/stored-status.ts';
 import { certificateSecrets } from './tls/certificate-secrets.ts';
 import { secretEncodings } from './config/secret-encodings.ts';
 import { listSecurityRisks } from './config/security-risks.ts';
-import { describeRestore, findPausingRestore, findRestoreOfData } from './database/restore-state.ts';
+import { describeRestore, findPausingRestore, findRestoreOfData } from './restore-state.ts';
 import { jobOutputPatterns } from './job-outputs.ts';
 import { explainMissingPin } from './pods/image-tags.ts';
 import { runbook } from './runbook/runbook.ts';

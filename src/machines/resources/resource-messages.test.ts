@@ -13,7 +13,7 @@ import { Builtin, HTTPRoute, type KubeObject } from '../../kube/object.ts';
 import type { SecretCertificates, ParsedCertificate } from '../engine/certificates.ts';
 import type { ManagedResource } from '../engine/managed-resource.ts';
 import { serverSideAppliedResource } from './applied-resource.ts';
-import { observeSkippedCleanup } from '../openstack/service/cleanup.ts';
+import { observeSkippedCleanup } from '../openstack/clients/cleanup.ts';
 import { configSecret } from '../openstack/config/config-secret.ts';
 import { rejectStandaloneOnClusterData } from './clustering/replicated-volumes.ts';
 import { verifyDatabaseDataID, databasePasswordSecrets } from '../openstack/database/database.ts';

@@ -5,7 +5,7 @@ import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { StoredResource } from '../../../src/machines/engine/status/stored-status.ts';
-import { keystoneUid } from '../../../src/machines/openstack/service/identity.ts';
+import { keystoneUid } from '../../../src/machines/openstack/clients/identity.ts';
 import { isGate } from '../../support/tier.ts';
 import { getRunningContainerId, killContainer, readSecretData } from '../support/cluster.ts';
 import { runControlPlaneSql } from '../support/disruption.ts';

@@ -4,10 +4,10 @@ import { asset, withPythonModules } from '../../engine/asset.ts';
 import type { StoredResource } from '../../engine/status/stored-status.ts';
 import type { ContainerOptions, PodScheduling } from '../../resources/pods/pod-spec.ts';
 import { mysqlUid } from '../database/database.ts';
-import { kollaVenvBinary } from '../service/service-container.ts';
+import { kollaVenvBinary } from '../pods/service-container.ts';
 import type { BackupStorage } from './spec.ts';
 import { httpProxyEnv, type HttpProxy } from '../../resources/network/http-proxy.ts';
-import { sharedCABundle } from '../service/site-cas.ts';
+import { sharedCABundle } from '../clients/site-cas.ts';
 
 export const archiveScript = withPythonModules(
   { old_formats: asset(import.meta.url, 'scripts/old_formats.py') },

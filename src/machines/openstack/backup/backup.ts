@@ -49,7 +49,7 @@ import { planBackupSpace } from './storage-size.ts';
 import { defineOperation } from '../../resources/operation.ts';
 import { openStackOperator } from '../../openstack/operator.ts';
 import { defineEntry } from '../../engine/checkpoint-entry.ts';
-import { findRestoreOfData } from '../../openstack/database/restore-state.ts';
+import { findRestoreOfData } from '../restore-state.ts';
 import { Builtin } from '../../../kube/object.ts';
 import { inheritOverrides } from '../config/cloud-overrides.ts';
 

@@ -6,7 +6,7 @@ import type { KindDefinition } from '../../engine/kind.ts';
 import type { CachedPod, RenderContext } from '../../engine/render-context.ts';
 import { dependencyUnavailable } from '../../engine/status/dependencies.ts';
 import { readStatusCheckpoint, type StoredResource } from '../../engine/status/stored-status.ts';
-import { externalServerOf } from '../../openstack/database/external-server.ts';
+import { externalServerOf } from '../clients/external-server.ts';
 import type { OpenStackServiceKind } from '../../openstack/service/service-descriptor.ts';
 import type { BlockedResult } from '../../resources/jobs/job.ts';
 import type { KubeObject, ResourceType } from '../../../kube/object.ts';

@@ -10,7 +10,7 @@ import { userSecret } from '../../resources/data/secret.ts';
 import type { WorkSpace } from './storage-size.ts';
 import { componentName, getControlPlane, getMariaDB, getStorage, isKeysOnly } from './cloud.ts';
 import type { CommonSpec } from '../../openstack/backup/spec.ts';
-import { serviceAddress } from '../../openstack/pods/server-addresses.ts';
+import { serviceAddress } from '../clients/server-addresses.ts';
 import { httpProxyCredentials, httpProxyOf } from '../../resources/network/http-proxy.ts';
 import { durationToSeconds } from '../../../kube/time.ts';
 

@@ -12,7 +12,7 @@ import { managedResourceName } from '../../engine/render-context.ts';
 import type { StoredResource } from '../../engine/status/stored-status.ts';
 import { listReleases } from '../../openstack/backup/archive.ts';
 import { dbSyncJobId } from '../../openstack/database/db-sync.ts';
-import { describeRestore, findRestoreOfData } from '../../openstack/database/restore-state.ts';
+import { describeRestore, findRestoreOfData } from '../restore-state.ts';
 import { jobOutputPatterns } from '../../openstack/job-outputs.ts';
 import { Annotation } from '../../openstack/operator.ts';
 import type { PatchName } from '../../openstack/patches/registry.ts';

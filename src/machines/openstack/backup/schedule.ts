@@ -7,7 +7,7 @@ import { buildManagedObject, getControllerRef } from '../../engine/ownership.ts'
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { buildCapability, type Capability } from '../../engine/status/capability.ts';
 import type { StoredResource } from '../../engine/status/stored-status.ts';
-import { selectUpgradeSchedule } from '../upgrade/backup-wait.ts';
+import { selectUpgradeSchedule } from '../database/backup-wait.ts';
 import { waitingForBackupState } from '../../openstack/upgrade/upgrade-workflow.ts';
 import { buildDeleteAction } from '../../resources/delete-action.ts';
 import { cronScheduleField, latestScheduledTime, nextScheduledTime } from '../../resources/jobs/schedule.ts';

@@ -27,7 +27,7 @@ import {
 } from './cloud.ts';
 import type { CommonSpec } from '../../openstack/backup/spec.ts';
 import { annotate, type TaskProgress } from '../../resources/operation.ts';
-import { findPausingRestore, findRestoreOfData, getRetainedObjects } from '../../openstack/database/restore-state.ts';
+import { findPausingRestore, findRestoreOfData, getRetainedObjects } from '../restore-state.ts';
 import { Annotation } from '../../openstack/operator.ts';
 import { isPodNodeDown } from '../../resources/workloads/daemon-set.ts';
 import { defineEntry } from '../../engine/checkpoint-entry.ts';

@@ -22,14 +22,8 @@ import { listSecretMounts } from '../../resources/pods/pod-spec.ts';
 import { catalogCacheKey } from '../tls/api-tls.ts';
 import { caFileName, trustedCAFiles, isCAFileName } from '../tls/server-tls.ts';
 import { secretDigest } from '../../resources/data/secret.ts';
-import { Annotation } from '../operator.ts';
 import { findCopiedLeaf, renewCertificateCopies } from './certificate-copies.ts';
-
-/**
- * The ID of the Secret with the files of a service's node agents. A kubelet can read every key of a Secret that one of
- * its Pods refers to, so the agents must not refer to the service's `-config` Secret (ADR 21).
- */
-export const nodeConfigSecretId = 'node-config';
+import { nodeConfigSecretId } from '../pods/kolla-pod.ts';
 
 /**
  * Declares a Secret with configuration files, which can contain passwords. The templates are rendered when the Secret
@@ -70,7 +64,7 @@ export function configSecret<Spec>(options: {
     },
     assessHealth: (scope, live, { object, files = {} }) => {
       const name = live.metadata.name;
-      const recordedDigest = live.metadata.annotations?.[Annotation.content];
+      const recordedDigest = live.metadata.annotations?.[scope.operator.annotations.content];
       const expectedEntries = Object.entries(live.digests).filter(([key]) => key in files);
       const liveDigest = secretContentDigest(scope, { digests: Object.fromEntries(expectedEntries) });
       const message = `Secret/${name} contains the configuration files`;

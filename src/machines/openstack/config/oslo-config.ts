@@ -1,8 +1,5 @@
 import type { RenderContext } from '../../engine/render-context.ts';
 import type { SecretTemplate } from '../../engine/secret-template.ts';
-import { databaseConnectionUrl, type ServiceDatabase } from '../database/database.ts';
-import { memcachedAddresses } from '../service/cache.ts';
-import { tokenValidationTimeouts } from './timeouts.ts';
 import { iniTemplate, type IniSections } from './secret-encodings.ts';
 import { getSecretOptionValue } from './secret-options.ts';
 
@@ -44,34 +41,6 @@ export function renderOsloConfig(
   if (extraConfig.some(({ secretName }) => secretName !== undefined))
     sections['DEFAULT'] = { ...sections['DEFAULT'], log_options: false };
   return iniTemplate(sections);
-}
-
-/**
- * Returns the `[database]` section. Connections are recycled before MariaDB or its proxy closes them, and failed
- * connection attempts are retried indefinitely.
- */
-export function databaseConfigSection(database: ServiceDatabase, name?: string): Section {
-  return {
-    connection: databaseConnectionUrl(database, name),
-    connection_recycle_time: 600,
-    max_pool_size: 5,
-    max_retries: -1,
-    ...database.timeouts,
-  };
-}
-
-/**
- * Returns the `[cache]` section, which points to the first server of the resource's `cache` dependency. A service
- * invalidates these entries by writing. With a second server, a client that fails over would read entries that were
- * invalidated on the other one, such as a revoked token (ADR 16).
- */
-export function cacheConfigSection<Spec>(scope: RenderContext<Spec>): Section {
-  return {
-    enabled: true,
-    backend: 'oslo_cache.memcache_pool',
-    memcache_servers: memcachedAddresses(scope)[0],
-    ...tokenValidationTimeouts(scope).cache,
-  };
 }
 
 /** Configuration sections that all services share. They enable proxy headers, because an API can run behind a proxy. */

@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { imagePinsField } from '../pods/image-tags.ts';
-import { apiWorkersField } from '../service/api-workers.ts';
-import { availabilityField } from '../service/availability.ts';
+import { apiWorkersField } from './api-workers.ts';
+import { availabilityField } from './availability.ts';
 import type { CelValidationRule } from '../../engine/kind.ts';
 import { supportedReleases, defaultRelease } from '../upgrade/releases.ts';
 import { apiTlsField } from '../tls/tls-spec.ts';

@@ -15,10 +15,10 @@ import { findUnsettled } from '../../resources/unsettled.ts';
 import { caFileName } from '../tls/server-tls.ts';
 import type { TlsSpec } from '../tls/tls-spec.ts';
 import { configSecret, configSourceDigest } from '../config/config-secret.ts';
-import type { ApiEndpointSpec } from '../service/api.ts';
-import { keystoneAdminPasswordRef, keystoneApiUrl, keystoneUid, type KeystoneSpec } from '../service/identity.ts';
-import { withKeystoneClient } from '../service/keystone-client-script.ts';
-import { kollaVenvBinary } from '../service/service-container.ts';
+import type { ApiEndpointSpec } from '../clients/api.ts';
+import { keystoneAdminPasswordRef, keystoneApiUrl, keystoneUid, type KeystoneSpec } from '../clients/identity.ts';
+import { withKeystoneClient } from '../clients/keystone-client-script.ts';
+import { kollaVenvBinary } from '../pods/service-container.ts';
 
 /** A user with roles in one project. Both are in the default domain. They and the roles are created if missing. */
 interface Account {

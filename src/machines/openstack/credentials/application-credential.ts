@@ -2,18 +2,18 @@ import { changedJobInputs, isJobRunInvalidated } from '../../engine/checkpoint.t
 import { asset } from '../../engine/asset.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { secretDigest } from '../../resources/data/secret.ts';
-import { withKeystoneClient } from '../service/keystone-client-script.ts';
+import { withKeystoneClient } from '../clients/keystone-client-script.ts';
 import {
   applicationCredentialSecretId,
   applicationCredentialName,
   keystoneDependencyUrl,
   keystoneUid,
-} from '../service/identity.ts';
-import { kollaVenvBinary, configFileMounts } from '../service/service-container.ts';
+  keystoneDataEntry,
+} from '../clients/identity.ts';
+import { kollaVenvBinary, configFileMounts } from '../pods/service-container.ts';
 import { apiCABundleEnv } from '../tls/api-tls.ts';
 import type { RotatableCredential } from './credential.ts';
 import { dependencyImage } from '../pods/images.ts';
-import { keystoneDataEntry } from '../service/catalog.ts';
 
 interface KeystoneCredentialOptions extends Pick<RotatableCredential<unknown>, 'id'> {
   /** Names the credential in messages. */

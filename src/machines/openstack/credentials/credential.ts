@@ -1,4 +1,3 @@
-import { Builtin } from '../../../kube/object.ts';
 import { type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
 import type { JobInputs } from '../../engine/checkpoint.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
@@ -8,7 +7,7 @@ import { isBlocked, jobResource, type BlockedResult } from '../../resources/jobs
 import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
 import { listComponentPods, terminationMessage } from '../../resources/pods/pods.ts';
 import { jobOutputPatterns } from '../job-outputs.ts';
-import { Annotation } from '../operator.ts';
+import { credentialTimestamp } from '../clients/credential-timestamp.ts';
 
 /**
  * A credential that a service uses to authenticate to Keystone or RabbitMQ. A rotation causes no downtime, because the
@@ -35,17 +34,6 @@ export interface RotatableCredential<Spec> {
 }
 
 type CredentialVerb = 'grant' | 'revoke';
-
-/**
- * Returns the time at which the current credential was generated, such as `20261225T034500Z`, or an empty string if its
- * Secret does not exist. The value is part of the credential's name and is not secret.
- */
-export function credentialTimestamp<Spec>(scope: RenderContext<Spec>, id: string): string {
-  const { metadata } =
-    scope.lookup.get(Builtin.Secret, { namespace: scope.namespace, name: managedResourceName(scope, id) }) ?? {};
-  const time = metadata?.annotations?.[Annotation.rotatedAt] ?? metadata?.creationTimestamp ?? '';
-  return time.replaceAll(/\.\d+|[^\dTZ]/g, '').slice(0, 16);
-}
 
 /** Declares the Secret of a credential. */
 export function credentialSecret<Spec>({

@@ -19,9 +19,13 @@ import {
   type SecretGenerators,
 } from '../../engine/managed-resource.ts';
 import { managedResourceName, type CachedSecret, type RenderContext } from '../../engine/render-context.ts';
-import { databaseJobMutex, describeExistingDatabase, verifyDatabaseDataID } from '../database/database.ts';
-import type { BaseServiceSpec as Spec } from '../service/define-service-kind.ts';
-import { kollaVenvBinary } from '../service/service-container.ts';
+import {
+  databaseJobMutex,
+  describeExistingDatabase,
+  verifyDatabaseDataID,
+  type DatabaseSpec as Spec,
+} from '../database/database.ts';
+import { kollaVenvBinary } from '../pods/service-container.ts';
 import { findUnsettled } from '../../resources/unsettled.ts';
 import { jobResource } from '../../resources/jobs/job.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';

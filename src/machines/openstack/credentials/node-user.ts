@@ -3,11 +3,11 @@
 import { asset } from '../../engine/asset.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import type { IniSections } from '../config/secret-encodings.ts';
-import { keystonePasswordOptions } from '../service/identity.ts';
-import { withKeystoneClient } from '../service/keystone-client-script.ts';
+import { keystonePasswordOptions } from '../clients/identity.ts';
+import { withKeystoneClient } from '../clients/keystone-client-script.ts';
 import { keystoneCredential } from './application-credential.ts';
-import { credentialTimestamp } from './credential.ts';
 import { patchScript } from '../patches/load.ts';
+import { credentialTimestamp } from '../clients/credential-timestamp.ts';
 
 const id = 'node-user';
 

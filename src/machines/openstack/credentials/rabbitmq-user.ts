@@ -4,7 +4,7 @@ import { managedResourceName, type RenderContext } from '../../engine/render-con
 import { jobResource } from '../../resources/jobs/job.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
 import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
-import { observeSkippedCleanup } from '../service/cleanup.ts';
+import { observeSkippedCleanup } from '../clients/cleanup.ts';
 import { dependencyImage } from '../pods/images.ts';
 import {
   brokerUserNamePrefix,
@@ -15,9 +15,9 @@ import {
   rabbitmqManagementTlsPort,
   type BrokerAccess,
   type MessagingSpec,
-} from '../service/messaging.ts';
+} from '../clients/messaging.ts';
 import type { RotatableCredential } from './credential.ts';
-import { serviceAddress } from '../pods/server-addresses.ts';
+import { serviceAddress } from '../clients/server-addresses.ts';
 
 const id = brokerUserSecretId;
 const serviceRolePermissions = { permissions: { configure: '.*', write: '.*', read: '.*' } };

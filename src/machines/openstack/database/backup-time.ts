@@ -1,7 +1,7 @@
 import type { KubeObject } from '../../../kube/object.ts';
 import type { StoredResource } from '../../engine/status/stored-status.ts';
 import { Annotation } from '../operator.ts';
-import { externalServerOf } from './external-server.ts';
+import { externalServerOf } from '../clients/external-server.ts';
 
 /**
  * How far in the future a backup's timestamp may be. The timestamp comes from the backup client's clock, which can be

@@ -17,7 +17,7 @@ import {
   isPodTerminating,
   listComponentPods,
 } from '../../resources/pods/pods.ts';
-import { findRestoreOfData } from './restore-state.ts';
+import { findRestoreOfData } from '../restore-state.ts';
 
 type Scope = RenderContext<unknown>;
 type Mode = 'restore' | 'upgrade' | 'conversion' | 'dump' | 'migration' | 'keyRotation' | 'restart';

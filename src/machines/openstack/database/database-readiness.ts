@@ -2,8 +2,8 @@ import { asset } from '../../engine/asset.ts';
 import type { FileTemplates } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
-import { usesClusteredDependency } from '../service/availability.ts';
-import { databaseFailoverTimeoutSeconds } from '../config/timeouts.ts';
+import { usesClusteredDependency } from '../config/availability.ts';
+import { databaseFailoverTimeoutSeconds } from '../clients/timeouts.ts';
 
 /**
  * Settings for the small WSGI application that serves the readiness probe. The application checks the database

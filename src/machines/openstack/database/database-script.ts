@@ -1,5 +1,5 @@
 import { asset, withPythonModules } from '../../engine/asset.ts';
-import { kollaVenvBinary } from '../service/service-container.ts';
+import { kollaVenvBinary } from '../pods/service-container.ts';
 
 const modules = { service_database: asset(import.meta.url, '../../../pods/service_database.py') };
 

@@ -14,9 +14,9 @@ import type { SecretValueRef, SecretTemplate } from '../../engine/secret-templat
 import type { UndeterminedState } from '../../resources/applied-resource.ts';
 import { jobResource, getLiveJob, type BlockedResult } from '../../resources/jobs/job.ts';
 import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
-import { databaseClientTimeouts } from '../config/timeouts.ts';
-import { observeSkippedCleanup } from '../service/cleanup.ts';
-import { getInstallationID, storeOwnerEnv, withStoreOwner } from '../service/store-owner.ts';
+import { databaseClientTimeouts } from '../clients/timeouts.ts';
+import { observeSkippedCleanup } from '../clients/cleanup.ts';
+import { getInstallationID, storeOwnerEnv, withStoreOwner } from '../clients/store-owner.ts';
 import { caFileName, caFilePath, caFilesByMountPath } from '../tls/server-tls.ts';
 import {
   externalServerCommand,
@@ -24,8 +24,8 @@ import {
   isDataIDOfServer,
   mysqlPort,
   parseExternalDataID,
-} from './external-server.ts';
-import { describeRestore, findRestoreOfData } from './restore-state.ts';
+} from '../clients/external-server.ts';
+import { describeRestore, findRestoreOfData } from '../restore-state.ts';
 import {
   releaseBeforeRestoreEntry,
   targetReleaseEntry,
@@ -34,7 +34,7 @@ import {
 } from '../upgrade/releases.ts';
 import { secretDigest, userSecret, generatedSecret, passwordGenerator } from '../../resources/data/secret.ts';
 import { dependencyImage } from '../pods/images.ts';
-import { dependencyServers } from '../pods/server-addresses.ts';
+import { dependencyServers } from '../clients/server-addresses.ts';
 import type { IniSections } from '../config/secret-encodings.ts';
 import { defineEntry, withEntries } from '../../engine/checkpoint-entry.ts';
 
@@ -122,6 +122,20 @@ export function databaseConnectionUrl(database: ServiceDatabase, name = database
     database.password('url'),
     `@${database.host}:${database.port}/${name}${tlsQuery}`,
   ];
+}
+
+/**
+ * Returns the `[database]` section. Connections are recycled before MariaDB or its proxy closes them, and failed
+ * connection attempts are retried indefinitely.
+ */
+export function databaseConfigSection(database: ServiceDatabase, name?: string): IniSections[string] {
+  return {
+    connection: databaseConnectionUrl(database, name),
+    connection_recycle_time: 600,
+    max_pool_size: 5,
+    max_retries: -1,
+    ...database.timeouts,
+  };
 }
 
 /**

@@ -1,6 +1,6 @@
 import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
 import { asset } from '../../engine/asset.ts';
-import { kollaVenvBinary, withRelaxedPythonGc } from '../service/service-container.ts';
+import { kollaVenvBinary, withRelaxedPythonGc } from '../pods/service-container.ts';
 import type { ServiceDatabase } from './database.ts';
 
 const dbSyncScript = asset(import.meta.url, 'scripts/db_sync.py');

@@ -1,5 +1,5 @@
 import { Builtin } from '../../../kube/object.ts';
-import { holdForBackup } from '../upgrade/backup-wait.ts';
+import { holdForBackup } from './backup-wait.ts';
 import {
   invalidateJobRun,
   isInvalidatedForNewData,
@@ -39,7 +39,7 @@ import {
   type RollbackSupport,
 } from '../upgrade/releases.ts';
 import { Annotation } from '../operator.ts';
-import { omitCacheClientMounts } from '../service/cache.ts';
+import { omitCacheClientMounts } from '../clients/cache.ts';
 import { withEntries, withWriteAheadEntries } from '../../engine/checkpoint-entry.ts';
 
 const id = 'db-sync';

@@ -7,7 +7,7 @@ import type { ManagedResource } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { Annotation } from '../operator.ts';
 import { dbSyncJobId } from './db-sync.ts';
-import { getExternalServer } from './external-server.ts';
+import { getExternalServer } from '../clients/external-server.ts';
 
 /**
  * The time from which a backup contains the current keys of a service, in milliseconds since the epoch. A backup omits a

@@ -19,9 +19,9 @@ import { findUnsettled } from '../../resources/unsettled.ts';
 import { configSecret } from '../config/config-secret.ts';
 import { renderCAFile, renderClientFiles } from '../credentials/accounts.ts';
 import { openStackOperator } from '../operator.ts';
-import { observeSkippedCleanup } from '../service/cleanup.ts';
-import { sharedProxyEnv } from '../service/http-proxy.ts';
-import { checkKeystoneExists } from '../service/identity.ts';
+import { observeSkippedCleanup } from '../clients/cleanup.ts';
+import { sharedProxyEnv } from '../clients/http-proxy.ts';
+import { checkKeystoneExists } from '../clients/identity.ts';
 import { getKeystone, inventoryContainer, inventoryJob } from './jobs.ts';
 import {
   accountUser,
@@ -34,7 +34,7 @@ import {
   listRefusedQuotas,
 } from './requests.ts';
 import { inventoryRules, inventorySpec, type InventorySpec as Spec } from './spec.ts';
-import { sharedCABundle } from '../service/site-cas.ts';
+import { sharedCABundle } from '../clients/site-cas.ts';
 import { inheritOverrides } from '../config/cloud-overrides.ts';
 
 type Scope = RenderContext<Spec>;

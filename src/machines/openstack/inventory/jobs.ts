@@ -18,7 +18,7 @@ import { adminContainer, cloudsDirectory, type KeystoneResource } from '../crede
 import { dependencyImage } from '../pods/images.ts';
 import { getRepairInput } from '../service/catalog.ts';
 import { rejectionExitCode } from '../service/check-job.ts';
-import { withKeystoneClient } from '../service/keystone-client-script.ts';
+import { withKeystoneClient } from '../clients/keystone-client-script.ts';
 import type { InventorySpec } from './spec.ts';
 
 type Scope = RenderContext<InventorySpec>;

@@ -22,10 +22,10 @@ import {
   releaseField,
   releaseMatchesImageRules,
 } from '../config/spec-fields.ts';
-import { withRestartByRestore } from '../database/restore-state.ts';
+import { withRestartByRestore } from '../restore-state.ts';
 import { imageFor } from '../pods/images.ts';
 import { openStackOperator } from '../operator.ts';
-import { cacheServers, memcachedHosts, memcachedSuffix } from '../service/cache.ts';
+import { cacheServers, memcachedHosts, memcachedSuffix } from '../clients/cache.ts';
 import { withCertificateReload } from '../tls/certificate-reload.ts';
 import { certificateWithDedicatedCA } from '../tls/internal-certificate.ts';
 import { optionalResource, optionalWorkload } from '../../resources/optional-resource.ts';

@@ -2,7 +2,7 @@ import { asset } from '../../engine/asset.ts';
 import { monitorAccountName } from '../monitor/result.ts';
 import { defineOpenStackService } from '../service/define-service.ts';
 import { definePolicyDefaults } from '../service/policy.ts';
-import { cacheConfigSection } from '../config/oslo-config.ts';
+import { cacheConfigSection } from '../clients/cache.ts';
 
 export const placementApiPort = 8778;
 

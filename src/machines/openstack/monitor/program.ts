@@ -1,5 +1,5 @@
 import { asset, withPythonModules } from '../../engine/asset.ts';
-import { pagingModule } from '../service/paging-script.ts';
+import { pagingModule } from '../clients/paging-script.ts';
 import type { ServiceDescriptor } from '../service/service-descriptor.ts';
 
 const cloudChecksModule = asset(import.meta.url, '../../../pods/cloud_checks.py');

@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import { celValidations, objectNameField } from '../config/spec-fields.ts';
+import { defaultNodePriorityClass } from '../pods/kolla-pod.ts';
 
 const maxUnavailablePattern = /^([1-9][0-9]{0,3}|([1-9][0-9]?|100)%)$/;
 const message = 'maxUnavailable must be an integer from 1 to 9999, or a percentage from 1% to 100%';
@@ -23,9 +24,6 @@ export const nodeRolloutField = z
   })
   .optional()
   .describe('Rolling update settings for the DaemonSets that run on compute and network nodes.');
-
-/** The default PriorityClass of node agents. It prevents their eviction when instances use most of a node's memory. */
-export const defaultNodePriorityClass = 'system-node-critical';
 
 export const nodePriorityClassField = objectNameField('a PriorityClass')
   .optional()

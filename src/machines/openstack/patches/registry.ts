@@ -4,7 +4,7 @@
  */
 
 import { asset, withPythonModules } from '../../engine/asset.ts';
-import { restoreLockModule, volumeLockModule } from '../backup/restore-lock.ts';
+import { restoreLockModule, volumeLockModule } from './restore-lock.ts';
 
 interface RuntimePatch {
   /** The kinds that load the patch. Defaults to all services. */

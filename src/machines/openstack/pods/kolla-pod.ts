@@ -2,14 +2,21 @@ import type { V1Container, V1EnvVar, V1PodSpec, V1Probe, V1Volume } from '@kuber
 import type { FileTemplates } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { launchCommand, withProcessTimeout, type LaunchMode } from '../../resources/pods/launch.ts';
-import { nodeConfigSecretId } from '../config/config-secret.ts';
 import {
   minimalResourceRequests,
   containerResourcesFor,
   type PodScheduling,
   type ResourceRequests,
 } from '../../resources/pods/pod-spec.ts';
-import { defaultNodePriorityClass } from '../nodes/node-rollout.ts';
+
+/**
+ * The ID of the Secret with the files of a service's node agents. A kubelet can read every key of a Secret that one of
+ * its Pods refers to, so the agents must not refer to the service's `-config` Secret (ADR 21).
+ */
+export const nodeConfigSecretId = 'node-config';
+
+/** The default PriorityClass of node agents. It prevents their eviction when instances use most of a node's memory. */
+export const defaultNodePriorityClass = 'system-node-critical';
 
 /**
  * A container that starts through the `kolla_start` entry point of its image, which copies files into place, sets

@@ -5,8 +5,8 @@ import {
   logsCommand,
   type Runbook,
 } from '../../engine/status/runbook-entry.ts';
-import { backupRunbook } from '../backup/runbook.ts';
-import { inventoryRunbook } from '../inventory/runbook.ts';
+import { backupRunbook } from './backup-runbook.ts';
+import { inventoryRunbook } from './inventory-runbook.ts';
 import { databaseRunbook } from './database-runbook.ts';
 import { identityRunbook } from './identity-runbook.ts';
 import { monitorRunbook } from './monitor-runbook.ts';

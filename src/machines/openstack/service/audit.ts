@@ -16,7 +16,7 @@ import { databaseJobMutex, verifyDatabaseDataID } from '../database/database.ts'
 import { jobOutputPatterns } from '../job-outputs.ts';
 import { Annotation } from '../operator.ts';
 import { holdUntilSafe } from './background-job.ts';
-import { kollaVenvBinary } from './service-container.ts';
+import { kollaVenvBinary } from '../pods/service-container.ts';
 import { addEntries, defineEntry } from '../../engine/checkpoint-entry.ts';
 
 export const auditJobId = 'audit';

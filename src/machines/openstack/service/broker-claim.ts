@@ -5,12 +5,12 @@ import { secretDigest } from '../../resources/data/secret.ts';
 import { entriesForComponent } from '../config/component-config.ts';
 import { renderOsloConfig, type ExtraConfigEntry } from '../config/oslo-config.ts';
 import { caFileName, caFilePath, externalCARef } from '../tls/server-tls.ts';
-import { brokerClaimId as id, isRunning, listExternalBrokers } from './external-brokers.ts';
-import { notificationsQuery, type NotificationsSpec } from './notifications.ts';
-import { kollaVenvBinary } from './service-container.ts';
+import { brokerClaimId as id, isRunning, listExternalBrokers } from '../clients/external-brokers.ts';
+import { notificationsQuery, type NotificationsSpec } from '../clients/notifications.ts';
+import { kollaVenvBinary } from '../pods/service-container.ts';
 import { defineStoreClaim } from './store-claim.ts';
-import { storeOwnerEnv, storeOwnerModule } from './store-owner.ts';
-import { externalBrokerTlsOptions } from './messaging.ts';
+import { storeOwnerEnv, storeOwnerModule } from '../clients/store-owner.ts';
+import { externalBrokerTlsOptions } from '../clients/messaging.ts';
 
 type ClaimSpec = NotificationsSpec & { readonly extraConfig: readonly ExtraConfigEntry[] };
 

@@ -1,23 +1,27 @@
-import * as z from 'zod';
 import { Builtin } from '../../../kube/object.ts';
 import { asset } from '../../engine/asset.ts';
 import type { ManagedResource, FileTemplates } from '../../engine/managed-resource.ts';
 import { invalidateForNewData, type CheckpointPatch, type JobInputs } from '../../engine/checkpoint.ts';
 import { cachedPerContext, managedResourceName, type RenderContext } from '../../engine/render-context.ts';
-import { hasOwnedSecret, observeSkippedCleanup } from './cleanup.ts';
+import { hasOwnedSecret, observeSkippedCleanup } from '../clients/cleanup.ts';
 import { secretDigest } from '../../resources/data/secret.ts';
 import { jobResource, getLiveJob, type BlockedResult } from '../../resources/jobs/job.ts';
 import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
-import { kollaVenvBinary, configFileMounts } from './service-container.ts';
-import { withKeystoneClient } from './keystone-client-script.ts';
-import type { ApiEndpointSpec } from './api.ts';
+import { kollaVenvBinary, configFileMounts } from '../pods/service-container.ts';
+import { withKeystoneClient } from '../clients/keystone-client-script.ts';
+import type { ApiEndpointSpec } from '../clients/api.ts';
 import { listCatalogApis, type Registration } from './registration.ts';
 import { apiCABundleEnv } from '../tls/api-tls.ts';
-import { dependencyAdminPasswordRef, keystoneDependencyUrl, keystoneUid, getKeystoneRegion } from './identity.ts';
+import {
+  dependencyAdminPasswordRef,
+  keystoneDependencyUrl,
+  keystoneUid,
+  getKeystoneRegion,
+  keystoneDataEntry,
+} from '../clients/identity.ts';
 import { dependencyImage } from '../pods/images.ts';
 import { unkeyedHash } from '../../engine/digest.ts';
 import { Annotation } from '../operator.ts';
-import { defineEntry } from '../../engine/checkpoint-entry.ts';
 
 /** Describes a service's registration in Keystone: its user and its catalog entry. */
 export interface CatalogEntry<Spec> extends Registration {
@@ -109,9 +113,6 @@ export function getRepairInput(scope: RenderContext<unknown>): JobInputs {
 const getRepairRequest = cachedPerContext(
   ({ cr }: RenderContext<unknown>) => cr.metadata.annotations?.[Annotation.repair],
 );
-
-/** The ID of the Keystone database in which the service is registered. */
-export const keystoneDataEntry = defineEntry('keystone-data', 'data', z.string());
 
 function getKeystoneDataID<Spec>(scope: RenderContext<Spec>): string | undefined {
   return scope.dependency('identity').object?.status?.dataID;

@@ -16,7 +16,7 @@ import { configSecret } from '../config/config-secret.ts';
 import type { ExtraConfigEntry } from '../config/oslo-config.ts';
 import { jobOutputPatterns } from '../job-outputs.ts';
 import { withRejection } from './check-job.ts';
-import { kollaVenvBinary } from './service-container.ts';
+import { kollaVenvBinary } from '../pods/service-container.ts';
 import { isCheckSkipped } from '../../resources/workloads/change-checks.ts';
 import {
   candidateFiles,

@@ -10,14 +10,14 @@ import { restrictedPodSpec, type ContainerOptions } from '../../resources/pods/p
 import { deploymentVolume, type VolumeOptions } from '../../resources/data/volume.ts';
 import { asServiceCheck } from '../../resources/workloads/check-failure.ts';
 import { deploymentResource } from '../../resources/workloads/workload.ts';
-import type { WorkerProfile } from './api-workers.ts';
-import { apiService } from './api.ts';
+import type { WorkerProfile } from '../config/api-workers.ts';
+import { apiService } from '../clients/api.ts';
 import { deploymentPerBackend } from './backend-workers.ts';
-import { cacheClientFiles, cacheClientMounts } from './cache.ts';
+import { cacheClientFiles, cacheClientMounts } from '../clients/cache.ts';
 import { componentConfigKey, renderComponentConfigs, type OptionReaders } from '../config/component-config.ts';
 import { configSourceDigest } from '../config/config-secret.ts';
 import type { ReadinessOptions } from '../database/database-readiness.ts';
-import { getServiceDatabase } from '../database/database.ts';
+import { getServiceDatabase, databaseConfigSection } from '../database/database.ts';
 import { dbContractJob, type MigrationPhase, type SchemaMigrationOptions } from '../database/db-sync.ts';
 import {
   defineServiceKind,
@@ -30,21 +30,26 @@ import {
   type TypedService,
 } from './define-service-kind.ts';
 import type { HousekeepingOptions, Retention } from './housekeeping.ts';
-import { identityCatalogType, keystoneAuthtokenSection } from './identity.ts';
+import { identityCatalogType, keystoneAuthtokenSection } from '../clients/identity.ts';
 import { imageFor, relatedServiceImage } from '../pods/images.ts';
-import { messagingConfigSections, messagingTransportUrl, type MessagingSpec } from './messaging.ts';
-import { commonOsloSections, databaseConfigSection } from '../config/oslo-config.ts';
+import { messagingConfigSections, messagingTransportUrl, type MessagingSpec } from '../clients/messaging.ts';
+import { commonOsloSections } from '../config/oslo-config.ts';
 import { policyMounts, withPolicyDigest } from './policy.ts';
 import type { RollbackSupport } from '../upgrade/releases.ts';
 import { sitePatches, sitePatchFiles } from '../patches/load.ts';
-import { configFileMounts, kollaVenvBinary, tcpConnectedProbes, withRelaxedPythonGc } from './service-container.ts';
-import { contractStages } from '../upgrade/service-upgrade.ts';
+import {
+  configFileMounts,
+  kollaVenvBinary,
+  tcpConnectedProbes,
+  withRelaxedPythonGc,
+} from '../pods/service-container.ts';
+import { contractStages } from './service-upgrade.ts';
 import type { WorkloadGroup } from '../upgrade/upgrade-workflow.ts';
 import { uwsgiConfigFiles, uwsgiContainerOptions } from './uwsgi.ts';
-import type { ApiCpuRequests } from './availability.ts';
+import type { ApiCpuRequests } from '../config/availability.ts';
 import type { IniSections } from '../config/secret-encodings.ts';
 import { replicasOfComponent } from './component-replicas.ts';
-import { notificationsSection } from './notifications.ts';
+import { notificationsSection } from '../clients/notifications.ts';
 import { loggingOptions } from '../config/logging.ts';
 
 /** Returns the container options that replace the generated `defaults`. */

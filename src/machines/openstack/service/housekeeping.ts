@@ -15,7 +15,7 @@ import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
 import { cronScheduleField, nextScheduledTime } from '../../resources/jobs/schedule.ts';
 import { databaseJobMutex } from '../database/database.ts';
 import { holdUntilSafe } from './background-job.ts';
-import { kollaVenvBinary } from './service-container.ts';
+import { kollaVenvBinary } from '../pods/service-container.ts';
 import { upgradeWorkflowName } from '../upgrade/upgrade-workflow.ts';
 import { durationField } from '../../resources/field-validation.ts';
 import { defineEntry } from '../../engine/checkpoint-entry.ts';

@@ -14,7 +14,7 @@ import { jobResource } from '../../resources/jobs/job.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
 import { configSecret } from '../config/config-secret.ts';
 import { withRejection } from './check-job.ts';
-import { kollaVenvBinary } from './service-container.ts';
+import { kollaVenvBinary } from '../pods/service-container.ts';
 import { isCheckSkipped } from '../../resources/workloads/change-checks.ts';
 
 const ruleNamePattern = /^[A-Za-z][\w.:*/-]*$/;

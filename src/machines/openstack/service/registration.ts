@@ -1,4 +1,4 @@
-import { resolvePublicUrl } from './api.ts';
+import { resolvePublicUrl } from '../clients/api.ts';
 
 /** The user and the catalog entries of a service, without their hosts. */
 export interface Registration {

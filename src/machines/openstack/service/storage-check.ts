@@ -24,9 +24,9 @@ import { listComponentPods } from '../../resources/pods/pods.ts';
 import { diagnoseExitCode, type CheckFailure } from '../../resources/workloads/check-failure.ts';
 import { deploymentResource } from '../../resources/workloads/workload.ts';
 import { liveEntryRef } from '../config/config-secret.ts';
-import { kollaVenvBinary } from './service-container.ts';
+import { kollaVenvBinary } from '../pods/service-container.ts';
 import { defineStoreClaim } from './store-claim.ts';
-import { getInstallationID, storeOwnerEnv, storeOwnerModule, withStoreOwner } from './store-owner.ts';
+import { getInstallationID, storeOwnerEnv, storeOwnerModule, withStoreOwner } from '../clients/store-owner.ts';
 
 interface StorageCheckOptions<Spec> {
   /** The name suffix of the Deployment. */

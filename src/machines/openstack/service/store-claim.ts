@@ -10,9 +10,9 @@ import { optionalResource } from '../../resources/optional-resource.ts';
 import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
 import { findUnsettled } from '../../resources/unsettled.ts';
 import { configSecret } from '../config/config-secret.ts';
-import { proxyCredentials, proxyFiles, withHttpProxy } from './http-proxy.ts';
-import { withStoreOwner } from './store-owner.ts';
-import { caBundleFiles, caBundleSource, hasCABundle } from './site-cas.ts';
+import { proxyCredentials, proxyFiles, withHttpProxy } from '../clients/http-proxy.ts';
+import { withStoreOwner } from '../clients/store-owner.ts';
+import { caBundleFiles, caBundleSource, hasCABundle } from '../clients/site-cas.ts';
 
 interface StoreClaimOptions<Spec> {
   /** The name suffix of the Job. An egress policy exempts the Pods that `storeClaimIds` lists. */

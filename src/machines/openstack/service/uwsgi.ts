@@ -7,15 +7,15 @@ import { httpProbes, type ContainerMount, type ContainerOptions } from '../../re
 import { apiCertificateDirectory, apiPortsForTlsMode, isPlainHttpServed } from '../tls/api-tls.ts';
 import { apiCertificateSecretName } from '../tls/served-certificate.ts';
 import type { TlsSpec } from '../tls/tls-spec.ts';
-import { sizeApiWorkers, type ApiWorkersSpec, type WorkerProfile } from './api-workers.ts';
-import { apiCpuRequest, type ApiCpuRequests } from './availability.ts';
+import { sizeApiWorkers, type ApiWorkersSpec, type WorkerProfile } from '../config/api-workers.ts';
+import { apiCpuRequest, type ApiCpuRequests } from '../config/availability.ts';
 import {
   databaseReadinessFiles,
   databaseReadinessProbe,
   readinessPath,
   type ReadinessOptions,
 } from '../database/database-readiness.ts';
-import { kollaVenvBinary, relaxedGcScript } from './service-container.ts';
+import { kollaVenvBinary, relaxedGcScript } from '../pods/service-container.ts';
 import { iniTemplate, type IniSections } from '../config/secret-encodings.ts';
 import { patchScript, serverPatches } from '../patches/load.ts';
 import { withEffectiveResources, type ContainerRef } from '../../resources/pods/overrides.ts';

@@ -6,7 +6,7 @@ import { isApiError } from '../../../kube/errors.ts';
 import { Builtin, type ObjectRef } from '../../../kube/object.ts';
 import { sanitizeForTerminal } from '../../../kube/sanitize.ts';
 import { readStoredStatus, type StoredResource } from '../../../machines/engine/status/stored-status.ts';
-import { keystoneAdminPasswordRef, type KeystoneSpec } from '../../../machines/openstack/service/identity.ts';
+import { keystoneAdminPasswordRef, type KeystoneSpec } from '../../../machines/openstack/clients/identity.ts';
 import type { CertificateStatus } from '../../../machines/openstack/tls/api-certificate.ts';
 import { mergePemBundles } from '../../../machines/openstack/tls/ca-bundle.ts';
 import type { TlsSpec } from '../../../machines/openstack/tls/tls-spec.ts';

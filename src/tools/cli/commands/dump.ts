@@ -6,7 +6,7 @@ import { Builtin } from '../../../kube/object.ts';
 import { asset } from '../../../machines/engine/asset.ts';
 import { sanitizeForTerminal } from '../../../kube/sanitize.ts';
 import { Label } from '../../../machines/engine/annotations.ts';
-import { externalServerOf } from '../../../machines/openstack/database/external-server.ts';
+import { externalServerOf } from '../../../machines/openstack/clients/external-server.ts';
 import { isPodReady } from '../../../machines/resources/pods/pods.ts';
 import { UsageError } from '../../../runtime/usage-error.ts';
 import type { CliEnvironment } from '../environment.ts';

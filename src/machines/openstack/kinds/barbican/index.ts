@@ -1,7 +1,7 @@
 /** Barbican, the Key Manager service. */
 
 import { asset } from '../../../engine/asset.ts';
-import { ownServiceUrl, resolvePublicUrl } from '../../service/api.ts';
+import { ownServiceUrl, resolvePublicUrl } from '../../clients/api.ts';
 import { defineOpenStackService } from '../../service/define-service.ts';
 import { castellanRestrictedOptions } from '../../config/forbidden-options.ts';
 import { kek, kekOption, projectKeysScript } from './kek.ts';

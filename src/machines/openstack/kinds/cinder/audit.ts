@@ -1,10 +1,10 @@
 import { asset, withPythonModules } from '../../../engine/asset.ts';
 import type { RenderContext } from '../../../engine/render-context.ts';
 import type { StoredResource } from '../../../engine/status/stored-status.ts';
-import { volumeLockModule } from '../../backup/restore-lock.ts';
+import { volumeLockModule } from '../../patches/restore-lock.ts';
 import { relatedServiceImage } from '../../pods/images.ts';
 import { readAuditOutput, type AuditOptions } from '../../service/audit.ts';
-import { configFileMounts } from '../../service/service-container.ts';
+import { configFileMounts } from '../../pods/service-container.ts';
 import { backendSection, cinderConfigPath } from './config.ts';
 import type { CinderSpec } from './spec.ts';
 import { cinderCeph, cinderUid } from './storage.ts';

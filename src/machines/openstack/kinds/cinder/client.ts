@@ -1,6 +1,6 @@
 /** The API address of Cinder, for the services that use it. */
 
-import { internalApiUrl, type ApiServiceRef } from '../../service/api.ts';
+import { internalApiUrl, type ApiServiceRef } from '../../clients/api.ts';
 
 export const cinderApiPort = 8776;
 

@@ -1,9 +1,9 @@
 import type { RenderContext } from '../../../engine/render-context.ts';
 import { cephConfigPath, radosTimeoutSeconds } from '../../ceph/client.ts';
-import { keystoneAuthOptions } from '../../service/identity.ts';
-import { barbicanSectionsWithServiceToken } from '../../service/key-manager.ts';
-import { kollaVenvBinary } from '../../service/service-container.ts';
-import { apiCallTimeoutOptions } from '../../config/timeouts.ts';
+import { keystoneAuthOptions } from '../../clients/identity.ts';
+import { barbicanSectionsWithServiceToken } from '../../clients/key-manager.ts';
+import { kollaVenvBinary } from '../../pods/service-container.ts';
+import { apiCallTimeoutOptions } from '../../clients/timeouts.ts';
 import { apiCAFileOption } from '../../tls/api-tls.ts';
 import type { CinderSpec } from './spec.ts';
 import { cinderCeph } from './storage.ts';

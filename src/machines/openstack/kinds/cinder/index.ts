@@ -8,7 +8,7 @@ import { middlewareSections } from '../../config/component-config.ts';
 import { defineOpenStackService } from '../../service/define-service.ts';
 import { castellanRestrictedOptions } from '../../config/forbidden-options.ts';
 import { allowNodeRequests } from '../../credentials/node-user.ts';
-import { withRelaxedPythonGc } from '../../service/service-container.ts';
+import { withRelaxedPythonGc } from '../../pods/service-container.ts';
 import { infrequentReadiness, type ContainerOptions } from '../../../resources/pods/pod-spec.ts';
 import { cinderAudit } from './audit.ts';
 import { cinderApiPort } from './client.ts';

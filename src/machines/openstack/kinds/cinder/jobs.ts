@@ -8,7 +8,7 @@ import { expandInstances, type ManagedResource } from '../../../engine/managed-r
 import type { RenderContext } from '../../../engine/render-context.ts';
 import { databaseJobMutex, verifyDatabaseDataID } from '../../database/database.ts';
 import { imageFor } from '../../pods/images.ts';
-import { kollaVenvBinary } from '../../service/service-container.ts';
+import { kollaVenvBinary } from '../../pods/service-container.ts';
 import { findUnsettled } from '../../../resources/unsettled.ts';
 import { jobResource } from '../../../resources/jobs/job.ts';
 import type { ContainerOptions } from '../../../resources/pods/pod-spec.ts';

@@ -5,7 +5,7 @@ import { cachedPerContext, type RenderContext } from '../../../engine/render-con
 import type { StoredResource } from '../../../engine/status/stored-status.ts';
 import { isSettled } from '../../../engine/status/dependencies.ts';
 import { defineWorkflow, type Workflow } from '../../../engine/workflow.ts';
-import { clusterEnabledFields, specFields } from '../../service/availability.ts';
+import { clusterEnabledFields, specFields } from '../../config/availability.ts';
 import type { ServerOptionsSpec } from '../../config/server-options.ts';
 import type { OpenStackServiceKind } from '../../service/service-descriptor.ts';
 import { containerResourcesFor, podAntiAffinityFor, type PodScheduling } from '../../../resources/pods/pod-spec.ts';

@@ -4,7 +4,7 @@ import { Label } from '../../../engine/annotations.ts';
 import type { ConditionInput } from '../../../engine/kind.ts';
 import { managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
 import { readStatusCheckpoint, type StoredResource } from '../../../engine/status/stored-status.ts';
-import { externalServerOf } from '../../database/external-server.ts';
+import { externalServerOf } from '../../clients/external-server.ts';
 import { isOlderVersion, versionHistoryEntries } from '../../upgrade/downgrade-guard.ts';
 import { releaseInImageTag, versionInImageTag, type ImageSpec } from '../../upgrade/releases.ts';
 import { serverVersionOfImage, toServerVersion } from '../../upgrade/server-versions.ts';

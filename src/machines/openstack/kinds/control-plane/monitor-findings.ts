@@ -5,7 +5,7 @@ import type { KubeObject } from '../../../../kube/object.ts';
 import { defineEntry } from '../../../engine/checkpoint-entry.ts';
 import { cachedPerContext, managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
 import { dependencyUnavailable, isResourceNotReady } from '../../../engine/status/dependencies.ts';
-import { findPausingRestore } from '../../database/restore-state.ts';
+import { findPausingRestore } from '../../restore-state.ts';
 import { monitorId, readMonitorResult, type MonitorResult } from '../../monitor/result.ts';
 import { isNodeUnreachable, isPodReady, listComponentPods } from '../../../resources/pods/pods.ts';
 import { sectionOf, type ControlPlaneSpec } from './spec.ts';

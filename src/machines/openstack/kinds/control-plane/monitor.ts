@@ -12,7 +12,7 @@ import { dependencyUnavailable } from '../../../engine/status/dependencies.ts';
 import { readStatusCheckpoint } from '../../../engine/status/stored-status.ts';
 import { cloudsDirectory, defineAccounts, listServers, type KeystoneResource } from '../../credentials/accounts.ts';
 import { readinessPath } from '../../database/database-readiness.ts';
-import { findPausingRestore } from '../../database/restore-state.ts';
+import { findPausingRestore } from '../../restore-state.ts';
 import { buildMonitorProgram } from '../../monitor/program.ts';
 import {
   monitorAccountName as accountName,
@@ -22,10 +22,10 @@ import {
   monitorSettingsKey,
   readMonitorResult,
 } from '../../monitor/result.ts';
-import { identityCatalogType, keystoneUid } from '../../service/identity.ts';
-import { rabbitmqMetricsPort } from '../../service/messaging.ts';
+import { identityCatalogType, keystoneUid } from '../../clients/identity.ts';
+import { rabbitmqMetricsPort } from '../../clients/messaging.ts';
 import { listCatalogApis } from '../../service/registration.ts';
-import { kollaVenvBinary } from '../../service/service-container.ts';
+import { kollaVenvBinary } from '../../pods/service-container.ts';
 import type { OpenStackServiceKind } from '../../service/service-descriptor.ts';
 import { serverSideAppliedResource } from '../../../resources/applied-resource.ts';
 import { ingressNetworkPolicy } from '../../../resources/network/network-policy.ts';
@@ -39,7 +39,7 @@ import { hasBeenDeployed } from './component-resource.ts';
 import { getComponent } from './components.ts';
 import { roundEntry } from './monitor-findings.ts';
 import { sectionOf, type ControlPlaneSpec } from './spec.ts';
-import { getCABundle } from '../../service/site-cas.ts';
+import { getCABundle } from '../../clients/site-cas.ts';
 
 type Spec = ControlPlaneSpec;
 type Scope = RenderContext<Spec>;

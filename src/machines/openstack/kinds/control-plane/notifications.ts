@@ -2,7 +2,7 @@
 
 import * as z from 'zod';
 import { managedResourceName } from '../../../engine/render-context.ts';
-import { externalNotificationsField } from '../../service/notifications.ts';
+import { externalNotificationsField } from '../../clients/notifications.ts';
 import { celValidations } from '../../../resources/field-validation.ts';
 import { maxQueueSizeField } from '../rabbitmq/notifications.ts';
 

@@ -1,4 +1,4 @@
-import { identityCatalogType } from '../../service/identity.ts';
+import { identityCatalogType } from '../../clients/identity.ts';
 import type { OpenStackServiceKind } from '../../service/service-descriptor.ts';
 
 /**

@@ -1,12 +1,12 @@
 import * as z from 'zod';
-import { defaultMaxBackupAge } from '../../upgrade/backup-wait.ts';
+import { defaultMaxBackupAge } from '../../database/backup-wait.ts';
 import type { KindDefinition } from '../../../engine/kind.ts';
-import { clusterEnabledFields } from '../../service/availability.ts';
+import { clusterEnabledFields } from '../../config/availability.ts';
 import { cephClusterField } from '../../ceph/spec.ts';
 import { imagePinsField } from '../../pods/image-tags.ts';
 import { monitorField } from '../../monitor/spec.ts';
 import { housekeepingField, type HousekeepingSpec } from '../../service/housekeeping.ts';
-import type { MessagingSpec } from '../../service/messaging.ts';
+import type { MessagingSpec } from '../../clients/messaging.ts';
 import { defaultRelease, type ImageSpec } from '../../upgrade/releases.ts';
 import { isOpenStackService, type OpenStackServiceKind } from '../../service/service-descriptor.ts';
 import { caBundleSecretNameField, deletionPolicyField, releaseField } from '../../config/spec-fields.ts';

@@ -18,7 +18,7 @@ import {
   requestedRelease,
 } from '../../upgrade/releases.ts';
 import type { OpenStackServiceKind } from '../../service/service-descriptor.ts';
-import { migratingSchemaState } from '../../upgrade/service-upgrade.ts';
+import { migratingSchemaState } from '../../service/service-upgrade.ts';
 import { releaseRejectedState, rollbackStatePrefix, upgradeWorkflowName } from '../../upgrade/upgrade-workflow.ts';
 import { mariadb } from '../mariadb/index.ts';
 import { findUpgradingServer, listRequestedServerUpgrades } from './infrastructure-versions.ts';
@@ -29,7 +29,7 @@ import {
   describeBackupWait,
   isBackupRequired,
   selectUpgradeSchedule,
-} from '../../upgrade/backup-wait.ts';
+} from '../../database/backup-wait.ts';
 import { hasBeenDeployed } from './component-resource.ts';
 import { isOlderVersion } from '../../upgrade/downgrade-guard.ts';
 import { defineEntry, addEntries } from '../../../engine/checkpoint-entry.ts';

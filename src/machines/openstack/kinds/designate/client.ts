@@ -1,6 +1,6 @@
 /** The details of Designate that Neutron needs. */
 
-import { internalApiUrl, type ApiServiceRef } from '../../service/api.ts';
+import { internalApiUrl, type ApiServiceRef } from '../../clients/api.ts';
 
 export const designateApiPort = 9001;
 

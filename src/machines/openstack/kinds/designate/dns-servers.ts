@@ -8,7 +8,7 @@ import { asset } from '../../../engine/asset.ts';
 import { type FileTemplates, type ManagedResource, unneeded } from '../../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
 import { relatedServiceImage } from '../../pods/images.ts';
-import { kollaVenvBinary } from '../../service/service-container.ts';
+import { kollaVenvBinary } from '../../pods/service-container.ts';
 import { generatedSecret, passwordGenerator } from '../../../resources/data/secret.ts';
 import { httpProxyEnv, httpProxyOf } from '../../../resources/network/http-proxy.ts';
 import { getLoadBalancerAddress, serviceResource } from '../../../resources/network/service.ts';

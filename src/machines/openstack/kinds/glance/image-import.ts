@@ -3,7 +3,7 @@
 import type { RenderContext } from '../../../engine/render-context.ts';
 import type { IniSections } from '../../config/secret-encodings.ts';
 import { patchScript } from '../../patches/load.ts';
-import { ownServiceUrl } from '../../service/api.ts';
+import { ownServiceUrl } from '../../clients/api.ts';
 import type { ContainerOptions } from '../../../resources/pods/pod-spec.ts';
 import { usesFileStore, type GlanceSpec } from './spec.ts';
 import { usesIPv6 } from '../../../resources/network/ip-family.ts';

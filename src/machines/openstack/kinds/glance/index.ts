@@ -1,13 +1,12 @@
 /** Glance, the Image service, which stores images on a volume, in Ceph or in S3. */
 
 import { asset } from '../../../engine/asset.ts';
-import { getServiceDatabase } from '../../database/database.ts';
+import { getServiceDatabase, databaseConfigSection } from '../../database/database.ts';
 import { defineOpenStackService } from '../../service/define-service.ts';
 import { castellanRestrictedOptions } from '../../config/forbidden-options.ts';
-import { barbicanClientSection } from '../../service/key-manager.ts';
-import { cacheConfigSection, databaseConfigSection } from '../../config/oslo-config.ts';
+import { barbicanClientSection } from '../../clients/key-manager.ts';
 import { desiredRelease } from '../../upgrade/releases.ts';
-import { kollaVenvBinary, relaxedGcScript } from '../../service/service-container.ts';
+import { kollaVenvBinary, relaxedGcScript } from '../../pods/service-container.ts';
 import { glanceRestrictedOptions } from './restricted-options.ts';
 import { importEnv, importPreload, importSections } from './image-import.ts';
 import { glanceS3, s3ApiEnv, s3Files, s3Policy } from './s3.ts';
@@ -22,6 +21,7 @@ import {
 } from './stores.ts';
 import { patchScript } from '../../patches/load.ts';
 import { glanceEgressPolicy } from './egress.ts';
+import { cacheConfigSection } from '../../clients/cache.ts';
 
 const port = 9292;
 

@@ -4,7 +4,7 @@ import { asset, withPythonModules } from '../../../engine/asset.ts';
 import { selectorLabels } from '../../../engine/ownership.ts';
 import { managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
 import type { AuditOptions } from '../../service/audit.ts';
-import { configFileMounts } from '../../service/service-container.ts';
+import { configFileMounts } from '../../pods/service-container.ts';
 import { cephConfigPath, defineCephClient, radosTimeoutSeconds } from '../../ceph/client.ts';
 import { imageFor } from '../../pods/images.ts';
 import type { IniSections } from '../../config/secret-encodings.ts';

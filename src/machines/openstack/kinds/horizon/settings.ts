@@ -1,7 +1,7 @@
 /** The Django settings of Horizon (ADR 23). */
 
 import type { RenderContext, ResolvedDependency } from '../../../engine/render-context.ts';
-import { getKeystoneRegion, keystoneDependencyUrl } from '../../service/identity.ts';
+import { getKeystoneRegion, keystoneDependencyUrl } from '../../clients/identity.ts';
 import { isPlainHttpServed, apiCAFileOption, catalogCacheKey } from '../../tls/api-tls.ts';
 import { oidcIdentityProviderId, oidcProtocol, type OidcSpec } from '../keystone/oidc-spec.ts';
 import { renderBranding } from './branding.ts';
@@ -10,7 +10,7 @@ import type { HorizonSpec } from './spec.ts';
 import { durationToSeconds } from '../../../../kube/time.ts';
 import { joinedCABundlePath } from '../../../resources/pods/ca-bundle.ts';
 import { hasJsonLogs } from '../../config/logging.ts';
-import { hasCABundle } from '../../service/site-cas.ts';
+import { hasCABundle } from '../../clients/site-cas.ts';
 
 type Scope = RenderContext<HorizonSpec>;
 

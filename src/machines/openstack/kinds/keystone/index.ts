@@ -4,7 +4,7 @@ import * as z from 'zod';
 import { asset } from '../../../engine/asset.ts';
 import { managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
 import type { StoredResource } from '../../../engine/status/stored-status.ts';
-import { resolvePublicUrl, type ApiEndpointSpec } from '../../service/api.ts';
+import { resolvePublicUrl, type ApiEndpointSpec } from '../../clients/api.ts';
 import {
   databaseJobMutex,
   describeExistingDatabase,
@@ -15,10 +15,9 @@ import type { ServiceSpec } from '../../service/define-service-kind.ts';
 import { defineOpenStackService } from '../../service/define-service.ts';
 import { extraConfigRule } from '../../config/extra-config.ts';
 import { optionName } from '../../config/forbidden-options.ts';
-import { identityCatalogType, keystoneAdminPasswordRef, keystoneApiPort, keystoneUid } from '../../service/identity.ts';
-import { withKeystoneClient } from '../../service/keystone-client-script.ts';
-import { cacheConfigSection } from '../../config/oslo-config.ts';
-import { kollaVenvBinary, withRelaxedPythonGc } from '../../service/service-container.ts';
+import { identityCatalogType, keystoneAdminPasswordRef, keystoneApiPort, keystoneUid } from '../../clients/identity.ts';
+import { withKeystoneClient } from '../../clients/keystone-client-script.ts';
+import { kollaVenvBinary, withRelaxedPythonGc } from '../../pods/service-container.ts';
 import { patternStringField, secretNameField } from '../../../resources/field-validation.ts';
 import { getRepairInput } from '../../service/catalog.ts';
 import { jobResource } from '../../../resources/jobs/job.ts';
@@ -60,6 +59,7 @@ import {
 import { keystoneRestrictedOptions } from './restricted-options.ts';
 import { withLogLevels } from './log-levels.ts';
 import { patchScript } from '../../patches/load.ts';
+import { cacheConfigSection } from '../../clients/cache.ts';
 
 /**
  * Defaults for the `[token]` section: how long a token is valid, and how long services can still fetch it after it

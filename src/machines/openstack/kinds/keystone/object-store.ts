@@ -10,11 +10,11 @@ import {
 import { cachedPerContext, type RenderContext } from '../../../engine/render-context.ts';
 import { verifyDatabaseDataID } from '../../database/database.ts';
 import { imageFor } from '../../pods/images.ts';
-import { ownServiceUrl } from '../../service/api.ts';
+import { ownServiceUrl } from '../../clients/api.ts';
 import { catalogScript } from '../../service/catalog.ts';
 import type { BaseServiceSpec } from '../../service/define-service-kind.ts';
-import { keystoneAdminPasswordRef, keystoneApiPort, keystoneUid, type KeystoneSpec } from '../../service/identity.ts';
-import { configFileMounts, kollaVenvBinary } from '../../service/service-container.ts';
+import { keystoneAdminPasswordRef, keystoneApiPort, keystoneUid, type KeystoneSpec } from '../../clients/identity.ts';
+import { configFileMounts, kollaVenvBinary } from '../../pods/service-container.ts';
 import { secretDigest, userSecret } from '../../../resources/data/secret.ts';
 import { jobResource } from '../../../resources/jobs/job.ts';
 import { optionalResource } from '../../../resources/optional-resource.ts';

@@ -10,9 +10,9 @@ import type { CelValidationRule } from '../../../engine/kind.ts';
 import type { FileTemplates } from '../../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
 import type { SecretTemplate, SecretValueRef } from '../../../engine/secret-template.ts';
-import { ownServiceUrl, type ApiEndpointSpec } from '../../service/api.ts';
-import { keystoneApiPort } from '../../service/identity.ts';
-import { kollaVenvBinary } from '../../service/service-container.ts';
+import { ownServiceUrl, type ApiEndpointSpec } from '../../clients/api.ts';
+import { keystoneApiPort } from '../../clients/identity.ts';
+import { kollaVenvBinary } from '../../pods/service-container.ts';
 import { auxiliaryImage } from '../../pods/images.ts';
 import { desiredRelease, type ImageSpec } from '../../upgrade/releases.ts';
 import { minimalResourceRequests, type ContainerOptions } from '../../../resources/pods/pod-spec.ts';
@@ -21,7 +21,7 @@ import { jsonWithSecret, type IdentityCheck } from './identity-check.ts';
 import { oidcIdentityProviderId, oidcProtocol, type OidcSpec } from './oidc-spec.ts';
 import type { IniSections } from '../../config/secret-encodings.ts';
 import { joinedCABundlePath } from '../../../resources/pods/ca-bundle.ts';
-import { hasCABundle } from '../../service/site-cas.ts';
+import { hasCABundle } from '../../clients/site-cas.ts';
 
 interface Spec extends ApiEndpointSpec, ImageSpec {
   readonly oidc?: OidcSpec | undefined;

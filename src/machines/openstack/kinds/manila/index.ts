@@ -15,14 +15,14 @@ import { patchScript } from '../../patches/load.ts';
 import { imageTagRequiredRules, relatedServiceImage } from '../../pods/images.ts';
 import type { ServiceSpec } from '../../service/define-service-kind.ts';
 import { defineOpenStackService } from '../../service/define-service.ts';
-import { messagingProbePorts, type MessagingSpec } from '../../service/messaging.ts';
+import { messagingProbePorts, type MessagingSpec } from '../../clients/messaging.ts';
 import { definePolicyDefaults } from '../../service/policy.ts';
 import {
   configFileMounts,
   kollaVenvBinary,
   tcpConnectedProbes,
   withRelaxedPythonGc,
-} from '../../service/service-container.ts';
+} from '../../pods/service-container.ts';
 import { manilaRestrictedOptions } from './restricted-options.ts';
 
 const uid = 42429;

@@ -6,7 +6,7 @@ import { readStatusCheckpoint, type StoredResource } from '../../../engine/statu
 import type { ConditionInput } from '../../../engine/kind.ts';
 import type { RenderContext } from '../../../engine/render-context.ts';
 import { declaredBackupTime, describeExternalBackup, lastBackupTime, isInFuture } from '../../database/backup-time.ts';
-import { externalServerOf } from '../../database/external-server.ts';
+import { externalServerOf } from '../../clients/external-server.ts';
 import { keyChangeEntry } from '../../database/key-changes.ts';
 import { backupJob } from '../../database/database-lock.ts';
 import { Annotation } from '../../operator.ts';

@@ -22,7 +22,7 @@ import { isGate } from '../../../../../test/support/tier.ts';
 import { Builtin, type KubeObject } from '../../../../kube/object.ts';
 import { Label } from '../../../engine/annotations.ts';
 import { Annotation } from '../../operator.ts';
-import { storeInUseExitCode } from '../../service/store-owner.ts';
+import { storeInUseExitCode } from '../../clients/store-owner.ts';
 
 const external = { host: 'db.example.org', port: 3316, user: 'admin', secretName: 'db', caSecretName: 'db' };
 const [firstCA, secondCA] = [(await createTestCa()).certificate, (await createTestCa()).certificate];

@@ -17,7 +17,7 @@ import {
   isDataIDOfServer,
   parseExternalDataID,
   type ExternalServer,
-} from '../../database/external-server.ts';
+} from '../../clients/external-server.ts';
 import { imageFor } from '../../pods/images.ts';
 import type { ImageSpec } from '../../upgrade/releases.ts';
 import { generatedSecret, secretDigest, userSecret } from '../../../resources/data/secret.ts';

@@ -16,7 +16,7 @@ import {
   type ReplicatedVolumeOptions,
 } from '../../../resources/clustering/replicated-volumes.ts';
 import { maxMembers } from '../../../resources/data/volume.ts';
-import { findRestoreOfData } from '../../database/restore-state.ts';
+import { findRestoreOfData } from '../../restore-state.ts';
 import { podDisruptionBudget } from '../../../resources/workloads/pdb.ts';
 import { lockRestart, useDatabaseLock } from '../../database/database-lock.ts';
 import { restrictedPodSpec, minimalResourceRequests } from '../../../resources/pods/pod-spec.ts';

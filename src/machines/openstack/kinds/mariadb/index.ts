@@ -27,12 +27,12 @@ import { serverCAFile, serverCertificateMount, defineServerCertificate } from '.
 import { findMissingClaim, singleReplicaVolume } from '../../../resources/data/volume.ts';
 import { ingressNetworkPolicy, networkPolicyField } from '../../../resources/network/network-policy.ts';
 import { lockRestart } from '../../database/database-lock.ts';
-import { mariadbCheckpointSecretId } from '../../database/restore-state.ts';
+import { mariadbCheckpointSecretId } from '../../restore-state.ts';
 import { serviceResource } from '../../../resources/network/service.ts';
 import { singleOrClusteredResource } from '../../../resources/for-each.ts';
 import { deletionPolicyField, spreadField } from '../../config/spec-fields.ts';
 import { imageFor } from '../../pods/images.ts';
-import { tcpKeepaliveSysctls } from '../../config/timeouts.ts';
+import { tcpKeepaliveSysctls } from '../../clients/timeouts.ts';
 import { serverOptionsField } from '../../config/server-options.ts';
 import { hasNoGaleraOptions, mariadbOptionGroups, mariadbTuning } from './tuning.ts';
 import { asset, shellCommand } from '../../../engine/asset.ts';
@@ -47,7 +47,7 @@ import { iniTemplate } from '../../config/secret-encodings.ts';
 import { withImageCheck } from '../../../resources/workloads/image-check.ts';
 import { openStackOperator } from '../../operator.ts';
 import { scratchSizeField } from '../../../resources/pods/scratch-volumes.ts';
-import { externalServerField } from '../../database/external-server.ts';
+import { externalServerField } from '../../clients/external-server.ts';
 import {
   defineExternalServer,
   externalServerFiles,

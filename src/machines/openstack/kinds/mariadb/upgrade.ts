@@ -3,7 +3,7 @@
 import type { ManagedResource } from '../../../engine/managed-resource.ts';
 import type { RenderContext } from '../../../engine/render-context.ts';
 import { hasImage, workloadImage } from '../../../resources/workloads/rollout.ts';
-import { holdForBackup } from '../../upgrade/backup-wait.ts';
+import { holdForBackup } from '../../database/backup-wait.ts';
 import { isOlderVersion, readVersionHistory } from '../../upgrade/downgrade-guard.ts';
 import { imageTag } from '../../upgrade/releases.ts';
 import { serverVersionOfImage, toServerVersion } from '../../upgrade/server-versions.ts';

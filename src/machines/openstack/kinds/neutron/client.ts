@@ -1,4 +1,4 @@
-import { internalApiUrl, type ApiServiceRef } from '../../service/api.ts';
+import { internalApiUrl, type ApiServiceRef } from '../../clients/api.ts';
 
 /** The details of Neutron that Nova needs: the API address, the provider networks and the metadata secret. */
 

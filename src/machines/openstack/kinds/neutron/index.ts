@@ -5,16 +5,15 @@ import { asset } from '../../../engine/asset.ts';
 import { managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
 import { middlewareSections } from '../../config/component-config.ts';
 import { databaseScriptCommand } from '../../database/database-script.ts';
-import { withRelaxedPythonGc } from '../../service/service-container.ts';
+import { withRelaxedPythonGc } from '../../pods/service-container.ts';
 import type { ServiceSpec } from '../../service/define-service-kind.ts';
 import { defineOpenStackService } from '../../service/define-service.ts';
-import { keystoneAuthOptions } from '../../service/identity.ts';
+import { keystoneAuthOptions } from '../../clients/identity.ts';
 import { imageTagRequiredRules } from '../../pods/images.ts';
 import { nodeAgentsStep } from '../../nodes/node-agent.ts';
 import { countReadyNodes, toNodesStatus } from '../../nodes/node-availability.ts';
 import { defineNodeRollout } from '../../nodes/rollout-workflow.ts';
 import { nodePriorityClassField, nodeRolloutField } from '../../nodes/node-rollout.ts';
-import { cacheConfigSection } from '../../config/oslo-config.ts';
 import {
   checkOvnAddresses,
   getOvnConnectionInfo,
@@ -24,10 +23,10 @@ import {
   ovnConfigSection,
 } from '../../nodes/ovn-client.ts';
 import { dependencyRefField, hostNameField } from '../../config/spec-fields.ts';
-import { apiCallTimeoutOptions, clusterClientTimeouts } from '../../config/timeouts.ts';
-import { sizeApiWorkers } from '../../service/api-workers.ts';
+import { apiCallTimeoutOptions, clusterClientTimeouts } from '../../clients/timeouts.ts';
+import { sizeApiWorkers } from '../../config/api-workers.ts';
 import { generatedSecret, passwordGenerator } from '../../../resources/data/secret.ts';
-import { dependencyApiRef } from '../../service/api.ts';
+import { dependencyApiRef } from '../../clients/api.ts';
 import { designateApiUrl } from '../designate/client.ts';
 import { metadataProxySecret, neutronApiPort } from './client.ts';
 import { metadataAgentConfigFiles, metadataAgentDaemonSet } from './metadata-agent.ts';
@@ -40,6 +39,7 @@ import { nodesStatusField } from '../../nodes/nodes-status-field.ts';
 import { patchScript } from '../../patches/load.ts';
 import { withEffectiveResources } from '../../../resources/pods/overrides.ts';
 import { usesIPv6 } from '../../../resources/network/ip-family.ts';
+import { cacheConfigSection } from '../../clients/cache.ts';
 
 const loadPolicyScript = asset(import.meta.url, 'scripts/load_neutron_policy.py');
 const fillGeneveTable = databaseScriptCommand(asset(import.meta.url, 'scripts/fill_geneve_table.py'));

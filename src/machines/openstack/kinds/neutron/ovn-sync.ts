@@ -13,7 +13,7 @@ import {
 } from '../../../engine/checkpoint.ts';
 import type { RenderContext } from '../../../engine/render-context.ts';
 import { checkpointPatchForAcceptedData, databaseJobMutex, verifyDatabaseDataID } from '../../database/database.ts';
-import { withRelaxedPythonGc } from '../../service/service-container.ts';
+import { withRelaxedPythonGc } from '../../pods/service-container.ts';
 import { getLiveJob, jobResource } from '../../../resources/jobs/job.ts';
 import type { ContainerOptions } from '../../../resources/pods/pod-spec.ts';
 import { listComponentPods, terminationMessage } from '../../../resources/pods/pods.ts';

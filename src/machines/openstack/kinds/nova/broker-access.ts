@@ -1,4 +1,4 @@
-import type { BrokerAccess } from '../../service/messaging.ts';
+import type { BrokerAccess } from '../../clients/messaging.ts';
 
 const computeQueuePattern = 'nova|reply_.*|compute.*';
 /** Matches the notification queues. The sender of a notification also declares its queue. */

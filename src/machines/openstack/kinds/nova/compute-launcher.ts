@@ -6,7 +6,7 @@
 
 import { asset } from '../../../engine/asset.ts';
 import type { FileTemplates } from '../../../engine/managed-resource.ts';
-import { kollaVenvBinary, relaxedGcScript } from '../../service/service-container.ts';
+import { kollaVenvBinary, relaxedGcScript } from '../../pods/service-container.ts';
 import { patchScript } from '../../patches/load.ts';
 
 const key = 'run_compute.py';

@@ -18,10 +18,10 @@ import { migrationAddressWrapper } from './migration-network.ts';
 import { computeConfigKey, type ComputeGroupsSpec } from './node-groups.ts';
 import { novaCeph, type StorageSpec } from './storage.ts';
 import { vendorDataConfig, type VendorDataSpec } from './vendor-data.ts';
-import { withRestartByRestore } from '../../database/restore-state.ts';
+import { withRestartByRestore } from '../../restore-state.ts';
 import { computeNodeId } from './compute-hosts.ts';
 import { mountCABundle } from '../../../resources/pods/ca-bundle.ts';
-import { getCABundle } from '../../service/site-cas.ts';
+import { getCABundle } from '../../clients/site-cas.ts';
 
 /** The fields of the Nova spec that the compute nodes depend on. */
 export interface ComputeNodeSpec extends StorageSpec, VncConsoleSpec, ComputeGroupsSpec, PolicySpec, VendorDataSpec {}

@@ -2,23 +2,17 @@ import { asset } from '../../../engine/asset.ts';
 import type { FileTemplates } from '../../../engine/managed-resource.ts';
 import type { RenderContext } from '../../../engine/render-context.ts';
 import type { SecretTemplate } from '../../../engine/secret-template.ts';
-import { dependencyApiRef, type ApiEndpointSpec } from '../../service/api.ts';
+import { dependencyApiRef, type ApiEndpointSpec } from '../../clients/api.ts';
 import { componentConfigKey, entriesForComponent, renderComponentConfigs } from '../../config/component-config.ts';
-import { getServiceDatabase } from '../../database/database.ts';
-import { getKeystoneRegion, keystoneAuthOptions, keystoneAuthtokenSection } from '../../service/identity.ts';
-import { barbicanSectionsWithServiceToken } from '../../service/key-manager.ts';
-import { messagingConfigSections, messagingTransportUrl, type MessagingSpec } from '../../service/messaging.ts';
+import { getServiceDatabase, databaseConfigSection } from '../../database/database.ts';
+import { getKeystoneRegion, keystoneAuthOptions, keystoneAuthtokenSection } from '../../clients/identity.ts';
+import { barbicanSectionsWithServiceToken } from '../../clients/key-manager.ts';
+import { messagingConfigSections, messagingTransportUrl, type MessagingSpec } from '../../clients/messaging.ts';
 import { defaultGroupName, getNodeGroup } from '../../nodes/node-groups.ts';
-import { cacheClientFiles } from '../../service/cache.ts';
-import {
-  cacheConfigSection,
-  commonOsloSections,
-  databaseConfigSection,
-  renderOsloConfig,
-  type ExtraConfigEntry,
-} from '../../config/oslo-config.ts';
-import { relaxedGcScript } from '../../service/service-container.ts';
-import { apiCallTimeoutOptions } from '../../config/timeouts.ts';
+import { cacheClientFiles, cacheConfigSection } from '../../clients/cache.ts';
+import { commonOsloSections, renderOsloConfig, type ExtraConfigEntry } from '../../config/oslo-config.ts';
+import { relaxedGcScript } from '../../pods/service-container.ts';
+import { apiCallTimeoutOptions } from '../../clients/timeouts.ts';
 import { uwsgiConfigFiles } from '../../service/uwsgi.ts';
 import { sitePatchFiles } from '../../patches/load.ts';
 import { nodeAuthOptions } from '../../credentials/node-user.ts';
@@ -37,7 +31,7 @@ import { novaControlComponents, novaOptionReaders } from './option-readers.ts';
 import { cinderSection } from './storage.ts';
 import { vendorDataConfig } from './vendor-data.ts';
 import type { IniSections } from '../../config/secret-encodings.ts';
-import { notificationsSection } from '../../service/notifications.ts';
+import { notificationsSection } from '../../clients/notifications.ts';
 import { loggingOptions } from '../../config/logging.ts';
 
 /** The fields of the Nova spec that the configuration files depend on. */

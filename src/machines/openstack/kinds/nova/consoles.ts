@@ -5,7 +5,7 @@ import { secretDigest } from '../../../resources/data/secret.ts';
 import { transportSecretName } from '../../tls/transport-certificate.ts';
 import type { KollaFile } from '../../pods/kolla-pod.ts';
 import { httpProbes, type ContainerOptions } from '../../../resources/pods/pod-spec.ts';
-import { kollaVenvBinary, withRelaxedPythonGc } from '../../service/service-container.ts';
+import { kollaVenvBinary, withRelaxedPythonGc } from '../../pods/service-container.ts';
 import { serviceResource } from '../../../resources/network/service.ts';
 import { publicEndpointField, type TlsSpec } from '../../config/spec-fields.ts';
 import { isPlainHttpServed, apiCertificateDirectory } from '../../tls/api-tls.ts';
@@ -13,12 +13,13 @@ import { certificateWithDedicatedCA, type InternalCertificate } from '../../tls/
 import { dayMs } from '../../tls/lifetime.ts';
 import { apiCertificateSecretName } from '../../tls/served-certificate.ts';
 import type { SecretValueRef } from '../../../engine/secret-template.ts';
-import { isDamagedPem, liveEntryRef, nodeConfigSecretId } from '../../config/config-secret.ts';
+import { isDamagedPem, liveEntryRef } from '../../config/config-secret.ts';
 import type { IniSections } from '../../config/secret-encodings.ts';
 import { CertificateSecretID } from '../../tls/certificate-secrets.ts';
 import { libraryLogLevels } from '../../config/logging.ts';
 import { patchScript, serverPatches } from '../../patches/load.ts';
 import { wildcardAddress } from '../../../resources/network/ip-family.ts';
+import { nodeConfigSecretId } from '../../pods/kolla-pod.ts';
 
 /**
  * VNC consoles for instances. QEMU listens on the host network, where NetworkPolicies do not apply, so it accepts only

@@ -24,7 +24,6 @@ import {
 } from '../../../engine/render-context.ts';
 import { relatedServiceImage } from '../../pods/images.ts';
 import { listLabeledNodes } from '../../nodes/node-agent.ts';
-import { defaultNodePriorityClass } from '../../nodes/node-rollout.ts';
 import { serverSideAppliedResource } from '../../../resources/applied-resource.ts';
 import { isPodNodeDown } from '../../../resources/workloads/daemon-set.ts';
 import { wrapWithInstances, resourcePerName } from '../../../resources/for-each.ts';
@@ -34,6 +33,7 @@ import { listCustomTaints, withoutDrainOptOuts, withoutDrainTolerations } from '
 import type { LibvirtSpec } from './libvirt.ts';
 import { MANAGED_BY } from '../../operator.ts';
 import { applyOverrides, listOverrides } from '../../../resources/pods/overrides.ts';
+import { defaultNodePriorityClass } from '../../pods/kolla-pod.ts';
 
 const guardId = 'drain-guard';
 const guardReplicas = 2;

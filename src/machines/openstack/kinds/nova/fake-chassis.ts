@@ -4,7 +4,7 @@ import { asset } from '../../../engine/asset.ts';
 import { managedResourceName, type RenderContext, type ResolvedDependency } from '../../../engine/render-context.ts';
 import type { UndeterminedState } from '../../../resources/applied-resource.ts';
 import { restrictedPodSpec, minimalResourceRequests, type ContainerOptions } from '../../../resources/pods/pod-spec.ts';
-import { kollaVenvBinary } from '../../service/service-container.ts';
+import { kollaVenvBinary } from '../../pods/service-container.ts';
 import {
   ovnConnectionInfoFromStatus,
   ovnClientCertificateFiles,
@@ -13,7 +13,7 @@ import {
   type OvnClientSpec,
 } from '../../nodes/ovn-client.ts';
 import type { NetworksSpec } from '../neutron/client.ts';
-import { serviceAddress } from '../../pods/server-addresses.ts';
+import { serviceAddress } from '../../clients/server-addresses.ts';
 
 /**
  * The file that `fake_chassis.py` creates after it has registered the chassis in OVN. It is in `/dev/shm`, which is

@@ -1,7 +1,7 @@
 import { asset } from '../../../engine/asset.ts';
 import { managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
 import type { HousekeepingTask, Retention } from '../../service/housekeeping.ts';
-import { kollaVenvBinary } from '../../service/service-container.ts';
+import { kollaVenvBinary } from '../../pods/service-container.ts';
 import { withCellCheck } from './cell-check.ts';
 import { novaConfigPath, type NovaConfigSpec } from './config.ts';
 

@@ -5,14 +5,14 @@ import { tlsPort } from '../../../engine/ingress-rules.ts';
 import { jobOutputPatterns } from '../../job-outputs.ts';
 import { type ManagedResource, unneeded } from '../../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
-import { apiService } from '../../service/api.ts';
-import { cacheClientMounts } from '../../service/cache.ts';
+import { apiService } from '../../clients/api.ts';
+import { cacheClientMounts } from '../../clients/cache.ts';
 import { configSourceDigest } from '../../config/config-secret.ts';
 import { databaseJobMutex, verifyDatabaseDataID } from '../../database/database.ts';
 import { defineServiceKind, type ServiceSpec } from '../../service/define-service-kind.ts';
 import { castellanRestrictedOptions } from '../../config/forbidden-options.ts';
 import { relatedServiceImage } from '../../pods/images.ts';
-import { messagingProbePorts } from '../../service/messaging.ts';
+import { messagingProbePorts } from '../../clients/messaging.ts';
 import {
   countReadyNodes,
   findNodesWithoutAgent,
@@ -30,7 +30,7 @@ import {
   kollaVenvBinary,
   tcpConnectedProbes,
   withRelaxedPythonGc,
-} from '../../service/service-container.ts';
+} from '../../pods/service-container.ts';
 import { uwsgiContainerOptions } from '../../service/uwsgi.ts';
 import { sitePatches } from '../../patches/load.ts';
 import { drainTimeoutSeconds } from '../../../resources/pods/connection-draining.ts';
@@ -98,9 +98,9 @@ import {
   withReleaseRecorded,
 } from './upgrade.ts';
 import { vendorDataConfig } from './vendor-data.ts';
-import { dependencyServers } from '../../pods/server-addresses.ts';
+import { dependencyServers } from '../../clients/server-addresses.ts';
 import { replicasOfComponent } from '../../service/component-replicas.ts';
-import { withRestartByRestore } from '../../database/restore-state.ts';
+import { withRestartByRestore } from '../../restore-state.ts';
 import { computeNodeId, listMemberHosts, listNodesWithComputePod, listReadyComputeHosts } from './compute-hosts.ts';
 
 type Spec = ServiceSpec<typeof novaFields>;

@@ -18,7 +18,7 @@ import {
 import { nodeRoleLabel, privilegedNodeAgent } from '../../nodes/node-agent.ts';
 import type { ImageSpec } from '../../upgrade/releases.ts';
 import { computeNodeId } from './compute-hosts.ts';
-import { kollaVenvBinary } from '../../service/service-container.ts';
+import { kollaVenvBinary } from '../../pods/service-container.ts';
 import { daemonSetResource } from '../../../resources/workloads/daemon-set.ts';
 import { quoteShellWord } from '../../../resources/pods/launch.ts';
 import { minimalResourceRequests } from '../../../resources/pods/pod-spec.ts';

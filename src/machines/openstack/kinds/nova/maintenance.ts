@@ -8,7 +8,7 @@ import { type ManagedResource, type Observation, unneeded } from '../../../engin
 import { cachedPerContext, hasPassed, type RenderContext } from '../../../engine/render-context.ts';
 import type { WorkflowProgress } from '../../../engine/status/workflow-status.ts';
 import { defineWorkflow } from '../../../engine/workflow.ts';
-import { withKeystoneClient } from '../../service/keystone-client-script.ts';
+import { withKeystoneClient } from '../../clients/keystone-client-script.ts';
 import { formatNodeList } from '../../../resources/workloads/daemon-set-rollout.ts';
 import { deleteJobForRerun } from '../../../resources/jobs/job-failure.ts';
 import { getLiveJob, jobResource } from '../../../resources/jobs/job.ts';
@@ -21,7 +21,7 @@ import {
   isGuardReleased,
   listUntoleratedTaints,
 } from './drain-guard.ts';
-import { restoreLockModule } from '../../backup/restore-lock.ts';
+import { restoreLockModule } from '../../patches/restore-lock.ts';
 import { auditJobId } from '../../service/audit.ts';
 import {
   describeBlockedInstances,

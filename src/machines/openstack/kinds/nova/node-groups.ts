@@ -7,8 +7,8 @@ import { type ManagedResource, type Observation, unneeded } from '../../../engin
 import { managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
 import { extraConfigList } from '../../config/extra-config.ts';
 import { castellanRestrictedOptions } from '../../config/forbidden-options.ts';
-import { keystoneDependencyUrl } from '../../service/identity.ts';
-import { withKeystoneClient } from '../../service/keystone-client-script.ts';
+import { keystoneDependencyUrl } from '../../clients/identity.ts';
+import { withKeystoneClient } from '../../clients/keystone-client-script.ts';
 import {
   availabilityZoneField,
   getNodeGroup,
@@ -17,7 +17,7 @@ import {
   nodeGroupsField,
   type NodeGroupsSpec,
 } from '../../nodes/node-groups.ts';
-import { configFileMounts, kollaVenvBinary } from '../../service/service-container.ts';
+import { configFileMounts, kollaVenvBinary } from '../../pods/service-container.ts';
 import { schedulingFields } from '../../config/spec-fields.ts';
 import { formatNodeList } from '../../../resources/workloads/daemon-set-rollout.ts';
 import { jobResource } from '../../../resources/jobs/job.ts';

@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import type { CelValidationRule } from '../../../engine/kind.ts';
 import { imageTagRequiredRules } from '../../pods/images.ts';
-import { messagingSpecFields } from '../../service/messaging.ts';
+import { messagingSpecFields } from '../../clients/messaging.ts';
 import { nodePriorityClassField, nodeRolloutField } from '../../nodes/node-rollout.ts';
 import { dependencyRefField } from '../../config/spec-fields.ts';
 import { labelNameField } from '../../../resources/field-validation.ts';

@@ -3,15 +3,15 @@
 import * as z from 'zod';
 import type { CelValidationRule } from '../../../engine/kind.ts';
 import type { RenderContext } from '../../../engine/render-context.ts';
-import { dependencyApiRef } from '../../service/api.ts';
+import { dependencyApiRef } from '../../clients/api.ts';
 import { cephConfigPath, defineCephClient } from '../../ceph/client.ts';
 import { cephClusterField, cephPoolField, cephUserFields, cephWithRbdRule } from '../../ceph/spec.ts';
 import { rbdLocation } from '../../ceph/storage-change.ts';
-import { getKeystoneRegion } from '../../service/identity.ts';
+import { getKeystoneRegion } from '../../clients/identity.ts';
 import { relatedServiceImage } from '../../pods/images.ts';
 import type { ImageSpec } from '../../upgrade/releases.ts';
 import { dependencyRefField } from '../../config/spec-fields.ts';
-import { apiCallTimeoutOptions } from '../../config/timeouts.ts';
+import { apiCallTimeoutOptions } from '../../clients/timeouts.ts';
 import type { PodScheduling } from '../../../resources/pods/pod-spec.ts';
 import { cinderApiUrl } from '../cinder/client.ts';
 import type { IniSections } from '../../config/secret-encodings.ts';

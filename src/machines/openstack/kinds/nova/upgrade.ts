@@ -6,12 +6,12 @@ import { managedResourceName, type RenderContext } from '../../../engine/render-
 import { databaseJobMutex, type DatabaseSpec } from '../../database/database.ts';
 import { desiredRelease, schemaRelease, type ImageSpec } from '../../upgrade/releases.ts';
 import { migrationJobInputs } from '../../database/db-sync.ts';
-import type { ServiceUpgradeOptions } from '../../upgrade/service-upgrade.ts';
+import type { ServiceUpgradeOptions } from '../../service/service-upgrade.ts';
 import { deploymentRolloutStatus } from '../../../resources/workloads/rollout.ts';
 import { jobResource, type BlockedResult } from '../../../resources/jobs/job.ts';
 import { migrationResources } from '../../database/database-lock.ts';
 import type { ContainerOptions } from '../../../resources/pods/pod-spec.ts';
-import { kollaVenvBinary, withRelaxedPythonGc } from '../../service/service-container.ts';
+import { kollaVenvBinary, withRelaxedPythonGc } from '../../pods/service-container.ts';
 import { novaConfigPath } from './config.ts';
 import { defineEntry, withEntries, withWriteAheadEntries } from '../../../engine/checkpoint-entry.ts';
 

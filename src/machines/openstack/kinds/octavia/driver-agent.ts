@@ -5,7 +5,7 @@ import type { RenderContext } from '../../../engine/render-context.ts';
 import { getOvnConnectionInfo, ovnClientLivenessProbe } from '../../nodes/ovn-client.ts';
 import { patchScript } from '../../patches/load.ts';
 import { relatedServiceImage } from '../../pods/images.ts';
-import { kollaVenvBinary, withRelaxedPythonGc } from '../../service/service-container.ts';
+import { kollaVenvBinary, withRelaxedPythonGc } from '../../pods/service-container.ts';
 import type { ImageSpec } from '../../upgrade/releases.ts';
 import type { AdditionalContainer, ContainerMount } from '../../../resources/pods/pod-spec.ts';
 

@@ -5,7 +5,7 @@ import { managedResourceName, type RenderContext } from '../../../engine/render-
 import { castellanRestrictedOptions } from '../../config/forbidden-options.ts';
 import type { IniSections } from '../../config/secret-encodings.ts';
 import { dependencyRefField } from '../../config/spec-fields.ts';
-import { apiCallTimeoutOptions, clusterClientTimeouts } from '../../config/timeouts.ts';
+import { apiCallTimeoutOptions, clusterClientTimeouts } from '../../clients/timeouts.ts';
 import {
   checkOvnAddresses,
   getOvnConnectionInfo,
@@ -18,7 +18,7 @@ import { patchScript } from '../../patches/load.ts';
 import { imageTagRequiredRules } from '../../pods/images.ts';
 import type { ServiceSpec } from '../../service/define-service-kind.ts';
 import { defineOpenStackService } from '../../service/define-service.ts';
-import { keystoneAuthOptions } from '../../service/identity.ts';
+import { keystoneAuthOptions } from '../../clients/identity.ts';
 import { ovnSyncConditions } from '../neutron/ovn-sync.ts';
 import { driverAgentContainer, ownConnectionsEnv, socketMount } from './driver-agent.ts';
 import { checkSameOvnNetwork, loadBalancerSyncJob, repairPendingScript } from './ovn-sync.ts';

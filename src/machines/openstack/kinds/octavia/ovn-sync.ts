@@ -6,7 +6,7 @@ import type { RenderContext, ResolvedDependency } from '../../../engine/render-c
 import { databaseJobMutex, verifyDatabaseDataID } from '../../database/database.ts';
 import type { OvnClientSpec } from '../../nodes/ovn-client.ts';
 import { Annotation } from '../../operator.ts';
-import { kollaVenvBinary } from '../../service/service-container.ts';
+import { kollaVenvBinary } from '../../pods/service-container.ts';
 import type { UndeterminedState } from '../../../resources/applied-resource.ts';
 import { jobResource } from '../../../resources/jobs/job.ts';
 import type { ContainerOptions } from '../../../resources/pods/pod-spec.ts';

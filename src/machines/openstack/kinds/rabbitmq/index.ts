@@ -26,7 +26,7 @@ import {
   amqpsPort,
   rabbitmqManagementTlsPort,
   rabbitmqMetricsPort,
-} from '../../service/messaging.ts';
+} from '../../clients/messaging.ts';
 import { ingressNetworkPolicy, networkPolicyField } from '../../../resources/network/network-policy.ts';
 import { infrequentReadiness, memoryLimitEnv } from '../../../resources/pods/pod-spec.ts';
 import { serviceResource } from '../../../resources/network/service.ts';

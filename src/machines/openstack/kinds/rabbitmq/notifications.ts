@@ -5,7 +5,7 @@ import { Builtin } from '../../../../kube/object.ts';
 import { type ManagedResource, unneeded } from '../../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
 import { mountBrokerSecretKey, rabbitmqAdminContainer } from '../../credentials/rabbitmq-user.ts';
-import { notificationsVhost, publisherLogin } from '../../service/notifications.ts';
+import { notificationsVhost, publisherLogin } from '../../clients/notifications.ts';
 import { generatedSecret, passwordGenerator, secretDigest } from '../../../resources/data/secret.ts';
 import { patternStringField, sizeField } from '../../../resources/field-validation.ts';
 import { jobResource } from '../../../resources/jobs/job.ts';

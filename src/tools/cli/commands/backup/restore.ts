@@ -25,7 +25,7 @@ import {
   operationError,
   selectSettings,
 } from './operations.ts';
-import { externalServerOf } from '../../../../machines/openstack/database/external-server.ts';
+import { externalServerOf } from '../../../../machines/openstack/clients/external-server.ts';
 
 interface Flags {
   readonly from?: string;

@@ -1,4 +1,4 @@
-import { externalServerOf } from '../../../../machines/openstack/database/external-server.ts';
+import { externalServerOf } from '../../../../machines/openstack/clients/external-server.ts';
 import type { KubeObject } from '../../../../kube/object.ts';
 import { sanitizeForTerminal } from '../../../../kube/sanitize.ts';
 import { Label } from '../../../../machines/engine/annotations.ts';

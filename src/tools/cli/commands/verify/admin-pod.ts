@@ -1,6 +1,6 @@
 import type { V1PodSpec } from '@kubernetes/client-node';
 import { caFileName } from '../../../../machines/openstack/tls/server-tls.ts';
-import { keystoneApiUrl, keystoneUid } from '../../../../machines/openstack/service/identity.ts';
+import { keystoneApiUrl, keystoneUid } from '../../../../machines/openstack/clients/identity.ts';
 import { openStackOperator } from '../../../../machines/openstack/operator.ts';
 import { preferredNodes } from '../../../../machines/resources/pods/pod-spec.ts';
 import type { TlsSpec } from '../../../../machines/openstack/tls/tls-spec.ts';

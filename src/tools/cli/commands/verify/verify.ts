@@ -7,7 +7,7 @@ import { sleep } from '../../../../kube/clock.ts';
 import type { KindDefinition } from '../../../../machines/engine/kind.ts';
 import { withServiceChecks } from '../../../../machines/openstack/monitor/program.ts';
 import type { ObjectStoreSpec } from '../../../../machines/openstack/service/object-store-spec.ts';
-import { keystoneAdminPasswordRef, type KeystoneSpec } from '../../../../machines/openstack/service/identity.ts';
+import { keystoneAdminPasswordRef, type KeystoneSpec } from '../../../../machines/openstack/clients/identity.ts';
 import { isOpenStackService } from '../../../../machines/openstack/service/service-descriptor.ts';
 import { selectResourceOfKind, type ResourceEntry } from '../../resource-entries.ts';
 import {

@@ -6,13 +6,13 @@ import type { SecretTemplate } from '../../engine/secret-template.ts';
 import { secretNameField } from '../../resources/field-validation.ts';
 import { userSecret } from '../../resources/data/secret.ts';
 import { caFilePath } from '../tls/server-tls.ts';
-import { credentialTimestamp } from '../credentials/credential.ts';
 import { dependencyRefField } from '../config/spec-fields.ts';
-import { clusterClientTimeouts } from '../config/timeouts.ts';
+import { clusterClientTimeouts } from './timeouts.ts';
 import type { IniSections } from '../config/secret-encodings.ts';
 import { getExternalBrokerUrl } from './external-brokers.ts';
 import { caBundlePath } from '../../resources/pods/ca-bundle.ts';
 import { hasCABundle } from './site-cas.ts';
+import { credentialTimestamp } from './credential-timestamp.ts';
 
 /** The spec fields of a service that uses RabbitMQ. */
 export const messagingSpecFields = {

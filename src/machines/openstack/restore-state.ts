@@ -1,10 +1,10 @@
-import { Builtin, type KubeObject } from '../../../kube/object.ts';
-import type { ManagedResource, Observation } from '../../engine/managed-resource.ts';
-import type { PauseCause, PauseContext } from '../../engine/operator-definition.ts';
-import { getControllerRef } from '../../engine/ownership.ts';
-import type { RenderContext } from '../../engine/render-context.ts';
-import type { StoredResource } from '../../engine/status/stored-status.ts';
-import { isPodReady, isPodTerminating, listComponentPods } from '../../resources/pods/pods.ts';
+import { Builtin, type KubeObject } from '../../kube/object.ts';
+import type { ManagedResource, Observation } from '../engine/managed-resource.ts';
+import type { PauseCause, PauseContext } from '../engine/operator-definition.ts';
+import { getControllerRef } from '../engine/ownership.ts';
+import type { RenderContext } from '../engine/render-context.ts';
+import type { StoredResource } from '../engine/status/stored-status.ts';
+import { isPodReady, isPodTerminating, listComponentPods } from '../resources/pods/pods.ts';
 
 const kind = 'OpenStackRestore';
 

@@ -14,7 +14,7 @@ export function kollaVenvBinary(executable: string): string {
 /** Python source that makes garbage collection less frequent. It must run before OpenStack is imported. */
 export const relaxedGcScript = `${asset(import.meta.url, '../../../pods/relaxed_gc.py')}\n`;
 
-const runProgramScript = asset(import.meta.url, 'scripts/run_program.py');
+const runProgramScript = asset(import.meta.url, '../service/scripts/run_program.py');
 
 /**
  * Wraps the command of an OpenStack program, such as `nova-manage`, so that Python's garbage collector runs less often.
@@ -44,7 +44,7 @@ export function configFileMounts<Spec>(
   return [...entries.map(([path, file]): ContainerMount => ({ path, secret, file })), { path: '/tmp', empty: true }];
 }
 
-const tcpConnectedScript = asset(import.meta.url, 'scripts/tcp_connected.sh');
+const tcpConnectedScript = asset(import.meta.url, '../service/scripts/tcp_connected.sh');
 
 /**
  * Returns startup and readiness probes that pass while the Pod has a TCP connection to one of `ports`. Without `ports`,

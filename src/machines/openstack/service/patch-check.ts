@@ -6,14 +6,17 @@ import type { RenderContext } from '../../engine/render-context.ts';
 import { listImageReports, type ImageInspection } from '../../resources/workloads/image-check.ts';
 import { relatedServiceImage } from '../pods/images.ts';
 import { rejectionExitCode } from '../service/check-job.ts';
-import { kollaVenvBinary, relaxedGcScript } from '../service/service-container.ts';
+import { kollaVenvBinary, relaxedGcScript } from '../pods/service-container.ts';
 import type { ImageSpec } from '../upgrade/releases.ts';
-import { isPatchLoadedBy, listDisabledPatches, loaderScript } from './load.ts';
-import { patchNames, runtimePatches, type PatchName } from './registry.ts';
+import { isPatchLoadedBy, listDisabledPatches, loaderScript } from '../patches/load.ts';
+import { patchNames, runtimePatches, type PatchName } from '../patches/registry.ts';
 
 export const patchesConditionType = 'PatchesApplied';
 
-const checkScript = withPythonModules({ load_patch: loaderScript }, asset(import.meta.url, 'scripts/check_patches.py'));
+const checkScript = withPythonModules(
+  { load_patch: loaderScript },
+  asset(import.meta.url, '../patches/scripts/check_patches.py'),
+);
 
 /** Returns the `python3` arguments that run `check_patches.py`. */
 export function patchCheckArguments(names: readonly PatchName[]): string[] {

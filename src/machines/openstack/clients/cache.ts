@@ -12,7 +12,9 @@ import type { ContainerMount } from '../../resources/pods/pod-spec.ts';
 import { getCachedSecret } from '../tls/candidate-certificate.ts';
 import { CertificateSecretID } from '../tls/certificate-secrets.ts';
 import { patchScript, siteModule } from '../patches/load.ts';
-import { specFields } from './availability.ts';
+import { specFields } from '../config/availability.ts';
+import type { IniSections } from '../config/secret-encodings.ts';
+import { tokenValidationTimeouts } from './timeouts.ts';
 import { usesIPv6 } from '../../resources/network/ip-family.ts';
 
 type Scope = RenderContext<unknown>;
@@ -91,6 +93,20 @@ export function memcachedAddresses(scope: Scope): [string, ...string[]] {
   // Without this prefix, python-memcached resolves only IPv4 addresses, and treats the failure as a cache miss.
   const toAddress = (host = '') => (usesIPv6(scope) ? `inet6:[${host}]:${port}` : `${host}:${port}`);
   return [toAddress(first), ...others.map((host) => toAddress(host))];
+}
+
+/**
+ * Returns the `[cache]` section, which points to the first server of the resource's `cache` dependency. A service
+ * invalidates these entries by writing. With a second server, a client that fails over would read entries that were
+ * invalidated on the other one, such as a revoked token (ADR 16).
+ */
+export function cacheConfigSection<Spec>(scope: RenderContext<Spec>): IniSections[string] {
+  return {
+    enabled: true,
+    backend: 'oslo_cache.memcache_pool',
+    memcache_servers: memcachedAddresses(scope)[0],
+    ...tokenValidationTimeouts(scope).cache,
+  };
 }
 
 /** Returns the client certificate and the Python module that presents it, as files for the `-config` Secret. */

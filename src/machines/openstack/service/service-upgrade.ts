@@ -18,8 +18,8 @@ import {
   isSchemaOutdated,
   type SchemaMigrationOptions,
 } from '../database/db-sync.ts';
-import { checkReleaseCompatibility } from './release-check.ts';
-import { desiredRelease, hasContractMigration, type ImageSpec } from './releases.ts';
+import { checkReleaseCompatibility } from '../upgrade/release-check.ts';
+import { desiredRelease, hasContractMigration, type ImageSpec } from '../upgrade/releases.ts';
 import {
   releaseRejectedState,
   rollbackStage,
@@ -29,7 +29,7 @@ import {
   defineUpgradeWorkflow,
   type UpgradeStage,
   type WorkloadGroup,
-} from './upgrade-workflow.ts';
+} from '../upgrade/upgrade-workflow.ts';
 
 /** The first state of a service's upgrade. No Pod of the service has changed yet. */
 export const migratingSchemaState = 'MigratingSchema';

@@ -10,7 +10,7 @@ import { celValidations, secretNameField } from '../../resources/field-validatio
 import { caFilePath } from '../tls/server-tls.ts';
 import type { IniSections } from '../config/secret-encodings.ts';
 import { dependencyRefField } from '../config/spec-fields.ts';
-import { serviceAddress } from '../pods/server-addresses.ts';
+import { serviceAddress } from './server-addresses.ts';
 import { getExternalBrokerUrl } from './external-brokers.ts';
 import { amqpsPort } from './messaging.ts';
 

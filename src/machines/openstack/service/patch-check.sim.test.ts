@@ -3,7 +3,7 @@ import { startComputeCluster } from '../../../../test/support/compute-cluster.ts
 import { conditionOf, isReady } from '../../../../test/support/test-cluster.ts';
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import { rejectionExitCode } from '../service/check-job.ts';
-import { patchesConditionType } from './check.ts';
+import { patchesConditionType } from './patch-check.ts';
 
 const repository = 'quay.io/openstack.kolla';
 const checksPatch = (name: string) => (pod: KubeObject) =>

@@ -1,8 +1,8 @@
 import type { RenderContext, PodDefaults } from '../../engine/render-context.ts';
-import { getExternalServer } from '../database/external-server.ts';
-import { isHighlyAvailable, usesClusteredDependency } from '../service/availability.ts';
-import type { IniSections } from './secret-encodings.ts';
-import { jobLoggingEnv } from './logging.ts';
+import { getExternalServer } from './external-server.ts';
+import { isHighlyAvailable, usesClusteredDependency } from '../config/availability.ts';
+import type { IniSections } from '../config/secret-encodings.ts';
+import { jobLoggingEnv } from '../config/logging.ts';
 
 /** The connect timeout after which a client tries the next proxy address of a MariaDB cluster. */
 export const databaseFailoverTimeoutSeconds = 1;

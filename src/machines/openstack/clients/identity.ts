@@ -1,3 +1,5 @@
+import * as z from 'zod';
+import { defineEntry } from '../../engine/checkpoint-entry.ts';
 import type { ManagedResource } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext, type ResolvedDependency } from '../../engine/render-context.ts';
 import type { SecretValueRef } from '../../engine/secret-template.ts';
@@ -6,16 +8,19 @@ import { generatedSecret, passwordGenerator } from '../../resources/data/secret.
 import { apiCAFileOption, catalogCacheKey } from '../tls/api-tls.ts';
 import type { TlsSpec } from '../tls/tls-spec.ts';
 import { dependencyApiRef, internalApiUrl, type ApiServiceRef } from './api.ts';
-import { credentialTimestamp } from '../credentials/credential.ts';
 import { memcachedAddresses } from './cache.ts';
-import { tokenValidationTimeouts } from '../config/timeouts.ts';
+import { tokenValidationTimeouts } from './timeouts.ts';
 import type { IniSections } from '../config/secret-encodings.ts';
+import { credentialTimestamp } from './credential-timestamp.ts';
 
 /** The catalog type of Keystone, which all other services authenticate with. */
 export const identityCatalogType = 'identity';
 export const keystoneApiPort = 5000;
 /** The UID of the `keystone` user in the Kolla images. */
 export const keystoneUid = 42425;
+
+/** The ID of the Keystone database in which the service is registered. */
+export const keystoneDataEntry = defineEntry('keystone-data', 'data', z.string());
 
 /** Returns the cluster-internal URL of the given Keystone, such as `http://keystone-api.<ns>.svc:5000`. */
 export function keystoneApiUrl(keystone: ApiServiceRef): string {

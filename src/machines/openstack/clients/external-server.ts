@@ -79,7 +79,7 @@ export function getExternalServerPort<Spec>(scope: RenderContext<Spec>): number 
   return parseExternalDataID(scope.checkpoint.dataID)?.port ?? getExternalServer(scope)?.port;
 }
 
-const script = asset(import.meta.url, 'scripts/external_server.sh');
+const script = asset(import.meta.url, '../database/scripts/external_server.sh');
 
 /** Returns the command that runs `external_server.sh`, which describes the arguments. */
 export function externalServerCommand(

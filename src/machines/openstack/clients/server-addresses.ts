@@ -1,6 +1,6 @@
 import type { RenderContext } from '../../engine/render-context.ts';
-import { externalServerOf, mysqlPort } from '../database/external-server.ts';
-import { amqpsPort } from '../service/messaging.ts';
+import { externalServerOf, mysqlPort } from './external-server.ts';
+import { amqpsPort } from './messaging.ts';
 
 /** Returns the `host:port` of a Service in the namespace of the custom resource. */
 export function serviceAddress({ namespace }: { readonly namespace: string }, service: string, port: number): string {

@@ -3,7 +3,7 @@ import { ShellScriptRunner } from '../../../../test/support/shell.ts';
 import { httpProbes } from '../../resources/pods/pod-spec.ts';
 import { tcpConnectedProbes } from './service-container.ts';
 import { createRenderContext } from '../../../../test/support/render-context.ts';
-import { renderUwsgiConfig } from './uwsgi.ts';
+import { renderUwsgiConfig } from '../service/uwsgi.ts';
 import { renderTemplate } from '../../../../test/support/secret-template.ts';
 
 describe('container probes', () => {
