@@ -4,8 +4,7 @@ import { isOpenStackService } from '../src/machines/openstack/service/service-de
 /** Returns the text of docs/reference/image-requirements.md with its table of OpenStack API images regenerated. */
 export function updateApiImageTable(page: string, kinds: readonly KindDefinition[]): string {
   const rows = kinds.filter(isOpenStackService).map(({ type, plan, service }) => {
-    const module = service.wsgiModule === undefined ? 'See below' : `\`${service.wsgiModule}\``;
-    return `| ${type.kind} | \`${service.image}\` | ${service.uid} | ${plan.api?.port} | ${module} |\n`;
+    return `| ${type.kind} | \`${service.image}\` | ${service.uid} | ${plan.api?.port} | \`${service.wsgiModule}\` |\n`;
   });
   const header = '| Service | API image | UID and GID | Port | WSGI module |\n| --- | --- | --- | --- | --- |\n';
   return page.replace(/(<!-- prettier-ignore-start -->\n).*?(<!--)/s, `$1${header}${rows.join('')}$2`);

@@ -22,7 +22,8 @@ async function readProxyLog(release: string, hasEnv: boolean): Promise<string> {
   );
   const scope = createRenderContext<VncConsoleSpec>({ kind: 'Nova', name: 'a', spec: { virtType: 'fake' } });
   const bin = dirname(pythonPathForRelease(release));
-  const { command, env } = consoleProxyContainer(scope, config);
+  const defaults = { command: [`${kollaVenvPath}/bin/nova-novncproxy`, '--config-file', config], mounts: [] };
+  const { command, env } = consoleProxyContainer(scope, defaults);
   const [program = '', ...args] = command.map((word) => word.replace(`${kollaVenvPath}/bin`, bin));
   const proxy = spawn(program, args, {
     stdio: ['ignore', 'pipe', 'pipe'],

@@ -17,8 +17,8 @@ export interface ServiceDescriptor {
   /** The service's objects in Keystone, which the monitor compares with the live ones. */
   readonly registration?: Registration;
   readonly checks?: ServiceChecks | undefined;
-  /** The WSGI module of the API. Undefined if the kind builds its own workloads. */
-  readonly wsgiModule?: string;
+  /** The WSGI module of the API. */
+  readonly wsgiModule: string;
   readonly usesMessaging: boolean;
   /** The spec field that makes the service use `spec.ceph`. Undefined if the service cannot use Ceph. */
   readonly cephField?: 'rbd' | 'cephfs' | undefined;

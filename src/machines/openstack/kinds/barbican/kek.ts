@@ -7,7 +7,7 @@ import { asset } from '../../../engine/asset.ts';
 import type { CachedSecret, RenderContext } from '../../../engine/render-context.ts';
 import type { IniSections } from '../../config/secret-encodings.ts';
 import { defineDataKey } from '../../credentials/data-key.ts';
-import type { BaseServiceSpec } from '../../service/define-service-kind.ts';
+import type { BaseServiceSpec } from '../../service/service-spec.ts';
 
 const keyDirectory = '/etc/barbican/keys';
 

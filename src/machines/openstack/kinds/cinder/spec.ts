@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import type { CelValidationRule } from '../../../engine/kind.ts';
 import { cephClusterField, cephPoolField, cephUserFields } from '../../ceph/spec.ts';
-import type { ServiceSpec } from '../../service/define-service-kind.ts';
+import type { ServiceSpec } from '../../service/service-spec.ts';
 import { imageTagRequiredRules } from '../../pods/images.ts';
 import { labelNameField } from '../../../resources/field-validation.ts';
 

@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { annotationsField, loadBalancerClassField } from '../../config/spec-fields.ts';
-import type { ServiceSpec } from '../../service/define-service-kind.ts';
+import type { ServiceSpec } from '../../service/service-spec.ts';
 import { celValidations, patternStringField } from '../../../resources/field-validation.ts';
 
 export const designateFields = {

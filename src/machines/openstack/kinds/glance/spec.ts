@@ -5,7 +5,7 @@ import type { CelValidationRule } from '../../../engine/kind.ts';
 import { s3Field } from '../../backup/spec.ts';
 import { cephClusterField, cephPoolField, cephUserFields, cephWithRbdRule } from '../../ceph/spec.ts';
 import { storageField, storageRules } from '../../config/spec-fields.ts';
-import type { ServiceSpec } from '../../service/define-service-kind.ts';
+import type { ServiceSpec } from '../../service/service-spec.ts';
 import { patternStringField } from '../../../resources/field-validation.ts';
 
 export const glanceUid = 42415;

@@ -5,7 +5,7 @@ import { managedResourceName, type RenderContext } from '../../../engine/render-
 import { domainPasswordSecretId } from '../../service/catalog.ts';
 import { describeExistingDatabase } from '../../database/database.ts';
 import { databaseScriptCommand } from '../../database/database-script.ts';
-import type { BaseServiceSpec } from '../../service/define-service-kind.ts';
+import type { BaseServiceSpec } from '../../service/service-spec.ts';
 import { defineOpenStackService } from '../../service/define-service.ts';
 import { middlewareSections } from '../../config/component-config.ts';
 import { getKeystoneRegion, keystoneAuthOptions, keystoneDependencyUrl } from '../../clients/identity.ts';

@@ -9,7 +9,7 @@ import { asset } from '../../../engine/asset.ts';
 import type { FileTemplates } from '../../../engine/managed-resource.ts';
 import { managedResourceName, type CachedSecret, type RenderContext } from '../../../engine/render-context.ts';
 import { defineDataKey } from '../../credentials/data-key.ts';
-import type { BaseServiceSpec } from '../../service/define-service-kind.ts';
+import type { BaseServiceSpec } from '../../service/service-spec.ts';
 
 type Scope = RenderContext<BaseServiceSpec>;
 

@@ -13,7 +13,7 @@ import type { SecretTemplate, SecretValueRef } from '../../../engine/secret-temp
 import { ownServiceUrl } from '../../clients/api.ts';
 import { configSourceDigest } from '../../config/config-secret.ts';
 import { getDatabaseInstanceID } from '../../database/database.ts';
-import type { BaseServiceSpec } from '../../service/define-service-kind.ts';
+import type { BaseServiceSpec } from '../../service/service-spec.ts';
 import { keystoneAdminPasswordRef, keystoneApiPort, keystoneUid, type KeystoneSpec } from '../../clients/identity.ts';
 import { imageFor } from '../../pods/images.ts';
 import { withKeystoneClient } from '../../clients/keystone-client-script.ts';

@@ -11,7 +11,7 @@ import {
   getDatabaseInstanceID,
   verifyDatabaseDataID,
 } from '../../database/database.ts';
-import type { ServiceSpec } from '../../service/define-service-kind.ts';
+import type { ServiceSpec } from '../../service/service-spec.ts';
 import { defineOpenStackService } from '../../service/define-service.ts';
 import { extraConfigRule } from '../../config/extra-config.ts';
 import { optionName } from '../../config/forbidden-options.ts';

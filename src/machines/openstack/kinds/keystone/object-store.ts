@@ -12,7 +12,7 @@ import { verifyDatabaseDataID } from '../../database/database.ts';
 import { imageFor } from '../../pods/images.ts';
 import { ownServiceUrl } from '../../clients/api.ts';
 import { catalogScript } from '../../service/catalog.ts';
-import type { BaseServiceSpec } from '../../service/define-service-kind.ts';
+import type { BaseServiceSpec } from '../../service/service-spec.ts';
 import { keystoneAdminPasswordRef, keystoneApiPort, keystoneUid, type KeystoneSpec } from '../../clients/identity.ts';
 import { configFileMounts, kollaVenvBinary } from '../../pods/service-container.ts';
 import { secretDigest, userSecret } from '../../../resources/data/secret.ts';

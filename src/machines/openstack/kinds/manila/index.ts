@@ -13,7 +13,7 @@ import type { IniSections } from '../../config/secret-encodings.ts';
 import { databaseJobMutex, verifyDatabaseDataID } from '../../database/database.ts';
 import { patchScript } from '../../patches/load.ts';
 import { imageTagRequiredRules, relatedServiceImage } from '../../pods/images.ts';
-import type { ServiceSpec } from '../../service/define-service-kind.ts';
+import type { ServiceSpec } from '../../service/service-spec.ts';
 import { defineOpenStackService } from '../../service/define-service.ts';
 import { messagingProbePorts, type MessagingSpec } from '../../clients/messaging.ts';
 import { definePolicyDefaults } from '../../service/policy.ts';

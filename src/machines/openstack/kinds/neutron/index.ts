@@ -6,7 +6,7 @@ import { managedResourceName, type RenderContext } from '../../../engine/render-
 import { middlewareSections } from '../../config/component-config.ts';
 import { databaseScriptCommand } from '../../database/database-script.ts';
 import { withRelaxedPythonGc } from '../../pods/service-container.ts';
-import type { ServiceSpec } from '../../service/define-service-kind.ts';
+import type { ServiceSpec } from '../../service/service-spec.ts';
 import { defineOpenStackService } from '../../service/define-service.ts';
 import { keystoneAuthOptions } from '../../clients/identity.ts';
 import { imageTagRequiredRules } from '../../pods/images.ts';
@@ -149,7 +149,10 @@ export const neutron = defineOpenStackService({
       container: (scope) => ovnClientLivenessProbe(getOvnConnectionInfo(scope), ['nb', 'sb']),
     },
   },
-  workloadGroups: [{ name: 'Agents', label: 'node agents', workloads: [metadataAgentResource.id] }],
+  upgrade: (standard) => ({
+    ...standard,
+    groups: [...standard.groups, { name: 'Agents', label: 'node agents', workloads: [metadataAgentResource.id] }],
+  }),
   database: {
     sync: ['neutron-db-manage', 'upgrade', 'heads'],
     phases: {

@@ -3,36 +3,35 @@ import type { FileTemplates } from '../../../engine/managed-resource.ts';
 import type { RenderContext } from '../../../engine/render-context.ts';
 import type { SecretTemplate } from '../../../engine/secret-template.ts';
 import { dependencyApiRef, type ApiEndpointSpec } from '../../clients/api.ts';
-import { componentConfigKey, entriesForComponent, renderComponentConfigs } from '../../config/component-config.ts';
+import { entriesForComponent } from '../../config/component-config.ts';
 import { getServiceDatabase, databaseConfigSection } from '../../database/database.ts';
 import { getKeystoneRegion, keystoneAuthOptions, keystoneAuthtokenSection } from '../../clients/identity.ts';
 import { barbicanSectionsWithServiceToken } from '../../clients/key-manager.ts';
 import { messagingConfigSections, messagingTransportUrl, type MessagingSpec } from '../../clients/messaging.ts';
 import { defaultGroupName, getNodeGroup } from '../../nodes/node-groups.ts';
-import { cacheClientFiles, cacheConfigSection } from '../../clients/cache.ts';
+import { cacheConfigSection } from '../../clients/cache.ts';
 import { commonOsloSections, renderOsloConfig, type ExtraConfigEntry } from '../../config/oslo-config.ts';
 import { relaxedGcScript } from '../../pods/service-container.ts';
 import { apiCallTimeoutOptions } from '../../clients/timeouts.ts';
-import { uwsgiConfigFiles } from '../../service/uwsgi.ts';
 import { sitePatchFiles } from '../../patches/load.ts';
+import { loggingOptions } from '../../config/logging.ts';
+import type { IniSections } from '../../config/secret-encodings.ts';
 import { nodeAuthOptions } from '../../credentials/node-user.ts';
+import { notificationsSection } from '../../clients/notifications.ts';
 import { apiCAFileOption } from '../../tls/api-tls.ts';
 import { metadataProxySecret, neutronApiUrl } from '../neutron/client.ts';
 import { novaBrokerAccess } from './broker-access.ts';
+import { computeLauncher } from './compute-launcher.ts';
 import { computeNodeConfigFiles, type ComputeNodeSpec } from './compute-node.ts';
 import { computeVncConfigSection, proxyVncConfigSection } from './consoles.ts';
 import { fakeChassisCertificateFiles } from './fake-chassis.ts';
-import { computeLauncher } from './compute-launcher.ts';
 import { deregisterComputeHostsScript } from './host-jobs.ts';
 import { libvirtConfigFiles, libvirtConfigSections } from './libvirt.ts';
 import { nodeMaintenanceScript } from './maintenance.ts';
 import { computeConfigKey } from './node-groups.ts';
-import { novaControlComponents, novaOptionReaders } from './option-readers.ts';
+import { novaOptionReaders } from './option-readers.ts';
 import { cinderSection } from './storage.ts';
 import { vendorDataConfig } from './vendor-data.ts';
-import type { IniSections } from '../../config/secret-encodings.ts';
-import { notificationsSection } from '../../clients/notifications.ts';
-import { loggingOptions } from '../../config/logging.ts';
 
 /** The fields of the Nova spec that the configuration files depend on. */
 export interface NovaConfigSpec extends MessagingSpec, ComputeNodeSpec, ApiEndpointSpec {
@@ -46,8 +45,6 @@ export const novaConfigPath = '/etc/nova/nova.conf';
 export const novaApiPorts = { api: 8774, metadata: 8775 };
 const databases = { api: 'nova_api', cell0: 'nova_cell0', cell: 'nova' };
 export const novaDatabaseNames = [databases.api, databases.cell, databases.cell0];
-
-const loadPolicyScript = asset(import.meta.url, 'scripts/load_nova_policy.py');
 
 /** The programs of Nova's Jobs, by their key in the `-config` Secret. */
 const jobScripts: FileTemplates = {
@@ -64,11 +61,6 @@ export function cell0DatabaseName<Spec extends NovaConfigSpec>(scope: RenderCont
   return (
     getServiceDatabase(scope, novaDatabaseNames).names[novaDatabaseNames.indexOf(databases.cell0)] ?? databases.cell0
   );
-}
-
-/** Returns the name of the uWSGI configuration file of the compute API or the metadata API. */
-export function novaUwsgiFileName(id: 'api' | 'metadata'): string {
-  return `${id}-uwsgi.ini`;
 }
 
 /**
@@ -101,14 +93,6 @@ function optionalServiceSections<Spec extends NovaConfigSpec>(
   };
 }
 
-/**
- * Returns the key in the `-config` Secret that holds the `nova.conf` of a component, such as `scheduler`. If
- * `component` is omitted, returns the key for Jobs.
- */
-export function novaConfigKey(spec: NovaConfigSpec, component?: string): string {
-  return componentConfigKey('nova.conf', spec.extraConfig, novaOptionReaders, component);
-}
-
 /** Returns one `nova.conf` for each node group. The options of a group override `spec.extraConfig`. */
 function computeConfigFiles(scope: RenderContext<NovaConfigSpec>, sections: IniSections): FileTemplates {
   const { spec } = scope.cr;
@@ -122,8 +106,8 @@ function computeConfigFiles(scope: RenderContext<NovaConfigSpec>, sections: IniS
   );
 }
 
-/** Returns the files that Nova's services and `nova-manage` Jobs read from the `-config` Secret. */
-export function renderNovaConfigFiles<Spec extends NovaConfigSpec>(scope: RenderContext<Spec>): FileTemplates {
+/** Returns the `nova.conf` of the control services and the Jobs. */
+export function novaControlSections<Spec extends NovaConfigSpec>(scope: RenderContext<Spec>): IniSections {
   const database = getServiceDatabase(scope, novaDatabaseNames);
   const actualDatabaseName = (name: string): string => database.names[novaDatabaseNames.indexOf(name)] ?? name;
   const neutron = scope.dependency('network').name;
@@ -140,48 +124,29 @@ export function renderNovaConfigFiles<Spec extends NovaConfigSpec>(scope: Render
     keystoneAuthOptions(scope, 'nova'),
   );
   return {
-    ...renderComponentConfigs(scope, 'nova.conf', novaOptionReaders, novaControlComponents, {
-      DEFAULT: { ...defaultSection, allow_resize_to_same_host: true },
-      api_database: databaseConfigSection(database, actualDatabaseName(databases.api)),
-      database: databaseConfigSection(database, actualDatabaseName(databases.cell)),
-      cache: cacheConfigSection(scope),
-      keystone_authtoken: keystoneAuthtokenSection(scope, 'nova', 'compute'),
-      // The API checks that a project exists before it changes the project's quotas or flavor access.
-      keystone: userTokenOptions,
-      neutron: { ...neutronOptions, service_metadata_proxy: true, metadata_proxy_shared_secret: metadataSecret },
-      wsgi: { api_paste_config: '/etc/nova/api-paste.ini' },
-      // Periodic discovery is disabled, because the `-discover-hosts` Job maps new compute hosts.
-      scheduler: { workers: 1, discover_hosts_in_cells_interval: -1 },
-      conductor: { workers: 1 },
-      vnc: proxyVncConfigSection(scope),
-      ...sharedSections,
-    }),
-    // Fake compute hosts mount these files from this Secret.
-    ...renderNovaNodeFiles(scope),
-    ...uwsgiConfigFiles(
-      scope,
-      {
-        module: 'nova.wsgi.osapi_compute:application',
-        port: novaApiPorts.api,
-        conf: novaConfigPath,
-        preload: loadPolicyScript,
-      },
-      novaUwsgiFileName('api'),
-    ),
-    ...uwsgiConfigFiles(
-      scope,
-      {
-        module: 'nova.wsgi.metadata:application',
-        port: novaApiPorts.metadata,
-        conf: novaConfigPath,
-        preload: loadPolicyScript,
-      },
-      novaUwsgiFileName('metadata'),
-    ),
-    ...cacheClientFiles(scope),
-    ...jobScripts,
-    ...sitePatchFiles,
+    DEFAULT: { ...defaultSection, allow_resize_to_same_host: true },
+    api_database: databaseConfigSection(database, actualDatabaseName(databases.api)),
+    database: databaseConfigSection(database, actualDatabaseName(databases.cell)),
+    cache: cacheConfigSection(scope),
+    keystone_authtoken: keystoneAuthtokenSection(scope, 'nova', 'compute'),
+    // The API checks that a project exists before it changes the project's quotas or flavor access.
+    keystone: userTokenOptions,
+    neutron: { ...neutronOptions, service_metadata_proxy: true, metadata_proxy_shared_secret: metadataSecret },
+    wsgi: { api_paste_config: '/etc/nova/api-paste.ini' },
+    // Periodic discovery is disabled, because the `-discover-hosts` Job maps new compute hosts.
+    scheduler: { workers: 1, discover_hosts_in_cells_interval: -1 },
+    conductor: { workers: 1 },
+    vnc: proxyVncConfigSection(scope),
+    ...sharedSections,
   };
+}
+
+/** Returns Nova's own files in the `-config` Secret. Fake compute hosts mount the node files from this Secret. */
+export function novaFiles(
+  scope: RenderContext<NovaConfigSpec>,
+  { uwsgi, cache }: Readonly<Record<'uwsgi' | 'cache', FileTemplates>>,
+): FileTemplates {
+  return { ...renderNovaNodeFiles(scope), ...uwsgi, ...cache, ...jobScripts };
 }
 
 /** Returns the files of nova-compute and libvirt. They must contain no credential of the control services. */

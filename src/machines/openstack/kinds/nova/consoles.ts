@@ -3,9 +3,9 @@ import { tlsPort } from '../../../engine/ingress-rules.ts';
 import type { RenderContext } from '../../../engine/render-context.ts';
 import { secretDigest } from '../../../resources/data/secret.ts';
 import { transportSecretName } from '../../tls/transport-certificate.ts';
-import type { KollaFile } from '../../pods/kolla-pod.ts';
+import { type KollaFile, nodeConfigSecretId } from '../../pods/kolla-pod.ts';
 import { httpProbes, type ContainerOptions } from '../../../resources/pods/pod-spec.ts';
-import { kollaVenvBinary, withRelaxedPythonGc } from '../../pods/service-container.ts';
+import { withRelaxedPythonGc } from '../../pods/service-container.ts';
 import { serviceResource } from '../../../resources/network/service.ts';
 import { publicEndpointField, type TlsSpec } from '../../config/spec-fields.ts';
 import { isPlainHttpServed, apiCertificateDirectory } from '../../tls/api-tls.ts';
@@ -19,7 +19,6 @@ import { CertificateSecretID } from '../../tls/certificate-secrets.ts';
 import { libraryLogLevels } from '../../config/logging.ts';
 import { patchScript, serverPatches } from '../../patches/load.ts';
 import { wildcardAddress } from '../../../resources/network/ip-family.ts';
-import { nodeConfigSecretId } from '../../pods/kolla-pod.ts';
 
 /**
  * VNC consoles for instances. QEMU listens on the host network, where NetworkPolicies do not apply, so it accepts only
@@ -87,12 +86,11 @@ const proxyEnv = { OS_DEFAULT__DEFAULT_LOG_LEVELS: `nova.console.websocketproxy=
 const clientCertificateDirectory = '/etc/nova-transport';
 
 /**
- * Returns the container settings of the noVNC proxy, without the mounts for its configuration. The proxy reloads its
- * certificates for each connection.
+ * Returns the container settings of the noVNC proxy. The proxy reloads its certificates for each connection.
  */
 export function consoleProxyContainer(
   scope: RenderContext<VncConsoleSpec>,
-  configPath: string,
+  { command, mounts }: Pick<ContainerOptions, 'command' | 'mounts'>,
 ): Omit<ContainerOptions, 'name' | 'image' | 'user'> {
   const { spec } = scope.cr;
   const tlsArguments =
@@ -101,19 +99,14 @@ export function consoleProxyContainer(
       : [`--cert=${apiCertificateDirectory}/tls.crt`, `--key=${apiCertificateDirectory}/tls.key`];
   return {
     command: withRelaxedPythonGc(
-      [
-        kollaVenvBinary('nova-novncproxy'),
-        '--config-file',
-        configPath,
-        ...tlsArguments,
-        ...(isPlainHttpServed(spec) ? [] : ['--ssl_only']),
-      ],
+      [...command, ...tlsArguments, ...(isPlainHttpServed(spec) ? [] : ['--ssl_only'])],
       proxyPatches,
     ),
     env: proxyEnv,
     ports: { vnc: noVncProxyPort },
     ...httpProbes(noVncProxyPort, '/vnc_lite.html', undefined, isPlainHttpServed(spec) ? 'HTTP' : 'HTTPS'),
     mounts: [
+      ...mounts,
       ...(spec.tls === undefined ? [] : [{ path: apiCertificateDirectory, secret: apiCertificateSecretName(scope) }]),
       ...(hasVncConsoles(spec) ? [{ path: clientCertificateDirectory, secret: transportSecretName(scope) }] : []),
     ],

@@ -8,7 +8,7 @@ import { novaConfigPath, type NovaConfigSpec } from './config.ts';
 const deleteStaleServicesScript = asset(import.meta.url, 'scripts/delete_stale_services.py');
 
 /** Returns the tasks that delete old service records, move deleted rows to the shadow tables and purge those tables. */
-export function novaHousekeepingTasks(scope: RenderContext<NovaConfigSpec>, { before }: Retention): HousekeepingTask[] {
+export function novaHousekeepingTasks({ before }: Retention, scope: RenderContext<NovaConfigSpec>): HousekeepingTask[] {
   const currentHosts = ['conductor', 'scheduler', 'api', 'metadata'].map((id) => managedResourceName(scope, id));
   const manage = (verb: string, ...flags: string[]) => ({
     name: `nova-manage db ${verb}`,

@@ -1,8 +1,5 @@
 import { middlewareSections, type OptionReaders } from '../../config/component-config.ts';
 
-/** The components of Nova that read the `nova.conf` with the database credentials. */
-export const novaControlComponents = ['api', 'metadata', 'conductor', 'scheduler', 'novncproxy'] as const;
-
 /**
  * The components that read scheduling options. They include the API and the conductor, which build and retry scheduling
  * requests with `nova/scheduler/utils.py`.

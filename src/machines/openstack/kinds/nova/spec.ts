@@ -2,6 +2,7 @@ import * as z from 'zod';
 import type { CelValidationRule } from '../../../engine/kind.ts';
 import { imageTagRequiredRules } from '../../pods/images.ts';
 import { messagingSpecFields } from '../../clients/messaging.ts';
+import type { ServiceSpec } from '../../service/service-spec.ts';
 import { nodePriorityClassField, nodeRolloutField } from '../../nodes/node-rollout.ts';
 import { dependencyRefField } from '../../config/spec-fields.ts';
 import { labelNameField } from '../../../resources/field-validation.ts';
@@ -10,6 +11,8 @@ import { novaNodeGroupsField } from './node-groups.ts';
 import { storageFields, storageRules } from './storage.ts';
 import { vendorDataField } from './vendor-data.ts';
 import { nodesStatusField } from '../../nodes/nodes-status-field.ts';
+
+export type NovaSpec = ServiceSpec<typeof novaFields>;
 
 /** The spec fields of Nova, apart from those that all services have. */
 export const novaFields = {

@@ -16,7 +16,7 @@ import {
 } from '../../nodes/ovn-client.ts';
 import { patchScript } from '../../patches/load.ts';
 import { imageTagRequiredRules } from '../../pods/images.ts';
-import type { ServiceSpec } from '../../service/define-service-kind.ts';
+import type { ServiceSpec } from '../../service/service-spec.ts';
 import { defineOpenStackService } from '../../service/define-service.ts';
 import { keystoneAuthOptions } from '../../clients/identity.ts';
 import { ovnSyncConditions } from '../neutron/ovn-sync.ts';

@@ -1,6 +1,5 @@
 import { expect, it } from 'vitest';
-import { defaultPlural } from './define-service-kind.ts';
-import { defineOpenStackService } from './define-service.ts';
+import { defaultPlural, defineOpenStackService } from './define-service.ts';
 
 it.each([
   ['Nova', 'novas'],

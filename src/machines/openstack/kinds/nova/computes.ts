@@ -1,0 +1,148 @@
+/** The workloads of nova-compute: Pods with the fake driver, or DaemonSets on hypervisor nodes. */
+
+import { type ManagedResource, unneeded } from '../../../engine/managed-resource.ts';
+import { managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
+import { perReplicaVolumes } from '../../../resources/data/volume.ts';
+import { wrapWithInstances } from '../../../resources/for-each.ts';
+import { optionalResource } from '../../../resources/optional-resource.ts';
+import { restrictedPodSpec } from '../../../resources/pods/pod-spec.ts';
+import { listComponentPods } from '../../../resources/pods/pods.ts';
+import { findUnfinishedRollout } from '../../../resources/workloads/outdated.ts';
+import { statefulSetResource } from '../../../resources/workloads/stateful-set.ts';
+import { configSourceDigest } from '../../config/config-secret.ts';
+import { withRestartByRestore } from '../../restore-state.ts';
+import { countReadyNodes } from '../../nodes/node-availability.ts';
+import { defineNodeRollout } from '../../nodes/rollout-workflow.ts';
+import { sitePatches } from '../../patches/load.ts';
+import { relatedServiceImage } from '../../pods/images.ts';
+import { dependencyServers } from '../../clients/server-addresses.ts';
+import { messagingProbePorts } from '../../clients/messaging.ts';
+import { configFileMounts, kollaVenvBinary, tcpConnectedProbes } from '../../pods/service-container.ts';
+import { listMemberHosts, listNodesWithComputePod, listReadyComputeHosts } from './compute-hosts.ts';
+import { computeLauncher } from './compute-launcher.ts';
+import { computeNodeDaemonSet, computePolicyMounts, withComputePolicyDigest } from './compute-node.ts';
+import { novaConfigPath, renderNovaNodeFiles } from './config.ts';
+import { allNodes } from './drain-tools.ts';
+import { withFakeChassisSidecar } from './fake-chassis.ts';
+import { libvirtDaemonSet } from './libvirt.ts';
+import { shutdownEnv } from './shutdown.ts';
+import type { NovaSpec } from './spec.ts';
+import { novaUid } from './storage.ts';
+
+const computeImage = (scope: RenderContext<NovaSpec>): string => relatedServiceImage(scope, 'nova-api', 'nova-compute');
+
+const fakeComputeStatefulSet = statefulSetResource<NovaSpec>({
+  id: 'compute',
+  service: (scope) => managedResourceName(scope, 'compute'),
+  replicas: fakeComputeReplicas,
+  image: computeImage,
+  storage: () => ({ size: '1Gi' }),
+  isAuxiliary: true,
+  config: (scope, pod) => withComputePolicyDigest(scope, configSourceDigest(scope, renderNovaNodeFiles, pod)),
+  pod: (scope) => {
+    const baseContainer = { image: computeImage(scope), user: novaUid };
+    const mounts = [
+      ...configFileMounts(scope, {
+        [novaConfigPath]: 'nova-compute.conf',
+        [computeLauncher.path]: computeLauncher.key,
+      }),
+      // nova-compute stores its node UUID in this directory, and that UUID must never change.
+      { path: '/var/lib/nova', volume: 'data' },
+      ...computePolicyMounts(scope),
+    ];
+    const patches = sitePatches(scope, 'nova');
+    const probes = tcpConnectedProbes(...messagingProbePorts(scope));
+    const pod = restrictedPodSpec(scope, {
+      ...baseContainer,
+      ...probes,
+      // The fake driver resizes or migrates an instance within a few seconds.
+      env: { ...computeLauncher.env, ...shutdownEnv(scope, 5), ...patches.env },
+      mounts: [...mounts, ...patches.mounts],
+      name: 'compute',
+      servers: dependencyServers(scope, 'messaging'),
+      command: [...computeLauncher.command, kollaVenvBinary('nova-compute'), '--config-file', novaConfigPath],
+      startup: { ...probes.startup, exec: { command: computeLauncher.check } },
+      scheduling: scope.cr.spec,
+    });
+    return withFakeChassisSidecar(scope, pod, baseContainer);
+  },
+});
+const fakeComputes = withRestartByRestore(fakeComputeStatefulSet);
+
+const libvirtComputes: ManagedResource<NovaSpec> = computeNodeDaemonSet<NovaSpec>({
+  files: renderNovaNodeFiles,
+  ports: messagingProbePorts,
+});
+
+/** Returns the compute workload that `spec.virtType` selects: either the fake-driver Pods or the libvirt DaemonSet. */
+export const selectComputes = (scope: RenderContext<NovaSpec>) =>
+  usesFakeDriver(scope) ? fakeComputes : libvirtComputes;
+
+export const activeComputes: ManagedResource<NovaSpec> = {
+  ...fakeComputes,
+  observe: (scope) => selectComputes(scope).observe(scope),
+};
+
+export const computeWorkloads = [
+  optionalResource(fakeComputes, (scope) => skipForOtherDriver(scope, true)),
+  wrapWithInstances(libvirtComputes, (daemonSet) =>
+    optionalResource(daemonSet, (scope) => skipForOtherDriver(scope, false)),
+  ),
+];
+
+export const libvirt = optionalResource(libvirtDaemonSet<NovaSpec>(), (scope) => skipForOtherDriver(scope, false));
+export const nodeRollout = defineNodeRollout([libvirt, libvirtComputes]);
+
+export const fakeComputeStorage = perReplicaVolumes<NovaSpec>({
+  id: 'compute-data',
+  component: 'compute',
+  statefulSetName: (scope) => managedResourceName(scope, 'compute'),
+  replicas: fakeComputeReplicas,
+  storage: () => ({ size: '1Gi' }),
+});
+
+function fakeComputeReplicas(cr: NovaSpec): number {
+  return cr.virtType === 'fake' ? (cr.computeReplicas ?? 1) : 0;
+}
+
+export function usesFakeDriver(scope: RenderContext<NovaSpec>): boolean {
+  return scope.cr.spec.virtType === 'fake';
+}
+
+function skipForOtherDriver(scope: RenderContext<NovaSpec>, requiresFakeDriver: boolean) {
+  if (usesFakeDriver(scope) === requiresFakeDriver) return undefined;
+  return {
+    ...unneeded,
+    message: requiresFakeDriver
+      ? 'Simulated compute hosts are not needed, because spec.virtType selects a real hypervisor'
+      : "The DaemonSets for real hypervisor nodes are not needed, because spec.virtType is 'fake' (simulated compute hosts)",
+  };
+}
+
+/** Returns the Nova host names of the compute services that must be mapped to the cell. */
+export function desiredComputeHosts(scope: RenderContext<NovaSpec>): readonly string[] {
+  if (!usesFakeDriver(scope)) return listReadyComputeHosts(scope);
+  return Array.from(
+    { length: fakeComputeReplicas(scope.cr.spec) },
+    (_, ordinal) => `${managedResourceName(scope, 'compute')}-${ordinal}`,
+  );
+}
+
+export function presentComputeHosts(scope: RenderContext<NovaSpec>): string[] {
+  if (!usesFakeDriver(scope)) return listMemberHosts(scope);
+  return [...desiredComputeHosts(scope), ...listComponentPods(scope, 'compute').map(({ metadata }) => metadata.name)];
+}
+
+export function areComputesSettled(scope: RenderContext<NovaSpec>): boolean {
+  const { health, reason, action, isTolerated } = activeComputes.observe(scope);
+  if (isTolerated !== true && (health !== 'ready' || reason !== 'Available')) return false;
+  if (usesFakeDriver(scope)) return true;
+  if (scope.lookup.isLoading?.(allNodes) === true) return false;
+  // Count the Pods too, because the Pod cache can lag behind the status of the DaemonSets.
+  const { ready, total, unreachable = [] } = countReadyNodes(scope, libvirtComputes);
+  if (isTolerated === true)
+    return (
+      findUnfinishedRollout(scope, [libvirtComputes]) === undefined && listNodesWithComputePod(scope).length === total
+    );
+  return action === undefined && ready + unreachable.length === total;
+}

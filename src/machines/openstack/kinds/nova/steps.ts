@@ -1,0 +1,148 @@
+/** The reconcile steps that Nova adds to the standard ones: the cell and the compute hosts. */
+
+import type { ManagedResource } from '../../../engine/managed-resource.ts';
+import type { RenderContext } from '../../../engine/render-context.ts';
+import { jobResource } from '../../../resources/jobs/job.ts';
+import { serviceResource } from '../../../resources/network/service.ts';
+import type { ContainerOptions } from '../../../resources/pods/pod-spec.ts';
+import { databaseJobMutex, verifyDatabaseDataID } from '../../database/database.ts';
+import { jobOutputPatterns } from '../../job-outputs.ts';
+import { kollaVenvBinary } from '../../pods/service-container.ts';
+import type { ServiceContext, ServiceOptions } from '../../service/service-options.ts';
+import { withCellCheck } from './cell-check.ts';
+import {
+  activeComputes,
+  computeWorkloads,
+  libvirt,
+  desiredComputeHosts,
+  presentComputeHosts,
+  areComputesSettled,
+  fakeComputeStorage,
+} from './computes.ts';
+import { novaConfigPath } from './config.ts';
+import { rpcServerIds, frontendIds } from './control-services.ts';
+import { computeHostJobs, novaApiClientContainer } from './host-jobs.ts';
+import { nodeMaintenanceResources } from './maintenance.ts';
+import { withManageScript, novaImage } from './manage.ts';
+import { availabilityZonesJob } from './node-groups.ts';
+import type { NovaSpec } from './spec.ts';
+import { novaCeph, novaUid } from './storage.ts';
+import { computeVersionCheckJob, onlineDataMigrationResources, withReleaseRecorded } from './upgrade.ts';
+
+export const cellSetupJobId = 'cell-setup';
+
+type BuildContainer = (
+  scope: RenderContext<NovaSpec>,
+  name: string,
+  script: string,
+  env?: Record<string, string>,
+) => ContainerOptions;
+
+export const novaSteps: NonNullable<ServiceOptions<NovaSpec>['steps']> = (
+  { Deployed, Bootstrapped, ...earlierSteps },
+  { url, container, credentialRotation },
+) => {
+  const buildContainer: BuildContainer = (scope, name, script, env) =>
+    withManageScript(scope, container(scope, name, ['sh']), script, env);
+  const upgradeOptions = {
+    computes: activeComputes,
+    container: (scope: RenderContext<NovaSpec>) => container(scope, 'upgrade', ['nova-manage']),
+  };
+  return {
+    ...earlierSteps,
+    // Put the node maintenance resources into the first step, which does not wait for MariaDB or RabbitMQ. A drain can
+    // evict one of their Pods, which keeps them not Ready until the drain ends. In a later step, the instances would
+    // not be migrated, and the drain would never end.
+    SecretsReady: {
+      ...earlierSteps.SecretsReady,
+      resources: [
+        ...earlierSteps.SecretsReady.resources,
+        ...nodeMaintenanceResources<NovaSpec>({
+          user: novaUid,
+          container: (scope, name, env) => novaApiClientContainer(scope, { buildContainer, apiUrl: url }, name, env),
+        }),
+      ],
+    },
+    CellReady: {
+      description:
+        'The Nova cell (a group of compute hosts that share a database and a message queue) is registered in the Nova API database.',
+      completeWhen: 'cell-setup Job succeeded',
+      dependsOn: ['database'],
+      resources: [cellSetupJob(buildContainer)],
+    },
+    Deployed: { ...Deployed, resources: orderControlServices(Deployed.resources) },
+    Bootstrapped,
+    ComputesReady: {
+      description: 'All compute hosts are mapped to the Nova cell, and the online data migrations have completed.',
+      completeWhen: 'compute hosts ready',
+      dependsOn: ['database', 'identity', 'messaging', 'placement'],
+      resources: [
+        ...onlineDataMigrationResources<NovaSpec>(upgradeOptions),
+        serviceResource<NovaSpec>({
+          id: 'compute-service',
+          suffix: 'compute',
+          workloadId: 'compute',
+          ports: { none: 8888 },
+          headless: true,
+        }),
+        libvirt,
+        ...computeWorkloads,
+        fakeComputeStorage,
+        ...hostJobs(url, buildContainer),
+        computeVersionCheckJob<NovaSpec>(upgradeOptions),
+        ...credentialRotation.revokeJobs,
+      ],
+    },
+  };
+};
+
+/** Returns the resources of `Deployed` with the Deployments last, in the order of an upgrade. */
+function orderControlServices(resources: readonly ManagedResource<NovaSpec>[]): ManagedResource<NovaSpec>[] {
+  const ids = [...rpcServerIds, ...frontendIds];
+  const select = (wanted: readonly string[]) => wanted.flatMap((id) => resources.filter((each) => each.id === id));
+  const services = resources.filter(({ type }) => type.kind === 'Service');
+  const first = [novaCeph.check, ...services, ...select(ids.map((id) => `${id}-budget`))];
+  const grantJobs = resources.filter((each) => !first.includes(each) && !ids.includes(each.id));
+  return [...first, ...grantJobs, ...select(ids).map(withReleaseRecorded)];
+}
+
+function cellSetupJob(buildContainer: BuildContainer): ManagedResource<NovaSpec> {
+  return jobResource<NovaSpec>({
+    id: cellSetupJobId,
+    mutex: databaseJobMutex,
+    inputs: (scope) => {
+      const database = verifyDatabaseDataID(scope);
+      return typeof database === 'string' ? { database, cell: scope.cr.spec.cellName } : database;
+    },
+    output: {
+      missingMessage: 'the cell-setup Job did not report the UUID of the Nova cell',
+      pattern: jobOutputPatterns.uuid,
+    },
+    container: (scope) => ({
+      ...buildContainer(scope, cellSetupJobId, 'create_cell.py', { CELL: scope.cr.spec.cellName }),
+      command: withCellCheck(scope, [
+        kollaVenvBinary('python3'),
+        '/etc/nova/create_cell.py',
+        '--config-file',
+        novaConfigPath,
+      ]),
+    }),
+  });
+}
+
+/** Returns the Jobs that map hosts to the cell, deregister them, and put them into availability zones. */
+function hostJobs(
+  apiUrl: ServiceContext<NovaSpec>['url'],
+  buildContainer: BuildContainer,
+): ManagedResource<NovaSpec>[] {
+  const shared = { isComplete: areComputesSettled, apiUrl };
+  const [discovery, deregistration] = computeHostJobs<NovaSpec>({
+    ...shared,
+    computes: activeComputes,
+    desiredHosts: desiredComputeHosts,
+    presentHosts: presentComputeHosts,
+    buildContainer,
+  });
+  const container = (scope: RenderContext<NovaSpec>) => ({ image: novaImage(scope), user: novaUid });
+  return [discovery, deregistration, availabilityZonesJob<NovaSpec>({ ...shared, after: discovery, container })];
+}
