@@ -10,7 +10,8 @@ export { defineKind, type Dependency, type KindDefinition } from './machines/eng
 export { defineWorkflow } from './library/workflow.ts';
 export { defineOperation } from './machines/resources/operation.ts';
 export type { Lock, LockUse } from './machines/engine/lock.ts';
-export type { Hold, Observation } from './library/observation.ts';
+export { withHold, type Hold } from './library/hold.ts';
+export type { Observation } from './machines/engine/observation.ts';
 export type { ManagedResource } from './machines/engine/managed-resource.ts';
 export type { RenderContext } from './machines/engine/render-context.ts';
 
@@ -22,7 +23,6 @@ export {
   statefulSetResources,
   task,
   volumeResource,
-  withHold,
 } from './library/resources.ts';
 export { generatedSecret, passwordGenerator, userSecret } from './machines/resources/data/secret.ts';
 export { jobResource } from './machines/resources/jobs/job.ts';

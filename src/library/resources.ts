@@ -2,7 +2,6 @@
 import { isSameImage } from '../kube/difference.ts';
 import { asWorkload, Builtin, refOf, type KubeObject, type ResourceType } from '../kube/object.ts';
 import { isProvisioned } from '../machines/engine/checkpoint.ts';
-import * as holds from '../machines/engine/holds.ts';
 import type { TypedKind } from '../machines/engine/kind.ts';
 import type { ManagedResource } from '../machines/engine/managed-resource.ts';
 import { buildManagedObject } from '../machines/engine/ownership.ts';
@@ -16,7 +15,8 @@ import { listWorkloadPods } from '../machines/resources/pods/pods.ts';
 import { daemonSetRolloutStatus } from '../machines/resources/workloads/rollout.ts';
 import * as statefulSets from '../machines/resources/workloads/stateful-set.ts';
 import { workloadResource, type WorkloadOptions } from '../machines/resources/workloads/workload.ts';
-import type { Hold, Observation } from './observation.ts';
+import type { Observation } from '../machines/engine/observation.ts';
+import { withReport } from '../machines/resources/refinement.ts';
 
 /** The cache omits the content of these types, so a comparison would always find a difference. */
 const helpersByKind: Readonly<Record<string, string>> = {
@@ -106,10 +106,7 @@ export function childResource<Spec, ChildSpec>(options: {
     },
   });
   // A child that does not exist has no health to assess, and serves no requests.
-  const resource: ManagedResource<Spec> = {
-    ...applied,
-    observe: (scope) => ({ available: false, ...applied.observe(scope) }),
-  };
+  const resource = withReport(applied, (_, { available = false }) => ({ impact: { available } }));
   if (!('deletionPolicy' in kind.declaration.spec.shape)) return resource;
   return { ...resource, deletionPolicy: (spec) => (spec as { deletionPolicy?: string }).deletionPolicy };
 }
@@ -196,17 +193,6 @@ export function task<Spec, T extends KubeObject>(options: {
     ...operations.task({ ...options, next }),
     watches: (scope) => (type.group === scope.operator.group ? [] : [{ type, ref: refIn(scope) }]),
   };
-}
-
-/**
- * Postpones the actions of a managed resource while `hold` returns a status. While an action waits, its step is
- * incomplete, and the custom resource is not Ready.
- */
-export function withHold<Spec>(resource: ManagedResource<Spec>, hold: Hold<Spec>): ManagedResource<Spec> {
-  return holds.withHold(resource, (pending) => {
-    const report = hold(pending);
-    return report && { health: 'progressing', completed: false, ...report };
-  });
 }
 
 /** Returns true while the Pod template or a Pod of a workload has another image than the desired one. */

@@ -1,6 +1,7 @@
 import type { ManagedResource } from '../machines/engine/managed-resource.ts';
 import * as engine from '../machines/engine/workflow.ts';
-import type { Hold } from './observation.ts';
+import type { Hold } from './hold.ts';
+import { withRunOrder } from '../machines/engine/workflow-gates.ts';
 
 interface StateDeclaration<Spec, State extends string, GuardName extends string> extends Pick<
   engine.WorkflowState<State, GuardName, Spec>,
@@ -11,7 +12,7 @@ interface StateDeclaration<Spec, State extends string, GuardName extends string>
    * other state acts on them, not even to repair them. The order of the steps still applies.
    */
   readonly runs?: readonly ManagedResource<Spec>[];
-  /** The holds that apply to all managed resources in this state, keyed by a name for what they hold back. */
+  /** The gates of all managed resources in this state, keyed by a name for what they hold back. */
   readonly holds?: Readonly<Record<string, Hold<Spec>>>;
 }
 
@@ -34,7 +35,22 @@ export function defineWorkflow<Spec, State extends string, GuardName extends str
 ): engine.Workflow<Spec, State, GuardName> {
   const entries = Object.entries<StateDeclaration<Spec, State, GuardName>>(declaration.states);
   const states = Object.fromEntries(
-    entries.map(([name, { runs, ...state }]) => [name, { ...state, ...(runs && { runs: runs.map(({ id }) => id) }) }]),
+    entries.map(([name, { runs, holds = {}, ...state }]) => {
+      const gates = Object.entries(holds).map(([delays, until]) => ({ name: delays, delays, until }));
+      return [name, { ...state, gates, ...(runs && { runs: runs.map(({ id }) => id) }) }];
+    }),
   );
-  return engine.defineWorkflow({ ...declaration, states: states as never });
+  const workflow: engine.Workflow<Spec, State, GuardName> = engine.defineWorkflow({
+    ...declaration,
+    states: states as never,
+  });
+  return withRunOrder(workflow, {
+    name: 'workflow-order',
+    until: ({ scope, declarationId, observation: { involvedObject } }) => {
+      if (scope.workflowState(workflow) === entries[0]?.[0]) return undefined;
+      const names = entries.flatMap(([name, { runs }]) => (runs?.some(({ id }) => id === declarationId) ? name : []));
+      const message = `${involvedObject.kind}/${involvedObject.name} changes only in the state ${names.join(' or ')} of the workflow ${workflow.name}`;
+      return { reason: 'Waiting', message };
+    },
+  });
 }

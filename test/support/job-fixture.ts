@@ -1,6 +1,6 @@
 import { digest, buildLiveObject, now, buildComponentPod, createRenderContext } from './render-context.ts';
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
-import type { Observation } from '../../src/machines/engine/managed-resource.ts';
+import type { ResourceObservation } from '../../src/machines/engine/managed-resource.ts';
 import type { RenderContext } from '../../src/machines/engine/render-context.ts';
 import { jobResource } from '../../src/machines/resources/jobs/job.ts';
 
@@ -20,7 +20,7 @@ export type JobFixtureOverrides = Parameters<typeof createRenderContext<JobFixtu
 
 export const jobRenderContext = (overrides: JobFixtureOverrides = {}): RenderContext<JobFixtureSpec> =>
   createRenderContext<JobFixtureSpec>({ spec: { image: 'new' }, ...overrides });
-export const observeSyncJob = (overrides: JobFixtureOverrides = {}): Observation =>
+export const observeSyncJob = (overrides: JobFixtureOverrides = {}): ResourceObservation =>
   syncJobFixture.observe(jobRenderContext(overrides));
 export const syncJobInputs = (image: string, digestFn = digest) => ({ image, password: digestFn('password') });
 

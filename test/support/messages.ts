@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import type { Observation } from '../../src/machines/engine/managed-resource.ts';
+import type { ResourceObservation } from '../../src/machines/engine/managed-resource.ts';
 
 /**
  * Returns an asymmetric matcher. It matches a message that contains every item of `data`, in any order. Pass only facts
@@ -56,7 +56,7 @@ export function messageThrownBy(action: () => unknown): string | undefined {
  * Returns the reason for the operator's planned action on an object. Returns undefined if there is no action or no
  * reason.
  */
-export function actionCause({ action }: Observation): string | undefined {
+export function actionCause({ action }: ResourceObservation): string | undefined {
   return action !== undefined && 'why' in action ? action.why : undefined;
 }
 

@@ -5,14 +5,15 @@ import { Builtin } from '../../kube/object.ts';
 import type { ClusterSnapshot } from './cluster-snapshot.ts';
 import type { CustomResource } from './custom-resource.ts';
 import { unkeyedHash } from './digest.ts';
-import type { ObservedResource } from './holds.ts';
 import type { KindDefinition } from './kind.ts';
-import type { ExternalWatch, HoldReport, Observation } from './managed-resource.ts';
+import type { ExternalWatch, ObservedResource } from './managed-resource.ts';
 import { createRenderContext } from './observe.ts';
 import { getControllerRef } from './ownership.ts';
 import type { RenderContext } from './render-context.ts';
 import { maxListedLosses, type RequiredApproval } from './status/accepted-revision.ts';
 import { describeLoss, listLostMembers, type Capability } from './status/capability.ts';
+import { applyGates, targetOf } from './gate.ts';
+import type { Observation } from './observation.ts';
 
 interface LossCheck {
   readonly watches: readonly ExternalWatch[];
@@ -54,7 +55,7 @@ export function checkLosses(
   if (watches.length > 0 && cluster.lookup.isLoading?.(allNodes) === true) {
     const message = 'The operator is listing the Nodes to check the change';
     const hold = { health: 'progressing', reason: 'Waiting', message, requeueAt: cluster.now + 1000 } as const;
-    return { watches, blocker: toBlocker(kind, cr, hold, watches) };
+    return { watches, blocker: toBlocker(kind, scopeOf(cr.spec), hold, watches) };
   }
   const before = accepted ? predictCapabilities(accepted) : existing;
   const lost = listLosses(
@@ -67,7 +68,11 @@ export function checkLosses(
     `A change is held because it would cause a lasting loss. ${losses.join('. ')}. Correct or revert the change. ` +
     `To apply it anyway, ${describeApproval(subject)}`;
   const hold = { health: 'blocked', stalled: true, reason: 'ChangeHeld', message } as const;
-  return { watches, blocker: toBlocker(kind, cr, hold, watches), approval: { value: computeApproval(cr), losses } };
+  return {
+    watches,
+    blocker: toBlocker(kind, scopeOf(cr.spec), hold, watches),
+    approval: { value: computeApproval(cr), losses },
+  };
 }
 
 type ApprovalSubject = Pick<RenderContext<unknown>, 'operator' | 'cr'>;
@@ -112,12 +117,13 @@ export function computeApproval({ metadata: { uid, generation }, spec }: CustomR
 
 function toBlocker(
   kind: KindDefinition,
-  cr: CustomResource<unknown>,
-  changeHold: HoldReport & Pick<Observation, 'health' | 'reason' | 'message'>,
+  scope: RenderContext<unknown>,
+  wait: Observation,
   watches: LossCheck['watches'],
 ): ObservedResource {
   const managed = kind.managedResources[0]!;
-  const involvedObject = { kind: cr.kind, name: cr.metadata.name };
-  const observation = { ...changeHold, completed: false, involvedObject, changeHold, watches };
+  const involvedObject = { kind: scope.kind, name: scope.name };
+  const gate = { name: 'approval', check: () => ({ wait, watches }) };
+  const observation = applyGates([gate], targetOf(scope, managed), { ...wait, completed: false, involvedObject });
   return { declarationId: managed.id, managed, observation };
 }

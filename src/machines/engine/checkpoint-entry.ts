@@ -2,7 +2,7 @@
 
 import * as z from 'zod';
 import { parseJson, type Checkpoint, type CheckpointPatch } from './checkpoint.ts';
-import type { Observation } from './managed-resource.ts';
+import type { ResourceObservation } from './managed-resource.ts';
 
 /**
  * How long an entry exists unless its writer removes it.
@@ -57,12 +57,12 @@ export function addEntries(patch: CheckpointPatch | undefined, entries: EntryUpd
 }
 
 /** Adds entries that the operator saves with the observation. */
-export function withEntries(observation: Observation, entries: EntryUpdates): Observation {
+export function withEntries(observation: ResourceObservation, entries: EntryUpdates): ResourceObservation {
   return { ...observation, checkpointPatch: addEntries(observation.checkpointPatch, entries) };
 }
 
 /** Adds entries that the operator saves before it runs the observation's `create` or `apply` action. */
-export function withWriteAheadEntries(observation: Observation, entries: EntryUpdates): Observation {
+export function withWriteAheadEntries(observation: ResourceObservation, entries: EntryUpdates): ResourceObservation {
   const { action } = observation;
   if (action?.verb !== 'create' && action?.verb !== 'apply') return observation;
   return { ...observation, action: { ...action, writeAhead: addEntries(action.writeAhead, entries) } };

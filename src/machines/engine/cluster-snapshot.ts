@@ -1,8 +1,7 @@
 import type { FailedJobAttempts } from './status/stored-status.ts';
 import type { KubeObject } from '../../kube/object.ts';
-import type { EventSpec } from './managed-resource.ts';
+import type { EventSpec, ObservedResource } from './managed-resource.ts';
 import type { KeyedDigestFn } from './digest.ts';
-import type { ObservedResource } from './holds.ts';
 import type { KindDefinition } from './kind.ts';
 import type { Checkpoint } from './checkpoint.ts';
 import type { CacheReader } from './render-context.ts';

@@ -3,7 +3,7 @@ import {
   expandInstances,
   type ManagedResource,
   type Action,
-  type Observation,
+  type ResourceObservation,
   type EventSpec,
 } from './managed-resource.ts';
 import { observeWithImagePolicy } from './images.ts';
@@ -26,7 +26,10 @@ import type { ReferringResource, ClusterSnapshot } from './cluster-snapshot.ts';
 export interface DeletionPlan {
   readonly steps: MachineInput['deletion'];
   readonly actions: Partial<Record<DeletionStep, readonly Action[]>>;
-  readonly cleanupJobs: readonly { readonly managed: ManagedResource<unknown>; readonly observation: Observation }[];
+  readonly cleanupJobs: readonly {
+    readonly managed: ManagedResource<unknown>;
+    readonly observation: ResourceObservation;
+  }[];
   readonly events: readonly EventSpec[];
   readonly checkpointPatch?: CheckpointPatch;
 }

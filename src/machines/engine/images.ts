@@ -1,14 +1,21 @@
 import type { StoredResource } from './status/stored-status.ts';
 import { isSameImage } from '../../kube/difference.ts';
 import type { KubeObject, WithPodTemplate } from '../../kube/object.ts';
-import { expandInstances, type ManagedResource, type Observation } from './managed-resource.ts';
+import {
+  expandInstances,
+  type ManagedResource,
+  type ResourceObservation,
+  type ActionGate,
+  type Wait,
+  type PendingAction,
+} from './managed-resource.ts';
 import type { KindDefinition } from './kind.ts';
 import type { RenderContext } from './render-context.ts';
 import type { OperatorConfig } from './operator-definition.ts';
-import { withoutAction } from './holds.ts';
+import { applyGates, observeResource, targetOf } from './gate.ts';
 
 /**
- * Observes a managed object, and blocks its creation or update if it uses an image outside the allow list.
+ * Observes a managed object behind its own gates, and blocks its creation or update if it uses an image outside the allow list.
  *
  * An image that has already been deployed successfully stays allowed, for Jobs too. This exception does not cover
  * privileged workloads: their existing Pods keep running, but the workload is not updated.
@@ -17,17 +24,22 @@ export function observeWithImagePolicy(
   kind: KindDefinition,
   scope: RenderContext<unknown>,
   managed: ManagedResource<unknown>,
-): Observation {
-  const observation = managed.observe(scope);
-  const { action } = observation;
-  if (action?.verb !== 'create' && action?.verb !== 'apply') return observation;
+): ResourceObservation {
+  const observation = observeResource(scope, managed);
+  if (observation.action === undefined) return observation;
+  const gate: ActionGate<unknown> = { name: 'allowed-images', until: (pending) => findRejectedImage(kind, pending) };
+  return applyGates([gate], targetOf(scope, managed), observation);
+}
+
+function findRejectedImage(kind: KindDefinition, { scope, managed, action }: PendingAction<unknown>): Wait | undefined {
+  if (action.verb !== 'create' && action.verb !== 'apply') return undefined;
   const image = podTemplateImages(action.object).find(
     (each) =>
       kind.operator.explainRejectedImage?.(each) !== undefined ||
       (!isImageAllowed(each, scope.settings) &&
         (managed.isPrivileged === true || !wasImageDeployed(kind, scope, each))),
   );
-  if (image === undefined) return observation;
+  if (image === undefined) return undefined;
   const name = managed.name(scope);
   const live = scope.lookup.get(managed.type, { namespace: scope.namespace, name });
   const objectName = `${managed.type.kind}/${name}`;
@@ -39,14 +51,14 @@ export function observeWithImagePolicy(
     `its image ${image} is not in the operator's list of allowed images (--allowed-images: ${listAllowedImages(scope.settings)}). ` +
       `${hasField ? `Set ${imageField} to an allowed image, or add` : 'Add'} the image to the operator's --allowed-images flag`;
   const involvedObject = { kind: managed.type.kind, name };
-  return withoutAction(observation, {
+  return {
     health: 'blocked',
-    refusesSpec: true,
+    impact: { refusesSpec: true },
     reason: 'ImageNotAllowed',
     message: `${objectName} cannot be ${createdOrUpdated}: ${cause}`,
     involvedObject,
     stalled: true,
-  });
+  };
 }
 
 /**

@@ -1,7 +1,7 @@
 /** Orders the work of different custom resources on something that they share, such as a database (ADR 2). */
 
 import { lifecycleOf } from './machine/machine-input.ts';
-import type { HoldReport, PendingAction } from './managed-resource.ts';
+import type { ActionGate, PendingAction, Wait } from './managed-resource.ts';
 import { cachedPerContext, type RenderContext } from './render-context.ts';
 import type { LockClaim, StoredResource } from './status/stored-status.ts';
 
@@ -44,7 +44,7 @@ export interface LockUse<Spec> {
 /** The claim to publish in the status, and the reason to wait unless the lock is held. */
 export interface LockAttempt {
   readonly claim: LockClaim;
-  readonly wait: HoldReport | undefined;
+  readonly wait: Wait | undefined;
 }
 
 interface Rival extends LockHolder {
@@ -99,19 +99,40 @@ export function claimLock<Spec>(scope: RenderContext<Spec>, use: LockUse<Spec>):
 }
 
 /**
- * Returns the reason why a single action must wait for the lock, or undefined if it can run. The action makes no claim.
- * To make others wait for its result, such as a Job's Pod, set `findHolder` on its mode.
+ * Returns the gate that makes single actions wait for the lock. They make no claim. To make others wait for their
+ * result, such as a Job's Pod, set `findHolder` on the mode.
  */
-export function checkLock<Spec>(scope: RenderContext<Spec>, use: LockUse<Spec>): HoldReport | undefined {
+export function lockGate<Spec>(use: LockUse<Spec>): ActionGate<Spec> {
+  return toGate(use, (scope) => checkLock(scope, use));
+}
+
+/** Returns the reason why work without a claim must wait for the lock, or undefined if it can run. */
+export function checkLock<Spec>(scope: RenderContext<Spec>, use: LockUse<Spec>): Wait | undefined {
   const [rival] = listRivals(scope, use);
   return rival && reportRival(scope, use, rival);
+}
+
+/** Returns the gate that makes the actions of a step or a state wait until the custom resource holds its lock. */
+export function claimedLockGate<Spec>(use: LockUse<Spec>): ActionGate<Spec> {
+  return toGate(use, (scope) => claimLock(scope, use).wait);
+}
+
+function toGate<Spec>(
+  use: LockUse<Spec>,
+  findWait: (scope: RenderContext<Spec>) => Wait | undefined,
+): ActionGate<Spec> {
+  const until: ActionGate<Spec>['until'] = (pending) => {
+    const wait = use.isNeededBy?.(pending) === false ? undefined : findWait(pending.scope);
+    return wait && { health: 'progressing', ...wait };
+  };
+  return { name: 'lock', until };
 }
 
 function lockName<Spec>(scope: RenderContext<Spec>, { lock, name }: LockUse<Spec>): string {
   return `${lock.kind}/${name(scope)}`;
 }
 
-function reportRival<Spec>(scope: RenderContext<Spec>, use: LockUse<Spec>, { kind, name, mode }: Rival): HoldReport {
+function reportRival<Spec>(scope: RenderContext<Spec>, use: LockUse<Spec>, { kind, name, mode }: Rival): Wait {
   const [own, other] = [use.mode, mode].map((each) => use.lock.modes[each]?.activity);
   const message = `The ${own} is waiting for the ${other} by ${kind}/${name}, which has locked ${lockName(scope, use)}`;
   return { reason: 'Waiting', message, involvedObject: { kind, name }, requeueAt: scope.now + pollIntervalMs };

@@ -4,7 +4,7 @@ import * as z from 'zod';
 import { toKubernetesTime, durationToSeconds } from '../../kube/time.ts';
 import { containsPatch, type Checkpoint, type CheckpointPatch } from './checkpoint.ts';
 import type { MachineInput } from './machine/machine-input.ts';
-import type { ManagedResource, Observation } from './managed-resource.ts';
+import type { ManagedResource, ResourceObservation } from './managed-resource.ts';
 import type { RenderContext } from './render-context.ts';
 import { readStoredStatus } from './status/stored-status.ts';
 import { truncateMessage } from './status/truncate.ts';
@@ -133,7 +133,7 @@ export function selectStepResources(
   const resources = steps[step]?.resources ?? [];
   if (operation === undefined) return resources;
   const [outcome, stage] = [getOutcome(scope), operation.stageOf[step] ?? 0];
-  const replaceWith = (result: Omit<Observation, 'involvedObject'>): ManagedResource<unknown>[] => {
+  const replaceWith = (result: Omit<ResourceObservation, 'involvedObject'>): ManagedResource<unknown>[] => {
     const observe = () => ({ ...result, involvedObject: { kind: scope.kind, name: scope.name } });
     const records = resources
       .filter((resource) => operation.records.includes(resource))
@@ -162,7 +162,10 @@ export function selectStepResources(
   );
 }
 
-function mapObservation(resource: ManagedResource<unknown>, map: (observation: Observation) => Observation) {
+function mapObservation(
+  resource: ManagedResource<unknown>,
+  map: (observation: ResourceObservation) => ResourceObservation,
+) {
   return { ...resource, observe: (scope: Scope) => map(resource.observe(scope)) };
 }
 
@@ -187,7 +190,7 @@ export function advanceOperation(
   kind: OperationKind,
   scope: Scope,
   { lifecycle, steps }: Pick<MachineInput, 'lifecycle' | 'steps'>,
-  observations: readonly Observation[],
+  observations: readonly ResourceObservation[],
   next: Checkpoint,
 ): CheckpointPatch | undefined {
   const { operation } = kind.plan;

@@ -1,6 +1,6 @@
 import { apiVersionOf, type KubeObject, type ObjectMeta } from '../../kube/object.ts';
 import { pruneProtectionAnnotations, Label } from './annotations.ts';
-import type { ManagedResource, Observation } from './managed-resource.ts';
+import type { ManagedResource, ResourceObservation } from './managed-resource.ts';
 import { isRecordedInStatus, isSignedForOtherObject, ownershipSignature } from './signature.ts';
 import type { RenderContext, OversizedObject } from './render-context.ts';
 import { readStatusCheckpoint } from './status/stored-status.ts';
@@ -165,7 +165,7 @@ export function findOwnershipConflict<Spec>(
   managed: Pick<ManagedResource<Spec>, 'id' | 'retain'>,
   live: KubeObject,
   desired: KubeObject,
-): Observation | undefined {
+): ResourceObservation | undefined {
   const involvedObject = { kind: live.kind, name: live.metadata.name };
   if (isOwnedOrAdoptable(scope, managed, live, desired))
     return observeOversized(live as Partial<OversizedObject>, involvedObject);
@@ -194,7 +194,7 @@ export function findOwnershipConflict<Spec>(
 function observeOversized(
   { unreadBytes }: Partial<OversizedObject>,
   involvedObject: { kind: string; name: string },
-): Observation | undefined {
+): ResourceObservation | undefined {
   if (unreadBytes === undefined) return undefined;
   const size = Math.ceil(unreadBytes / 1024);
   const message =

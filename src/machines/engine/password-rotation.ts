@@ -1,11 +1,13 @@
 import * as z from 'zod';
 import type { KubeObject } from '../../kube/object.ts';
-import type { ManagedResource, Observation } from './managed-resource.ts';
+import type { ManagedResource, ResourceObservation, ActionGate } from './managed-resource.ts';
 import { cachedPerContext, type RenderContext } from './render-context.ts';
 import { dependencyNotReady, isServingWithHeldChange, isSettled } from './status/dependencies.ts';
 import { defineWorkflow, type Workflow } from './workflow.ts';
 import { isPauseRequest } from './annotations.ts';
 import { defineEntry, withEntries } from './checkpoint-entry.ts';
+import { observeResource } from './gate.ts';
+import { withRunOrder } from './workflow-gates.ts';
 
 /** The condition type that reports a requested rotation that has not started. */
 export const ROTATION_PENDING = 'RotationPending';
@@ -70,7 +72,6 @@ export function definePasswordRotation<Spec>(
       'all Pods can restart': when(({ isGenerated, blocker }) => isGenerated || blocker === undefined),
       'password replaced': when(({ isGenerated }) => isGenerated),
     },
-    reserves: ({ observation }) => (isRequestedRotation(observation) ? {} : undefined),
     states: {
       Idle: {
         description: 'No password rotation is in progress.',
@@ -92,7 +93,11 @@ export function definePasswordRotation<Spec>(
       RestartingPods: { description: 'The operator applies the new password and restarts the Pods that use it.' },
     },
   });
-  return { workflow, observe };
+  const gate: ActionGate<Spec> = {
+    name: 'password-rotation',
+    until: ({ observation }) => (isRequestedRotation(observation) ? {} : undefined),
+  };
+  return { workflow: withRunOrder(workflow, gate), observe };
 }
 
 /**
@@ -103,8 +108,8 @@ export function reportPasswordRotation(
   passwordRotation: PasswordRotation<unknown> | undefined,
   scope: RenderContext<unknown>,
   managed: ManagedResource<unknown>,
-  observation: Observation,
-): Observation {
+  observation: ResourceObservation,
+): ResourceObservation {
   const request = findRequest(scope, managed);
   if (passwordRotation === undefined || request === undefined) return observation;
   const state = scope.workflowState(passwordRotation.workflow);
@@ -131,7 +136,7 @@ function findRequest<Spec>({ cr, operator }: RenderContext<Spec>, secret: Manage
   return [secret.rotationTargets].flat().includes(request.split('=')[0]) ? request : undefined;
 }
 
-function isRequestedRotation({ action }: Observation): boolean {
+function isRequestedRotation({ action }: ResourceObservation): boolean {
   return action?.verb === 'rotate' && action.nonce !== undefined;
 }
 
@@ -150,7 +155,7 @@ function observeRotation<Spec>(
   const isGenerated = isGeneratedFor(scope, secret, request);
   const isInProgress = isGenerated
     ? rolledOutEntry.read(scope.checkpoint) !== request
-    : isRequestedRotation(secret.observe(scope));
+    : isRequestedRotation(observeResource(scope, secret));
   if (!isInProgress) return undefined;
   const dependents = secret.rotationRestarts === 'dependents' ? scope.dependents() : [];
   const blocker = findBlocker(scope, dependents);
@@ -178,7 +183,7 @@ function pendingCondition(
   plugin: string | undefined,
   request: string,
   { reason, message }: NonNullable<Rotation['blocker']>,
-): Observation['condition'] {
+): ResourceObservation['condition'] {
   const startCondition =
     reason === 'Paused'
       ? `The rotation starts when you resume the paused custom resource${plugin === undefined ? '' : ` with ${plugin} resume`}`

@@ -4,7 +4,6 @@ import { checkLosses, computeApproval, heldState, listApprovalRisks } from './ap
 import { applyCheckpointPatches, isProvisioned } from './checkpoint.ts';
 import type { ClusterSnapshot } from './cluster-snapshot.ts';
 import type { CustomResource } from './custom-resource.ts';
-import type { ObservedResource } from './holds.ts';
 import { parseSpec, type KindDefinition } from './kind.ts';
 import { aggregateStep, isStepSettled, type MachineInput } from './machine/machine-input.ts';
 import { effectKey } from './machine/machine.ts';
@@ -13,6 +12,9 @@ import { observeSpec, type ObservedState } from './observe.ts';
 import { createRevision, findRevision, readAcceptedSpec, wasSpecHeld } from './revision.ts';
 import type { AcceptedRevision } from './status/accepted-revision.ts';
 import type { StoredResource } from './status/stored-status.ts';
+import { getHeldChange, listDelays } from './gate.ts';
+import type { ObservedResource } from './managed-resource.ts';
+import { applyReport } from './report.ts';
 
 /**
  * Observes every managed resource of a custom resource and aggregates the results by step. It is pure and reads only
@@ -78,12 +80,12 @@ function observeEdit(
   const unpassed = losses.blocker ?? findUnpassedCheck(kind, cr, resources);
   let blocker = refusal ?? unpassed;
   if (blocker === undefined) return promoted;
-  // Without a revision, the holds of the single resources still keep the running Pods.
+  // Without a revision, the gates of the single resources still keep the running Pods.
   if (stored === undefined || typeof spec !== 'object') return holdDeletions(kind, newest, losses.blocker);
   const { approval = revision.approval } = losses;
   const outdated = { spec: stored.spec, signature: stored.signature, isOutdated: true, ...(approval && { approval }) };
   // The result of the check arrives within this reconcile, so rendering the accepted revision would be wasted.
-  if (blocker.observation.changeHold?.health === 'progressing')
+  if (getHeldChange(blocker.observation)?.health === 'progressing')
     return { ...newest, actions: new Map(), unorderedActions: [], checkpoint: cluster.checkpoint, revision: outdated };
   const newestChecks = resources.filter(({ managed }) => managed.checksSpec === true);
   const { resources: kept, ...accepted } = observeSpec(
@@ -162,25 +164,27 @@ function listBlockedChecks({ plan }: KindDefinition, input: MachineInput, resour
 function findUnpassedCheck({ operator }: KindDefinition, cr: StoredResource, resources: readonly ObservedResource[]) {
   // A deleted workload cannot fail a check, so the held spec waits until the workload is recreated.
   const wasHeld = wasSpecHeld(operator, cr);
-  const unpassed = resources.filter(({ managed, observation: { changeHold, completed, action } }) => {
+  const unpassed = resources.filter(({ managed, observation }) => {
+    const { completed, action } = observation;
     if (managed.checksSpec === true) return !completed;
     const isRecreated = action?.verb === 'create' && (action.isRecreation === true || cr.status?.machine === undefined);
-    return changeHold !== undefined || (wasHeld && isRecreated && managed.desiredImage !== undefined);
+    return getHeldChange(observation) !== undefined || (wasHeld && isRecreated && managed.desiredImage !== undefined);
   });
   const failed = unpassed.filter(({ observation }) => observation.stalled === true);
   // A held workload can explain why the Job of a check cannot run, for example with a wrong selector.
-  return failed.find(({ observation }) => observation.changeHold !== undefined) ?? failed[0] ?? unpassed[0];
+  return failed.find(({ observation }) => getHeldChange(observation) !== undefined) ?? failed[0] ?? unpassed[0];
 }
 
 /** Adds the check of the newest spec to the state of the accepted revision. The progress of the steps is unchanged. */
 function reportUnpassedCheck(
   { plan, operator }: KindDefinition,
   accepted: ObservedState,
-  { declarationId, observation }: ObservedResource,
+  blocker: ObservedResource,
 ): ObservedState {
+  const { declarationId, observation } = blocker;
   const { steps } = accepted.machineInput;
   const check = aggregateStep(
-    [{ ...observation, ...observation.changeHold, nonBlocking: false }],
+    [{ ...applyReport(observation, getHeldChange(observation)), nonBlocking: false }],
     undefined,
     operator.runbook,
   );
@@ -193,6 +197,7 @@ function reportUnpassedCheck(
   return {
     ...accepted,
     machineInput: { ...accepted.machineInput, steps: Object.fromEntries(withCheck) },
+    delays: [...listDelays([blocker]), ...(accepted.delays ?? [])],
     watches: [...accepted.watches, ...(observation.watches ?? [])],
     requeueAt: requeueTimes.length === 0 ? undefined : Math.min(...requeueTimes),
     revision: accepted.revision && {

@@ -1,5 +1,5 @@
 import { refOf, type KubeObject, type ResourceType } from '../../kube/object.ts';
-import type { ManagedResource, Action, Observation } from './managed-resource.ts';
+import type { ManagedResource, Action, ResourceObservation } from './managed-resource.ts';
 import { parseSpec, type KindDefinition } from './kind.ts';
 import { getControllerRef } from './ownership.ts';
 import type { RenderContext } from './render-context.ts';
@@ -49,8 +49,8 @@ export function transferOwnershipToParent(cr: KubeObject, type: ResourceType, ob
 export function completeOwnershipTransfer(
   scope: RenderContext<unknown>,
   managed: ManagedResource<unknown>,
-  observation: Observation,
-): Observation {
+  observation: ResourceObservation,
+): ResourceObservation {
   const parent = getControllerRef(scope.cr);
   if (parent === undefined || observation.action !== undefined || managed.retain) return observation;
   const object = scope.lookup.get(managed.type, { namespace: scope.namespace, name: managed.name(scope) });

@@ -3,10 +3,10 @@
 import { Builtin } from '../../kube/object.ts';
 import { toKubernetesTime } from '../../kube/time.ts';
 import type { CertificateExpiry } from './certificates.ts';
-import type { ObservedResource } from './holds.ts';
 import type { ConditionInput } from './kind.ts';
 import { callCached, hasPassed, type RenderContext } from './render-context.ts';
 import type { ServiceAvailability } from './status/dependencies.ts';
+import type { ObservedResource } from './managed-resource.ts';
 
 /** The least time that an ordinary rollout gets. It counts from `notBefore`, which is backdated by some minutes. */
 const minRolloutMs = 30 * 60_000;

@@ -1,10 +1,11 @@
 import { Builtin, type KubeObject } from '../../kube/object.ts';
-import type { ManagedResource, Observation } from '../engine/managed-resource.ts';
+import type { ManagedResource, ResourceObservation } from '../engine/managed-resource.ts';
 import type { PauseCause, PauseContext } from '../engine/operator-definition.ts';
 import { getControllerRef } from '../engine/ownership.ts';
 import type { RenderContext } from '../engine/render-context.ts';
 import type { StoredResource } from '../engine/status/stored-status.ts';
 import { isPodReady, isPodTerminating, listComponentPods } from '../resources/pods/pods.ts';
+import { observeResource } from '../engine/gate.ts';
 
 const kind = 'OpenStackRestore';
 
@@ -57,8 +58,8 @@ export function withRestartByRestore<Spec>(
   resource: ManagedResource<Spec>,
   component = resource.id,
 ): ManagedResource<Spec> {
-  const observe = (scope: RenderContext<Spec>): Observation => {
-    const observation = resource.observe(scope);
+  const observe = (scope: RenderContext<Spec>): ResourceObservation => {
+    const observation = observeResource(scope, resource);
     const isDown = observation.reason === 'Degraded' && observation.isTolerated !== true;
     const restore = isDown ? findFinishingRestore(scope) : undefined;
     if (restore === undefined) return observation;

@@ -1,7 +1,7 @@
 import { findForeignFields, type ForeignFields, type FieldPolicy } from '../../kube/foreign-fields.ts';
 import { Builtin, refOf, type KubeObject, type ResourceType } from '../../kube/object.ts';
 import { KubernetesLabel } from '../engine/annotations.ts';
-import type { Action, Observation } from '../engine/managed-resource.ts';
+import type { Action, ResourceObservation } from '../engine/managed-resource.ts';
 import type { CachedSecret, RenderContext } from '../engine/render-context.ts';
 import { driftRepairBackoff } from './drift-backoff.ts';
 import { specFieldPoliciesByKind } from './field-policy.ts';
@@ -55,7 +55,7 @@ export function removeForeignFields<Spec>(
   type: ResourceType,
   live: KubeObject,
   { descriptions, fields, patch }: Omit<ForeignFields, 'patched'>,
-): Partial<Observation> {
+): Partial<ResourceObservation> {
   const description = descriptions.join(', ').slice(0, 300);
   const action = {
     verb: 'patch',
@@ -80,7 +80,7 @@ export function revertDrift<Spec>(
   live: KubeObject,
   action: RepairAction,
   hint = '',
-): Partial<Observation> {
+): Partial<ResourceObservation> {
   if (action.cause !== undefined) return { action };
   return repairWithBackoff(scope, live, action, action.why, hint);
 }
@@ -95,7 +95,7 @@ export function correctDrift<Spec>(
   live: KubeObject,
   additions: ForeignFields | undefined,
   repair: RepairAction | undefined,
-): Partial<Observation> {
+): Partial<ResourceObservation> {
   if (additions !== undefined) return removeForeignFields(scope, type, live, additions);
   return repair === undefined ? {} : revertDrift(scope, live, repair);
 }
@@ -108,7 +108,7 @@ function repairWithBackoff<Spec>(
   action: RepairAction,
   changedFields: string,
   hint = '',
-): Partial<Observation> {
+): Partial<ResourceObservation> {
   const { times, next, annotation } = driftRepairBackoff(scope, live, action.fields ?? []);
   if (next > scope.now) {
     const objectName = `${live.kind}/${live.metadata.name}`;

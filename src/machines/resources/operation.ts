@@ -3,11 +3,12 @@
 import * as z from 'zod';
 import { refOf, type KubeObject, type ResourceType } from '../../kube/object.ts';
 import { defineKind, type CrdDefinition, type ReconcilePlan, type TypedKind } from '../engine/kind.ts';
-import type { Action, ManagedResource, Observation } from '../engine/managed-resource.ts';
+import type { Action, ManagedResource, ResourceObservation } from '../engine/managed-resource.ts';
 import { getOperationTimes, type Operation } from '../engine/operation.ts';
 import type { RenderContext } from '../engine/render-context.ts';
 import { generatedSecret } from './data/secret.ts';
 import type { BlockedResult } from './jobs/job.ts';
+import { blockedAt } from '../engine/gate.ts';
 
 type Steps<Spec> = ReconcilePlan<Spec, never>['steps'];
 
@@ -115,12 +116,12 @@ export function task<Spec>(options: {
   readonly next: (scope: RenderContext<Spec>) => TaskProgress;
 }): ManagedResource<Spec> {
   const { id, type, name, done, next } = options;
-  const observe = (scope: RenderContext<Spec>): Observation => {
+  const observe = (scope: RenderContext<Spec>): ResourceObservation => {
     const progress = next(scope);
     const involvedObject = { kind: type.kind, name: name(scope) };
     if (progress === undefined)
       return { health: 'ready', completed: true, reason: 'Succeeded', message: done, involvedObject };
-    if ('blocked' in progress) return { ...progress.blocked, health: 'blocked', completed: false };
+    if ('blocked' in progress) return blockedAt('inputs', progress.blocked);
     const message = `The operator is ${'why' in progress ? progress.why : 'working'}`;
     // The changed object has another owner, so the arrival of the change in the cache triggers no reconcile.
     const requeueAt = scope.now + 1000;

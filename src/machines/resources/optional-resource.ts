@@ -1,13 +1,14 @@
-import { type ManagedResource, type Observation, unneeded } from '../engine/managed-resource.ts';
+import { type ManagedResource, type ResourceObservation, unneeded } from '../engine/managed-resource.ts';
 import { isOwnedOrAdoptable, buildManagedObject } from '../engine/ownership.ts';
 import type { RenderContext } from '../engine/render-context.ts';
 import { buildDeleteAction } from './delete-action.ts';
+import { withReport } from './refinement.ts';
 
 /**
  * The reason and message that explain why an optional object is not created. Set `isUnneeded` to keep the message out
  * of the status.
  */
-export type DisabledReason = Pick<Observation, 'reason' | 'message' | 'isUnneeded'>;
+export type DisabledReason = Pick<ResourceObservation, 'reason' | 'message' | 'isUnneeded' | 'checkpointPatch'>;
 
 /**
  * Makes a Kubernetes object optional. While `getDisabledReason` returns a reason, the operator deletes the object and
@@ -17,12 +18,14 @@ export function optionalResource<Spec>(
   resource: ManagedResource<Spec>,
   getDisabledReason: (scope: RenderContext<Spec>) => DisabledReason | undefined,
 ): ManagedResource<Spec> {
+  const { gates } = resource;
   return {
     ...resource,
     observe: (scope) => {
       const reason = getDisabledReason(scope);
       return reason === undefined ? resource.observe(scope) : observeDisabledResource(scope, resource, reason);
     },
+    ...(gates && { gates: (scope) => (getDisabledReason(scope) === undefined ? gates(scope) : []) }),
   };
 }
 
@@ -30,7 +33,7 @@ function observeDisabledResource<Spec>(
   scope: RenderContext<Spec>,
   resource: ManagedResource<Spec>,
   disabled: DisabledReason,
-): Observation {
+): ResourceObservation {
   const name = resource.name(scope);
   const involvedObject = { kind: resource.type.kind, name };
   const live = scope.lookup.get(resource.type, { namespace: scope.namespace, name });
@@ -38,7 +41,7 @@ function observeDisabledResource<Spec>(
     live?.metadata.deletionTimestamp === undefined &&
     live !== undefined &&
     isOwnedOrAdoptable(scope, resource, live, buildManagedObject(scope, resource, resource.id));
-  const observation: Observation = { ...disabled, health: 'ready', completed: true, involvedObject };
+  const observation: ResourceObservation = { ...disabled, health: 'ready', completed: true, involvedObject };
   // Do not delete a disabled object that holds data (`retain`), or one that this custom resource does not own.
   if (!existsAndIsOwned || resource.retain) return observation;
   return { ...observation, action: buildDeleteAction(resource.type, live, 'Background', disabled.message) };
@@ -53,22 +56,16 @@ export function optionalWorkload<Spec>(
   workload: ManagedResource<Spec>,
   isEnabled: (spec: Spec) => boolean,
 ): ManagedResource<Spec> {
-  const observe = (scope: RenderContext<Spec>): Observation => {
-    if (isEnabled(scope.cr.spec)) return workload.observe(scope);
+  return optionalResource(workload, (scope) => {
+    if (isEnabled(scope.cr.spec)) return undefined;
     const message = `${workload.type.kind}/${workload.name(scope)} is not needed for the current spec`;
-    const checkpointPatch = { completed: { [workload.id]: undefined } };
-    return { ...observeDisabledResource(scope, workload, { ...unneeded, message }), checkpointPatch };
-  };
-  return { ...workload, observe };
+    return { ...unneeded, message, checkpointPatch: { completed: { [workload.id]: undefined } } };
+  });
 }
 
 /** Marks a managed resource as non-blocking: the custom resource stays Ready while the object is absent. */
 export function nonBlockingResource<Spec>(resource: ManagedResource<Spec>): ManagedResource<Spec> {
-  return {
-    ...resource,
-    observe: (scope) => {
-      const observation = resource.observe(scope);
-      return observation.health === 'absent' ? { ...observation, health: 'ready', completed: true } : observation;
-    },
-  };
+  return withReport(resource, (_, { health }) =>
+    health === 'absent' ? { health: 'ready', impact: { completed: true } } : undefined,
+  );
 }

@@ -1,9 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
+import type { ActionGate } from '../../../src/machines/engine/managed-resource.ts';
 import type { Workflow } from '../../../src/machines/engine/workflow.ts';
 import { transitionName } from '../../../src/testing/model/graph.ts';
 import { runReplay, type Replay, type WorkflowReport, type WorkflowUnderTest } from './replay.ts';
 
-/** A workflow in which one declared transition, the guard of that transition, or one hold is removed. */
+/** A workflow in which one declared transition, the guard of that transition, or one gate is removed. */
 export interface WorkflowMutant {
   /** Describes the mutation, such as `Stopping → Migrating without its guard`. */
   readonly name: string;
@@ -30,25 +31,24 @@ export function generateWorkflowMutants(workflow: Workflow<unknown>): WorkflowMu
   );
 }
 
-/** Returns one mutant for each hold of a workflow, and one that reserves nothing. */
-export function generateHoldMutants(workflow: Workflow<unknown>): WorkflowMutant[] {
-  const withoutReserves = { ...workflow, reserves: 'nothing' } as const;
+/** Returns one mutant for each gate of a workflow. */
+export function generateGateMutants(workflow: Workflow<unknown>): WorkflowMutant[] {
   const states = Object.entries(workflow.states);
-  const names = new Set(states.flatMap(([, { holds = {} }]) => Object.keys(holds)));
-  const withoutHold = (name: string): WorkflowMutant => ({
-    name: `hold of ${name} removed`,
-    from: states.find(([, { holds = {} }]) => name in holds)?.[0] ?? '',
+  const describe = ({ name, delays }: ActionGate<unknown>) => `gate ${name}${delays ? ` of ${delays}` : ''} removed`;
+  const names = new Set(states.flatMap(([, { gates = [] }]) => gates.map(describe)));
+  return [...names].map((name) => ({
+    name,
+    from: states.find(([, { gates = [] }]) => gates.some((gate) => gate.delays && describe(gate) === name))?.[0] ?? '',
     workflow: {
       ...workflow,
       states: Object.fromEntries(
-        states.map(([key, state]) => [key, { ...state, holds: { ...state.holds, [name]: () => undefined } }]),
+        states.map(([key, state]) => [
+          key,
+          { ...state, gates: (state.gates ?? []).filter((gate) => describe(gate) !== name) },
+        ]),
       ),
     },
-  });
-  return [
-    ...[...names].map(withoutHold),
-    ...(workflow.reserves === 'nothing' ? [] : [{ name: 'reserves removed', from: '', workflow: withoutReserves }]),
-  ];
+  }));
 }
 
 /**

@@ -1,7 +1,7 @@
 import type { KubeClient } from '../../../src/kube/client.ts';
 import { isApiError } from '../../../src/kube/errors.ts';
 import { Builtin, type KubeObject, type ResourceType } from '../../../src/kube/object.ts';
-import type { ManagedResource, Observation } from '../../../src/machines/engine/managed-resource.ts';
+import type { ManagedResource, ResourceObservation } from '../../../src/machines/engine/managed-resource.ts';
 import type { KindDefinition, ReconcileStep } from '../../../src/machines/engine/kind.ts';
 import type { RenderContext } from '../../../src/machines/engine/render-context.ts';
 import type { InjectedBug } from './bug.ts';
@@ -256,7 +256,7 @@ export function injectIntoManagedResources(
  */
 export function injectIntoObservations(
   ids: readonly string[],
-  change: (observation: Observation) => Observation,
+  change: (observation: ResourceObservation) => ResourceObservation,
 ): BugInjection {
   return injectIntoManagedResources(ids, (resource) => ({
     ...resource,

@@ -1,11 +1,12 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { mentioning } from '../../../../test/support/messages.ts';
-import { type Action, type Observation, type Health, unneeded } from '../managed-resource.ts';
+import { type Action, type ResourceObservation, unneeded } from '../managed-resource.ts';
 import { aggregateStep, type StepStatus } from './machine-input.ts';
 import { openStackOperator } from '../../openstack/operator.ts';
+import type { Health } from '../observation.ts';
 
-const aggregate = (observations: readonly Observation[], dependency: StepStatus | undefined) =>
+const aggregate = (observations: readonly ResourceObservation[], dependency: StepStatus | undefined) =>
   aggregateStep(observations, dependency, openStackOperator.runbook);
 
 const action = { verb: 'delete', why: 'for the test' } as unknown as Action;
@@ -19,8 +20,8 @@ const unreadyDependency: StepStatus = {
 function observation(
   health: Health,
   completed = health === 'ready',
-  overrides: Partial<Observation> = {},
-): Observation {
+  overrides: Partial<ResourceObservation> = {},
+): ResourceObservation {
   return {
     health,
     completed,

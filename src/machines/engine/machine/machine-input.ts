@@ -1,6 +1,6 @@
 import type { KubeObject } from '../../../kube/object.ts';
 import type { OperatorDefinition } from '../operator-definition.ts';
-import type { Observation } from '../managed-resource.ts';
+import type { ResourceObservation } from '../managed-resource.ts';
 import { isFault } from '../status/faults.ts';
 import type { WorkflowStatus } from '../status/workflow-status.ts';
 import type { Runbook } from '../status/runbook-entry.ts';
@@ -38,7 +38,7 @@ export interface StepStatus {
    * flag counts as a fault.
    */
   readonly isPlanned?: boolean;
-  /** True if the step is done, and unhealthy only because of tolerated faults. See `Observation.isTolerated`. */
+  /** True if the step is done, and unhealthy only because of tolerated faults. See `ResourceObservation.isTolerated`. */
   readonly isTolerated?: boolean;
   readonly podsLost?: boolean;
   readonly isBeingAdded?: boolean;
@@ -162,7 +162,7 @@ const severityOrder = ['failed', 'lost', 'blocked', 'progressing', 'absent', 're
  * A reason for which `runbook` requires user action always counts as a fault.
  */
 export function aggregateStep(
-  observations: readonly Observation[],
+  observations: readonly ResourceObservation[],
   dependencyStatus: StepStatus | undefined,
   runbook: Runbook,
 ): StepStatus {
@@ -191,7 +191,7 @@ export function aggregateStep(
 
 /** Returns the status of a step, or undefined if the step is done and healthy. */
 function combineObservations(
-  blocking: readonly Observation[],
+  blocking: readonly ResourceObservation[],
   dependencyStatus: StepStatus | undefined,
 ): StepStatus | undefined {
   const incomplete = mostSevere(blocking.filter((observation) => !observation.completed));
@@ -229,7 +229,7 @@ function combineObservations(
  * Returns the observation with the worst health. Ties go to a stalled observation, then to one with a warning, then to
  * the first.
  */
-function mostSevere(observations: readonly Observation[]): Observation | undefined {
+function mostSevere(observations: readonly ResourceObservation[]): ResourceObservation | undefined {
   for (const health of severityOrder) {
     const matching = observations.filter((observation) => observation.health === health);
     if (matching.length > 0)
@@ -238,7 +238,7 @@ function mostSevere(observations: readonly Observation[]): Observation | undefin
   return undefined;
 }
 
-function statusDetails(observation: Observation): Omit<StepStatus, 'progress' | 'healthy'> {
+function statusDetails(observation: ResourceObservation): Omit<StepStatus, 'progress' | 'healthy'> {
   const { reason, message, involvedObject, since } = observation;
   return {
     reason,

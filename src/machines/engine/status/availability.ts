@@ -1,4 +1,4 @@
-import type { Observation } from '../managed-resource.ts';
+import type { ResourceObservation } from '../managed-resource.ts';
 import type { KindDefinition } from '../kind.ts';
 import type { RenderContext } from '../render-context.ts';
 import { dependencyUnavailable, type ServiceAvailability } from './dependencies.ts';
@@ -10,7 +10,7 @@ import { dependencyUnavailable, type ServiceAvailability } from './dependencies.
 export function computeAvailability(
   kind: KindDefinition,
   scope: RenderContext<unknown>,
-  observations: readonly Observation[],
+  observations: readonly ResourceObservation[],
 ): ServiceAvailability {
   const components = observations.filter(({ available }) => available !== undefined);
   const unavailable = components.find(({ available }) => available === false);

@@ -1,6 +1,6 @@
 import { isProvisioned } from '../checkpoint.ts';
 import type { KindDefinition } from '../kind.ts';
-import type { ManagedResource, Observation } from '../managed-resource.ts';
+import type { ManagedResource, ResourceObservation } from '../managed-resource.ts';
 import type { RenderContext } from '../render-context.ts';
 import { dependencyNotReady, dependencyUnavailable } from './dependencies.ts';
 
@@ -24,7 +24,7 @@ export function createFaultClassifier(kind: KindDefinition, scope: RenderContext
         dependencyNotReady(scope.operator, dependency)?.isPlanned === true
       );
     });
-  return ({ id, type, name }: ManagedResource<unknown>, observation: Observation): Observation => {
+  return ({ id, type, name }: ManagedResource<unknown>, observation: ResourceObservation): ResourceObservation => {
     const { completed, jobInputs, reason, podsLost } = observation;
     if (reason === 'Terminating' && isProvisioned(scope.checkpoint, scope.cr)) {
       const live = scope.lookup.get(type, { namespace: scope.namespace, name: name(scope) });

@@ -1,11 +1,10 @@
 /** The OpenStackBackup kind, which creates one encrypted backup (ADR 13). */
 
 import * as z from 'zod';
-import { holdForLock, withHold } from '../../engine/holds.ts';
 import { asset } from '../../engine/asset.ts';
 import { isJobRunInvalidated } from '../../engine/checkpoint.ts';
 import type { KindDefinition } from '../../engine/kind.ts';
-import { type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
+import { type ManagedResource, unneeded, type ActionGate } from '../../engine/managed-resource.ts';
 import { getControllerRef } from '../../engine/ownership.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import type { StoredResource } from '../../engine/status/stored-status.ts';
@@ -52,6 +51,8 @@ import { defineEntry } from '../../engine/checkpoint-entry.ts';
 import { findRestoreOfData } from '../restore-state.ts';
 import { Builtin } from '../../../kube/object.ts';
 import { inheritOverrides } from '../config/cloud-overrides.ts';
+import { withGates } from '../../engine/gate.ts';
+import { lockGate } from '../../engine/lock.ts';
 
 const dumpScript = asset(import.meta.url, 'scripts/dump.sh');
 
@@ -207,10 +208,11 @@ function uploadJob(kinds: DataKinds): ManagedResource<Spec> {
     mariadbName,
     ({ scope, action }) => action.verb === 'create' && !sharesLockOfRestore(scope),
   );
-  return withHold(withHold(job, holdForLock(lock)), ({ scope, action }) => {
+  const until: ActionGate<Spec>['until'] = ({ scope, action }) => {
     const blocker = action.verb === 'create' ? (checkTestRestore(scope) ?? findDumpBlocker(scope, kinds)) : undefined;
     return blocker && { ...blocker.blocked, health: 'blocked' };
-  });
+  };
+  return withGates(job, lockGate(lock), { name: 'consistent-dump', until });
 }
 
 function archiveJob(id: 'verify' | 'prune'): ManagedResource<Spec> {

@@ -24,6 +24,7 @@ import { listCloudOverrides } from '../config/cloud-overrides.ts';
 import { describeObject, getControlPlane, listPodsOf, listServices, waitFor, type DataKinds } from './cloud.ts';
 import type { RestoreScope as Scope, RestoreSpec } from './restore-spec.ts';
 import { listDeploymentsToStop } from './service-pause.ts';
+import { observeResource } from '../../engine/gate.ts';
 
 const holdReasons = [...heldChangeReasons, 'ExtraConfigInvalid', 'PolicyInvalid', 'InvalidSpec'];
 
@@ -111,7 +112,7 @@ export function withRestartCheck(task: ManagedResource<RestoreSpec>, kinds: Data
     watches: (scope) => [allNodes, ...listFileCopies(scope, kinds).map(({ watch }) => watch)],
     observe: (scope) => {
       const pendingDiagnosis = listDryRuns(scope, kinds).map((each) => each.pendingDiagnosis);
-      const observation = { ...task.observe(scope), pendingDiagnosis };
+      const observation = { ...observeResource(scope, task), pendingDiagnosis };
       return withEntries(observation, passedEntry.write(observation.completed || undefined));
     },
   };

@@ -6,7 +6,7 @@ import { formatBytes } from '../../../kube/quantity.ts';
 import { toKubernetesTime } from '../../../kube/time.ts';
 import { Label } from '../../engine/annotations.ts';
 import type { KindDefinition } from '../../engine/kind.ts';
-import { type ManagedResource, type Observation, unneeded } from '../../engine/managed-resource.ts';
+import { type ManagedResource, type ResourceObservation, unneeded } from '../../engine/managed-resource.ts';
 import { buildManagedObject, getControllerRef } from '../../engine/ownership.ts';
 import { managedResourceName } from '../../engine/render-context.ts';
 import type { StoredResource } from '../../engine/status/stored-status.ts';
@@ -47,6 +47,7 @@ import { defineEntry, withEntries, type EntryUpdates } from '../../engine/checkp
 import { checkServicesCanRestart, withRestartCheck } from './restart-check.ts';
 import { checkKeySecrets } from './restore-keys.ts';
 import { listDatabaseCapacities } from './storage-size.ts';
+import { waitingFor, observeResource } from '../../engine/gate.ts';
 
 /** The UID of the matching control plane, and the IDs of the restored backup and of the two undo backups. */
 export const RestoreEntry = {
@@ -67,8 +68,8 @@ export function controlPlaneTask(id: string, done: string, next: (scope: Scope) 
 
 /** Saves checkpoint entries once the resource has completed. */
 export function recordOnCompletion(resource: ManagedResource<Spec>, entries: (scope: Scope) => EntryUpdates) {
-  const observe = (scope: Scope): Observation => {
-    const observation = resource.observe(scope);
+  const observe = (scope: Scope): ResourceObservation => {
+    const observation = observeResource(scope, resource);
     return observation.completed ? withEntries(observation, entries(scope)) : observation;
   };
   return { ...resource, observe };

@@ -2,7 +2,7 @@
 
 import * as z from 'zod';
 import { defineKind, type KindDefinition } from '../../engine/kind.ts';
-import type { ManagedResource, Observation } from '../../engine/managed-resource.ts';
+import type { ManagedResource, ResourceObservation } from '../../engine/managed-resource.ts';
 import { buildManagedObject, getControllerRef } from '../../engine/ownership.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { buildCapability, type Capability } from '../../engine/status/capability.ts';
@@ -117,7 +117,11 @@ export function defineBackupSchedule(kinds: DataKinds, { type }: KindDefinition)
    * Returns the action that deletes an expired or failed OpenStackBackup, or creates the one that is due. Returns
    * undefined if there is nothing to do. `newest` is the name suffix of the last backup that was created.
    */
-  const planAction = (scope: Scope, backups: readonly StoredResource[], newest: string): Observation['action'] => {
+  const planAction = (
+    scope: Scope,
+    backups: readonly StoredResource[],
+    newest: string,
+  ): ResourceObservation['action'] => {
     const { schedule: _, suspend: __, ...backupSpec } = scope.cr.spec;
     const expired = backups.filter(isCompleted)[backupSpec.keep];
     if (expired !== undefined)
@@ -141,7 +145,7 @@ export function defineBackupSchedule(kinds: DataKinds, { type }: KindDefinition)
     return count === 0 ? [] : [buildCapability('Stored backups', 'Data', count)];
   };
 
-  const observe = (scope: Scope): Observation => {
+  const observe = (scope: Scope): ResourceObservation => {
     const mariadb = requireSupportedMariaDB(scope);
     if (isWaiting(mariadb)) return { ...mariadb.blocked, health: 'blocked', completed: false };
     const backups = listBackups(scope);

@@ -1,4 +1,3 @@
-import { withHold } from '../../engine/holds.ts';
 import type { FileTemplates, ManagedResource } from '../../engine/managed-resource.ts';
 import { cachedPerContext, type RenderContext } from '../../engine/render-context.ts';
 import type { SecretValueRef } from '../../engine/secret-template.ts';
@@ -22,6 +21,7 @@ import {
   recordStorageLocations,
   type StorageLocations,
 } from './storage-change.ts';
+import { withGates, observeResource } from '../../engine/gate.ts';
 
 /** A Ceph user of a service, and the pools or the file system that it writes to. */
 interface CephUser {
@@ -161,7 +161,7 @@ export function defineCephClient<Spec extends CephSpec & PodScheduling>(
     return user && isClaimed(scope) ? addInstanceUser(scope, user) : readInstanceUsers(scope.checkpoint);
   });
   const observe: ManagedResource<Spec>['observe'] = (scope) => {
-    const observation = check.observe(scope);
+    const observation = observeResource(scope, check);
     const { checkpointPatch: patch } = observation;
     const isUsable = [{ hasPassed }, ...(options.otherChecks ?? [])].every((each) => each.hasPassed(scope));
     const locations = recordStorageLocations(scope, options.locations, isUsable);
@@ -181,7 +181,9 @@ export function defineCephClient<Spec extends CephSpec & PodScheduling>(
     listLocations: (scope) => listUsedLocations(scope, options.locations),
     configBlocker,
     holdUntilChecked: (resource) =>
-      wrapWithInstances(holdUntilChecked(resource), (each) => withHold(each, untilKeyIsOnNodes(getInstanceUser))),
+      wrapWithInstances(holdUntilChecked(resource), (each) =>
+        withGates(each, { name: 'ceph-key-on-nodes', until: untilKeyIsOnNodes(getInstanceUser) }),
+      ),
     getInstanceUser,
     listInstanceUsers,
   };

@@ -8,8 +8,8 @@ import { Builtin } from '../../../kube/object.ts';
 import type { Checkpoint } from '../../engine/checkpoint.ts';
 import { defineEntry, type EntryUpdates } from '../../engine/checkpoint-entry.ts';
 import { unkeyedHash } from '../../engine/digest.ts';
-import type { Hold } from '../../engine/managed-resource.ts';
 import { hasPassed, managedResourceName, type RenderContext } from '../../engine/render-context.ts';
+import type { ActionGate } from '../../engine/managed-resource.ts';
 
 type Scope = RenderContext<unknown>;
 
@@ -82,7 +82,9 @@ function listLibvirtSecrets({ cr, dependents, lookup, namespace }: Scope) {
 }
 
 /** Returns a hold that keeps a workload from handing out a new UUID before the compute nodes have its key. */
-export function untilKeyIsOnNodes<Spec>(getUser: (scope: RenderContext<Spec>) => InstanceUser | undefined): Hold<Spec> {
+export function untilKeyIsOnNodes<Spec>(
+  getUser: (scope: RenderContext<Spec>) => InstanceUser | undefined,
+): ActionGate<Spec>['until'] {
   return ({ scope, managed, action }) => {
     const isUpdate = action.verb === 'apply' || (action.verb === 'create' && managed.type !== Builtin.Secret);
     const current = isUpdate ? getUser(scope) : undefined;

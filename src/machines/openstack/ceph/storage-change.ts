@@ -58,7 +58,15 @@ export function checkStorageChange<Spec>(
     `The spec no longer uses the storage location ${dropped.join(', ')}, so any ${locations.contents} there would become unusable. The operator keeps the previous configuration. ` +
     `Revert the spec, or move the ${locations.contents} and then annotate ${kind}/${name} with ${Annotation.acceptStorageChange}=${cr.metadata.generation}`;
   const involvedObject = { kind, name };
-  return { unknown: { reason: 'StorageChangeUnconfirmed', message, involvedObject, stalled: true, refusesSpec: true } };
+  return {
+    unknown: {
+      reason: 'StorageChangeUnconfirmed',
+      message,
+      involvedObject,
+      stalled: true,
+      impact: { refusesSpec: true },
+    },
+  };
 }
 
 /**

@@ -16,6 +16,7 @@ import { specFields } from '../config/availability.ts';
 import type { IniSections } from '../config/secret-encodings.ts';
 import { tokenValidationTimeouts } from './timeouts.ts';
 import { usesIPv6 } from '../../resources/network/ip-family.ts';
+import { observeResource } from '../../engine/gate.ts';
 
 type Scope = RenderContext<unknown>;
 
@@ -78,7 +79,7 @@ function countServers(scope: Scope): number {
 export function recordCacheServers<Spec>(config: ManagedResource<Spec>): ManagedResource<Spec> {
   const observe = (scope: RenderContext<Spec>) => {
     const count = countServers(scope);
-    return withEntries(config.observe(scope), serverCountEntry.write(count > 1 ? count : undefined));
+    return withEntries(observeResource(scope, config), serverCountEntry.write(count > 1 ? count : undefined));
   };
   return { ...config, observe };
 }

@@ -1,5 +1,5 @@
 import { Builtin } from '../../../kube/object.ts';
-import type { Observation } from '../../engine/managed-resource.ts';
+import type { ResourceObservation } from '../../engine/managed-resource.ts';
 import { ownedObjectExists } from '../../engine/ownership.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 
@@ -25,9 +25,9 @@ export function observeSkippedCleanup<Spec>(
      */
     readonly messagePrefix: string;
   },
-): Observation | undefined {
+): ResourceObservation | undefined {
   const { kind, name, object } = scope.dependency(options.dependency);
-  const skip = (cause: string, isSilent = false): Observation => {
+  const skip = (cause: string, isSilent = false): ResourceObservation => {
     const message = `${options.messagePrefix}: ${cause}`;
     const observation = {
       health: 'ready',

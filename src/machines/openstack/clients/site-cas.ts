@@ -1,7 +1,12 @@
 /** Passes `spec.caBundleSecretName` to the containers of a service (ADR 17). */
 
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
-import { type FileTemplates, type ManagedResource, type Observation, unneeded } from '../../engine/managed-resource.ts';
+import {
+  type FileTemplates,
+  type ManagedResource,
+  type ResourceObservation,
+  unneeded,
+} from '../../engine/managed-resource.ts';
 import { managedResourceName, type CABundle, type RenderContext } from '../../engine/render-context.ts';
 import type { StoredResource } from '../../engine/status/stored-status.ts';
 import { copiedUserSecret } from '../../resources/data/copied-secret.ts';
@@ -10,6 +15,7 @@ import { optionalResource } from '../../resources/optional-resource.ts';
 import { caBundleKey } from '../../resources/pods/ca-bundle.ts';
 import { configSecret } from '../config/config-secret.ts';
 import { caFilePath } from '../tls/server-tls.ts';
+import { observeResource } from '../../engine/gate.ts';
 
 type Scope = RenderContext<unknown>;
 
@@ -46,7 +52,7 @@ export const caBundleSource: ManagedResource<unknown> = {
   observe: (scope) => {
     const name = secretNameOf(scope.cr);
     const defect = name && scope.lookup.get(Builtin.Secret, { namespace: scope.namespace, name })?.caDefect;
-    const observation = source.observe(scope);
+    const observation = observeResource(scope, source);
     if (!defect) return observation;
     const message = `Secret/${name} (spec.${field}): the key 'ca.crt' ${defects[defect]}`;
     return { ...observation, health: 'blocked', completed: false, stalled: true, reason: 'SecretInvalid', message };
@@ -64,9 +70,9 @@ const hasCopy = (scope: Scope): boolean => copyDigest(scope, scope.cr) !== undef
 
 const copy = configSecret<unknown>({ id, files: caBundleFiles, omitsTrustedCAs: true });
 
-function observeCopy(scope: Scope): Observation {
-  const observation = caBundleSource.observe(scope);
-  if (observation.completed) return copy.observe(scope);
+function observeCopy(scope: Scope): ResourceObservation {
+  const observation = observeResource(scope, caBundleSource);
+  if (observation.completed) return observeResource(scope, copy);
   if (!hasCopy(scope)) return observation;
   const involvedObject = { kind: 'Secret', name: copy.name(scope) };
   const message = `Secret/${involvedObject.name} has the previous CA bundle`;

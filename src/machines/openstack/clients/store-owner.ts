@@ -4,7 +4,7 @@ import * as z from 'zod';
 import { Builtin } from '../../../kube/object.ts';
 import { asset } from '../../engine/asset.ts';
 import { defineEntry, withEntries } from '../../engine/checkpoint-entry.ts';
-import type { Observation } from '../../engine/managed-resource.ts';
+import type { ResourceObservation } from '../../engine/managed-resource.ts';
 import { getControllerRef } from '../../engine/ownership.ts';
 import { cachedPerContext, managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { listComponentPods } from '../../resources/pods/pods.ts';
@@ -55,7 +55,7 @@ export const storeOwnerEnv = cachedPerContext((scope: Scope) => ({
  * Completes the observation of the Job or check `id` that marks a store. It saves the installation ID, and reports a
  * store of another installation.
  */
-export function withStoreOwner(scope: Scope, id: string, observation: Observation): Observation {
+export function withStoreOwner(scope: Scope, id: string, observation: ResourceObservation): ResourceObservation {
   const entry = installationEntry.write({ id: getInstallationID(scope), uids: listUIDs(scope) });
   const recorded = withEntries(observation, entry);
   const conflict = ['failed', 'progressing'].includes(observation.health) ? describeConflict(scope, id) : undefined;
@@ -63,7 +63,10 @@ export function withStoreOwner(scope: Scope, id: string, observation: Observatio
   return { ...recorded, ...conflict, reason: 'StoreInUse', stalled: true, warning: true, ...pollForOverride(scope) };
 }
 
-function describeConflict(scope: Scope, id: string): Pick<Observation, 'message' | 'involvedObject'> | undefined {
+function describeConflict(
+  scope: Scope,
+  id: string,
+): Pick<ResourceObservation, 'message' | 'involvedObject'> | undefined {
   for (const { metadata, status } of listComponentPods(scope, id)) {
     const { ready, state, lastState } = status?.containerStatuses?.find(({ name }) => name === id) ?? {};
     const exit = state?.terminated ?? lastState?.terminated;

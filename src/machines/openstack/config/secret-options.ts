@@ -6,7 +6,12 @@
 import { Builtin } from '../../../kube/object.ts';
 import { isSameInputValue } from '../../engine/checkpoint.ts';
 import { unkeyedHash } from '../../engine/digest.ts';
-import { type FileTemplates, type ManagedResource, type Observation, unneeded } from '../../engine/managed-resource.ts';
+import {
+  type FileTemplates,
+  type ManagedResource,
+  type ResourceObservation,
+  unneeded,
+} from '../../engine/managed-resource.ts';
 import { cachedPerContext, managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import type { SecretValueRef } from '../../engine/secret-template.ts';
 import { copiedUserSecret } from '../../resources/data/copied-secret.ts';
@@ -14,6 +19,7 @@ import { secretDigest, userSecret } from '../../resources/data/secret.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
 import { isCheckSkipped } from '../../resources/workloads/change-checks.ts';
 import { configSecret } from './config-secret.ts';
+import { observeResource } from '../../engine/gate.ts';
 
 type Scope = RenderContext<unknown>;
 
@@ -111,15 +117,15 @@ const listUserSecrets = cachedPerContext((scope: Scope) =>
 
 /** Makes `input`, which has the `candidateFiles`, watch the user's Secrets and report one that it cannot use. */
 export function withSecretOptions<Spec>(input: ManagedResource<Spec>): ManagedResource<Spec> {
-  const observe = (scope: RenderContext<Spec>): Observation => {
-    const secrets = listUserSecrets(scope).map((secret) => secret.observe(scope));
+  const observe = (scope: RenderContext<Spec>): ResourceObservation => {
+    const secrets = listUserSecrets(scope).map((secret) => observeResource(scope, secret));
     const problem = checkCount(scope) ?? secrets.find(({ completed }) => !completed);
-    return { ...(problem ?? input.observe(scope)), watches: secrets.flatMap(({ watches = [] }) => watches) };
+    return { ...(problem ?? observeResource(scope, input)), watches: secrets.flatMap(({ watches = [] }) => watches) };
   };
   return { ...input, observe };
 }
 
-function checkCount(scope: Scope): Observation | undefined {
+function checkCount(scope: Scope): ResourceObservation | undefined {
   if (new Set(listSecretOptions(scope).map(copyKey)).size <= maxSecretOptions) return undefined;
   const message = `extraConfig must read at most ${maxSecretOptions} values from Secrets, including those of node groups. Remove some entries`;
   const involvedObject = { kind: scope.kind, name: scope.name };

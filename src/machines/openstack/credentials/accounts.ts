@@ -2,7 +2,6 @@
 
 import { asset } from '../../engine/asset.ts';
 import type { JobInputs } from '../../engine/checkpoint.ts';
-import { waitingFor, withHold } from '../../engine/holds.ts';
 import type { FileTemplates, ManagedResource } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import type { SecretTemplate } from '../../engine/secret-template.ts';
@@ -19,6 +18,7 @@ import type { ApiEndpointSpec } from '../clients/api.ts';
 import { keystoneAdminPasswordRef, keystoneApiUrl, keystoneUid, type KeystoneSpec } from '../clients/identity.ts';
 import { withKeystoneClient } from '../clients/keystone-client-script.ts';
 import { kollaVenvBinary } from '../pods/service-container.ts';
+import { waitingFor, withGates } from '../../engine/gate.ts';
 
 /** A user with roles in one project. Both are in the default domain. They and the roles are created if missing. */
 interface Account {
@@ -109,13 +109,13 @@ export function defineAccounts<Spec>({ id, accounts, identity, inputs, files }: 
     },
   });
   // Keystone is not Ready while the admin password or its own URL is changing.
-  const hold = waitingFor<Spec>(({ scope }) =>
+  const gate = waitingFor<Spec>('keystone-api', ({ scope }) =>
     isSettled(identity(scope)?.keystone) && !findUnsettled(scope, [config]) ? undefined : 'Keystone',
   );
   return {
     passwords,
     config,
-    job: withHold(job, hold),
+    job: withGates(job, gate),
     mount,
     /** Returns a digest that changes with the content of the `-config` Secret. */
     digest: (scope: RenderContext<Spec>) => configSourceDigest(scope, renderFiles),

@@ -1,6 +1,5 @@
 import { Builtin } from '../../../kube/object.ts';
-import type { Hold, ManagedResource, Observation } from '../../engine/managed-resource.ts';
-import { waitingFor } from '../../engine/holds.ts';
+import type { ManagedResource, ResourceObservation, ActionGate } from '../../engine/managed-resource.ts';
 import { cachedPerContext, type RenderContext } from '../../engine/render-context.ts';
 import { findUnreadyDependency } from '../../engine/status/dependencies.ts';
 import { defineWorkflow, type Workflow } from '../../engine/workflow.ts';
@@ -8,6 +7,8 @@ import { findOutdated } from '../../resources/workloads/outdated.ts';
 import { findUnsettled } from '../../resources/unsettled.ts';
 import { FORCE_ROTATION_SUFFIX } from '../../engine/password-rotation.ts';
 import { credentialJob, credentialSecret, type RotatableCredential } from './credential.ts';
+import { waitingFor, observeResource } from '../../engine/gate.ts';
+import { withRunOrder } from '../../engine/workflow-gates.ts';
 
 /** The workflow that creates and rotates the credentials of a service, and the objects that it controls. */
 export interface CredentialRotation<Spec> {
@@ -23,7 +24,7 @@ export interface CredentialRotation<Spec> {
 /** The dependencies that the grant Jobs need. */
 const grantDependencies = ['database', 'cache', 'identity', 'messaging'];
 
-type ObjectName = Observation['involvedObject'];
+type ObjectName = ResourceObservation['involvedObject'];
 
 /**
  * Defines the `CredentialRotation` workflow. It makes a new credential valid before any Pod uses it, and revokes the
@@ -41,10 +42,10 @@ export function defineCredentialRotation<Spec>(
   const revokes = credentials.map((credential) => observedOnce(credentialJob(credential, 'revoke')));
   const workloads = users.filter(isWorkload);
   const findIncomplete = (scope: RenderContext<Spec>, resources: readonly ManagedResource<Spec>[]) =>
-    resources.map((resource) => resource.observe(scope)).find(({ completed }) => !completed)?.involvedObject;
+    resources.map((resource) => observeResource(scope, resource)).find(({ completed }) => !completed)?.involvedObject;
 
   const observe = cachedPerContext((scope: RenderContext<Spec>) => {
-    const isDue = secrets.some((secret) => writesSecret(secret.observe(scope)));
+    const isDue = secrets.some((secret) => writesSecret(observeResource(scope, secret)));
     const [pendingGrant, pendingRevoke] = [findIncomplete(scope, grants), findIncomplete(scope, revokes)];
     const blocker = isDue ? findUnreadyDependency(undefined, scope, grantDependencies) : undefined;
     // Defer a blocked rotation request while the grant Job of the current credential is unfinished. The workflow then
@@ -62,19 +63,19 @@ export function defineCredentialRotation<Spec>(
 
   // Every new Pod reads the latest value of the Secret, and could not authenticate with an invalid credential. A new
   // credential is therefore written only when the grant Job is able to make it valid.
-  const holdNewCredential: Hold<Spec> = ({ scope, observation }) => {
+  const untilGrantable: ActionGate<Spec>['until'] = ({ scope, observation }) => {
     if (!writesSecret(observation)) return undefined;
     const { reason, message, involvedObject = observation.involvedObject } = observe(scope).blocker ?? observation;
     return { health: 'blocked', reason, message, involvedObject };
   };
-  const holdRevocation = waitingFor<Spec>(({ scope, declarationId }) => {
+  const revocationGate = waitingFor<Spec>('credential-rollout', ({ scope, declarationId }) => {
     const secret = secrets[idsOf(revokes).indexOf(declarationId)];
     if (secret === undefined) return undefined;
     const { pendingGrant, outdated } = observe(scope);
     // A compromised node could stop the rollout, and thereby keep its credential valid.
     return outdated !== undefined && isForced(scope, secret) ? undefined : describeCause(pendingGrant ?? outdated);
   });
-  const holdWorkloads = waitingFor<Spec>(({ scope, declarationId }) =>
+  const grantGate = waitingFor<Spec>('credential-grant', ({ scope, declarationId }) =>
     idsOf(workloads).includes(declarationId) ? describeCause(observe(scope).pendingGrant) : undefined,
   );
 
@@ -93,7 +94,6 @@ export function defineCredentialRotation<Spec>(
       'grant Job succeeded': when(({ pendingGrant }) => pendingGrant === undefined),
       'all reachable Pods replaced': when(({ outdated }) => outdated === undefined),
     },
-    reserves: (pending) => holdNewCredential(pending) ?? holdRevocation(pending),
     states: {
       Idle: {
         description: 'No credential rotation is in progress.',
@@ -112,7 +112,7 @@ export function defineCredentialRotation<Spec>(
       Granting: {
         description: 'The grant Job makes the new credential valid. No workload is updated yet.',
         runs: idsOf(grants),
-        holds: { workloads: holdWorkloads },
+        gates: [{ ...grantGate, delays: 'workloads' }],
         transitions: [{ guard: 'grant Job succeeded', target: 'ReplacingPods' }],
       },
       ReplacingPods: {
@@ -123,7 +123,8 @@ export function defineCredentialRotation<Spec>(
       Revoking: { description: 'The revoke Job deletes the old credential.', runs: idsOf(revokes) },
     },
   });
-  return { workflows: [workflow], secrets, grantJobs: grants, revokeJobs: revokes };
+  const ordered = withRunOrder(workflow, { name: 'dependencies', until: untilGrantable }, revocationGate);
+  return { workflows: [ordered], secrets, grantJobs: grants, revokeJobs: revokes };
 }
 
 const idsOf = (resources: readonly { readonly id: string }[]): string[] => resources.map(({ id }) => id);
@@ -133,7 +134,7 @@ function observedOnce<Spec>(resource: ManagedResource<Spec>): ManagedResource<Sp
   return { ...resource, observe: cachedPerContext(resource.observe) };
 }
 
-function writesSecret(observation: Observation | undefined): boolean {
+function writesSecret(observation: ResourceObservation | undefined): boolean {
   return observation?.action?.verb === 'generate' || observation?.action?.verb === 'rotate';
 }
 

@@ -9,7 +9,6 @@
 
 import * as z from 'zod';
 import { Builtin } from '../../../kube/object.ts';
-import { waitingFor, withHold } from '../../engine/holds.ts';
 import type { ReconcileStep } from '../../engine/kind.ts';
 import {
   unneeded,
@@ -34,6 +33,7 @@ import { hasPodFinished, listComponentPods } from '../../resources/pods/pods.ts'
 import { generatedSecret, rotateAction, withoutRotationRequest } from '../../resources/data/secret.ts';
 import { Annotation } from '../operator.ts';
 import { defineEntryPerResource, withEntries } from '../../engine/checkpoint-entry.ts';
+import { waitingFor, withGates, observeResource } from '../../engine/gate.ts';
 
 type Scope = RenderContext<Spec>;
 type Steps<S> = Readonly<Record<'SecretsReady' | 'Deployed', ReconcileStep<S>>>;
@@ -149,9 +149,9 @@ function withRotation<S extends Spec>(
   );
   const hasOldPods = (scope: RenderContext<S>) =>
     findUnsettled(scope, consumers) !== undefined || findPodWithOldConfig(scope) !== undefined;
-  const job = withHold(
+  const job = withGates(
     rewrapJob(options, container),
-    waitingFor(({ scope }) => {
+    waitingFor('key-rollout', ({ scope }) => {
       if (hasOldKey(scope, options) && !hasOldPods(scope)) return undefined;
       const pod = findPodWithOldConfig(scope);
       const goal = `every API Pod to ${hasOldKey(scope, options) ? 'encrypt with' : 'load'} the new ${options.label}`;
@@ -159,7 +159,9 @@ function withRotation<S extends Spec>(
     }),
   );
   const isTransitionDue = (scope: RenderContext<S>) =>
-    isRotating(scope, options) && !hasOldPods(scope) && (!hasOldKey(scope, options) || job.observe(scope).completed);
+    isRotating(scope, options) &&
+    !hasOldPods(scope) &&
+    (!hasOldKey(scope, options) || observeResource(scope, job).completed);
   const secret: ManagedResource<S> = {
     ...keySecret,
     observe: (scope) => {

@@ -18,6 +18,7 @@ import {
 } from '../clients/messaging.ts';
 import type { RotatableCredential } from './credential.ts';
 import { serviceAddress } from '../clients/server-addresses.ts';
+import { observeResource } from '../../engine/gate.ts';
 
 const id = brokerUserSecretId;
 const serviceRolePermissions = { permissions: { configure: '.*', write: '.*', read: '.*' } };
@@ -55,7 +56,7 @@ export function rabbitmqUserRemovalJob(access: BrokerAccess): ManagedResource<Me
       dependency: 'messaging',
       setupJobId: grantJobId,
       messagePrefix: "The operator did not remove this service's users from RabbitMQ",
-    }) ?? removalJob.observe(scope);
+    }) ?? observeResource(scope, removalJob);
   return optionalResource({ ...removalJob, undoes: grantJobId, observe }, (scope) =>
     scope.hasDependency('messaging') && scope.checkpoint.jobs[grantJobId] !== undefined
       ? undefined

@@ -3,12 +3,12 @@
 import type { KubeObject } from '../../../kube/object.ts';
 import { durationToSeconds } from '../../../kube/time.ts';
 import { describeApproval, isApproved } from '../../engine/approval.ts';
-import type { Observation } from '../../engine/managed-resource.ts';
 import { getControllerRef } from '../../engine/ownership.ts';
-import type { RenderContext } from '../../engine/render-context.ts';
+import { cachedPerContext, type RenderContext } from '../../engine/render-context.ts';
 import type { StoredResource } from '../../engine/status/stored-status.ts';
 import { describeExternalBackup, lastBackupTime } from '../database/backup-time.ts';
 import { Annotation } from '../operator.ts';
+import type { CheckGate, Wait } from '../../engine/managed-resource.ts';
 
 type Scope = RenderContext<unknown>;
 
@@ -33,32 +33,43 @@ export function describeBackupWait(
   return `The upgrade ${subject} is waiting for a backup that is at most ${maxAge} old. ${advice}. To upgrade without a backup, ${describeApproval(scope)}`;
 }
 
+/** An upgrade that is about to start. `subject` continues "The upgrade". */
+interface PendingUpgrade {
+  readonly mariadb: KubeObject | undefined;
+  readonly subject: string;
+}
+
 /**
- * Holds the spec of a resource without a control plane if its upgrade needs a backup. A control plane makes that check
- * before it changes a component. A resource that has never finished its deployment has no data to lose.
+ * Returns the gate that holds the spec of a resource without a control plane if its upgrade needs a backup. A control
+ * plane makes that check before it changes a component. A resource that has never finished its deployment has no data to
+ * lose.
  */
-export function holdForBackup(
-  scope: Scope,
-  observation: Observation,
-  mariadb: KubeObject | undefined,
-  subject: string,
-): Observation {
-  const isChild = getControllerRef(scope.cr)?.apiVersion === scope.cr.apiVersion;
-  if (isChild || scope.checkpoint.provisioned === undefined || mariadb === undefined) return observation;
-  if (observation.refusesSpec === true || !isBackupRequired(scope, mariadb)) return observation;
-  const advice =
-    describeExternalBackup(mariadb) ??
-    `Back up the databases, and then set the annotation ${Annotation.backedUpAt} on MariaDB/${mariadb.metadata.name} to the time of that backup`;
-  const changeHold = {
-    health: 'blocked',
-    stalled: true,
-    reason: 'BackupRequired',
-    message: describeBackupWait(scope, subject, advice),
-    involvedObject: { kind: scope.kind, name: scope.name },
-    // An annotation on a dependency does not trigger a reconcile.
-    requeueAt: scope.now + 15_000,
-  } as const;
-  return { ...observation, ...awaitsBackup, changeHold };
+export function backupGate<Spec>(
+  findUpgrade: (scope: RenderContext<Spec>) => PendingUpgrade | undefined,
+): CheckGate<Spec> {
+  const findWait = cachedPerContext((scope: RenderContext<Spec>): Wait | undefined => {
+    const isChild = getControllerRef(scope.cr)?.apiVersion === scope.cr.apiVersion;
+    const { mariadb, subject = '' } = (isChild ? undefined : findUpgrade(scope)) ?? {};
+    if (mariadb === undefined || scope.checkpoint.provisioned === undefined || !isBackupRequired(scope, mariadb))
+      return undefined;
+    const advice =
+      describeExternalBackup(mariadb) ??
+      `Back up the databases, and then set the annotation ${Annotation.backedUpAt} on MariaDB/${mariadb.metadata.name} to the time of that backup`;
+    return {
+      health: 'blocked',
+      stalled: true,
+      reason: 'BackupRequired',
+      message: describeBackupWait(scope, subject, advice),
+      involvedObject: { kind: scope.kind, name: scope.name },
+      // An annotation on a dependency does not trigger a reconcile.
+      requeueAt: scope.now + 15_000,
+      impact: awaitsBackup,
+    };
+  });
+  return {
+    name: 'backup',
+    check: ({ scope, observation }) => (observation.refusesSpec === true ? undefined : { wait: findWait(scope) }),
+  };
 }
 
 /** Returns the name of the schedule that backs up a control plane for an upgrade, if there is one. */

@@ -2,8 +2,7 @@
 
 import { Builtin } from '../../../kube/object.ts';
 import { Label } from '../../engine/annotations.ts';
-import { holdForLock, withHold } from '../../engine/holds.ts';
-import type { Lock, LockHolder, LockUse } from '../../engine/lock.ts';
+import { lockGate, type Lock, type LockHolder, type LockUse } from '../../engine/lock.ts';
 import type { Action, ManagedResource } from '../../engine/managed-resource.ts';
 import type { CachedPod, RenderContext } from '../../engine/render-context.ts';
 import type { StoredResource } from '../../engine/status/stored-status.ts';
@@ -18,6 +17,7 @@ import {
   listComponentPods,
 } from '../../resources/pods/pods.ts';
 import { findRestoreOfData } from '../restore-state.ts';
+import { withGates } from '../../engine/gate.ts';
 
 type Scope = RenderContext<unknown>;
 type Mode = 'restore' | 'upgrade' | 'conversion' | 'dump' | 'migration' | 'keyRotation' | 'restart';
@@ -75,13 +75,13 @@ const databaseOfService = (scope: Scope): string => scope.dependency('database')
 /** Returns the migration Job of a service, which waits for the lock, together with its PodDisruptionBudget. */
 export function migrationResources<Spec>(job: ManagedResource<Spec>): readonly ManagedResource<Spec>[] {
   const lock = useDatabaseLock<Spec>('migration', databaseOfService, ({ action }) => action.verb === 'create');
-  return withMigrationBudget(withHold(job, holdForLock(lock)));
+  return withMigrationBudget(withGates(job, lockGate(lock)));
 }
 
 /** Makes the rotation of a service's Secret wait for the lock. A backup must contain the keys that match its dump. */
 export function lockKeyRotation<Spec>(secret: ManagedResource<Spec>): ManagedResource<Spec> {
   const lock = useDatabaseLock<Spec>('keyRotation', databaseOfService, ({ action }) => action.verb === 'rotate');
-  return withHold(secret, holdForLock(lock));
+  return withGates(secret, lockGate(lock));
 }
 
 /** Makes the restart of an available MariaDB workload wait for the lock. The restart would interrupt the holder. */
@@ -92,7 +92,7 @@ export function lockRestart<Spec>(workload: ManagedResource<Spec>): ManagedResou
     ({ scope, action, observation }) =>
       observation.available === true && restartsPods(action, listComponentPods(scope, workload.id)),
   );
-  return withHold(workload, holdForLock(lock));
+  return withGates(workload, lockGate(lock));
 }
 
 /**

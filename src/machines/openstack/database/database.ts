@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { Builtin } from '../../../kube/object.ts';
 import { parseDataAcceptance } from '../../engine/annotations.ts';
-import type { ManagedResource, FileTemplates, Observation } from '../../engine/managed-resource.ts';
+import type { ManagedResource, FileTemplates, ResourceObservation } from '../../engine/managed-resource.ts';
 import {
   isInvalidatedForNewData,
   isJobRunInvalidated,
@@ -37,6 +37,7 @@ import { dependencyImage } from '../pods/images.ts';
 import { dependencyServers } from '../clients/server-addresses.ts';
 import type { IniSections } from '../config/secret-encodings.ts';
 import { defineEntry, withEntries } from '../../engine/checkpoint-entry.ts';
+import { observeResource } from '../../engine/gate.ts';
 
 export const mysqlUid = 42434;
 
@@ -432,13 +433,16 @@ export function databaseCreateJob<Spec extends DatabaseSpec>(
     }),
   });
   const observe = (scope: RenderContext<Spec>) => {
-    const observation = recordClaimedAddress(scope, job.observe(scope));
+    const observation = recordClaimedAddress(scope, observeResource(scope, job));
     return getExternalServer(scope) === undefined ? observation : withStoreOwner(scope, job.id, observation);
   };
   return { ...job, observe };
 }
 
-function recordClaimedAddress<Spec extends DatabaseSpec>(scope: RenderContext<Spec>, job: Observation): Observation {
+function recordClaimedAddress<Spec extends DatabaseSpec>(
+  scope: RenderContext<Spec>,
+  job: ResourceObservation,
+): ResourceObservation {
   if (!job.completed || !isDataIDOfServer(getDatabaseDataID(scope) ?? '', getExternalServer(scope))) return job;
   const [requested, { host, port }] = [getRequestedAddress(scope), getAddressInUse(scope)];
   const recorded = withEntries(job, claimedAddressEntry.write(requested));
@@ -483,7 +487,7 @@ export function databaseDropJob<Spec extends DatabaseSpec>(baseNames?: readonly 
         dependency: 'database',
         setupJobId: 'db-create',
         messagePrefix: "The operator did not drop this service's database",
-      }) ?? baseJob.observe(scope),
+      }) ?? observeResource(scope, baseJob),
   };
 }
 

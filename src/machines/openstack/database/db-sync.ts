@@ -1,5 +1,4 @@
 import { Builtin } from '../../../kube/object.ts';
-import { holdForBackup } from './backup-wait.ts';
 import {
   invalidateJobRun,
   isInvalidatedForNewData,
@@ -10,7 +9,7 @@ import {
   type CheckpointPatch,
   type JobInputs,
 } from '../../engine/checkpoint.ts';
-import { type ManagedResource, type Observation, unneeded } from '../../engine/managed-resource.ts';
+import { type ManagedResource, type ResourceObservation, unneeded } from '../../engine/managed-resource.ts';
 import { buildManagedObject, isOwned } from '../../engine/ownership.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { deleteJobForRerun } from '../../resources/jobs/job-failure.ts';
@@ -41,6 +40,8 @@ import {
 import { Annotation } from '../operator.ts';
 import { omitCacheClientMounts } from '../clients/cache.ts';
 import { withEntries, withWriteAheadEntries } from '../../engine/checkpoint-entry.ts';
+import { withGates, observeResource } from '../../engine/gate.ts';
+import { backupGate } from './backup-wait.ts';
 
 const id = 'db-sync';
 export const dbSyncJobId = id;
@@ -127,22 +128,22 @@ export function dbSyncJob<Spec extends ImageSpec & DatabaseSpec>(
       },
     }),
   });
+  const gate = backupGate<Spec>((scope) => {
+    if (!isUpgrade(scope)) return undefined;
+    const desired = desiredRelease(scope);
+    const isPending =
+      desired > (schemaRelease(scope.checkpoint) ?? '') && targetReleaseEntry.read(scope.checkpoint) !== desired;
+    return isPending ? { mariadb: scope.dependency('database').object, subject: `to release ${desired}` } : undefined;
+  });
   return {
-    ...baseJob,
+    ...withGates(baseJob, gate),
     observe: (scope) => {
       const observation =
-        observeSchemaRollback(scope, baseJob, options) ?? clearPendingUpgrade(scope, baseJob.observe(scope));
-      if (!isUpgrade(scope)) return observation;
-      const desired = desiredRelease(scope);
-      const isPending =
-        desired > (schemaRelease(scope.checkpoint) ?? '') && targetReleaseEntry.read(scope.checkpoint) !== desired;
-      const checked = isPending
-        ? holdForBackup(scope, observation, scope.dependency('database').object, `to release ${desired}`)
-        : observation;
-      if (checked.action?.verb !== 'create') return checked;
+        observeSchemaRollback(scope, baseJob, options) ?? clearPendingUpgrade(scope, observeResource(scope, baseJob));
+      if (!isUpgrade(scope) || observation.action?.verb !== 'create') return observation;
       // Save the target release before creating the migration Job, because the schema may be at the old or the new
       // release as soon as the Job exists.
-      return withWriteAheadEntries(checked, targetReleaseEntry.write(desired));
+      return withWriteAheadEntries(observation, targetReleaseEntry.write(desiredRelease(scope)));
     },
   };
 }
@@ -151,7 +152,10 @@ export function dbSyncJob<Spec extends ImageSpec & DatabaseSpec>(
  * Clears the saved target release once the upgrade's migration has completed. A stale status can bring the entry back,
  * and the operator would mistake it for another upgrade.
  */
-function clearPendingUpgrade<Spec>({ checkpoint }: RenderContext<Spec>, observation: Observation): Observation {
+function clearPendingUpgrade<Spec>(
+  { checkpoint }: RenderContext<Spec>,
+  observation: ResourceObservation,
+): ResourceObservation {
   if (observation.health !== 'ready' || targetReleaseEntry.read(checkpoint) === undefined) return observation;
   return withEntries(observation, targetReleaseEntry.write(undefined));
 }
@@ -183,7 +187,10 @@ export function dbContractJob<Spec extends ImageSpec & DatabaseSpec>(
       ...options.container(scope, 'contract'),
     }),
   });
-  const job: ManagedResource<Spec> = { ...baseJob, observe: (scope) => withStartRecorded(baseJob.observe(scope)) };
+  const job: ManagedResource<Spec> = {
+    ...baseJob,
+    observe: (scope) => withStartRecorded(observeResource(scope, baseJob)),
+  };
   return optionalResource(job, (scope) => {
     if (hasContractMigration(scope.kind, desiredRelease(scope))) return undefined;
     return {
@@ -208,7 +215,7 @@ export function isContractMigrationPending<Spec extends ImageSpec>(scope: Render
  * Records that the contract migration has started, before the operator creates the Job. This migration drops obsolete
  * tables and columns, so a rollback is unsafe as soon as the Job exists.
  */
-function withStartRecorded(observation: Observation): Observation {
+function withStartRecorded(observation: ResourceObservation): ResourceObservation {
   if (observation.action?.verb !== 'create') return observation;
   const writeAhead = { jobs: { [contractJobId]: invalidateJobRun(parseJobInputs(observation.jobInputs) ?? {}) } };
   return { ...observation, action: { ...observation.action, writeAhead } };
@@ -306,7 +313,7 @@ function observeSchemaRollback<Spec extends ImageSpec & DatabaseSpec>(
   scope: RenderContext<Spec>,
   baseJob: ManagedResource<Spec>,
   options: SchemaMigrationOptions<Spec>,
-): Observation | undefined {
+): ResourceObservation | undefined {
   const { jobs } = scope.checkpoint;
   const lastRun = jobs[id];
   const current = schemaRelease(scope.checkpoint);
@@ -331,7 +338,7 @@ function observeUpgradeJob<Spec extends ImageSpec>(
   baseJob: ManagedResource<Spec>,
   lastRun: JobInputs,
   newest: string,
-): Observation | undefined {
+): ResourceObservation | undefined {
   const involvedObject = { kind: 'Job', name: managedResourceName(scope, id) };
   const live = getLiveJob(scope, id);
   const liveInputs = parseJobInputs(live?.metadata.annotations?.[Annotation.key]);
@@ -371,7 +378,11 @@ function observeUpgradeJob<Spec extends ImageSpec>(
 }
 
 /** Lets the Pods roll back after an incomplete migration. Warns that the schema may be partly changed. */
-function incompleteMigration<Spec>(scope: RenderContext<Spec>, oldRelease: string, newRelease: string): Observation {
+function incompleteMigration<Spec>(
+  scope: RenderContext<Spec>,
+  oldRelease: string,
+  newRelease: string,
+): ResourceObservation {
   const message =
     `${scope.kind}/${scope.name}: the schema migration from release ${oldRelease} to ${newRelease} did not complete. The database schema ` +
     `may be partly migrated. Complete the upgrade to ${newRelease}, or restore a backup`;

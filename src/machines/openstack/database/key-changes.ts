@@ -8,6 +8,7 @@ import type { RenderContext } from '../../engine/render-context.ts';
 import { Annotation } from '../operator.ts';
 import { dbSyncJobId } from './db-sync.ts';
 import { getExternalServer } from '../clients/external-server.ts';
+import { observeResource } from '../../engine/gate.ts';
 
 /**
  * The time from which a backup contains the current keys of a service, in milliseconds since the epoch. A backup omits a
@@ -27,7 +28,7 @@ export function recordKeyChange<Spec>(
   keys: readonly ManagedResource<Spec>[],
 ): ManagedResource<Spec> {
   const observe = (scope: RenderContext<Spec>) => {
-    const observation = secret.observe(scope);
+    const observation = observeResource(scope, secret);
     if (getExternalServer(scope) === undefined || !(dbSyncJobId in scope.checkpoint.jobs)) return observation;
     const times = keys.map((each) => getKeyChangeTime(scope, each.name(scope))).filter(Number.isFinite);
     if (times.length === 0) return observation;

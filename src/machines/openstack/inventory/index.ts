@@ -3,7 +3,6 @@
 import { Builtin } from '../../../kube/object.ts';
 import { asset } from '../../engine/asset.ts';
 import { unkeyedHash } from '../../engine/digest.ts';
-import { waitingFor, withHold } from '../../engine/holds.ts';
 import { defineKind, type Dependency } from '../../engine/kind.ts';
 import { unneeded, type ManagedResource, type SecretGenerators } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
@@ -36,6 +35,7 @@ import {
 import { inventoryRules, inventorySpec, type InventorySpec as Spec } from './spec.ts';
 import { sharedCABundle } from '../clients/site-cas.ts';
 import { inheritOverrides } from '../config/cloud-overrides.ts';
+import { waitingFor, withGates, observeResource } from '../../engine/gate.ts';
 
 type Scope = RenderContext<Spec>;
 
@@ -158,7 +158,7 @@ const refusedQuotas: Refusal = {
 /** Reports the entries that a Job does not receive, once it has applied all others. */
 function withRefusal(job: ManagedResource<Spec>, { reason, listEntries, advice }: Refusal): ManagedResource<Spec> {
   const observe = (scope: Scope) => {
-    const [observation, entries] = [job.observe(scope), [...new Set(listEntries(scope))]];
+    const [observation, entries] = [observeResource(scope, job), [...new Set(listEntries(scope))]];
     if (entries.length === 0 || !(observation.completed || observation.nonBlocking)) return observation;
     return {
       ...observation,
@@ -192,7 +192,10 @@ const resourcesJob = inventoryJob({
 const getGlance = (scope: Scope) => (scope.hasDependency('image') ? scope.dependency('image').object : undefined);
 
 const egress = egressNetworkPolicy<Spec>({ proxy: (scope) => httpProxyOf(getGlance(scope)) });
-const holdUntilRestricted = waitingFor<Spec>(({ scope }) => findUnsettled(scope, [egress]) && 'its egress policy');
+const egressGate = waitingFor<Spec>(
+  'egress-policy',
+  ({ scope }) => findUnsettled(scope, [egress]) && 'its egress policy',
+);
 
 const imagesJob = inventoryJob({
   id: 'images',
@@ -261,7 +264,7 @@ export const openStackInventory = defineKind(
         description: 'The images are active and have the declared checksums.',
         completeWhen: 'images Job succeeded',
         order: { after: 'SecretsReady' },
-        resources: [onlyIf(hasImages, withHold(imagesJob, holdUntilRestricted))],
+        resources: [onlyIf(hasImages, withGates(imagesJob, egressGate))],
       },
     },
     cleanUp: [
@@ -274,7 +277,7 @@ export const openStackInventory = defineKind(
             dependency: 'identity',
             setupJobId: identityJob.id,
             messagePrefix: 'The operator did not revoke the accounts and role assignments',
-          }) ?? revokeJob.observe(scope),
+          }) ?? observeResource(scope, revokeJob),
       },
     ],
   },

@@ -6,8 +6,7 @@ import { asset, withPythonModules } from '../../engine/asset.ts';
 import { defineEntry, withEntries } from '../../engine/checkpoint-entry.ts';
 import { invalidateJobRun, parseJobInputs, serializeJobInputs, type JobInputs } from '../../engine/checkpoint.ts';
 import { unkeyedHash } from '../../engine/digest.ts';
-import { withHold, withoutAction } from '../../engine/holds.ts';
-import type { HoldReport, ManagedResource, Observation } from '../../engine/managed-resource.ts';
+import type { Wait, ManagedResource, ResourceObservation } from '../../engine/managed-resource.ts';
 import { cachedPerContext, managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { dependencyUnavailable, findUnreadyDependency } from '../../engine/status/dependencies.ts';
 import { readStatusCheckpoint } from '../../engine/status/stored-status.ts';
@@ -20,6 +19,7 @@ import { getRepairInput } from '../service/catalog.ts';
 import { rejectionExitCode } from '../service/check-job.ts';
 import { withKeystoneClient } from '../clients/keystone-client-script.ts';
 import type { InventorySpec } from './spec.ts';
+import { withoutAction, withGates, observeResource } from '../../engine/gate.ts';
 
 type Scope = RenderContext<InventorySpec>;
 
@@ -94,7 +94,7 @@ export function inventoryJob(options: InventoryJobOptions): ManagedResource<Inve
       ...options.inputs?.(scope),
     };
   });
-  const job = withHold(
+  const job = withGates(
     jobResource<InventorySpec>({
       id,
       container: (scope) => {
@@ -110,10 +110,13 @@ export function inventoryJob(options: InventoryJobOptions): ManagedResource<Inve
         return { blocked: { reason: 'DependencyNotReady', message, involvedObject: { kind, name } } };
       },
     }),
-    ({ scope, action }) => (action.verb === 'create' ? findWait(scope, options) : undefined),
+    {
+      name: 'dependencies',
+      until: ({ scope, action }) => (action.verb === 'create' ? findWait(scope, options) : undefined),
+    },
   );
-  const observe = cachedPerContext((scope: Scope): Observation => {
-    const [observation, inputs] = [job.observe(scope), getInputs(scope)];
+  const observe = cachedPerContext((scope: Scope): ResourceObservation => {
+    const [observation, inputs] = [observeResource(scope, job), getInputs(scope)];
     if (inputs === undefined) return observation;
     const run = updateRun(scope, readRun(scope), hashInputs(inputs), observation, id);
     const reported = recordPartialRun(scope, id, reportResult(scope, observation, run.result));
@@ -129,13 +132,13 @@ export function inventoryJob(options: InventoryJobOptions): ManagedResource<Inve
 const hashInputs = (inputs: JobInputs): string => unkeyedHash(serializeJobInputs(inputs));
 
 /** A failed Job has applied its other entries. Without a record of it, a deletion would skip the cleanup. */
-function recordPartialRun({ checkpoint }: Scope, id: string, observation: Observation): Observation {
+function recordPartialRun({ checkpoint }: Scope, id: string, observation: ResourceObservation): ResourceObservation {
   if (observation.health !== 'failed' || checkpoint.jobs[id] !== undefined) return observation;
   const jobs = { [id]: invalidateJobRun(parseJobInputs(observation.jobInputs) ?? {}) };
   return { ...observation, checkpointPatch: { ...observation.checkpointPatch, jobs } };
 }
 
-function findWait(scope: Scope, { dependencies, follows }: InventoryJobOptions): HoldReport | undefined {
+function findWait(scope: Scope, { dependencies, follows }: InventoryJobOptions): Wait | undefined {
   // A fault of Keystone can last for days. While it serves requests, revocations and new passwords must reach it.
   const isServing =
     getKeystone(scope)?.status?.state === 'Degraded' &&
@@ -146,15 +149,21 @@ function findWait(scope: Scope, { dependencies, follows }: InventoryJobOptions):
   ]);
   if (dependency?.involvedObject !== undefined) {
     const { reason, message, involvedObject, isPlanned } = dependency;
-    return { health: 'blocked', reason, message, involvedObject, isFault: isPlanned !== true };
+    return { health: 'blocked', reason, message, involvedObject, impact: { isFault: isPlanned !== true } };
   }
-  const earlier = follows?.observe(scope);
+  const earlier = follows && observeResource(scope, follows);
   if (earlier === undefined || earlier.completed || earlier.health === 'failed') return undefined;
   return { health: 'absent', reason: 'Waiting', message: `Waiting for Job/${follows?.name(scope)} to finish` };
 }
 
 /** Records the result of a finished Job. Drops the previous result if the inputs have changed, or the Job has crashed. */
-function updateRun(scope: Scope, run: Run, inputs: string, { completed, health }: Observation, id: string): Run {
+function updateRun(
+  scope: Scope,
+  run: Run,
+  inputs: string,
+  { completed, health }: ResourceObservation,
+  id: string,
+): Run {
   const { repetition } = run;
   const previous = run.result?.inputs === inputs ? run.result : undefined;
   if (!completed && health !== 'failed') return { repetition, result: previous };
@@ -174,14 +183,14 @@ function readProblem(scope: Scope, id: string): Problem {
   return reason !== undefined && message.includes('spec.') ? { reason, message: message.trim() } : undefined;
 }
 
-function reportResult(scope: Scope, observation: Observation, result: Run['result']): Observation {
+function reportResult(scope: Scope, observation: ResourceObservation, result: Run['result']): ResourceObservation {
   if (result === undefined || observation.completed) return observation;
   const { problem } = result;
   if (problem === undefined) {
     const isRoutine = observation.warning !== true && observation.stalled !== true;
     return isRoutine ? { ...observation, nonBlocking: true } : observation;
   }
-  const failed: Observation = { ...observation, ...problem, health: 'failed' };
+  const failed: ResourceObservation = { ...observation, ...problem, health: 'failed' };
   if (problem.reason === 'EntryFailed') return failed;
   // An early retry would fail in the same way, and could download a large file again.
   const isRetryHeld = observation.health === 'failed' && scope.pendingRequest('retry') === undefined;

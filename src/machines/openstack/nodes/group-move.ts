@@ -6,8 +6,7 @@ import * as z from 'zod';
 import { hostnameLabel } from '../../../kube/node-fit.ts';
 import { asWorkload, Builtin, omitUndefined, type DaemonSet, type KubeObject } from '../../../kube/object.ts';
 import { defineEntryPerResource, withEntries, withWriteAheadEntries } from '../../engine/checkpoint-entry.ts';
-import { withoutAction } from '../../engine/holds.ts';
-import type { Action, HoldReport, ManagedResource, Observation } from '../../engine/managed-resource.ts';
+import type { Action, ManagedResource, ResourceObservation } from '../../engine/managed-resource.ts';
 import { cachedPerContext, hasPassed, type CachedPod, type RenderContext } from '../../engine/render-context.ts';
 import { findPodFailure, isPodTerminating, listComponentPods } from '../../resources/pods/pods.ts';
 import { allNodes, isCheckSkipped, reportHeldChange } from '../../resources/workloads/change-checks.ts';
@@ -16,6 +15,7 @@ import { getDaemonSetPods, isPodNodeDown, nodeNamesOf } from '../../resources/wo
 import { isServing, soakedAt, toNodeCount, brokenAt } from '../../resources/workloads/rollout-budget.ts';
 import { isAffinityChanged, isMoving, movingDigest } from './group-rollout.ts';
 import { matchesTerm, toTerm } from '../../../kube/node-selector-terms.ts';
+import { withoutAction, observeResource } from '../../engine/gate.ts';
 
 /** The nodes that a group has released last. It exists while nodes are leaving the group. */
 export const moveEntry = defineEntryPerResource(
@@ -66,8 +66,8 @@ export function moveGradually<Spec>(
   const listMoves = cachedPerContext((scope: RenderContext<Spec>) =>
     options.listGroups(scope).flatMap((group) => readMove(scope, group, options) ?? []),
   );
-  const observe = (scope: RenderContext<Spec>, group: ManagedResource<Spec>): Observation => {
-    const observation = group.observe(scope);
+  const observe = (scope: RenderContext<Spec>, group: ManagedResource<Spec>): ResourceObservation => {
+    const observation = observeResource(scope, group);
     const move = listMoves(scope).find(({ id }) => id === group.id);
     if (move === undefined)
       return isMoving(scope, getLive(scope, group))
@@ -92,7 +92,7 @@ function readMove<Spec>(
   group: ManagedResource<Spec>,
   { component, isLeaving }: MoveOptions<Spec>,
 ): Move | undefined {
-  const [{ id }, { action }, live] = [group, group.observe(scope), getLive(scope, group)];
+  const [{ id }, { action }, live] = [group, observeResource(scope, group), getLive(scope, group)];
   const hasStarted = isMoving(scope, live);
   const changesNodes =
     action?.verb === 'apply'
@@ -142,8 +142,8 @@ function observeMove<Spec>(
   move: Move,
   moves: readonly Move[],
   { maxUnavailable }: MoveOptions<Spec>,
-  observation: Observation,
-): Observation {
+  observation: ResourceObservation,
+): ResourceObservation {
   const { id, live, working, releasable, otherPods } = move;
   const needsSoak = moves.some((each) => each.working.length > 0);
   const isBatchDone = ({ batch, isCanary, otherPods: pods }: Move): boolean => {
@@ -233,7 +233,7 @@ function describeMove<Spec>(
   scope: RenderContext<Spec>,
   { metadata: { name } }: DaemonSet,
   { batch, newPods, remaining, awaited, unplaced }: MoveProgress,
-): HoldReport {
+): Partial<ResourceObservation> {
   const common = { health: 'progressing', isUnneeded: false } as const;
   const lost = nodeNamesOf(newPods.filter((pod) => isPodNodeDown(scope, pod)));
   if (lost.length > 0) {

@@ -1,12 +1,13 @@
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import { KubernetesLabel } from '../../engine/annotations.ts';
-import type { ManagedResource, Observation } from '../../engine/managed-resource.ts';
+import type { ManagedResource, ResourceObservation } from '../../engine/managed-resource.ts';
 import type { ReconcileStep } from '../../engine/kind.ts';
 import { getControllerRef } from '../../engine/ownership.ts';
 import { cachedPerContext, type RenderContext } from '../../engine/render-context.ts';
 import { optionalResource, type DisabledReason } from '../../resources/optional-resource.ts';
 import { allNodes } from '../../resources/workloads/change-checks.ts';
 import { API_GROUP } from '../operator.ts';
+import { observeResource } from '../../engine/gate.ts';
 
 /**
  * A role that a node gets through a label. Each role has one label key, and the label's value names a custom resource.
@@ -66,7 +67,7 @@ export function privilegedNodeAgent<Spec>(
       if (isNamespaceUnreadable(scope)) return namespaceUnreadableObservation(scope, resource);
       const disabled = findDisabledReason(scope, resource, options);
       const name = resource.name(scope);
-      if (disabled === undefined || !listAgentsWithNodes(scope).includes(name)) return gated.observe(scope);
+      if (disabled === undefined || !listAgentsWithNodes(scope).includes(name)) return observeResource(scope, gated);
       const message = `${disabled.message}. The existing Pods keep running without updates, because instances may depend on them. To stop them, delete DaemonSet/${name}`;
       const involvedObject = { kind: resource.type.kind, name };
       return { health: 'blocked', completed: true, stalled: true, reason: disabled.reason, message, involvedObject };
@@ -138,7 +139,7 @@ function isNamespaceUnreadable<Spec>(scope: RenderContext<Spec>): boolean {
 function namespaceUnreadableObservation<Spec>(
   scope: RenderContext<Spec>,
   resource: ManagedResource<Spec>,
-): Observation {
+): ResourceObservation {
   const name = resource.name(scope);
   const live = scope.lookup.get(resource.type, { namespace: scope.namespace, name });
   const message = `The operator cannot read Namespace/${scope.namespace}. It needs the Pod Security level of the namespace to decide whether ${resource.type.kind}/${name} can run`;

@@ -7,6 +7,7 @@ import { describeUnreachableNodes, formatNodeList } from '../../resources/worklo
 import { getDaemonSetPods, isPodNodeDown, nodeNamesOf } from '../../resources/workloads/daemon-set.ts';
 import { isPodReady, listComponentPods } from '../../resources/pods/pods.ts';
 import { findNodeGroupOverlap } from './node-groups.ts';
+import { observeResource } from '../../engine/gate.ts';
 
 /**
  * Options for a status condition that reports whether any node is ready. It is separate from `Ready`, because the
@@ -126,7 +127,7 @@ export function nodeAvailabilityCondition<Spec>(
     if (ready > 0) return { type, status: 'True', reason: problem?.reason ?? 'Available', message: summary };
     if (problem !== undefined && total > 0)
       return { type, status: 'False', reason: problem.reason, message: `${impact}: ${summary}` };
-    const { reason, message } = workload.observe(scope);
+    const { reason, message } = observeResource(scope, workload);
     const isDisabled = total === 0 && reason !== 'Available';
     return { type, status: 'False', reason: isDisabled ? reason : 'NotReady', message: `${impact}: ${message}` };
   };

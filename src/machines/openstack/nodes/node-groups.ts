@@ -5,7 +5,7 @@ import * as z from 'zod';
 import { Builtin } from '../../../kube/object.ts';
 import { Label } from '../../engine/annotations.ts';
 import type { CelValidationRule } from '../../engine/kind.ts';
-import { type ManagedResource, type Observation, unneeded } from '../../engine/managed-resource.ts';
+import { type ManagedResource, type ResourceObservation, unneeded } from '../../engine/managed-resource.ts';
 import { selectorLabels } from '../../engine/ownership.ts';
 import { cachedPerContext, type CachedPod, type RenderContext } from '../../engine/render-context.ts';
 import { daemonSetResource, type DaemonSetOptions, type DaemonSpec } from '../../resources/workloads/daemon-set.ts';
@@ -18,6 +18,7 @@ import { celValidations, patternStringField, labelSelectorField } from '../confi
 import { openStackOperator } from '../operator.ts';
 import { negateSelectors, toTerm, matchesTerm } from '../../../kube/node-selector-terms.ts';
 import { moveEntry, moveGradually, noNodesTerm } from './group-move.ts';
+import { observeResource } from '../../engine/gate.ts';
 
 /** The node group for all nodes that no other group selects. It exists even if the spec does not list it. */
 export const defaultGroupName = 'default';
@@ -119,7 +120,8 @@ export function nodeGroupDaemonSets<Spec extends NodeGroupsSpec<unknown> & Daemo
       podLabels: { [Label.component]: id, [openStackOperator.labels.nodeGroup]: group },
       pod: (scope) => ({ ...daemonSet.pod(scope), affinity: groupAffinity(scope, id, group) }),
     });
-    const observe = (scope: RenderContext<Spec>) => explainWaitingPod(scope, id, group, resource.observe(scope));
+    const observe = (scope: RenderContext<Spec>) =>
+      explainWaitingPod(scope, id, group, observeResource(scope, resource));
     // Only the Nodes show which labeled node lacks a Pod.
     const watches = (scope: RenderContext<Spec>) => {
       const live = scope.lookup.get(Builtin.DaemonSet, { namespace: scope.namespace, name: resource.name(scope) });
@@ -159,12 +161,12 @@ export function nodeGroupDaemonSets<Spec extends NodeGroupsSpec<unknown> & Daemo
     instances,
     observe: (scope) =>
       instances(scope)
-        .map((instance) => instance.observe(scope))
+        .map((instance) => observeResource(scope, instance))
         .reduce((worst, each) => (distanceFromDone(each) > distanceFromDone(worst) ? each : worst)),
   };
 }
 
-function distanceFromDone({ completed, health, action, isUnneeded }: Observation): number {
+function distanceFromDone({ completed, health, action, isUnneeded }: ResourceObservation): number {
   return [isUnneeded !== true, action !== undefined, health !== 'ready', !completed].lastIndexOf(true);
 }
 
@@ -252,8 +254,8 @@ function explainWaitingPod<Spec>(
   scope: RenderContext<Spec>,
   component: string,
   group: string,
-  observation: Observation,
-): Observation {
+  observation: ResourceObservation,
+): ResourceObservation {
   if (observation.reason !== 'Unschedulable') return observation;
   const [waiting] = listWaitingPods(scope, component)
     .filter((each) => each.group === group)

@@ -8,6 +8,7 @@ import { isPodNodeDown, nodeNamesOf } from '../../resources/workloads/daemon-set
 import { jobOutputPatterns } from '../job-outputs.ts';
 import type { UnusableNodes } from './node-availability.ts';
 import { nodeGroupOf } from './node-groups.ts';
+import { observeResource } from '../../engine/gate.ts';
 
 /** The name of the container or init container with which a node agent applies its network settings. */
 export const nodeNetworkContainerName = 'node-network';
@@ -98,7 +99,7 @@ export function withNodeNetworkDiagnosis<Spec>(
   return {
     ...resource,
     observe: (scope) => {
-      const observation = resource.observe(scope);
+      const observation = observeResource(scope, resource);
       const isWaitingForPods = observation.health === 'progressing' && observation.action === undefined;
       const problem = isWaitingForPods
         ? (findMisconfiguredNodes(scope, component, group) ?? findNodesWithLinkFault(scope, component, group))

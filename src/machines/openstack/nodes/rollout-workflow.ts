@@ -1,18 +1,19 @@
 /** The `NodeRollout` workflow, which tries each change of a node agent on a canary first (ADR 20). */
 import { Builtin } from '../../../kube/object.ts';
-import { applyWorkflows, waitingFor } from '../../engine/holds.ts';
 import {
   expandInstances,
   type Action,
-  type Hold,
   type ManagedResource,
   type PendingAction,
+  type ActionGate,
 } from '../../engine/managed-resource.ts';
 import { cachedPerContext, hasPassed, type RenderContext } from '../../engine/render-context.ts';
 import { defineWorkflow, type Workflow } from '../../engine/workflow.ts';
 import { nodeRolloutName, type NodeRolloutState } from '../../resources/workloads/daemon-set.ts';
 import { isServing } from '../../resources/workloads/rollout-budget.ts';
 import { isAffinityChanged, readGroupRollout, type GroupRollout } from './group-rollout.ts';
+import { targetOf, waitFor, waitingFor, observeResource } from '../../engine/gate.ts';
+import { applyWorkflowGates } from '../../engine/workflow-gates.ts';
 
 /**
  * Defines the workflow for the node agents of a kind. An agent has one DaemonSet, or one for each node group. The
@@ -41,39 +42,50 @@ export function defineNodeRollout<Spec>(
   const findRollout = (scope: RenderContext<Spec>, ...states: NodeRolloutState[]) =>
     agents.flatMap(({ id }) => listRollouts(scope, id)).find(({ state }) => states.includes(state));
 
-  /** Returns a hold on the start of a rollout. A started rollout never waits, so that it can be reverted. */
-  const holdStart =
-    (hold: Hold<Spec>): Hold<Spec> =>
-    (pending) => {
+  /** Returns a gate on the start of a rollout. A started rollout never waits, so that it can be reverted. */
+  const onStart = (delays: string, { name, until }: ActionGate<Spec>): ActionGate<Spec> => ({
+    name,
+    delays,
+    until: (pending) => {
       const { scope, declarationId, managed, action } = pending;
       const group = listGroups(scope, declarationId).find(({ id }) => id === managed.id);
-      return group && startsRollout(scope, group, action) ? hold(pending) : undefined;
-    };
+      return group && startsRollout(scope, group, action) ? until(pending) : undefined;
+    },
+  });
   const listOtherRollouts = ({ scope, declarationId, managed }: PendingAction<Spec>) =>
     listRollouts(scope, declarationId).filter(({ group }) => group.id !== managed.id);
 
-  const holdForEarlierGroups = holdStart(
-    waitingFor(({ scope, declarationId, managed }) => {
+  const groupOrderGate = onStart(
+    'later node groups',
+    waitingFor('node-group-order', ({ scope, declarationId, managed }) => {
       const groups = listGroups(scope, declarationId);
       const position = groups.findIndex(({ id }) => id === managed.id);
       const first = groups.slice(0, position).find((group) => {
-        const target = { scope, declarationId, managed: group as ManagedResource<unknown> };
-        const { action } = applyWorkflows(earlier as readonly Workflow<unknown>[], target, group.observe(scope));
+        const target = targetOf(scope, group, declarationId);
+        const { action } = applyWorkflowGates(
+          earlier as readonly Workflow<unknown>[],
+          target,
+          observeResource(scope, group),
+        );
         return startsRollout(scope, group, action);
       });
       return first && `the canary of DaemonSet/${first.name(scope)}`;
     }),
   );
-  const holdForCanary = holdStart((pending) => {
-    const { scope, observation } = pending;
-    const other = listOtherRollouts(pending).find(({ canaryDeadline }) => !hasPassed(scope, canaryDeadline));
-    if (other === undefined) return undefined;
-    const requeueAt = Math.min(observation.requeueAt ?? Infinity, other.canaryDeadline);
-    const report = waitingFor<Spec>(() => `the canary of DaemonSet/${other.group.name(scope)}`)(pending);
-    return { ...report, ...(requeueAt !== Infinity && { requeueAt }) };
+  const canaryGate = onStart('node groups during a canary', {
+    name: 'canary',
+    until: (pending) => {
+      const { scope, observation } = pending;
+      const other = listOtherRollouts(pending).find(({ canaryDeadline }) => !hasPassed(scope, canaryDeadline));
+      if (other === undefined) return undefined;
+      const requeueAt = Math.min(observation.requeueAt ?? Infinity, other.canaryDeadline);
+      const report = waitFor(pending, `the canary of DaemonSet/${other.group.name(scope)}`);
+      return { ...report, ...(requeueAt !== Infinity && { requeueAt }) };
+    },
   });
-  const holdForMove = holdStart(
-    waitingFor((pending) => {
+  const moveGate = onStart(
+    'node groups during a move',
+    waitingFor('node-move', (pending) => {
       const { scope, managed } = pending;
       const other = listOtherRollouts(pending).find(({ state }) => state === 'MovingNodes');
       // The update may repair a node that has failed in its new group, and the move waits for that node.
@@ -82,14 +94,13 @@ export function defineNodeRollout<Spec>(
       return other && !mayRepair ? `the nodes that leave DaemonSet/${other.group.name(scope)}` : undefined;
     }),
   );
-  const holdForStoppedRollout = holdStart(
-    waitingFor(({ scope }) => {
+  const stoppedRolloutGate = onStart(
+    'new rollouts',
+    waitingFor('stopped-rollout', ({ scope }) => {
       const stopped = findRollout(scope, 'Stopped');
       return stopped && `the stopped rollout of DaemonSet/${stopped.group.name(scope)}`;
     }),
   );
-  const inTurn = { 'later node groups': holdForEarlierGroups };
-  const afterCanary = { 'node groups during a canary': holdForCanary, ...inTurn };
 
   return defineWorkflow<Spec, NodeRolloutState, string>({
     name: nodeRolloutName,
@@ -105,7 +116,7 @@ export function defineNodeRollout<Spec>(
     states: {
       Idle: {
         description: 'No rollout is in progress on the nodes.',
-        holds: inTurn,
+        gates: [groupOrderGate],
         transitions: [
           { guard: 'node lost after its update', target: 'Stopped' },
           { guard: 'nodes change their group', target: 'MovingNodes' },
@@ -114,25 +125,25 @@ export function defineNodeRollout<Spec>(
       },
       UpdatingCanary: {
         description: 'One node gets the new Pod. The other nodes keep their Pods.',
-        holds: afterCanary,
+        gates: [canaryGate, groupOrderGate],
         transitions: [{ guard: 'canary ready', target: 'VerifyingCanary' }],
       },
       VerifyingCanary: {
         description: 'The new Pod must stay ready for one minute.',
-        holds: afterCanary,
+        gates: [canaryGate, groupOrderGate],
         transitions: [{ guard: 'canary stayed ready', target: 'UpdatingNodes' }],
       },
-      UpdatingNodes: { description: 'The other nodes get the new Pod.', holds: inTurn },
+      UpdatingNodes: { description: 'The other nodes get the new Pod.', gates: [groupOrderGate] },
       MovingNodes: {
         description: 'Nodes move to another node group, starting with a canary.',
-        holds: { 'node groups during a move': holdForMove, ...afterCanary },
+        gates: [moveGate, canaryGate, groupOrderGate],
         isSkipped: () => agents.every(({ instances }) => instances === undefined),
       },
       Stopped: {
         description: 'The update may have disconnected a node. No other DaemonSet starts a rollout.',
         category: 'fault',
         waitsUntil: 'change reverted or node back',
-        holds: { 'new rollouts': holdForStoppedRollout },
+        gates: [stoppedRolloutGate],
       },
     },
   });

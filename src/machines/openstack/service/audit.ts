@@ -5,7 +5,7 @@ import { parseDataAcceptance } from '../../engine/annotations.ts';
 import { asset, withPythonModules } from '../../engine/asset.ts';
 import type { Checkpoint } from '../../engine/checkpoint.ts';
 import type { ConditionInput } from '../../engine/kind.ts';
-import { type ManagedResource, type Observation, unneeded } from '../../engine/managed-resource.ts';
+import { type ManagedResource, type ResourceObservation, unneeded } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { readStatusCheckpoint, type StoredResource } from '../../engine/status/stored-status.ts';
 import { getLiveJob, jobResource } from '../../resources/jobs/job.ts';
@@ -18,6 +18,7 @@ import { Annotation } from '../operator.ts';
 import { holdUntilSafe } from './background-job.ts';
 import { kollaVenvBinary } from '../pods/service-container.ts';
 import { addEntries, defineEntry } from '../../engine/checkpoint-entry.ts';
+import { observeResource } from '../../engine/gate.ts';
 
 export const auditJobId = 'audit';
 const id = auditJobId;
@@ -107,10 +108,11 @@ export function auditJob<Spec>(
     },
   });
   const disabled = optionalResource(job, () => ({ ...unneeded, message: 'No audit is requested' }));
-  const observe = (scope: RenderContext<Spec>): Observation => {
+  const observe = (scope: RenderContext<Spec>): ResourceObservation => {
     const { cr, checkpoint } = scope;
-    if (options.isEnabled?.(cr.spec) === false || !isAuditRequested(cr, checkpoint)) return disabled.observe(scope);
-    const { stalled: _, ...current } = job.observe(scope);
+    if (options.isEnabled?.(cr.spec) === false || !isAuditRequested(cr, checkpoint))
+      return observeResource(scope, disabled);
+    const { stalled: _, ...current } = observeResource(scope, job);
     const awaited = options.after?.(scope).find((service) => isAuditExpected(service, checkpoint));
     const precondition = listComponentPods(scope, api).some(isPodReady)
       ? awaited && `the audit of ${awaited.kind}/${awaited.metadata.name} has finished`
@@ -128,7 +130,7 @@ export function auditJob<Spec>(
 }
 
 /** Returns the condition for the last audit of the current data. A failed repetition does not hide its differences. */
-function describeAudit<Spec>(scope: RenderContext<Spec>, observation: Observation): ConditionInput {
+function describeAudit<Spec>(scope: RenderContext<Spec>, observation: ResourceObservation): ConditionInput {
   const { checkpoint, attempts, kind, name, namespace } = scope;
   const [type, service] = [auditConditionType, `${kind}/${name}`];
   const isCurrent = checkpoint.jobs[id]?.['data'] === getAcceptedData(checkpoint);

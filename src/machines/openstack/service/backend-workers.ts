@@ -1,12 +1,12 @@
 /** Runs a worker as one Deployment per storage backend, so that a broken backend does not restart the others. */
 
 import { Builtin } from '../../../kube/object.ts';
-import { waitingFor, withHold } from '../../engine/holds.ts';
 import { expandInstances, type ManagedResource } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { resourcePerName, wrapWithInstances } from '../../resources/for-each.ts';
 import { optionalWorkload } from '../../resources/optional-resource.ts';
 import { hasTerminalPhase, isPodTerminating, listComponentPods } from '../../resources/pods/pods.ts';
+import { waitingFor, withGates } from '../../engine/gate.ts';
 
 /**
  * Declares the Deployment `<id>-<backend>` for each backend. It also deletes a Deployment named `id`, in which one Pod
@@ -25,11 +25,11 @@ export function deploymentPerBackend<Spec>(
     const name = managedResourceName(scope, id);
     return scope.lookup.get(Builtin.Deployment, { namespace: scope.namespace, name }) && `the deletion of ${name}`;
   };
-  const hold = waitingFor<Spec>(({ scope, managed, action }) =>
+  const gate = waitingFor<Spec>('backend-order', ({ scope, managed, action }) =>
     action.verb === 'create' ? findPreviousOwner(scope, managed.id) : undefined,
   );
   const whileListed = (deployment: ManagedResource<Spec>) =>
-    optionalWorkload(withHold(deployment, hold), (spec) =>
+    optionalWorkload(withGates(deployment, gate), (spec) =>
       backends(spec).some((name) => deployment.id === `${id}-${name}`),
     );
   const perBackend = wrapWithInstances(

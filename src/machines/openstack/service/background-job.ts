@@ -1,13 +1,13 @@
 /** Lets a Job that uses the database, but is not part of the deployment, give way to the migrations. */
 
-import { withoutAction } from '../../engine/holds.ts';
-import type { ManagedResource, Observation } from '../../engine/managed-resource.ts';
+import type { ManagedResource, ResourceObservation } from '../../engine/managed-resource.ts';
 import { buildManagedObject, isOwned } from '../../engine/ownership.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { deleteJobForRerun } from '../../resources/jobs/job-failure.ts';
 import { getLiveJob, isJobFinished } from '../../resources/jobs/job.ts';
 import { findUnsettled } from '../../resources/unsettled.ts';
 import { verifyDatabaseDataID } from '../database/database.ts';
+import { withoutAction } from '../../engine/gate.ts';
 
 /**
  * Postpones the run while the schema is changing, and cancels a Job that has not started. A running Job is canceled only
@@ -19,9 +19,9 @@ export function holdUntilSafe<Spec>(
   scope: RenderContext<Spec>,
   job: ManagedResource<Spec>,
   schemaJobs: readonly ManagedResource<Spec>[],
-  observation: Observation,
+  observation: ResourceObservation,
   precondition: string | undefined,
-): Observation {
+): ResourceObservation {
   const isDataReplaced = typeof verifyDatabaseDataID(scope) !== 'string';
   const awaited = isDataReplaced
     ? 'the data in MariaDB is confirmed'

@@ -1,5 +1,5 @@
 import { asset, withPythonModules } from '../../engine/asset.ts';
-import type { ManagedResource, Observation } from '../../engine/managed-resource.ts';
+import type { ManagedResource, ResourceObservation } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { secretDigest } from '../../resources/data/secret.ts';
 import { entriesForComponent } from '../config/component-config.ts';
@@ -42,7 +42,7 @@ const hasUsableUrls = (scope: RenderContext<unknown>): boolean =>
   listExternalBrokers(scope).every(({ usable }) => usable !== undefined);
 
 /** No other work of a running service waits for the Job while the service has its previous URLs. */
-function assess(scope: RenderContext<unknown>, observation: Observation): Observation {
+function assess(scope: RenderContext<unknown>, observation: ResourceObservation): ResourceObservation {
   if (!isRunning(scope)) return observation;
   if (hasUsableUrls(scope))
     return observation.completed ? observation : { ...observation, completed: true, isTolerated: true };

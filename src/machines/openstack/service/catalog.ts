@@ -22,6 +22,7 @@ import {
 import { dependencyImage } from '../pods/images.ts';
 import { unkeyedHash } from '../../engine/digest.ts';
 import { Annotation } from '../operator.ts';
+import { observeResource } from '../../engine/gate.ts';
 
 /** Describes a service's registration in Keystone: its user and its catalog entry. */
 export interface CatalogEntry<Spec> extends Registration {
@@ -167,7 +168,7 @@ export function catalogRemovalJob<Spec>(): ManagedResource<Spec> {
         dependency: 'identity',
         setupJobId: 'endpoint-create',
         messagePrefix: 'The operator did not remove this service from the Keystone catalog',
-      }) ?? removalJob.observe(scope),
+      }) ?? observeResource(scope, removalJob),
   };
 }
 

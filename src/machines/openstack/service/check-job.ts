@@ -1,8 +1,8 @@
-import { withoutAction } from '../../engine/holds.ts';
-import type { ManagedResource, Observation } from '../../engine/managed-resource.ts';
+import type { ManagedResource, ResourceObservation } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { listComponentPods } from '../../resources/pods/pods.ts';
 import { pollForOverride } from '../../resources/workloads/change-checks.ts';
+import { withoutAction, observeResource } from '../../engine/gate.ts';
 
 /** The exit code with which a check rejects a field of the spec. */
 export const rejectionExitCode = 65;
@@ -15,8 +15,8 @@ export function withRejection<Spec>(
   job: ManagedResource<Spec>,
   { field, reason, prefix }: { readonly field: string; readonly reason: string; readonly prefix: string },
 ): ManagedResource<Spec> {
-  const observe = (scope: RenderContext<Spec>): Observation => {
-    const observation = job.observe(scope);
+  const observe = (scope: RenderContext<Spec>): ResourceObservation => {
+    const observation = observeResource(scope, job);
     if (observation.reason !== 'JobFailed') return observation;
     const exit = listComponentPods(scope, job.id)
       .flatMap(({ status }) => status?.containerStatuses ?? [])

@@ -6,8 +6,7 @@
 import { omitUndefined } from '../../../kube/object.ts';
 import { isSameInputValue } from '../../engine/checkpoint.ts';
 import { asset } from '../../engine/asset.ts';
-import { waitingFor, withHold } from '../../engine/holds.ts';
-import { type ManagedResource, type Observation, unneeded } from '../../engine/managed-resource.ts';
+import { type ManagedResource, type ResourceObservation, unneeded } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { jobResource } from '../../resources/jobs/job.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
@@ -27,6 +26,7 @@ import {
   secretOptionResources,
   withSecretOptions,
 } from '../config/secret-options.ts';
+import { waitingFor, withGates, observeResource } from '../../engine/gate.ts';
 
 export const extraConfigConditionType = 'ExtraConfigRecognized';
 export const configCheckScript = asset(import.meta.url, 'scripts/check_config.py');
@@ -73,7 +73,7 @@ const entriesDigest = (scope: Scope): string => scope.digest(JSON.stringify(list
 const requestDigest = (scope: Scope): string => entriesDigest(scope) + (candidatesDigest(scope) ?? '');
 
 /** No other work waits for the Job if only a value in a Secret has changed, because the previous value stays in use. */
-function tolerateNewValue(scope: Scope, observation: Observation): Observation {
+function tolerateNewValue(scope: Scope, observation: ResourceObservation): ResourceObservation {
   if (observation.completed || !hasAllCopies(scope)) return observation;
   const isTolerated = isSameInputValue(scope.checkpoint.jobs[id]?.['extraConfig'], entriesDigest(scope));
   return isTolerated ? { ...observation, completed: true, isTolerated } : observation;
@@ -139,20 +139,20 @@ export function checkedConfigResources<Spec extends ExtraConfigSpec>(
     );
   const check = whileConfigured({
     ...job,
-    observe: (scope) => tolerateNewValue(scope, warnAboutUnknownOptions(scope, job.observe(scope))),
+    observe: (scope) => tolerateNewValue(scope, warnAboutUnknownOptions(scope, observeResource(scope, job))),
   });
   // A missing Secret has no previous configuration to protect.
-  const untilChecked = waitingFor<Spec>(({ scope, action }) =>
-    action.verb === 'create' || scope.isSpecChecked === true || check.observe(scope).completed
+  const untilChecked = waitingFor<Spec>('config-check', ({ scope, action }) =>
+    action.verb === 'create' || scope.isSpecChecked === true || observeResource(scope, check).completed
       ? undefined
       : `Job/${job.name(scope)} to check extraConfig`,
   );
   const checks = [whileConfigured(input), check].map((resource) => ({ ...resource, checksSpec: true as const }));
-  return [...checks, ...secretOptionResources, ...configs.map((config) => withHold(config, untilChecked))];
+  return [...checks, ...secretOptionResources, ...configs.map((config) => withGates(config, untilChecked))];
 }
 
 /** Adds a condition if the check has found unknown options, and an Event when that result is new. */
-function warnAboutUnknownOptions(scope: Scope, observation: Observation): Observation {
+function warnAboutUnknownOptions(scope: Scope, observation: ResourceObservation): ResourceObservation {
   const newOutputs = observation.checkpointPatch?.jobOutputs;
   const output = (newOutputs ?? scope.checkpoint.jobOutputs)[id];
   if (!observation.completed || output === undefined) return observation;

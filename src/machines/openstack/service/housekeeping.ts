@@ -6,7 +6,7 @@
 import * as z from 'zod';
 import { toKubernetesTime, durationToSeconds } from '../../../kube/time.ts';
 import { asset } from '../../engine/asset.ts';
-import { type ManagedResource, type Observation, unneeded } from '../../engine/managed-resource.ts';
+import { type ManagedResource, type ResourceObservation, unneeded } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { dependencyNotReady, isServingWithHeldChange } from '../../engine/status/dependencies.ts';
 import { jobResource } from '../../resources/jobs/job.ts';
@@ -19,6 +19,7 @@ import { kollaVenvBinary } from '../pods/service-container.ts';
 import { upgradeWorkflowName } from '../upgrade/upgrade-workflow.ts';
 import { durationField } from '../../resources/field-validation.ts';
 import { defineEntry } from '../../engine/checkpoint-entry.ts';
+import { observeResource } from '../../engine/gate.ts';
 
 const id = 'housekeeping';
 export const housekeepingConditionType = 'HousekeepingSucceeded';
@@ -116,15 +117,15 @@ export function housekeepingJob<Spec extends HousekeepingSpec>(
     },
   });
   const disabled = optionalResource(job, () => ({ ...unneeded, message: 'housekeeping is disabled' }));
-  const observe = (scope: RenderContext<Spec>): Observation => {
+  const observe = (scope: RenderContext<Spec>): ResourceObservation => {
     const { housekeeping } = scope.cr.spec;
     if (housekeeping === undefined || housekeeping.enabled === false) {
       const checkpointPatch = { jobs: { [id]: undefined }, entries: runTimeEntry.write(undefined) };
-      return { ...disabled.observe(scope), checkpointPatch };
+      return { ...observeResource(scope, disabled), checkpointPatch };
     }
     const isDue = Date.parse(storedRunTime(scope)) <= scope.now;
     if (!isDue) return scheduleNextRun(scope, job.name(scope), scope.checkpoint.jobs[id]?.['scheduledFor']);
-    const observation = job.observe(scope);
+    const observation = observeResource(scope, job);
     if (!observation.completed)
       return reportDueRun(scope, holdUntilSafe(scope, job, schemaJobs, observation, describeAwaitedChange(scope)));
     const next = scheduleNextRun(scope, job.name(scope), storedRunTime(scope));
@@ -137,7 +138,7 @@ export function housekeepingJob<Spec extends HousekeepingSpec>(
  * Reports that no housekeeping run is due, and saves the time of the next run in the checkpoint. Scheduled times that
  * passed during the previous run are skipped.
  */
-function scheduleNextRun(scope: Scope, name: string, lastRun: string | undefined): Observation {
+function scheduleNextRun(scope: Scope, name: string, lastRun: string | undefined): ResourceObservation {
   const time = nextScheduledTime(scope.cr.spec.housekeeping?.schedule ?? defaultSchedule, scope.now);
   const result = lastRun === undefined ? 'has not run yet' : `completed the run that was scheduled for ${lastRun}`;
   const message = `Job/${name} ${result}. The next run is scheduled for ${toKubernetesTime(time)}`;
@@ -170,12 +171,12 @@ function describeAwaitedChange(scope: Scope): string | undefined {
  * Sets the `HousekeepingSucceeded` condition for a run that is due but has not succeeded. The condition is Unknown at
  * first. After a failure, it stays False until a retry succeeds.
  */
-function reportDueRun(scope: Scope, observation: Observation): Observation {
+function reportDueRun(scope: Scope, observation: ResourceObservation): ResourceObservation {
   const { health, stalled, jobInputs, reason, involvedObject } = observation;
   const type = housekeepingConditionType;
   const run = `run that was scheduled for ${storedRunTime(scope)}`;
   // Report "not started" even if the Job is about to be created, because the database Job mutex or an action gate (see
-  // `holds.ts`) can still delay its creation.
+  // `safety-gates.ts`) can still delay its creation.
   const detail = reason === 'NotRun' ? `Job/${involvedObject.name} has not started yet` : observation.message;
   if (health === 'failed' || stalled === true || (jobInputs !== undefined && scope.attempts[id]?.key === jobInputs)) {
     const message = `The ${run} has failed. ${detail}`;

@@ -5,8 +5,13 @@
 
 import * as z from 'zod';
 import { asset } from '../../engine/asset.ts';
-import { waitingFor, withHold } from '../../engine/holds.ts';
-import { expandInstances, type FileTemplates, type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
+import {
+  expandInstances,
+  type FileTemplates,
+  type ManagedResource,
+  unneeded,
+  type ActionGate,
+} from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { celValidations, patternStringField } from '../../resources/field-validation.ts';
 import { findUnsettled } from '../../resources/unsettled.ts';
@@ -16,6 +21,7 @@ import { configSecret } from '../config/config-secret.ts';
 import { withRejection } from './check-job.ts';
 import { kollaVenvBinary } from '../pods/service-container.ts';
 import { isCheckSkipped } from '../../resources/workloads/change-checks.ts';
+import { withGates, waitingFor, observeResource } from '../../engine/gate.ts';
 
 const ruleNamePattern = /^[A-Za-z][\w.:*/-]*$/;
 
@@ -136,10 +142,10 @@ export function policyResources<Spec extends PolicySpec>(options: {
     }),
   });
   const check = withRejection(job, { field: 'spec.policyOverrides', reason: 'PolicyInvalid', prefix: "rule '" });
-  const secret = withHold(
+  const secret = withGates(
     configSecret<Spec>({ id: secretId, files: policyFiles }),
-    waitingFor(({ scope }) =>
-      scope.isSpecChecked === true || isCheckSkipped(scope, 'config') || job.observe(scope).completed
+    waitingFor('policy-check', ({ scope }) =>
+      scope.isSpecChecked === true || isCheckSkipped(scope, 'config') || observeResource(scope, job).completed
         ? undefined
         : `Job/${job.name(scope)} to check spec.policyOverrides`,
     ),
@@ -164,8 +170,9 @@ function keepWhileMounted<Spec>(
   secret: ManagedResource<Spec>,
   workloads: readonly ManagedResource<Spec>[],
 ): ManagedResource<Spec> {
-  return withHold(secret, ({ scope, action, observation }) => {
+  const until: ActionGate<Spec>['until'] = ({ scope, action, observation }) => {
     const isRemoval = action.verb === 'delete' && observation.isUnneeded === true;
     return isRemoval && findUnsettled(scope, expandInstances(workloads, scope)) !== undefined ? {} : undefined;
-  });
+  };
+  return withGates(secret, { name: 'rollout', until });
 }

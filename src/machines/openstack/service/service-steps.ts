@@ -1,6 +1,5 @@
 /** The reconcile steps of a service. */
 
-import { waitingFor, withHold } from '../../engine/holds.ts';
 import type { ReconcilePlan, ReconcileStep } from '../../engine/kind.ts';
 import { type FileTemplates, type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
@@ -43,6 +42,7 @@ import { housekeepingOptions } from './service-jobs.ts';
 import type { StandardStepName, AnyServiceOptions, ServiceScope } from './service-options.ts';
 import type { BaseServiceSpec } from './service-spec.ts';
 import { caBundleSecrets } from '../clients/site-cas.ts';
+import { withGates, waitingFor } from '../../engine/gate.ts';
 
 /** The parts that `defineOpenStackService` derives from a declaration, and that the steps contain. */
 export interface ServiceParts {
@@ -100,9 +100,12 @@ export function buildStandardSteps(
   );
   // The Job reads the entry from the configuration. With an outdated file, it would register the old entry, and the
   // operator would record the new one as registered.
-  const registrationJob = withHold(
+  const registrationJob = withGates(
     catalogRegistrationJob(entry),
-    waitingFor(({ scope }) => findUnsettled(scope, [config]) && `Secret/${config.name(scope)} to be updated`),
+    waitingFor(
+      'configuration',
+      ({ scope }) => findUnsettled(scope, [config]) && `Secret/${config.name(scope)} to be updated`,
+    ),
   );
   return {
     SecretsReady: {

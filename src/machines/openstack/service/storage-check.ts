@@ -3,8 +3,7 @@
 import { Builtin } from '../../../kube/object.ts';
 import { isProvisioned, isSameInputValue } from '../../engine/checkpoint.ts';
 import { unkeyedHash } from '../../engine/digest.ts';
-import { waitingFor, withHold } from '../../engine/holds.ts';
-import type { FileTemplates, Hold, ManagedResource, Observation } from '../../engine/managed-resource.ts';
+import type { FileTemplates, ManagedResource, ResourceObservation, ActionGate } from '../../engine/managed-resource.ts';
 import { ownedObjectExists } from '../../engine/ownership.ts';
 import { cachedPerContext, managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { asset, withPythonModules } from '../../engine/asset.ts';
@@ -27,6 +26,7 @@ import { liveEntryRef } from '../config/config-secret.ts';
 import { kollaVenvBinary } from '../pods/service-container.ts';
 import { defineStoreClaim } from './store-claim.ts';
 import { getInstallationID, storeOwnerEnv, storeOwnerModule, withStoreOwner } from '../clients/store-owner.ts';
+import { waitingFor, withGates, observeResource } from '../../engine/gate.ts';
 
 interface StorageCheckOptions<Spec> {
   /** The name suffix of the Deployment. */
@@ -132,7 +132,7 @@ export function defineStorageCheck<Spec extends PodScheduling>(options: StorageC
       hasClients(scope) &&
       !isPassing(scope),
   );
-  const observe = (scope: RenderContext<Spec>): Observation => {
+  const observe = (scope: RenderContext<Spec>): ResourceObservation => {
     const observation = observeDeployment(scope);
     if (!hasPassed(scope)) return observation;
     const { checkpointPatch: patch } = observation;
@@ -145,7 +145,7 @@ export function defineStorageCheck<Spec extends PodScheduling>(options: StorageC
     scope.checkpoint.digests[ownerKey] === getInstallationID(scope) &&
     scope.checkpoint.digests[addressKey] === hashAddress(scope, options);
   const hasUncheckedKeys = cachedPerContext((scope: RenderContext<Spec>) => isClaimed(scope) && !hasPassed(scope));
-  const untilChecked = waitingFor<Spec>(({ scope, managed, action }) => {
+  const untilChecked = waitingFor<Spec>('storage-check', ({ scope, managed, action }) => {
     // The check starts only after all Secrets exist.
     if (managed.type === Builtin.Secret && (action.verb === 'create' || !isProvisioned(scope.checkpoint, scope.cr)))
       return undefined;
@@ -155,7 +155,7 @@ export function defineStorageCheck<Spec extends PodScheduling>(options: StorageC
     return `Deployment/${deployment.name(scope)} to verify the ${options.system} settings`;
   });
   // The workload of a removed or renamed backend still serves the data in the old location.
-  const untilConfirmed: Hold<Spec> = ({ scope, managed, action }) => {
+  const untilConfirmed: ActionGate<Spec>['until'] = ({ scope, managed, action }) => {
     if (action.verb !== 'delete' || action.type !== managed.type || !options.configBlocker(scope)) return undefined;
     const message = `${managed.type.kind}/${managed.name(scope)} keeps running until the storage change is confirmed`;
     return { health: 'progressing', reason: 'Waiting', message };
@@ -175,7 +175,7 @@ export function defineStorageCheck<Spec extends PodScheduling>(options: StorageC
     },
     holdUntilChecked: (resource) =>
       wrapWithInstances(resource, (each) =>
-        withHold(each, (pending) => untilChecked(pending) ?? untilConfirmed(pending)),
+        withGates(each, untilChecked, { name: 'storage-confirmation', until: untilConfirmed }),
       ),
   };
 }
@@ -229,7 +229,8 @@ function defineStorageClaim<Spec extends PodScheduling>(
       return { ...observation, ...failure, ...('reason' in failure && isTransient !== true && { stalled: true }) };
     },
   });
-  const isWaiting = (scope: RenderContext<Spec>) => scope.isSpecChecked !== true && !job.observe(scope).completed;
+  const isWaiting = (scope: RenderContext<Spec>) =>
+    scope.isSpecChecked !== true && !observeResource(scope, job).completed;
   return { input, job, blocker: (scope) => (isWaiting(scope) ? blocker(scope) : undefined) };
 }
 
@@ -258,7 +259,7 @@ function checkDeployment<Spec extends PodScheduling>(options: StorageCheckOption
   return {
     ...deployment,
     observe: (scope) => {
-      const observation = deployment.observe(scope);
+      const observation = observeResource(scope, deployment);
       const describe = (exitCode: number) => options.describeExitCode(scope.cr.spec, exitCode);
       const failure = observation.health === 'progressing' ? diagnoseExitCode(scope, options.id, describe) : undefined;
       return withStoreOwner(scope, options.id, { ...observation, ...failure });

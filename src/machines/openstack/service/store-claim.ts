@@ -1,7 +1,11 @@
 /** A Job claims an external store before the configuration of the service names it (ADR 14). */
 
-import { waitingFor, withHold } from '../../engine/holds.ts';
-import { type FileTemplates, type ManagedResource, type Observation, unneeded } from '../../engine/managed-resource.ts';
+import {
+  type FileTemplates,
+  type ManagedResource,
+  type ResourceObservation,
+  unneeded,
+} from '../../engine/managed-resource.ts';
 import type { JobInputs } from '../../engine/checkpoint.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import type { UndeterminedState } from '../../resources/applied-resource.ts';
@@ -13,6 +17,7 @@ import { configSecret } from '../config/config-secret.ts';
 import { proxyCredentials, proxyFiles, withHttpProxy } from '../clients/http-proxy.ts';
 import { withStoreOwner } from '../clients/store-owner.ts';
 import { caBundleFiles, caBundleSource, hasCABundle } from '../clients/site-cas.ts';
+import { waitingFor, withGates, observeResource } from '../../engine/gate.ts';
 
 interface StoreClaimOptions<Spec> {
   /** The name suffix of the Job. An egress policy exempts the Pods that `storeClaimIds` lists. */
@@ -26,7 +31,7 @@ interface StoreClaimOptions<Spec> {
   readonly inputs: (scope: RenderContext<Spec>) => JobInputs | BlockedResult;
   readonly container: (scope: RenderContext<Spec>) => Omit<ContainerOptions, 'name' | 'mounts'>;
   /** Adjusts the observation of the Job. */
-  readonly assess: (scope: RenderContext<Spec>, observation: Observation) => Observation;
+  readonly assess: (scope: RenderContext<Spec>, observation: ResourceObservation) => ResourceObservation;
 }
 
 /**
@@ -45,11 +50,12 @@ export function defineStoreClaim<Spec>(options: StoreClaimOptions<Spec>) {
     ...rendered,
     // The accepted revision neither watches nor reports the Secrets that only the newest spec names.
     observe: (scope) => ({
-      ...(secrets.map((each) => each.observe(scope)).find(({ completed }) => !completed) ?? rendered.observe(scope)),
+      ...(secrets.map((each) => observeResource(scope, each)).find(({ completed }) => !completed) ??
+        observeResource(scope, rendered)),
       watches: secrets.flatMap((each) => each.watches?.(scope) ?? []),
     }),
   };
-  const run = withHold(
+  const run = withGates(
     jobResource<Spec>({
       id,
       inputs: options.inputs,
@@ -62,7 +68,10 @@ export function defineStoreClaim<Spec>(options: StoreClaimOptions<Spec>) {
         return { ...container, env, caBundle, mounts: [...files, { path: '/tmp', empty: true }] };
       },
     }),
-    waitingFor(({ scope }) => findUnsettled(scope, [input]) && `Secret/${input.name(scope)} to be updated`),
+    waitingFor(
+      'configuration',
+      ({ scope }) => findUnsettled(scope, [input]) && `Secret/${input.name(scope)} to be updated`,
+    ),
   );
   const whileNeeded = (resource: ManagedResource<Spec>): ManagedResource<Spec> => ({
     ...optionalResource(resource, (scope) =>
@@ -72,10 +81,10 @@ export function defineStoreClaim<Spec>(options: StoreClaimOptions<Spec>) {
   });
   const job = whileNeeded({
     ...run,
-    observe: (scope) => withStoreOwner(scope, id, options.assess(scope, run.observe(scope))),
+    observe: (scope) => withStoreOwner(scope, id, options.assess(scope, observeResource(scope, run))),
   });
-  const observe = (scope: RenderContext<Spec>): Observation => {
-    const observation = job.observe(scope);
+  const observe = (scope: RenderContext<Spec>): ResourceObservation => {
+    const observation = observeResource(scope, job);
     // Another installation can take the store over before the spec names it again.
     const isObsolete = observation.isUnneeded === true && id in scope.checkpoint.jobs;
     return isObsolete ? { ...observation, checkpointPatch: { jobs: { [id]: undefined } } } : observation;

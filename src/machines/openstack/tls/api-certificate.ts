@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { Builtin } from '../../../kube/object.ts';
-import { type ManagedResource, type Observation, unneeded } from '../../engine/managed-resource.ts';
+import { type ManagedResource, type ResourceObservation, unneeded } from '../../engine/managed-resource.ts';
 import type { ConditionInput } from '../../engine/kind.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { generatedSecret, withoutRotationRequest, type SecretRenewal } from '../../resources/data/secret.ts';
@@ -19,6 +19,7 @@ import type { TlsSpec } from './tls-spec.ts';
 import { CertificateSecretID } from './certificate-secrets.ts';
 import { expiringCondition } from '../../engine/renewal.ts';
 import { toKubernetesTime } from '../../../kube/time.ts';
+import { observeResource } from '../../engine/gate.ts';
 
 /**
  * Declares the resources for an API's TLS certificate. cert-manager or a CA from a Secret issues each new certificate.
@@ -45,8 +46,8 @@ export function apiCertificateResources(...serviceSuffixes: readonly string[]): 
         'the API certificate is issued by cert-manager, not by the operator. To renew it, run `cmctl renew`',
     },
   });
-  const observe = (scope: RenderContext<TlsSpec>): Observation => {
-    if (scope.cr.spec.tls === undefined) return secret.observe(scope);
+  const observe = (scope: RenderContext<TlsSpec>): ResourceObservation => {
+    if (scope.cr.spec.tls === undefined) return observeResource(scope, secret);
     const candidate = buildCandidateCertificate(scope, dnsNames(scope));
     const { problem } = candidate;
     const liveSecret = scope.lookup.get(secret.type, { namespace: scope.namespace, name: secret.name(scope) });
@@ -69,7 +70,10 @@ export function apiCertificateResources(...serviceSuffixes: readonly string[]): 
     };
   };
   return [
-    { ...certManagerRequest, observe: (scope) => withoutBlockingIfServing(scope, certManagerRequest.observe(scope)) },
+    {
+      ...certManagerRequest,
+      observe: (scope) => withoutBlockingIfServing(scope, observeResource(scope, certManagerRequest)),
+    },
     watchedSecret('authority', ({ cr }) => cr.spec.tls?.caSecretName),
     watchedSecret(
       'issued-secret',
@@ -115,7 +119,10 @@ function planRenewal(scope: RenderContext<TlsSpec>, candidate: CandidateCertific
  * Lets reconciliation continue if the API already has a certificate. A problem with the next certificate then blocks
  * nothing else.
  */
-function withoutBlockingIfServing(scope: RenderContext<TlsSpec>, observation: Observation): Observation {
+function withoutBlockingIfServing(
+  scope: RenderContext<TlsSpec>,
+  observation: ResourceObservation,
+): ResourceObservation {
   return observation.completed || getServedCertificate(scope) === undefined
     ? observation
     : { ...observation, completed: true };
@@ -150,7 +157,7 @@ function watchedSecret(
 }
 
 /** Returns the expiry information of the API's certificate, for the status. */
-function observeExpiry(scope: RenderContext<TlsSpec>): Partial<Observation> {
+function observeExpiry(scope: RenderContext<TlsSpec>): Partial<ResourceObservation> {
   const expiry = getServedCertificate(scope)?.expiry;
   if (expiry === undefined) return {};
   const { status, reason, message } = expiringCondition(scope, expiry);

@@ -76,7 +76,6 @@ export function defineCARollover<Spec>(options: CARolloverOptions<Spec>): CARoll
     name: `${qualifier ?? ''}CARollover`,
     description: `Replaces the CA in the Secret <name>-${id}-ca without interrupting TLS connections.`,
     activity: 'Progressing',
-    reserves: 'nothing',
     runType: 'Rotation',
     guards: {
       [replaced]: (scope) => observe(scope) !== undefined,

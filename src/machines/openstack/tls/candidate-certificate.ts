@@ -8,7 +8,7 @@ import {
   type ParsedCertificate,
   type CertificateSubject,
 } from '../../engine/certificates.ts';
-import type { Observation, SecretGenerators } from '../../engine/managed-resource.ts';
+import type { ResourceObservation, SecretGenerators } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext, type CachedSecret } from '../../engine/render-context.ts';
 import { mergePemBundles } from './ca-bundle.ts';
 import { validateCertificatePath } from './certificate-path.ts';
@@ -40,7 +40,10 @@ export interface CandidateCertificate {
   readonly problem: CertificateProblem | undefined;
 }
 
-export type CertificateProblem = Pick<Observation, 'reason' | 'message' | 'involvedObject' | 'stalled' | 'requeueAt'>;
+export type CertificateProblem = Pick<
+  ResourceObservation,
+  'reason' | 'message' | 'involvedObject' | 'stalled' | 'requeueAt'
+>;
 
 /** The ID of the cert-manager Certificate. It is also the name suffix of the Secret that cert-manager writes. */
 export const certManagerCertificateId = 'issued-tls';

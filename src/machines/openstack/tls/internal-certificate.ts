@@ -1,5 +1,5 @@
 import type { CertificateRequest, ParsedCertificate } from '../../engine/certificates.ts';
-import type { ManagedResource, Observation, SecretGenerators } from '../../engine/managed-resource.ts';
+import type { ManagedResource, ResourceObservation, SecretGenerators } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext, type CachedSecret } from '../../engine/render-context.ts';
 import type { Workflow } from '../../engine/workflow.ts';
 import { generatedSecret, withoutRotationRequest, type SecretRenewal } from '../../resources/data/secret.ts';
@@ -14,6 +14,7 @@ import {
   type CertificateLifetime,
 } from './lifetime.ts';
 import { chainExpiry, defaultCertificateSubject, getCachedSecret } from './candidate-certificate.ts';
+import { observeResource } from '../../engine/gate.ts';
 
 interface InternalCertificateOptions<Spec> extends CARolloverOptions<Spec> {
   /**
@@ -47,8 +48,8 @@ export function certificateWithDedicatedCA<Spec>(options: InternalCertificateOpt
   const caID = `${id}-ca`;
   const rollover = defineCARollover(options);
   const baseSecret = generatedSecret<Spec>({ id, keys: {}, isUnused, rotate: { target: id } });
-  const observe = (scope: RenderContext<Spec>): Observation => {
-    if (isUnused(scope.cr.spec)) return baseSecret.observe(scope);
+  const observe = (scope: RenderContext<Spec>): ResourceObservation => {
+    if (isUnused(scope.cr.spec)) return observeResource(scope, baseSecret);
     const ca = readSigningCA(scope, caID);
     // Wait while the CA is missing or due for renewal. The CA's Secret is regenerated separately, and a later reconcile
     // then handles the leaf certificate.
@@ -73,7 +74,7 @@ export function certificateWithDedicatedCA<Spec>(options: InternalCertificateOpt
   };
 }
 
-function waitingForCA<Spec>(scope: RenderContext<Spec>, name: string, caName: string): Observation {
+function waitingForCA<Spec>(scope: RenderContext<Spec>, name: string, caName: string): ResourceObservation {
   const exists = getCachedSecret(scope, name) !== undefined;
   const message = `The operator cannot issue the certificate in Secret/${name} until the CA in Secret/${caName} is available`;
   return {
@@ -92,7 +93,7 @@ interface LeafPlan {
   /** True while some Pods would reject a certificate of the current CA. */
   readonly isUntrusted?: true;
   /** The status to report while a CA rollover waits for a Pod. It names that Pod. */
-  readonly waiting?: Partial<Observation>;
+  readonly waiting?: Partial<ResourceObservation>;
 }
 
 /**

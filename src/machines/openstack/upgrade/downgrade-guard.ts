@@ -1,7 +1,6 @@
 import * as z from 'zod';
 import { type StatefulSet, Builtin } from '../../../kube/object.ts';
-import type { ManagedResource, Observation } from '../../engine/managed-resource.ts';
-import { withoutAction } from '../../engine/holds.ts';
+import type { ManagedResource, ResourceObservation } from '../../engine/managed-resource.ts';
 import { getControllerRef } from '../../engine/ownership.ts';
 import type { RenderContext, CachedPod } from '../../engine/render-context.ts';
 import { usesOnDeleteStrategy, isPodUnableToStart, liveReplicas } from '../../resources/clustering/cluster-members.ts';
@@ -10,6 +9,7 @@ import { workloadImage, specReplicas } from '../../resources/workloads/rollout.t
 import { versionInImageTag } from './releases.ts';
 import { listStatefulSetClaims } from '../../resources/data/volume.ts';
 import { defineEntryPerResource, withEntries, withWriteAheadEntries } from '../../engine/checkpoint-entry.ts';
+import { withoutAction, observeResource } from '../../engine/gate.ts';
 
 interface DowngradeGuardOptions<Spec> {
   readonly image: (scope: RenderContext<Spec>) => string;
@@ -82,13 +82,13 @@ function observeWithDowngradeGuard<Spec>(
   scope: RenderContext<Spec>,
   statefulSet: ManagedResource<Spec>,
   options: DowngradeGuardOptions<Spec>,
-): Observation {
-  const observation = statefulSet.observe(scope);
+): ResourceObservation {
+  const observation = observeResource(scope, statefulSet);
   const [name, image] = [statefulSet.name(scope), options.image(scope)];
   const { claims, live, started, applied, entries } = readVersionHistory(scope, statefulSet.id, name);
   if (claims.length === 0) return observation;
   const withVersions = withEntries(observation, entries);
-  const reject = (message: string): Observation =>
+  const reject = (message: string): ResourceObservation =>
     withoutAction(withVersions, {
       health: 'blocked',
       completed: live !== undefined,
@@ -140,7 +140,7 @@ function areAllStartsObserved(live: StatefulSet | undefined, pods: readonly Cach
   return pods.every((pod) => isPodUnableToStart(pod) || (hasAnyPodStarted([pod]) && isStable(pod)));
 }
 
-function startsPods({ action }: Observation): boolean {
+function startsPods({ action }: ResourceObservation): boolean {
   return action !== undefined && 'object' in action && specReplicas(action.object) > 0;
 }
 

@@ -20,7 +20,7 @@ export function checkReleaseCompatibility<Spec extends ImageSpec>(
   const current = schemaRelease(scope.checkpoint);
   const involvedObject = { kind: scope.kind, name: scope.name };
   const reject = (message: string): BlockedResult => ({
-    blocked: { stalled: true, refusesSpec: true, reason: 'IncompatibleRelease', message, involvedObject },
+    blocked: { stalled: true, impact: { refusesSpec: true }, reason: 'IncompatibleRelease', message, involvedObject },
   });
   if (supportedReleases[desired] === undefined) {
     const supported = Object.keys(supportedReleases).join(', ');

@@ -7,17 +7,19 @@ import { isSameImage } from '../../../kube/difference.ts';
 import type { ReconcilePlan } from '../../engine/kind.ts';
 import {
   expandInstances,
-  type Hold,
-  type HoldReport,
+  type Wait,
   type ManagedResource,
-  type Observation,
+  type ResourceObservation,
   type PendingAction,
+  type ActionGate,
 } from '../../engine/managed-resource.ts';
 import { cachedPerContext, type RenderContext } from '../../engine/render-context.ts';
 import { defineWorkflow, type Workflow, type WorkflowGuard, type WorkflowState } from '../../engine/workflow.ts';
 import { workloadImage } from '../../resources/workloads/rollout.ts';
 import { versionInImageTag } from './releases.ts';
 import { getLiveWorkload, isRolledOut, runsNewerImage, runsOtherImage } from './workload-images.ts';
+import { withRunOrder } from '../../engine/workflow-gates.ts';
+import { observeResource } from '../../engine/gate.ts';
 
 type Predicate<Spec> = (scope: RenderContext<Spec>) => boolean;
 
@@ -82,7 +84,7 @@ interface UpgradeOptions<Spec> {
    * Returns true if a workload may receive its new image before the workflow reaches its stage. Use it for a broken
    * workload that an earlier stage depends on. Otherwise, that stage and the workload would wait for each other.
    */
-  readonly skipsWait?: (id: string, observation: Observation) => boolean;
+  readonly skipsWait?: (id: string, observation: ResourceObservation) => boolean;
 }
 
 /**
@@ -136,9 +138,12 @@ function buildWorkflow<Spec>(options: UpgradeOptions<Spec>, branches: Branches<S
   const states: Record<string, WorkflowState<string, string, Spec>> = {};
   const entries: { guard: string; target: string }[] = [];
 
-  const hold: Hold<Spec> = (pending) => {
-    const state = pending.scope.workflowState(workflow);
-    return holdNewImage(pending, state, branches, options) ?? holdJob(pending, state, upgrade);
+  const gate: ActionGate<Spec> = {
+    name: 'upgrade-order',
+    until: (pending) => {
+      const state = pending.scope.workflowState(workflow);
+      return holdNewImage(pending, state, branches, options) ?? holdJob(pending, state, upgrade);
+    },
   };
 
   const addBranch = (guard: string, test: Predicate<Spec>, stages: readonly ResolvedStage<Spec>[]): void => {
@@ -164,7 +169,7 @@ function buildWorkflow<Spec>(options: UpgradeOptions<Spec>, branches: Branches<S
       states[state] = {
         description,
         runs: [...workloads, ...(job ? [job.id] : [])],
-        ...(stages === rollback && { rollsBack: true, holds: { 'upgrades of workloads': hold } }),
+        ...(stages === rollback && { rollsBack: true, gates: [{ ...gate, delays: 'upgrades of workloads' }] }),
         isSkipped: (scope) => isNeeded?.(scope) === false,
         transitions: next === undefined ? [] : [{ guard: completeWhen, target: next.state }],
       };
@@ -199,7 +204,6 @@ function buildWorkflow<Spec>(options: UpgradeOptions<Spec>, branches: Branches<S
     description: options.description,
     activity: 'Upgrading',
     guards,
-    reserves: hold,
     isRefused: (scope): boolean => scope.workflowState(workflow) === releaseRejectedState,
     targetVersion: (scope) => {
       const [image] = declared.flatMap(({ desiredImage }) => desiredImage?.(scope) ?? []);
@@ -207,7 +211,7 @@ function buildWorkflow<Spec>(options: UpgradeOptions<Spec>, branches: Branches<S
     },
     states: { Idle: { description: 'No upgrade or rollback is in progress.', transitions: entries }, ...states },
   });
-  return workflow;
+  return withRunOrder(workflow, gate);
 }
 
 /** Returns the stages from the first one through `state`, or an empty array if `state` is not one of `stages`. */
@@ -221,7 +225,7 @@ function holdNewImage<Spec>(
   state: string,
   { upgrade, rollback }: Branches<Spec>,
   { skipsWait }: UpgradeOptions<Spec>,
-): HoldReport | undefined {
+): Wait | undefined {
   const isListed = ({ workloads }: UpgradeStage<Spec>): boolean => workloads?.includes(declarationId) === true;
   if (action.verb !== 'apply' || action.cause !== 'desiredState' || !upgrade.some(isListed)) return undefined;
   const liveImage = workloadImage(getLiveWorkload(scope, workload) ?? action.object);
@@ -237,22 +241,22 @@ function holdNewImage<Spec>(
   if (reached.some(isListed)) return undefined;
 
   const message = describeWait(scope, workload, state);
-  const waiting = { health: 'progressing', completed: false } as const;
+  const waiting = { health: 'progressing', impact: { completed: false } } as const;
   const current = [...upgrade, ...rollback].find((stage) => stage.state === state);
   const blocker = current && findBlocker(scope, current);
   if (blocker === undefined) return { ...waiting, reason: 'Waiting', message };
   const { reason, involvedObject, stalled = false, warning = false } = blocker;
-  return { ...waiting, reason, message: `${message}: ${blocker.message}`, involvedObject, stalled, warning };
+  const impact = { ...waiting.impact, warning };
+  return { ...waiting, reason, message: `${message}: ${blocker.message}`, involvedObject, stalled, impact };
 }
 
 /** Returns the state of the first workload that the stage is still waiting for, or undefined if there is none. */
 function findBlocker<Spec>(
   scope: RenderContext<Spec>,
   { resources, isDone }: ResolvedStage<Spec>,
-): Observation | undefined {
-  return listWorkloads(scope, resources)
-    .find((workload) => !isDone(scope, workload))
-    ?.observe(scope);
+): ResourceObservation | undefined {
+  const blocker = listWorkloads(scope, resources).find((workload) => !isDone(scope, workload));
+  return blocker && observeResource(scope, blocker);
 }
 
 /**
@@ -263,7 +267,7 @@ function holdJob<Spec>(
   { scope, declarationId, managed, action }: PendingAction<Spec>,
   state: string,
   stages: readonly UpgradeStage<Spec>[],
-): HoldReport | undefined {
+): Wait | undefined {
   const stage = stages.find(({ job }) => job?.id === declarationId);
   if (stage === undefined || action.verb !== 'create') return undefined;
   const isIdleOrPast = state === 'Idle' || stagesThrough(stages, state).includes(stage);

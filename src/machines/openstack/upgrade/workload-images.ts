@@ -11,6 +11,7 @@ import { listWorkloadPods } from '../../resources/pods/pods.ts';
 import { workloadImage } from '../../resources/workloads/rollout.ts';
 import { isOlderVersion } from './downgrade-guard.ts';
 import { imageTag, versionInImageTag } from './releases.ts';
+import { observeResource } from '../../engine/gate.ts';
 
 /** Returns the cached Deployment, StatefulSet or DaemonSet of a managed resource. */
 export function getLiveWorkload<Spec>(
@@ -27,7 +28,8 @@ export function getLiveWorkload<Spec>(
  */
 export function isRolledOut<Spec>(scope: RenderContext<Spec>, workload: ManagedResource<Spec>): boolean {
   const live = getLiveWorkload(scope, workload);
-  if (live === undefined) return workload.type !== Builtin.Deployment || workload.observe(scope).isUnneeded === true;
+  if (live === undefined)
+    return workload.type !== Builtin.Deployment || observeResource(scope, workload).isUnneeded === true;
   const desired = workload.desiredImage?.(scope) ?? '';
   return scope.checkpoint.completed[workload.id] === desired && isSameImage(desired, workloadImage(live));
 }

@@ -114,7 +114,6 @@ export function defineQuorumCluster<Spec>(options: QuorumClusterOptions<Spec>): 
     name: `${label}Membership`,
     description: 'Starts, scales and updates the cluster without losing its quorum.',
     activity: 'Progressing',
-    reserves: 'nothing',
     guards,
     states,
   });

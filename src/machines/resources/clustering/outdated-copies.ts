@@ -2,7 +2,7 @@
 
 import * as z from 'zod';
 import { defineEntryPerResource, withEntries } from '../../engine/checkpoint-entry.ts';
-import type { Observation } from '../../engine/managed-resource.ts';
+import type { ResourceObservation } from '../../engine/managed-resource.ts';
 import type { CachedPod, RenderContext } from '../../engine/render-context.ts';
 import { podReadinessTimes } from '../pods/pods.ts';
 import { isServing } from './cluster-members.ts';
@@ -48,10 +48,10 @@ export function getOutdatedClaimUid<Spec>(
  */
 export function withAbsenceRecord<Spec>(
   scope: RenderContext<Spec>,
-  observation: Observation,
+  observation: ResourceObservation,
   volumeId: string,
   data: { readonly dataID: string; readonly members: readonly (DataCopy & { readonly pod: CachedPod | undefined })[] },
-): Observation {
+): ResourceObservation {
   const { dataID, members } = data;
   const entry = absenceEntry(volumeId);
   const stored = entry.read(scope.checkpoint);

@@ -1,6 +1,6 @@
 import { Builtin } from '../../../kube/object.ts';
 import { unkeyedHash } from '../../engine/digest.ts';
-import type { ManagedResource, Observation } from '../../engine/managed-resource.ts';
+import type { ManagedResource, ResourceObservation } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import type { UndeterminedState } from '../applied-resource.ts';
 import { currentClusterSize, liveReplicas, memberAt } from './cluster-members.ts';
@@ -66,7 +66,10 @@ function isLostWhileStopped<Spec>(scope: RenderContext<Spec>, options: Replicate
   return options.isRebuildable !== true && isStopped && isInUse && cluster.claims() === 0;
 }
 
-function observeLostWhileStopped<Spec>(scope: RenderContext<Spec>, volumes: ManagedResource<Spec>): Observation {
+function observeLostWhileStopped<Spec>(
+  scope: RenderContext<Spec>,
+  volumes: ManagedResource<Spec>,
+): ResourceObservation {
   const message = `${scope.kind}/${scope.name} has lost its data, because all of its PVCs were deleted while it was scaled to zero. Restore the PVCs if you can. Otherwise, increase spec.replicas to create empty PVCs, and then restore a backup`;
   const involvedObject = { kind: 'PersistentVolumeClaim', name: volumes.name(scope) };
   return { health: 'failed', completed: true, stalled: true, reason: 'VolumeLost', message, involvedObject };
@@ -138,8 +141,8 @@ function trackAbsence<Spec>(
   scope: RenderContext<Spec>,
   options: ReplicatedVolumeOptions<Spec>,
   volumeId: string,
-  observation: Observation,
-): Observation {
+  observation: ResourceObservation,
+): ResourceObservation {
   const dataID = getRecordedDataID(scope, options);
   if (dataID === undefined || !hasCurrentCopy(scope, options)) return observation;
   const pods = listComponentPods(scope, options.component);
@@ -151,7 +154,7 @@ function observeMemberVolume<Spec>(
   scope: RenderContext<Spec>,
   options: ReplicatedVolumeOptions<Spec>,
   volume: ManagedResource<Spec>,
-): Observation {
+): ResourceObservation {
   const observation = volume.observe(scope);
   const cluster = getQuorumClusterState(scope, options.statefulSet);
   // Forget the volume of a Pod that a scale-down removed. Its data is out of date, so it no longer counts as a copy.
@@ -168,12 +171,12 @@ function observeMemberVolume<Spec>(
   }
   const uid = observation.checkpointPatch?.volumes?.[volume.id];
   if (uid === undefined) return observation;
-  const { events: _, ...rest }: Observation = observation;
+  const { events: _, ...rest }: ResourceObservation = observation;
   const isFirst = volume.id === `${options.id}-0`;
   const claimLabel = `PersistentVolumeClaim/${volume.name(scope)}`;
   const recorded = getRecordedDataID(scope, options);
   const dataID = getReplicatedDataID(scope, options) ?? uid;
-  const result: Observation = !isFirst
+  const result: ResourceObservation = !isFirst
     ? rest
     : options.isRebuildable === true
       ? { ...rest, checkpointPatch: { ...rest.checkpointPatch, volumes: { [volume.id]: uid, [options.id]: dataID } } }
@@ -209,9 +212,9 @@ function recordCopyWhenReady<Spec>(
   scope: RenderContext<Spec>,
   options: ReplicatedVolumeOptions<Spec>,
   volume: ManagedResource<Spec>,
-  result: Observation,
+  result: ResourceObservation,
   uid: string,
-): Observation {
+): ResourceObservation {
   const claimLabel = `PersistentVolumeClaim/${volume.name(scope)}`;
   const hasKnownData = hasCurrentCopy(scope, options);
   const recordedUid = scope.checkpoint.volumes[volume.id];

@@ -1,4 +1,4 @@
-import type { ManagedResource, Observation } from '../../engine/managed-resource.ts';
+import type { ManagedResource, ResourceObservation } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 
 /**
@@ -9,7 +9,7 @@ export function copiedUserSecret<Spec>(
   secret: ManagedResource<Spec>,
   hasCopy: (scope: RenderContext<Spec>) => boolean,
 ): ManagedResource<Spec> {
-  const observe = (scope: RenderContext<Spec>): Observation => {
+  const observe = (scope: RenderContext<Spec>): ResourceObservation => {
     // The accepted revision does not watch the Secrets that only the newest spec names.
     const observation = { ...secret.observe(scope), watches: secret.watches?.(scope) ?? [] };
     if (observation.completed) return observation;

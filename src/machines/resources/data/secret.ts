@@ -1,7 +1,7 @@
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import {
   type ManagedResource,
-  type Observation,
+  type ResourceObservation,
   type SecretGenerator,
   type SecretGenerators,
   unneeded,
@@ -132,7 +132,7 @@ function observeGeneratedSecret<Spec>(
   scope: RenderContext<Spec>,
   options: GeneratedSecretOptions<Spec>,
   resource: ManagedResource<Spec>,
-): Observation {
+): ResourceObservation {
   const name = resource.name(scope);
   const involvedObject = { kind: 'Secret', name };
   if (options.isUnused?.(scope.cr.spec, scope) === true) {
@@ -159,7 +159,7 @@ function observeGeneratedSecret<Spec>(
     (reason === undefined ? findDamagedValue(keys, live) : undefined) ??
     (options.encryptsData && digestChanges.events ? findReplacedKey(scope, live) : undefined);
   if (damage !== undefined) return { health: 'failed', stalled: true, involvedObject, ...damage };
-  const rotation: Partial<Observation> =
+  const rotation: Partial<ResourceObservation> =
     reason === undefined
       ? planRotation(scope, options, keys, live)
       : { action: rotateAction(scope, live, renewed, reason) };
@@ -186,7 +186,7 @@ function observeMissingSecret<Spec>(
   options: GeneratedSecretOptions<Spec>,
   keys: SecretGenerators,
   object: KubeObject,
-): Observation {
+): ResourceObservation {
   const { name } = object.metadata;
   const involvedObject = { kind: 'Secret', name };
   const existedBefore = Object.keys(keys).some((key) => `${options.id}/${key}` in scope.checkpoint.digests);
@@ -216,7 +216,7 @@ function observeMissingSecret<Spec>(
   };
 }
 
-type SecretDamage = Pick<Observation, 'completed' | 'reason' | 'message' | 'dataRisk'>;
+type SecretDamage = Pick<ResourceObservation, 'completed' | 'reason' | 'message' | 'dataRisk'>;
 
 function findDamagedValue(keys: SecretGenerators, live: CachedSecret): SecretDamage | undefined {
   const { name } = live.metadata;
@@ -256,7 +256,7 @@ function repairSecretMetadata<Spec>(
   scope: RenderContext<Spec>,
   live: CachedSecret,
   object: KubeObject,
-): Partial<Observation> {
+): Partial<ResourceObservation> {
   const difference = findObjectDifference(scope.operator, live, object);
   const uid = live.metadata.uid ?? '';
   const apply = difference && ({ verb: 'apply', type: Builtin.Secret, object, uid, ...difference } as const);
@@ -268,7 +268,7 @@ function declinedRotation<Spec>(
   scope: RenderContext<Spec>,
   { rotate }: GeneratedSecretOptions<Spec>,
   name: string,
-): Partial<Observation> {
+): Partial<ResourceObservation> {
   const request = scope.pendingRequest('rotate');
   if (request === undefined || request.split('=')[0] !== rotate?.target) return {};
   const message = `The annotation ${scope.operator.annotations.rotate}=${request} has no effect, because ${scope.kind}/${scope.name} does not currently use Secret/${name}`;
@@ -318,7 +318,7 @@ function observeDigestChanges<Spec>(
   keys: SecretGenerators,
   name: string,
   live: CachedSecret,
-): Partial<Observation> {
+): Partial<ResourceObservation> {
   // Save digests only for the keys that the operator generates. The saved state must fit in an annotation, and other
   // clients can add any number of keys.
   const generatedEntries = Object.entries(live.digests).filter(([key]) => isGeneratedKey(keys, key));
@@ -358,7 +358,7 @@ function planRotation<Spec>(
   options: GeneratedSecretOptions<Spec>,
   keys: SecretGenerators,
   live: CachedSecret,
-): Partial<Observation> {
+): Partial<ResourceObservation> {
   const { rotate } = options;
   if (rotate === undefined) return {};
   const rotateKeys = (selected: readonly string[] | undefined, reason: string) => {

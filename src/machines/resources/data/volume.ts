@@ -2,8 +2,12 @@ import * as z from 'zod';
 import { Builtin, refOf, type KubeObject, type PersistentVolumeClaim } from '../../../kube/object.ts';
 import { toStoredMilliValue, type Quantity } from '../../../kube/quantity.ts';
 import { parseDataAcceptance } from '../../engine/annotations.ts';
-import { withHold } from '../../engine/holds.ts';
-import { type ManagedResource, type Action, type Observation, unneeded } from '../../engine/managed-resource.ts';
+import {
+  type ManagedResource,
+  type Action,
+  type ResourceObservation,
+  unneeded,
+} from '../../engine/managed-resource.ts';
 import {
   findOwnershipConflict,
   getControllerRef,
@@ -17,6 +21,7 @@ import { liveReplicas } from '../clustering/cluster-members.ts';
 import { detectForeignFields, correctDrift } from '../drift.ts';
 import { optionalResource } from '../optional-resource.ts';
 import { defineEntryPerResource, withEntries, type EntryUpdates } from '../../engine/checkpoint-entry.ts';
+import { withGates } from '../../engine/gate.ts';
 
 /** The UID of a PVC that its StatefulSet has recreated. */
 const recreatedClaimEntry = defineEntryPerResource('recreated', 'data', z.string());
@@ -76,9 +81,10 @@ export function singleReplicaVolume<Spec>(
     (scope) => `data-${options.statefulSetName(scope)}-0`,
     options.statefulSetName,
   );
-  return withHold(resource, ({ scope, action }) =>
-    action.verb === 'create' && options.replicas(scope.cr.spec) === 0 ? {} : undefined,
-  );
+  return withGates(resource, {
+    name: 'replicas',
+    until: ({ scope, action }) => (action.verb === 'create' && options.replicas(scope.cr.spec) === 0 ? {} : undefined),
+  });
 }
 
 /**
@@ -250,7 +256,7 @@ function observeClaim<Spec>(
   resource: ManagedResource<Spec>,
   options: VolumeOptions<Spec>,
   setName: string | undefined,
-): Observation {
+): ResourceObservation {
   const specified = options.storage(scope.cr.spec);
   const name = resource.name(scope);
   const live = withoutStatefulSetOwner(
@@ -301,7 +307,7 @@ function observeExistingClaim<Spec>(
   live: PersistentVolumeClaim,
   object: KubeObject,
   recordedUid: string | undefined,
-): Observation {
+): ResourceObservation {
   const unusable = checkClaimUsable(live, storage.storageClassName, recordedUid);
   if (unusable !== undefined) return unusable;
   const involvedObject = { kind: 'PersistentVolumeClaim', name: live.metadata.name };
@@ -321,7 +327,7 @@ function observeMissingClaim(
   storage: StorageSpec,
   existedBefore: boolean,
   willSetRecreateClaim: boolean,
-): Observation {
+): ResourceObservation {
   const type = Builtin.PersistentVolumeClaim;
   const claimLabel = `${type.kind}/${object.metadata.name}`;
   const missing = { completed: false, involvedObject: { kind: type.kind, name: object.metadata.name } };
@@ -340,7 +346,7 @@ function checkClaimUsable(
   live: PersistentVolumeClaim,
   desiredClass: string | undefined,
   recordedUid: string | undefined,
-): Observation | undefined {
+): ResourceObservation | undefined {
   const involvedObject = { kind: 'PersistentVolumeClaim', name: live.metadata.name };
   const claimLabel = `PersistentVolumeClaim/${live.metadata.name}`;
   const phase = claimPhase(live) ?? 'Pending';
@@ -371,7 +377,7 @@ function planClaimUpdate<Spec>(
   live: PersistentVolumeClaim,
   object: KubeObject,
   { size }: StorageSpec,
-): Partial<Observation> {
+): Partial<ResourceObservation> {
   const target = { verb: 'patch', type: Builtin.PersistentVolumeClaim, ref: refOf(live) } as const;
   const difference = findObjectDifference(scope.operator, live, object);
   const metadataAction = difference && { ...target, patch: metadataPatch(live, object), ...difference };
@@ -390,7 +396,7 @@ function planClaimUpdate<Spec>(
 interface BoundVolume {
   readonly claimLabel: string;
   readonly uid: string;
-  readonly involvedObject: Observation['involvedObject'];
+  readonly involvedObject: ResourceObservation['involvedObject'];
 }
 
 /**
@@ -401,9 +407,9 @@ interface BoundVolume {
 function verifyVolumeUid<Spec>(
   scope: RenderContext<Spec>,
   options: VolumeOptions<Spec>,
-  observation: Observation,
+  observation: ResourceObservation,
   { claimLabel, uid, involvedObject }: BoundVolume,
-): Observation {
+): ResourceObservation {
   const recorded = scope.checkpoint.volumes[options.id];
   const checkpointPatch = { volumes: { [options.id]: uid } };
   const accepted = scope.pendingRequest('acceptData');
@@ -427,9 +433,9 @@ function verifyVolumeUid<Spec>(
  */
 export function verifyVolumeDataID<Spec>(
   scope: RenderContext<Spec>,
-  observation: Observation,
+  observation: ResourceObservation,
   { claimLabel, uid, involvedObject }: BoundVolume,
-): Observation {
+): ResourceObservation {
   const recorded = scope.checkpoint.dataID;
   const patch = { ...observation.checkpointPatch, dataID: uid };
   const accepted = scope.pendingRequest('acceptData');
@@ -518,9 +524,9 @@ function ordinalOfClaim(name: string): number {
 
 function observeBoundClaim(
   claimLabel: string,
-  involvedObject: Observation['involvedObject'],
+  involvedObject: ResourceObservation['involvedObject'],
   live: PersistentVolumeClaim,
-): Observation {
+): ResourceObservation {
   const resizeFailure = describeResizeFailure(claimLabel, live);
   if (resizeFailure !== undefined) {
     const message = resizeFailure;

@@ -14,7 +14,7 @@ import {
   syncJobFixture,
   type JobFixtureOverrides,
 } from '../../../../test/support/job-fixture.ts';
-import type { Observation } from '../../engine/managed-resource.ts';
+import type { ResourceObservation } from '../../engine/managed-resource.ts';
 import { serializeJobInputs } from '../../engine/checkpoint.ts';
 import { jobRetryDelayMs } from './job-failure.ts';
 import { Annotation } from '../../openstack/operator.ts';
@@ -115,7 +115,7 @@ describe('a Job that failed', () => {
 
   it('increments the attempt for the same inputs, and restarts at 1 for new inputs', () => {
     const attempts = { sync: { key: serializeJobInputs(syncJobInputs('new')), failures: 4 } };
-    const attemptOf = ({ action }: Observation) =>
+    const attemptOf = ({ action }: ResourceObservation) =>
       action?.verb === 'create' ? action.object.metadata.annotations?.[Annotation.attempt] : undefined;
     expect(attemptOf(observeSyncJob({ attempts }))).toBe('5');
     expect(attemptOf(observeSyncJob({ attempts, spec: { image: 'newer' } }))).toBe('1');

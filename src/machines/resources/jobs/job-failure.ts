@@ -1,5 +1,5 @@
 import { Builtin } from '../../../kube/object.ts';
-import type { Action, Observation } from '../../engine/managed-resource.ts';
+import type { Action, ResourceObservation } from '../../engine/managed-resource.ts';
 import type { RenderContext, CachedPod, CachedJob } from '../../engine/render-context.ts';
 import { readStoredStatus } from '../../engine/status/stored-status.ts';
 import { buildDeleteAction } from '../delete-action.ts';
@@ -27,7 +27,7 @@ export function observeFailedJob<Spec>(
   failed: { reason?: string; message?: string; lastTransitionTime?: string },
   pods: readonly CachedPod[],
   maxAttempts = Infinity,
-): Observation {
+): ResourceObservation {
   const attempt = attemptOf(scope, live);
   const failedAt = Date.parse(failed.lastTransitionTime ?? '');
   const retryAt = Number.isNaN(failedAt) ? scope.now : failedAt + jobRetryDelayMs(attempt);
@@ -37,7 +37,7 @@ export function observeFailedJob<Spec>(
     failed.reason === 'DeadlineExceeded' ? `, deadline of ${scope.settings.jobDeadlineSeconds} s exceeded` : '';
   const retryTime = new Date(retryAt).toISOString();
   const message = `Job/${live.metadata.name} failed (attempt ${attempt}${timeoutNote}): ${cause}`;
-  const base: Observation = {
+  const base: ResourceObservation = {
     health: 'failed',
     completed: false,
     reason: failed.reason === 'DeadlineExceeded' ? 'JobDeadlineExceeded' : 'JobFailed',
@@ -73,8 +73,8 @@ const routineReasons = new Set(['JobTerminating', 'PodsTerminating', 'NotRun', '
 export function withEarlierFailures<Spec>(
   scope: RenderContext<Spec>,
   failures: number,
-  observation: Observation,
-): Observation {
+  observation: ResourceObservation,
+): ResourceObservation {
   if (failures < stalledAfterAttempts || observation.completed || observation.health === 'failed') return observation;
   const { conditions = [], observedGeneration } = readStoredStatus(scope.cr) ?? {};
   const wasStalled = conditions.some(({ type, status }) => type === 'Stalled' && status === 'True');

@@ -1,4 +1,4 @@
-import type { Observation } from '../../engine/managed-resource.ts';
+import type { ResourceObservation } from '../../engine/managed-resource.ts';
 import type { RenderContext, CachedPod, CachedJob } from '../../engine/render-context.ts';
 
 /**
@@ -16,7 +16,7 @@ export function describeRunningJob<Spec>(
   live: CachedJob,
   pods: readonly CachedPod[],
   isMigration: boolean,
-): Pick<Observation, 'reason' | 'message' | 'since' | 'requeueAt' | 'stalled'> {
+): Pick<ResourceObservation, 'reason' | 'message' | 'since' | 'requeueAt' | 'stalled'> {
   const name = `Job/${live.metadata.name}`;
   const running = { reason: 'JobRunning', message: `${name} is running` };
   const since = Date.parse(live.status?.startTime ?? '');

@@ -22,7 +22,7 @@ import {
   terminatedJobPod,
 } from '../../../../test/support/job-fixture.ts';
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
-import type { Observation } from '../../engine/managed-resource.ts';
+import type { ResourceObservation } from '../../engine/managed-resource.ts';
 import { serializeJobInputs } from '../../engine/checkpoint.ts';
 import { jobResource } from './job.ts';
 import { Annotation } from '../../openstack/operator.ts';
@@ -93,7 +93,7 @@ describe('a Job that has never run', () => {
 });
 
 describe('a cleanup Job', () => {
-  const observeDuringDeletion = (objects: KubeObject[]): Observation => {
+  const observeDuringDeletion = (objects: KubeObject[]): ResourceObservation => {
     const scope = jobRenderContext({ objects });
     const cr = { ...scope.cr, metadata: { ...scope.cr.metadata, deletionTimestamp: toIsoTimestamp(now) } };
     return syncJobFixture.observe({ ...scope, cr });
@@ -210,7 +210,7 @@ describe('a Job that succeeded', () => {
     });
   });
 
-  it.each<[string, Observation['health'], KubeObject[], object?]>([
+  it.each<[string, ResourceObservation['health'], KubeObject[], object?]>([
     ['has succeeded', 'ready', [terminatedJobPod('Succeeded')]],
     ['has succeeded without output so far', 'progressing', [terminatedJobPod('Succeeded', {}, '')]],
     [

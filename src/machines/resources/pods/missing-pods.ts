@@ -1,6 +1,6 @@
 import { specReplicas } from '../workloads/rollout.ts';
 import { refOf, type ResourceType, Builtin, ofType, type KubeObject } from '../../../kube/object.ts';
-import type { Observation, PendingDiagnosis } from '../../engine/managed-resource.ts';
+import type { ResourceObservation, PendingDiagnosis } from '../../engine/managed-resource.ts';
 import type { RenderContext, CachedPod } from '../../engine/render-context.ts';
 import { isPodReady } from './pods.ts';
 import type { OperatorDefinition } from '../../engine/operator-definition.ts';
@@ -22,7 +22,7 @@ export function retryPodCreation(
   type: ResourceType,
   live: KubeObject,
   now: number,
-): Pick<Observation, 'action' | 'requeueAt'> {
+): Pick<ResourceObservation, 'action' | 'requeueAt'> {
   const { annotations = {}, creationTimestamp = '' } = live.metadata;
   const last = Date.parse(annotations[operator.annotations.askedAgain] ?? creationTimestamp);
   // A timestamp in the future must not postpone the retry. The patch overwrites it.
@@ -49,7 +49,7 @@ export function diagnoseMissingPods<Spec>(
   live: KubeObject,
   pods: readonly CachedPod[],
 ):
-  | (Pick<Observation, 'action' | 'requeueAt'> & {
+  | (Pick<ResourceObservation, 'action' | 'requeueAt'> & {
       readonly pendingDiagnosis: PendingDiagnosis;
       readonly denialMessage?: string;
     })

@@ -2,7 +2,7 @@
 
 import { asWorkload, Builtin, type KubeObject, type Secret, type Workload } from '../../../kube/object.ts';
 import { Label } from '../../engine/annotations.ts';
-import { unneeded, type ManagedResource, type Observation } from '../../engine/managed-resource.ts';
+import { unneeded, type ManagedResource, type ResourceObservation } from '../../engine/managed-resource.ts';
 import { buildManagedObject } from '../../engine/ownership.ts';
 import { fileCopyComponent, type FileSource, type PodOverride } from '../../engine/pod-override.ts';
 import type { CachedSecret, RenderContext } from '../../engine/render-context.ts';
@@ -50,7 +50,7 @@ function appliedCopy(id: string, source?: FileSource): ManagedResource<unknown> 
   });
 }
 
-function reportMissingSource(scope: Scope, source: FileSource, isAdded: boolean): Observation {
+function reportMissingSource(scope: Scope, source: FileSource, isAdded: boolean): ResourceObservation {
   const { type, ref } = locateSource(scope, source);
   const involvedObject = { kind: type.kind, name: ref.name };
   const subject = `${type.kind}/${ref.name} (spec.overrides)`;
@@ -78,7 +78,7 @@ function mayMount({ metadata, spec, status }: Workload, name: string): boolean {
   return !isRolledOut || listMountedFileCopies(spec?.template.spec).includes(name);
 }
 
-function observeUnusedCopy(scope: Scope, id: string): Observation {
+function observeUnusedCopy(scope: Scope, id: string): ResourceObservation {
   const copy = optionalResource(appliedCopy(id), () => ({ ...unneeded, message: 'no override has these files' }));
   const { action, ...observation } = copy.observe(scope);
   const isInUse = [Builtin.Deployment, Builtin.StatefulSet, Builtin.DaemonSet]
@@ -97,7 +97,7 @@ export function fileCopies<Spec>(listEntries: (spec: Spec) => readonly PodOverri
     ...listAccepted(scope),
     ...listFileSources(listEntries(scope.cr.spec)),
   ];
-  const observe = (scope: RenderContext<Spec>, id: string): Observation => {
+  const observe = (scope: RenderContext<Spec>, id: string): ResourceObservation => {
     const hasId = (each: FileSource) => fileCopySuffix(each) === id;
     const source = listSources(scope).find(hasId);
     if (source === undefined) return observeUnusedCopy(scope, id);

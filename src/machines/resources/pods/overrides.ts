@@ -3,7 +3,7 @@
 import type { V1Container, V1PodAffinityTerm, V1PodAntiAffinity, V1PodSpec, V1Volume } from '@kubernetes/client-node';
 import { hashForName } from '../../../kube/name-hash.ts';
 import { Builtin, omitUndefined, type Wire } from '../../../kube/object.ts';
-import type { Observation } from '../../engine/managed-resource.ts';
+import type { ResourceObservation } from '../../engine/managed-resource.ts';
 import {
   fileCopyComponent,
   type FileSource,
@@ -144,7 +144,7 @@ export function describeFiles(scope: Scope, overrides: readonly MatchedOverride[
 }
 
 /** Why an override cannot be applied. */
-export type OverrideProblem = Pick<Observation, 'reason' | 'message' | 'involvedObject' | 'stalled'>;
+export type OverrideProblem = Pick<ResourceObservation, 'reason' | 'message' | 'involvedObject' | 'stalled'>;
 
 /** Reports the first variable that the operator's settings do not allow. */
 export function findEnvProblem(scope: Scope, overrides: readonly PodOverride[]): OverrideProblem | undefined {

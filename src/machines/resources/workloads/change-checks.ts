@@ -13,7 +13,7 @@ import {
 } from '../../../kube/object.ts';
 import { KubernetesLabel, Label } from '../../engine/annotations.ts';
 import { isProvisioned } from '../../engine/checkpoint.ts';
-import type { HoldReport, ObjectQuery, Observation, PendingDiagnosis } from '../../engine/managed-resource.ts';
+import type { Wait, ObjectQuery, CheckResult } from '../../engine/managed-resource.ts';
 import { getControllerRef } from '../../engine/ownership.ts';
 import type { skippableChecks } from '../../engine/request-annotations.ts';
 import { hasPassed, type CachedPod, type RenderContext } from '../../engine/render-context.ts';
@@ -23,10 +23,10 @@ import { specReplicas } from './rollout.ts';
 import { unkeyedHash } from '../../engine/digest.ts';
 import { truncateMessage } from '../../engine/status/truncate.ts';
 import type { PodReplacement, ReplacementVerdict } from '../../engine/pod-replacement.ts';
+import type { Observation } from '../../engine/observation.ts';
 
 type Scope = RenderContext<unknown>;
 type Check = (typeof skippableChecks)[number];
-type CheckResult = Pick<Observation, 'changeHold' | 'restartHold' | 'watches' | 'pendingDiagnosis'>;
 
 export const allNodes: ObjectQuery = { type: Builtin.Node };
 
@@ -44,7 +44,7 @@ export function isCheckSkipped(scope: Scope, check: Check, resource: KubeObject 
 }
 
 /** Returns the status of a change to `spec.<field>` that has failed a check. */
-export function reportHeldChange(scope: Scope, check: Check, field: string, cause: string): HoldReport {
+export function reportHeldChange(scope: Scope, check: Check, field: string, cause: string): Wait {
   const { kind, name } = getControllerRef(scope.cr) ?? scope;
   const advice = `Correct or revert the change in ${kind}/${name}`;
   const overrides = check === 'scheduling' && scope.podDefaults().overrides ? ' or spec.overrides' : '';
@@ -62,7 +62,7 @@ export function pollForOverride(scope: Scope): Pick<Observation, 'requeueAt'> {
   return getControllerRef(scope.cr) === undefined ? {} : { requeueAt: scope.now + 15_000 };
 }
 
-function reportHold(scope: Scope, message: string): HoldReport {
+function reportHold(scope: Scope, message: string): Wait {
   return { health: 'blocked', stalled: true, reason: 'ChangeHeld', message, ...pollForOverride(scope) };
 }
 
@@ -75,16 +75,16 @@ export function checkScheduling(
   findProblem: (
     misfitOf: (pod: PodPlacement, replicas: number) => Misfit | undefined,
   ) => { readonly field: string; readonly message: string } | undefined,
-): Pick<Observation, 'changeHold' | 'watches'> {
+): CheckResult {
   if (isCheckSkipped(scope, 'scheduling')) return {};
   const watches = [allNodes];
   if (scope.lookup.isLoading?.(allNodes) === true) {
     const message = 'The operator is listing the Nodes to check that the changed Pods can be scheduled';
-    return { watches, changeHold: { health: 'progressing', reason: 'Waiting', message, requeueAt: scope.now + 1000 } };
+    return { watches, wait: { health: 'progressing', reason: 'Waiting', message, requeueAt: scope.now + 1000 } };
   }
   const nodes = listNodes(scope);
   const problem = nodes.length === 0 ? undefined : findProblem((pod, replicas) => findMisfit(pod, nodes, replicas));
-  return { watches, changeHold: problem && reportHeldChange(scope, 'scheduling', problem.field, problem.message) };
+  return { watches, wait: problem && reportHeldChange(scope, 'scheduling', problem.field, problem.message) };
 }
 
 /** Checks that the Pods of a changed workload can start. `replicas` is the number of Pods after the change. */
@@ -104,8 +104,8 @@ export function checkWorkloadChange(
   const [before, after] = [live.spec?.template, desired.spec?.template];
   const isHealthy = current > 0 && ready >= current;
   const isRestarted = findFirstDifference(after, before) !== undefined;
-  const changeHold = isRestarted ? holdForLostPod(scope, desired, pods) : undefined;
-  if (changeHold !== undefined) return { changeHold };
+  const wait = isRestarted ? holdForLostPod(scope, desired, pods) : undefined;
+  if (wait !== undefined) return { wait };
   const scheduling = checkScheduling(scope, (misfitOf) => {
     // A change that lets some Pods run may repair an unhealthy workload. One that fits no node repairs nothing.
     const misfit = misfitOf(after?.spec ?? {}, isHealthy ? replicas : 1);
@@ -120,7 +120,7 @@ export function checkWorkloadChange(
       message: `${misfit.message}, so ${live.kind}/${live.metadata.name} could not run`,
     };
   });
-  if (scheduling.changeHold !== undefined || !stopsPodFirst(live, desired)) return scheduling;
+  if (scheduling.wait !== undefined || !stopsPodFirst(live, desired)) return scheduling;
   return { ...scheduling, ...checkReplacement(scope, live, pods, after) };
 }
 
@@ -204,34 +204,30 @@ function checkReplacement(
   const { pendingDiagnosis, verdict } = requestDryRun(scope, live, old, template, [...obstacles.values()].sort());
   if (verdict === undefined) {
     const message = `The operator is checking the new Pod of ${describe(live)}`;
-    return { pendingDiagnosis, changeHold: { health: 'progressing', reason: 'Waiting', message } };
+    return { pendingDiagnosis, wait: { health: 'progressing', reason: 'Waiting', message } };
   }
-  const changeHold = holdForVerdict(scope, live, verdict);
+  const refusal = holdForVerdict(scope, live, verdict);
   // The update may repair a Pod that is down. It cannot repair a Pod of a Deployment that waits for a node.
   const isRepair = pods.some((pod) => isDown(pod) && (live.kind !== 'Deployment' || pod.nodeName !== undefined));
-  if (changeHold !== undefined || working === undefined || isRepair) return { pendingDiagnosis, changeHold };
+  if (refusal !== undefined || working === undefined || isRepair) return { pendingDiagnosis, wait: refusal };
   const wait = waitForNode(scope, live, verdict);
   // The same edit may repair another workload, so only this one waits.
   return wait !== undefined &&
     listOwnPods(scope).some((pod) => isDown(pod) && !pods.some(({ metadata }) => metadata.uid === pod.metadata.uid))
-    ? { pendingDiagnosis, restartHold: { ...wait, health: 'progressing' } }
-    : { pendingDiagnosis, changeHold: wait };
+    ? { pendingDiagnosis, wait: { ...wait, health: 'progressing' }, isLocal: true }
+    : { pendingDiagnosis, wait };
 }
 
 /**
  * Checks the replacement of one working member of a cluster, because its node can change during the rollout.
- * `restartHold` is set while the member must keep running.
+ * `wait` is set while the member must keep running.
  */
-export function checkMemberReplacement(
-  scope: Scope,
-  live: Workload,
-  member: CachedPod,
-): Pick<CheckResult, 'restartHold'> & { readonly pendingDiagnosis?: PendingDiagnosis } {
+export function checkMemberReplacement(scope: Scope, live: Workload, member: CachedPod): CheckResult {
   const template = live.spec?.template;
   if (template === undefined || findWorkingPod([member]) === undefined || areDryRunsSkipped(scope)) return {};
   const { pendingDiagnosis, verdict } = requestDryRun(scope, live, member, template);
-  if (verdict === undefined) return { pendingDiagnosis, restartHold: {} };
-  return { pendingDiagnosis, restartHold: holdForVerdict(scope, live, verdict) ?? waitForNode(scope, live, verdict) };
+  if (verdict === undefined) return { pendingDiagnosis, wait: {} };
+  return { pendingDiagnosis, wait: holdForVerdict(scope, live, verdict) ?? waitForNode(scope, live, verdict) };
 }
 
 const describe = ({ kind, metadata }: Workload): string => `${kind}/${metadata.name}`;
@@ -256,11 +252,7 @@ function listObstacles(scope: Scope, { spec = { containers: [] } }: PodReplaceme
   );
 }
 
-function holdForVerdict(
-  scope: Scope,
-  live: Workload,
-  { rejection, misfit }: ReplacementVerdict,
-): HoldReport | undefined {
+function holdForVerdict(scope: Scope, live: Workload, { rejection, misfit }: ReplacementVerdict): Wait | undefined {
   if (rejection !== undefined && !isCheckSkipped(scope, 'admission'))
     return reportHold(
       scope,
@@ -272,7 +264,7 @@ function holdForVerdict(
   return reportHeldChange(scope, 'scheduling', 'resources or spec.nodeSelector', cause);
 }
 
-function waitForNode(scope: Scope, live: Workload, { obstacle }: ReplacementVerdict): HoldReport | undefined {
+function waitForNode(scope: Scope, live: Workload, { obstacle }: ReplacementVerdict): Wait | undefined {
   if (obstacle === undefined || isCheckSkipped(scope, 'scheduling')) return undefined;
   const message =
     `A restart of ${describe(live)} is waiting, because ${obstacle} and no other node can run the new Pod. ` +
@@ -288,7 +280,7 @@ export function isRecreated(desired: WithPodTemplate): boolean {
  * The strategy `Recreate` starts no new Pod until a Pod on a lost node has terminated. A restart therefore waits until
  * Kubernetes has replaced that Pod, and `planDetachment` has detached it.
  */
-function holdForLostPod(scope: Scope, desired: WithPodTemplate, pods: readonly CachedPod[]): HoldReport | undefined {
+function holdForLostPod(scope: Scope, desired: WithPodTemplate, pods: readonly CachedPod[]): Wait | undefined {
   if (!isRecreated(desired) || isCheckSkipped(scope, 'scheduling')) return undefined;
   const lost = pods.find((pod) => isNodeUnreachable(pod) && pod.isDetached !== true);
   if (lost === undefined) return undefined;

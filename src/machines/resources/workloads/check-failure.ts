@@ -1,4 +1,4 @@
-import type { ManagedResource, Observation } from '../../engine/managed-resource.ts';
+import type { ManagedResource, ResourceObservation } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import {
   escalatePodFailure,
@@ -10,7 +10,7 @@ import {
 } from '../pods/pods.ts';
 
 /** A problem that a check has found. Set `isTransient` if it can clear without user action. */
-export interface CheckFailure extends Pick<Observation, 'reason' | 'message' | 'available'> {
+export interface CheckFailure extends Pick<ResourceObservation, 'reason' | 'message' | 'available'> {
   readonly isTransient?: true;
 }
 
@@ -22,7 +22,7 @@ export function diagnoseExitCode<Spec>(
   scope: RenderContext<Spec>,
   id: string,
   describe: (exitCode: number) => CheckFailure | undefined,
-): Partial<Observation> | undefined {
+): Partial<ResourceObservation> | undefined {
   const pods = listWorkloadPods(scope, id);
   const failure = findPodFailure(pods) ?? findRecentlyCrashedPod(scope, pods);
   const pod = pods.find(({ metadata }) => metadata.name === failure?.involvedObject.name);

@@ -1,6 +1,6 @@
 import { memoizeByIdentity } from '../../../kube/memoize.ts';
 import { Builtin, type DaemonSet } from '../../../kube/object.ts';
-import type { Action, ExternalWatch, ManagedResource, Observation } from '../../engine/managed-resource.ts';
+import type { Action, ExternalWatch, ManagedResource, ResourceObservation } from '../../engine/managed-resource.ts';
 import {
   managedResourceName,
   type RenderContext,
@@ -278,8 +278,8 @@ const NETWORK_POLICY_HINT =
 function withNodeDiagnosis<Spec>(
   scope: RenderContext<Spec>,
   options: DaemonSetOptions<Spec>,
-  observation: Observation,
-): Observation {
+  observation: ResourceObservation,
+): ResourceObservation {
   if (observation.health !== 'progressing') return observation;
   if (observation.reason === 'PodStuckTerminating') return { ...observation, reason: 'NodePodStuckTerminating' };
   const pods = listOwnPods(scope, options).filter((pod) => !isPodNodeDown(scope, pod));

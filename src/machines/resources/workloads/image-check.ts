@@ -7,15 +7,14 @@ import * as z from 'zod';
 import { Builtin, type Workload } from '../../../kube/object.ts';
 import { isProvisioned, type Checkpoint } from '../../engine/checkpoint.ts';
 import { unkeyedHash } from '../../engine/digest.ts';
-import { withHold, withoutAction } from '../../engine/holds.ts';
 import { podTemplateImages } from '../../engine/images.ts';
 import type { ReconcilePlan } from '../../engine/kind.ts';
 import {
   expandInstances,
   unneeded,
-  type Hold,
   type ManagedResource,
-  type Observation,
+  type ResourceObservation,
+  type ActionGate,
 } from '../../engine/managed-resource.ts';
 import { cachedPerContext, type CachedPod, type RenderContext } from '../../engine/render-context.ts';
 import { wrapWithInstances } from '../for-each.ts';
@@ -26,6 +25,7 @@ import { findStuckTerminatingPod, hasPodFinished, hasPodSucceeded, listComponent
 import { isCheckSkipped, reportHeldChange } from './change-checks.ts';
 import { hasImage, specReplicas, workloadImage } from './rollout.ts';
 import { defineEntry, withEntries, type EntryUpdates } from '../../engine/checkpoint-entry.ts';
+import { withGates, observeResource, findHeldChange, withoutAction } from '../../engine/gate.ts';
 
 const id = 'image-check';
 /** The hash of the Job inputs whose images could not be pulled, or were rejected. */
@@ -68,15 +68,15 @@ export function withImageCheck<Spec extends CheckedSpec>(
   workload: ManagedResource<Spec>,
   config: ManagedResource<Spec>,
 ) {
-  const { job, hold } = defineImageCheck([workload]);
-  const holdConfig: Hold<Spec> = ({ scope, action }) =>
+  const { job, gate } = defineImageCheck([workload]);
+  const untilChecked: ActionGate<Spec>['until'] = ({ scope, action }) =>
     action.verb === 'apply' && action.cause === 'desiredState' && !job.observe(scope).completed
-      ? { health: 'ready', completed: true }
+      ? { health: 'ready', impact: { completed: true } }
       : undefined;
   return {
     job,
-    workload: withHold(workload, hold),
-    config: withHold(config, holdConfig),
+    workload: withGates(workload, gate),
+    config: withGates(config, { name: gate.name, until: untilChecked }),
   };
 }
 
@@ -91,9 +91,9 @@ export function addImageCheck<Spec extends CheckedSpec, DependencyName extends s
     .flatMap(({ resources }) => resources)
     .filter((resource) => workloadIds.includes(resource.id) || resource.id === migration?.id);
   const workloads = held.filter(({ type }) => type !== Builtin.Job);
-  const { job, hold } = defineImageCheck(workloads, migration, inspection);
+  const { job, gate } = defineImageCheck(workloads, migration, inspection);
   const wrap = (resource: ManagedResource<Spec>) => [
-    held.includes(resource) ? wrapWithInstances(resource, (each) => withHold(each, hold)) : resource,
+    held.includes(resource) ? wrapWithInstances(resource, (each) => withGates(each, gate)) : resource,
     ...(resource === held[0] ? [job] : []),
   ];
   return Object.fromEntries(
@@ -114,7 +114,7 @@ function defineImageCheck<Spec extends CheckedSpec>(
   });
   const job = imageCheckJob(listImages, inspection);
   /** Returns the cause if an image cannot be pulled, or if the inspection has rejected it. */
-  const findFailure = (scope: RenderContext<Spec>, { reason, message }: Observation): string | undefined => {
+  const findFailure = (scope: RenderContext<Spec>, { reason, message }: ResourceObservation): string | undefined => {
     if (pullFailures.has(reason)) return message;
     return reason === 'JobFailed' && inspection ? findRejection(scope, inspection) : undefined;
   };
@@ -128,14 +128,14 @@ function defineImageCheck<Spec extends CheckedSpec>(
     listCandidates(scope).filter(({ resource, live, image, isHealthy }) => {
       if (!needsNewImage(scope, resource, live, image)) return false;
       if (!isProvisioned(scope.checkpoint, scope.cr) || isCheckSkipped(scope, 'image')) return false;
-      const { health, changeHold, isUnneeded } = resource.observe(scope);
-      if (isUnneeded === true || changeHold?.stalled === true) return false;
+      const { health, isUnneeded } = observeResource(scope, resource);
+      if (isUnneeded === true || findHeldChange(scope, resource)?.stalled === true) return false;
       if (migration !== undefined) return !migration.isRejected(scope);
       // A new image may repair an unready Pod, unless it is already known that the image cannot be pulled.
       return health !== 'blocked' && (isHealthy || hasFailed(scope));
     }),
   );
-  const hold: Hold<Spec> = ({ scope, managed, action }) => {
+  const until: ActionGate<Spec>['until'] = ({ scope, managed, action }) => {
     const isWaiting = listWaiting(scope).some(({ resource }) =>
       managed.id === migration?.id ? action.verb === 'create' : resource.id === managed.id,
     );
@@ -159,11 +159,15 @@ function defineImageCheck<Spec extends CheckedSpec>(
       ...reports,
     });
   };
-  return { hold, job: { ...optional, observe, checksSpec: true as const } };
+  return { gate: { name: 'image-check', until }, job: { ...optional, observe, checksSpec: true as const } };
 }
 
 /** The Job also reports the hold, because the waiting workload can be in a later step. */
-function withReportedHold(scope: RenderContext<CheckedSpec>, observation: Observation, cause: string | undefined) {
+function withReportedHold(
+  scope: RenderContext<CheckedSpec>,
+  observation: ResourceObservation,
+  cause: string | undefined,
+) {
   if (cause === undefined) return observation;
   if (observation.reason !== 'JobFailed') return { ...observation, ...reportFailure(scope, cause) };
   // Another inspection of a rejected image would have the same result, so the Job runs again only on request.
@@ -201,7 +205,7 @@ function updateReports<Spec>(scope: RenderContext<Spec>, declared: readonly Mana
 }
 
 /** Keeps the resource from being Ready while the Pod of a canceled check is terminating, unless that Pod is stuck. */
-function waitForCanceledPod(scope: RenderContext<unknown>, observation: Observation): Observation {
+function waitForCanceledPod(scope: RenderContext<unknown>, observation: ResourceObservation): ResourceObservation {
   const pods =
     observation.isUnneeded === true ? listComponentPods(scope, id).filter((pod) => !hasPodFinished(pod)) : [];
   if (pods.length === 0) return observation;

@@ -97,8 +97,8 @@ function planRestart(scope: Scope, live: Workload, pods: readonly CachedPod[]): 
   const dueAt = getFallbackTime(renewedAt, expiresAt, stopsPodFirst(live, restarted) ? stopFirstShare : rollingShare);
   if (!hasPassed(scope, dueAt)) return { requeueAt: dueAt };
   if (!hasAllSecretKeys(scope, podSpecOf(live))) return {};
-  const { changeHold, restartHold, ...check } = checkWorkloadChange(scope, { live, pods }, restarted);
-  if ((changeHold ?? restartHold) !== undefined) return { ...check, requeueAt: scope.now + 60_000 };
+  const { wait, isLocal: _, ...check } = checkWorkloadChange(scope, { live, pods }, restarted);
+  if (wait !== undefined) return { ...check, requeueAt: scope.now + 60_000 };
   const { uid, resourceVersion } = live.metadata;
   const patch = { metadata: { uid, resourceVersion }, spec: { template: { metadata: { annotations } } } };
   const why = 'restarting the Pods with their current template, so that they load a renewed certificate';

@@ -1,7 +1,8 @@
-import { expandInstances, type ManagedResource, type Observation } from '../../engine/managed-resource.ts';
+import { expandInstances, type ManagedResource, type ResourceObservation } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { hasPodFinished, isPodTerminating, listComponentPods } from '../pods/pods.ts';
 import { isPodNodeDown } from './daemon-set.ts';
+import { observeResource } from '../../engine/gate.ts';
 
 /**
  * Returns an object that can still use the previous configuration of these workloads, such as an old credential. Pods
@@ -10,13 +11,13 @@ import { isPodNodeDown } from './daemon-set.ts';
 export function findOutdated<Spec>(
   scope: RenderContext<Spec>,
   workloads: readonly ManagedResource<Spec>[],
-): Observation['involvedObject'] | undefined {
+): ResourceObservation['involvedObject'] | undefined {
   return findUnfinishedRollout(scope, workloads) ?? findDrainingPod(scope, workloads);
 }
 
 export function findUnfinishedRollout<Spec>(scope: RenderContext<Spec>, workloads: readonly ManagedResource<Spec>[]) {
   for (const workload of expandInstances(workloads, scope)) {
-    const { health, action, isTolerated, involvedObject } = workload.observe(scope);
+    const { health, action, isTolerated, involvedObject } = observeResource(scope, workload);
     if (action !== undefined || (health !== 'ready' && isTolerated !== true)) return involvedObject;
   }
   return undefined;

@@ -1,8 +1,13 @@
 import { Builtin, type StatefulSet } from '../../../kube/object.ts';
 import { toStoredMilliValue, type Quantity } from '../../../kube/quantity.ts';
 import { Label } from '../../engine/annotations.ts';
-import { withoutAction } from '../../engine/holds.ts';
-import type { ManagedResource, Action, Observation } from '../../engine/managed-resource.ts';
+import type {
+  ManagedResource,
+  Action,
+  ResourceObservation,
+  ActionGate,
+  GateSubject,
+} from '../../engine/managed-resource.ts';
 import { selectorLabels } from '../../engine/ownership.ts';
 import { type RenderContext, type CachedPod } from '../../engine/render-context.ts';
 import { buildDeleteAction } from '../delete-action.ts';
@@ -38,6 +43,8 @@ import { statefulSetRolloutStatus } from './rollout.ts';
 import { hasRolledOut, workloadResource, type ReplicatedWorkloadOptions } from './workload.ts';
 import type { OperatorDefinition } from '../../engine/operator-definition.ts';
 import { withEntries, withWriteAheadEntries } from '../../engine/checkpoint-entry.ts';
+import { applyGates, targetOf } from '../../engine/gate.ts';
+import { applyReport } from '../../engine/report.ts';
 
 interface StatefulSetOptions<Spec> extends ReplicatedWorkloadOptions<Spec> {
   readonly service: (scope: RenderContext<Spec>) => string;
@@ -85,11 +92,9 @@ export function statefulSetResource<Spec>(options: StatefulSetOptions<Spec>): Ma
       const pods = listComponentPods(scope, options.id);
       const plan = membershipOf(scope);
       const claims = plan === undefined ? options.replicas(scope.cr.spec) : requiredClaimCount(plan.cluster);
-      const afterClaims = waitForClaims(
-        scope,
-        options.id,
-        resource.name(scope),
-        { from: liveReplicas({ live }), to: claims },
+      const afterClaims = applyGates(
+        [claimsGate(options.id, { from: liveReplicas({ live }), to: claims })],
+        targetOf(scope, resource),
         (plan === undefined ? resource : locked).observe(scope),
       );
       const observation =
@@ -114,7 +119,7 @@ export function statefulSetResource<Spec>(options: StatefulSetOptions<Spec>): Ma
       if (action !== undefined) return { ...observation, action };
       return plan?.replace === undefined
         ? replaceUnreadyPod(observation, live, pods, scope.now)
-        : replaceMember(scope, observation, live, plan.replace);
+        : replaceMember(targetOf(scope, resource), observation, live, plan.replace);
     },
   };
 }
@@ -123,10 +128,10 @@ export function statefulSetResource<Spec>(options: StatefulSetOptions<Spec>): Ma
  * Adds the cluster size to the state that the operator persists. A new size is saved before the StatefulSet is scaled.
  */
 function withRecordedSize(
-  observation: Observation,
+  observation: ResourceObservation,
   id: string,
   { cluster, replicas: next }: MembershipPlan,
-): Observation {
+): ResourceObservation {
   const replicas = liveReplicas(cluster);
   if (next === 0 && replicas === 0) return observation;
   const entry = clusterSizeEntry(id).write(next || currentClusterSize(cluster));
@@ -151,10 +156,10 @@ export function requiredClaimCount(cluster: QuorumClusterState): number {
 
 /** Marks a cluster without quorum as unavailable, even if some of its Pods are ready. */
 function withQuorumCheck(
-  observation: Observation,
+  observation: ResourceObservation,
   live: StatefulSet | undefined,
   pods: readonly CachedPod[],
-): Observation {
+): ResourceObservation {
   if (live === undefined || hasQuorum(live, pods)) return observation;
   return {
     ...observation,
@@ -167,19 +172,15 @@ function withQuorumCheck(
  * Waits to create or update a StatefulSet until this custom resource owns all the required PVCs. A StatefulSet mounts
  * any PVC with a matching name, regardless of the PVC's owner.
  */
-function waitForClaims<Spec>(
-  scope: RenderContext<Spec>,
-  id: string,
-  statefulSetName: string,
-  ordinals: { readonly from: number; readonly to: number },
-  observation: Observation,
-): Observation {
-  const { action } = observation;
-  if (action?.verb !== 'create' && action?.verb !== 'apply') return observation;
-  const claim = findMissingClaim(scope, statefulSetName, id, ordinals);
-  if (claim === undefined) return observation;
-  const message = `StatefulSet/${statefulSetName} is waiting for PersistentVolumeClaim/${claim}`;
-  return withoutAction(observation, action.verb === 'create' ? { reason: 'Waiting', message } : {});
+function claimsGate<Spec>(id: string, ordinals: { readonly from: number; readonly to: number }): ActionGate<Spec> {
+  const until: ActionGate<Spec>['until'] = ({ scope, managed, action }) => {
+    if (action.verb !== 'create' && action.verb !== 'apply') return undefined;
+    const claim = findMissingClaim(scope, managed.name(scope), id, ordinals);
+    if (claim === undefined) return undefined;
+    const message = `StatefulSet/${managed.name(scope)} is waiting for PersistentVolumeClaim/${claim}`;
+    return action.verb === 'create' ? { reason: 'Waiting', message } : {};
+  };
+  return { name: 'volumes', until };
 }
 
 function claimTemplate<Spec>(scope: RenderContext<Spec>, component: string, storage: StorageSpec) {
@@ -239,18 +240,22 @@ function replaceFailingPod(live: StatefulSet, pods: readonly CachedPod[]): Actio
 }
 
 /** Deletes the cluster member that the `Membership` workflow has selected, if its replacement can run. */
-function replaceMember(
-  scope: RenderContext<unknown>,
-  observation: Observation,
+function replaceMember<Spec>(
+  target: Omit<GateSubject<Spec>, 'observation'>,
+  observation: ResourceObservation,
   live: StatefulSet,
   member: CachedPod,
-): Observation {
-  const { restartHold, pendingDiagnosis = [] } = checkMemberReplacement(scope, live, member);
-  const checked = { ...observation, pendingDiagnosis: [observation.pendingDiagnosis ?? [], pendingDiagnosis].flat() };
-  // A pending update of the StatefulSet can end the hold, for example with a new toleration.
-  if (restartHold !== undefined) return observation.action === undefined ? { ...checked, ...restartHold } : checked;
+): ResourceObservation {
+  const { wait, pendingDiagnosis = [] } = checkMemberReplacement(target.scope, live, member);
+  const checked = applyReport(observation, { pendingDiagnosis });
+  // A pending update of the StatefulSet can end the wait, for example with a new toleration.
+  if (wait !== undefined && observation.action !== undefined) return checked;
   const why = 'replacing the outdated Pod now that all other cluster members are ready';
-  return { ...checked, action: deleteUnchangedPod(member, why) };
+  const gate = {
+    name: 'rollout-check',
+    until: () => wait && { impact: { isTolerated: checked.isTolerated === true }, ...wait },
+  };
+  return applyGates([gate], target, { ...checked, action: deleteUnchangedPod(member, why) });
 }
 
 /** How long an outdated Pod may be unready before the operator replaces it. */
@@ -261,11 +266,11 @@ const unreadyGraceMs = 120_000;
  * has not passed its startup probe may be recovering its data, and so may a cluster member. Both keep running.
  */
 function replaceUnreadyPod(
-  observation: Observation,
+  observation: ResourceObservation,
   live: StatefulSet,
   pods: readonly CachedPod[],
   now: number,
-): Observation {
+): ResourceObservation {
   if (usesOnDeleteStrategy(live) || observation.action !== undefined) return observation;
   if (live.status?.observedGeneration !== live.metadata.generation) return observation;
   const pod = pods.find(

@@ -61,7 +61,7 @@ function listHolds(
     dependencies.length > 0 &&
       `Creates objects only while the dependencies in use are Ready: ${dependencies.join(', ')}`,
     lock !== undefined && `Takes the ${lock.lock.kind} lock for ${lock.mode}`,
-    ...Object.keys(state?.holds ?? {}).map((name) => `Holds ${name}`),
+    ...(state?.gates ?? []).flatMap(({ name, delays }) => (delays ? `Holds ${delays} at the gate ${name}` : [])),
     isWorking && later.length > 0 && html`Leaves for later states: ${renderResources(later)}`,
   ].filter((hold) => hold !== false);
 }

@@ -2,7 +2,6 @@
 
 import { Label } from '../../../engine/annotations.ts';
 import { asset } from '../../../engine/asset.ts';
-import { waitingFor, withHold } from '../../../engine/holds.ts';
 import type { JobInputs } from '../../../engine/checkpoint.ts';
 import { expandInstances, type ManagedResource } from '../../../engine/managed-resource.ts';
 import type { RenderContext } from '../../../engine/render-context.ts';
@@ -16,6 +15,7 @@ import { hasTerminalPhase, isPodTerminating } from '../../../resources/pods/pods
 import { isPodNodeDown } from '../../../resources/workloads/daemon-set.ts';
 import { backendSection, cinderConfigPath, cinderHost } from './config.ts';
 import type { CinderSpec } from './spec.ts';
+import { waitingFor, withGates } from '../../../engine/gate.ts';
 
 type Scope = RenderContext<CinderSpec>;
 /** Returns a container with the image and the configuration of Cinder. */
@@ -82,8 +82,8 @@ export function cleanUpJob(
     scope.lookup
       .pods(scope.namespace, { [Label.name]: 'cinder', [Label.instance]: scope.name })
       .some((pod) => isPodTerminating(pod) && !hasTerminalPhase(pod) && !isPodNodeDown(scope, pod));
-  return withHold(
+  return withGates(
     job,
-    waitingFor(({ scope }) => (hasOldPods(scope) ? 'the rollout of the Cinder Pods' : undefined)),
+    waitingFor('rollout', ({ scope }) => (hasOldPods(scope) ? 'the rollout of the Cinder Pods' : undefined)),
   );
 }

@@ -42,7 +42,6 @@ export function defineApiCARollover(serviceIds: readonly string[], getApis: (sco
     name: 'CARollover',
     description: 'Replaces the CA of the API certificates without interrupting requests.',
     activity: 'Progressing',
-    reserves: 'nothing',
     runType: 'Rotation',
     guards: {
       'CA replaced': (scope: Scope) => observe(scope).isReplaced,

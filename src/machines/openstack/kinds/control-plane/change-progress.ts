@@ -7,7 +7,7 @@ import { isSameInputValue, type CheckpointPatch } from '../../../engine/checkpoi
 import { defineEntryPerResource } from '../../../engine/checkpoint-entry.ts';
 import { unkeyedHash } from '../../../engine/digest.ts';
 import { lifecycleOf } from '../../../engine/machine/machine-input.ts';
-import type { Action, ManagedResource, Observation } from '../../../engine/managed-resource.ts';
+import type { Action, ManagedResource, ResourceObservation } from '../../../engine/managed-resource.ts';
 import type { RenderContext } from '../../../engine/render-context.ts';
 import { dependencyUnavailable, isSettled } from '../../../engine/status/dependencies.ts';
 import { readStoredStatus, type StoredResource } from '../../../engine/status/stored-status.ts';
@@ -96,7 +96,7 @@ export function observeProgress<Spec>(
   component: ControlPlaneComponent<Spec>,
   resource: ManagedResource<Spec>,
   live: KubeObject,
-  observation: Observation,
+  observation: ResourceObservation,
 ): ComponentProgress {
   const { action } = observation;
   const applied = live.metadata.annotations?.[scope.operator.annotations.applied];
@@ -158,7 +158,7 @@ const isAvailable = (object: KubeObject): boolean =>
   dependencyUnavailable({ kind: object.kind, name: object.metadata.name, object }) === undefined;
 
 /** Returns false for a component that serves requests and only reports the fault of a dependency. */
-function isComponentFailing(live: KubeObject, { isFault }: Observation): boolean {
+function isComponentFailing(live: KubeObject, { isFault }: ResourceObservation): boolean {
   return isFault === true && (!isAvailable(live) || readStoredStatus(live)?.cause?.needs !== 'Dependency');
 }
 

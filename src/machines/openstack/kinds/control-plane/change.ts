@@ -4,7 +4,7 @@ import * as z from 'zod';
 import { heldState } from '../../../engine/approval.ts';
 import { addEntries, defineEntry } from '../../../engine/checkpoint-entry.ts';
 import { unkeyedHash } from '../../../engine/digest.ts';
-import type { Hold, ManagedResource, Observation } from '../../../engine/managed-resource.ts';
+import type { ManagedResource, ResourceObservation, ActionGate } from '../../../engine/managed-resource.ts';
 import { cachedPerContext, hasPassed, type RenderContext } from '../../../engine/render-context.ts';
 import { defineWorkflow, type Workflow, type WorkflowGuard, type WorkflowState } from '../../../engine/workflow.ts';
 import { waitingForBackupState } from '../../upgrade/upgrade-workflow.ts';
@@ -16,13 +16,15 @@ import { deferToFailedCheck } from './monitor-status.ts';
 import { isMonitorEnabled } from './monitor.ts';
 import type { ControlPlaneSpec } from './spec.ts';
 import type { ControlPlaneUpgrade } from './upgrade.ts';
+import { observeResource } from '../../../engine/gate.ts';
+import { withRunOrder } from '../../../engine/workflow-gates.ts';
 
 type Scope = RenderContext<ControlPlaneSpec>;
 
 /** A component, with its pending update and its progress. */
 interface Member extends ComponentProgress {
   readonly target: { readonly kind: string; readonly name: string };
-  readonly observation: Observation;
+  readonly observation: ResourceObservation;
 }
 
 /** The workflow, and the components that it updates. */
@@ -168,7 +170,7 @@ export function defineChange(
     'backup exists or not required': (scope) => findBackupWait(scope) === undefined,
   };
 
-  const holdQueuedUpdate: Hold<ControlPlaneSpec> = ({ scope, declarationId }) => {
+  const untilItsTurn: ActionGate<ControlPlaneSpec>['until'] = ({ scope, declarationId }) => {
     const member = entries.find(({ id }) => id === declarationId)?.observe(scope);
     if (member?.isQueued !== true || member.unorderedUpdate !== undefined) return undefined;
     const unverified = findUnverified(scope);
@@ -195,7 +197,13 @@ export function defineChange(
     const state: WorkflowState<string, string, ControlPlaneSpec> = {
       description: `${kind} checks and applies its part of the edit.`,
       runs: [id],
-      holds: { update: (subject) => findUnverified(subject.scope) && holdQueuedUpdate(subject) },
+      gates: [
+        {
+          name: 'monitor-check',
+          delays: 'update',
+          until: (pending) => findUnverified(pending.scope) && untilItsTurn(pending),
+        },
+      ],
       isSkipped: ({ cr }) => resource.isDesired?.(cr.spec) === false,
       transitions: next === undefined ? [] : [{ guard: updatedGuard(kind), target: updatingState(next.kind) }],
     };
@@ -207,7 +215,6 @@ export function defineChange(
     description: 'Checks an edit, waits for the required backup, and updates the components one at a time.',
     activity: 'Progressing',
     guards,
-    reserves: holdQueuedUpdate,
     states: {
       Idle: {
         description: 'No component is waiting for an edit, or applying one.',
@@ -244,7 +251,7 @@ export function defineChange(
 
   const resources = entries.map(({ id, kind, resource, observe }) => ({
     ...resource,
-    observe: (scope: Scope): Observation => {
+    observe: (scope: Scope): ResourceObservation => {
       const { observation, readyDigest, change, isQueued, unorderedUpdate } = observe(scope);
       // A component that fails after it was Ready still stops the edit, so keep its record while others wait.
       const isKept = change?.firstGeneration !== 0 || hasQueuedUpdate(scope);
@@ -265,12 +272,12 @@ export function defineChange(
       };
     },
   }));
-  return { workflow, resources };
+  return { workflow: withRunOrder(workflow, { name: 'component-order', until: untilItsTurn }), resources };
 }
 
 function observerOf(component: ControlPlaneComponent<ControlPlaneSpec>, resource: ManagedResource<ControlPlaneSpec>) {
   return cachedPerContext((scope: Scope): Member => {
-    const observation = resource.observe(scope);
+    const observation = observeResource(scope, resource);
     const target = { kind: resource.type.kind, name: resource.name(scope) };
     const live = scope.lookup.get(resource.type, { namespace: scope.namespace, name: target.name });
     if (live === undefined || !component.isEnabled(scope.cr.spec) || !hasBeenDeployed(live))

@@ -2,7 +2,7 @@ import * as z from 'zod';
 import type { KubeObject } from '../../../../kube/object.ts';
 import { isProvisioned } from '../../../engine/checkpoint.ts';
 import { parseSpec, type KindDefinition } from '../../../engine/kind.ts';
-import { type ManagedResource, type Observation, unneeded } from '../../../engine/managed-resource.ts';
+import { type ManagedResource, type ResourceObservation, unneeded } from '../../../engine/managed-resource.ts';
 import { buildManagedObject } from '../../../engine/ownership.ts';
 import { managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
 import { dependencyNotReady, dependencyUnavailable, isSettled } from '../../../engine/status/dependencies.ts';
@@ -17,6 +17,7 @@ import {
   withWriteAheadEntries,
   type EntryUpdates,
 } from '../../../engine/checkpoint-entry.ts';
+import { observeResource } from '../../../engine/gate.ts';
 
 /** A custom resource that the control plane creates and owns, such as its Keystone or MariaDB. */
 export interface ControlPlaneComponent<Spec> {
@@ -49,8 +50,8 @@ export interface ControlPlaneComponent<Spec> {
  * The reason why a change to a component is postponed. Set `requeueAt` if no watch event will signal the end of the
  * wait.
  */
-export type ComponentHold = Pick<Observation, 'message'> &
-  Partial<Pick<Observation, 'reason' | 'involvedObject' | 'requeueAt'>>;
+export type ComponentHold = Pick<ResourceObservation, 'message'> &
+  Partial<Pick<ResourceObservation, 'reason' | 'involvedObject' | 'requeueAt'>>;
 
 /**
  * Declares a component's custom resource as a managed resource of the control plane. The component counts as completed
@@ -90,7 +91,7 @@ export function componentResource<Spec>(component: ControlPlaneComponent<Spec>):
     // Observes the component. A disabled component loses its entries in the checkpoint (the record of completed work).
     // It therefore starts as a new component when it is enabled again.
     observe: (scope) => {
-      const observed = conditional.observe(scope);
+      const observed = observeResource(scope, conditional);
       const entry = releaseEntry(component.id);
       if (!component.isEnabled(scope.cr.spec))
         return {
@@ -117,8 +118,8 @@ export function componentResource<Spec>(component: ControlPlaneComponent<Spec>):
 function withAvailability<Spec>(
   scope: RenderContext<Spec>,
   { id, isAuxiliary, isOptionalService }: ControlPlaneComponent<Spec>,
-  { available = false, ...observation }: Observation,
-): Observation {
+  { available = false, ...observation }: ResourceObservation,
+): ResourceObservation {
   const isBeingAdded = isOptionalService && !available && scope.checkpoint.completed[id] !== 'Ready';
   return isAuxiliary === true || isBeingAdded ? observation : { ...observation, available };
 }

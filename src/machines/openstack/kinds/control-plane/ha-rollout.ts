@@ -13,6 +13,7 @@ import { checkScheduling } from '../../../resources/workloads/change-checks.ts';
 import { galeraOptionKeys } from '../mariadb/tuning.ts';
 import { applyOverrides, matchOverrides } from '../../../resources/pods/overrides.ts';
 import { withCloudPodSettings, type CloudPodSettings } from './pod-settings.ts';
+import { withReport } from '../../../resources/refinement.ts';
 
 interface AvailabilitySpec {
   readonly availability?: string | undefined;
@@ -209,7 +210,7 @@ export function defineHaRollout(
     const isUnchecked = isRevertible || (status?.availability === undefined && isPending(scope, 'MariaDB'));
     if (scope.cr.spec.availability !== 'HA' || !isUnchecked) return undefined;
     const check = checkClusterScheduling(scope, Object.fromEntries(pending));
-    return { ...check, mustWait: isRevertible || check.changeHold !== undefined };
+    return { ...check, mustWait: isRevertible || check.wait !== undefined };
   });
   const ifHa = (guard: (scope: Scope) => boolean) => (scope: Scope) =>
     scope.cr.spec.availability === 'HA' && checkStart(scope)?.mustWait !== true && guard(scope);
@@ -229,7 +230,6 @@ export function defineHaRollout(
     name: haRolloutName,
     description: 'Switches the components of a running control plane to high availability, one at a time.',
     activity: 'Progressing',
-    reserves: 'nothing',
     guards: {
       'HA conversion pending': ifHa((scope) => kinds.some((kind) => isPending(scope, kind))),
       'services pinned': ifHa((scope) =>
@@ -253,23 +253,20 @@ export function defineHaRollout(
   return {
     workflow,
     acceptedAvailability: (scope) =>
-      scope.cr.spec.availability === 'HA' && checkStart(scope)?.changeHold === undefined ? 'HA' : 'Single',
+      scope.cr.spec.availability === 'HA' && checkStart(scope)?.wait === undefined ? 'HA' : 'Single',
     findCheckResult: (scope) => {
-      const { mustWait = false, changeHold } = checkStart(scope) ?? {};
+      const { mustWait = false, wait } = checkStart(scope) ?? {};
       if (!mustWait) return undefined;
-      return changeHold?.stalled === true ? 'failed' : 'running';
+      return wait?.stalled === true ? 'failed' : 'running';
     },
-    withStartCheck: (resource) => ({
-      ...resource,
-      observe: (scope) => {
-        const { mustWait = false, changeHold, watches = [] } = checkStart(scope) ?? {};
-        const observation = { ...resource.observe(scope), watches };
-        if (!mustWait || observation.health !== 'ready') return observation;
+    withStartCheck: (resource) =>
+      withReport(resource, (scope, { health }) => {
+        const { mustWait = false, wait, watches = [] } = checkStart(scope) ?? {};
+        if (!mustWait || health !== 'ready') return { watches };
         const message = 'The conversion to high availability is starting';
         const starting = { health: 'progressing', reason: 'Waiting', message, requeueAt: scope.now + 100 } as const;
-        return { ...observation, ...(changeHold ?? starting), involvedObject: { kind: scope.kind, name: scope.name } };
-      },
-    }),
+        return { watches, ...(wait ?? starting), involvedObject: { kind: scope.kind, name: scope.name } };
+      }),
     specOverrides: (scope, kind, configured) => {
       if (scope.cr.spec.availability !== 'HA') return {};
       if (checkStart(scope)?.mustWait === true && !(kind in clusterSections)) return {};

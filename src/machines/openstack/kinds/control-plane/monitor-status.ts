@@ -4,7 +4,7 @@ import * as z from 'zod';
 import { toKubernetesTime } from '../../../../kube/time.ts';
 import { isProvisioned } from '../../../engine/checkpoint.ts';
 import { defineEntry, withEntries } from '../../../engine/checkpoint-entry.ts';
-import type { ManagedResource, Observation } from '../../../engine/managed-resource.ts';
+import type { ManagedResource, ResourceObservation } from '../../../engine/managed-resource.ts';
 import { hasPassed, managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
 import { checksConditionType, type ChecksStatus } from '../../../engine/status/checks.ts';
 import { dependencyUnavailable, isServingWithHeldChange, isSettled } from '../../../engine/status/dependencies.ts';
@@ -24,6 +24,7 @@ import {
 } from './monitor-findings.ts';
 import { isMonitorEnabled } from './monitor.ts';
 import type { ControlPlaneSpec } from './spec.ts';
+import { observeResource } from '../../../engine/gate.ts';
 
 type Scope = RenderContext<ControlPlaneSpec>;
 type Components = readonly ControlPlaneComponent<ControlPlaneSpec>[];
@@ -165,7 +166,11 @@ function assessFindings(scope: Scope, components: Components): Assessment {
 }
 
 /** Returns the fields with which the fault of a component stops hiding a failed check as the cause. */
-export function deferToFailedCheck(scope: Scope, components: Components, fault: Observation): Partial<Observation> {
+export function deferToFailedCheck(
+  scope: Scope,
+  components: Components,
+  fault: ResourceObservation,
+): Partial<ResourceObservation> {
   if (fault.isFault !== true || !isMonitorEnabled(scope.cr.spec)) return {};
   const { problem, isFault } = assessFindings(scope, components);
   if (!isFault || problem?.check === undefined) return {};
@@ -176,7 +181,7 @@ export function deferToFailedCheck(scope: Scope, components: Components, fault: 
   return isSameServer && fault.available === true ? { reason, message, involvedObject, warning: true } : {};
 }
 
-type Report = Pick<Observation, 'condition' | 'requeueAt'>;
+type Report = Pick<ResourceObservation, 'condition' | 'requeueAt'>;
 
 function reportChecks(scope: Scope, components: Components): Report {
   const type = checksConditionType;
@@ -218,7 +223,7 @@ function reportUnknown(scope: Scope, findings: Findings | undefined): Report {
  * Requests another run of a service's registration Job. The annotation lists the times of the recent requests, so the
  * limit survives the loss of the status.
  */
-function requestRepair(scope: Scope, components: Components): Pick<Observation, 'action' | 'requeueAt'> {
+function requestRepair(scope: Scope, components: Components): Pick<ResourceObservation, 'action' | 'requeueAt'> {
   const { drift = [] } = getFindings(scope) ?? {};
   const dueTimes: number[] = [];
   for (const { id, kind } of components) {
@@ -264,8 +269,8 @@ export function withFindings(
   resources: readonly ManagedResource<ControlPlaneSpec>[],
   components: Components,
 ): ManagedResource<ControlPlaneSpec>[] {
-  const observe = (scope: Scope, result: ManagedResource<ControlPlaneSpec>): Observation => {
-    const observation = result.observe(scope);
+  const observe = (scope: Scope, result: ManagedResource<ControlPlaneSpec>): ResourceObservation => {
+    const observation = observeResource(scope, result);
     if (!isMonitorEnabled(scope.cr.spec)) return withEntries(observation, incidentEntry.write(undefined));
     const { problem, isFault, requeueAt } = assessFindings(scope, components);
     const report = reportChecks(scope, components);

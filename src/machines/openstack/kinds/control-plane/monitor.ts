@@ -3,9 +3,8 @@
 import { lazy } from '../../../../kube/memoize.ts';
 import { Builtin, type ResourceType } from '../../../../kube/object.ts';
 import { durationToSeconds } from '../../../../kube/time.ts';
-import { waitingFor, withHold } from '../../../engine/holds.ts';
 import { isImageAllowed } from '../../../engine/images.ts';
-import { unneeded, type ManagedResource, type Observation } from '../../../engine/managed-resource.ts';
+import { unneeded, type ManagedResource, type ResourceObservation } from '../../../engine/managed-resource.ts';
 import { buildManagedObject } from '../../../engine/ownership.ts';
 import { cachedPerContext, managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
 import { dependencyUnavailable } from '../../../engine/status/dependencies.ts';
@@ -40,6 +39,7 @@ import { getComponent } from './components.ts';
 import { roundEntry } from './monitor-findings.ts';
 import { sectionOf, type ControlPlaneSpec } from './spec.ts';
 import { getCABundle } from '../../clients/site-cas.ts';
+import { waitingFor, withGates, observeResource } from '../../../engine/gate.ts';
 
 type Spec = ControlPlaneSpec;
 type Scope = RenderContext<Spec>;
@@ -109,12 +109,12 @@ export function monitorResources(kinds: readonly OpenStackServiceKind[]): Manage
     config: accounts.digest,
     pod: (scope) => buildPodSpec(scope, accounts.mount(scope)),
   });
-  const hold = waitingFor<Spec>(({ scope, action }) => {
+  const gate = waitingFor<Spec>('monitor-inputs', ({ scope, action }) => {
     const awaited =
       findUnsettled(scope, prerequisites) ?? (action.verb === 'create' ? findStartingService(scope, kinds) : undefined);
     return awaited && `${awaited.kind}/${awaited.name}`;
   });
-  const workload = optionalResource(withHold(deployment, hold), (scope) => {
+  const workload = optionalResource(withGates(deployment, gate), (scope) => {
     const live = getComponent(scope, keystone, 'keystone');
     return live && findPausingRestore(scope, live) ? { ...unneeded, message: 'A restore is in progress' } : undefined;
   });
@@ -125,8 +125,8 @@ function withoutEffectOnControlPlane(resource: ManagedResource<Spec>): ManagedRe
   const { desiredImage, ...optional } = optionalResource(resource, ({ cr }) =>
     isMonitorEnabled(cr.spec) ? undefined : { ...unneeded, message: 'spec.monitor.enabled is false' },
   );
-  const observe = cachedPerContext((scope: Scope): Observation => {
-    const { changeHold: _, refusesSpec: __, stalled: ___, checkpointPatch, ...observation } = optional.observe(scope);
+  const observe = cachedPerContext((scope: Scope): ResourceObservation => {
+    const { refusesSpec: __, stalled: ___, checkpointPatch, ...observation } = observeResource(scope, optional);
     // A recorded rollout would make the Deployment part of the control plane's own upgrade and recovery.
     const record = desiredImage === undefined && checkpointPatch && { checkpointPatch };
     return { ...observation, ...record, nonBlocking: true, isUnneeded: true };
@@ -165,12 +165,12 @@ function resultResources(kinds: readonly OpenStackServiceKind[]): ManagedResourc
     subjects: [{ kind: Builtin.ServiceAccount.kind, name, namespace }],
   }));
   return [
-    withHold(
+    withGates(
       declare(monitorResultId, Builtin.ConfigMap, (scope) => ({
         data: { [monitorSettingsKey]: JSON.stringify(buildSettings(scope, kinds)) },
       })),
       // The settings would omit a service that has lost its status.
-      waitingFor(({ scope }) => {
+      waitingFor('monitor-inputs', ({ scope }) => {
         const services = kinds.map((kind) => getComponent(scope, kind, kind.service.name));
         return services.some((live) => live && !readStatusCheckpoint(live)) ? 'the status of each service' : undefined;
       }),
@@ -178,9 +178,9 @@ function resultResources(kinds: readonly OpenStackServiceKind[]): ManagedResourc
     declare('monitor-service-account', Builtin.ServiceAccount, () => ({ automountServiceAccountToken: false })),
     role,
     // The API server rejects a binding to a Role that does not exist.
-    withHold(
+    withGates(
       binding,
-      waitingFor(({ scope }) => findUnsettled(scope, [role]) && 'its Role'),
+      waitingFor('monitor-role', ({ scope }) => findUnsettled(scope, [role]) && 'its Role'),
     ),
   ];
 }

@@ -84,7 +84,6 @@ export function defineTlsMigration(
     name: 'TLSMigration',
     description: 'Enables or disables TLS for the APIs of a running control plane without interrupting requests.',
     activity: 'Progressing',
-    reserves: 'nothing',
     guards: {
       'TLS mode changed': when(({ change }) => change !== undefined),
       'ready to enable TLS': when(({ change, hasReached }) => change === 'enable' && hasReached(undefined)),

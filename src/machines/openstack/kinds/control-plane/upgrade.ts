@@ -33,6 +33,7 @@ import {
 import { hasBeenDeployed } from './component-resource.ts';
 import { isOlderVersion } from '../../upgrade/downgrade-guard.ts';
 import { defineEntry, addEntries } from '../../../engine/checkpoint-entry.ts';
+import { observeResource } from '../../../engine/gate.ts';
 
 type Scope = RenderContext<ControlPlaneSpec>;
 
@@ -162,7 +163,7 @@ export function defineControlPlaneUpgrade(
       ...resource,
       observe: (scope) => {
         const isWaiting = findBackupWait(scope) !== undefined;
-        const observation = { ...resource.observe(scope), ...(isWaiting && awaitsBackup) };
+        const observation = { ...observeResource(scope, resource), ...(isWaiting && awaitsBackup) };
         const [isIdle, target] = [scope.workflowState(workflow) === 'Idle', inputs.targetRelease(scope)];
         if (isIdle && isWaiting) return observation;
         const isUpgrading = listProgress(scope).some(({ pending, isAtTarget }) => pending === 'upgrade' && isAtTarget);
@@ -460,7 +461,6 @@ function buildWorkflow(
     name: upgradeWorkflowName,
     description: 'Upgrades or rolls back the OpenStack services, one at a time.',
     activity: 'Upgrading',
-    reserves: 'nothing',
     targetVersion: targetRelease,
     isRefused: (scope) =>
       listProgress(scope).some(({ state, isAtTarget }) => isAtTarget && state === releaseRejectedState),

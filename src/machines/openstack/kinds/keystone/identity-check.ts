@@ -5,9 +5,8 @@
  */
 
 import { asset, withPythonModules } from '../../../engine/asset.ts';
-import { waitingFor, withHold } from '../../../engine/holds.ts';
 import type { ConditionInput } from '../../../engine/kind.ts';
-import type { FileTemplates, ManagedResource, Observation } from '../../../engine/managed-resource.ts';
+import type { FileTemplates, ManagedResource, ResourceObservation } from '../../../engine/managed-resource.ts';
 import { cachedPerContext, type RenderContext } from '../../../engine/render-context.ts';
 import type { SecretTemplate, SecretValueRef } from '../../../engine/secret-template.ts';
 import { ownServiceUrl } from '../../clients/api.ts';
@@ -26,11 +25,12 @@ import { secretDigest } from '../../../resources/data/secret.ts';
 import { deploymentResource } from '../../../resources/workloads/workload.ts';
 import { apiCABundleEnv } from '../../tls/api-tls.ts';
 import { ldapProbeModule } from '../../patches/registry.ts';
+import { waitingFor, withGates, observeResource } from '../../../engine/gate.ts';
 
 /** Maps the tens digit of an exit code of `check_identity.py` to the cause of the failure. */
 const causes = { 1: 'unreachable', 2: 'rejected', 3: 'misconfigured', 4: 'mappingFailed', 5: 'degraded' } as const;
 
-type Problem = Pick<Observation, 'reason' | 'message'>;
+type Problem = Pick<ResourceObservation, 'reason' | 'message'>;
 
 /** Defines the health check for one type of external server. */
 export interface IdentityCheck<Spec> {
@@ -83,9 +83,9 @@ export function identityChecks<Spec extends CheckSpec>(checks: readonly Identity
      */
     after: (earlier: readonly ManagedResource<Spec>[], bootstrap: ManagedResource<Spec>): ManagedResource<Spec>[] => {
       const awaited = [...earlier.filter(({ id }) => id === 'config' || id === 'api'), bootstrap];
-      const hold = waitingFor<Spec>(({ scope }) => findUnsettled(scope, awaited) && 'the Keystone API');
+      const gate = waitingFor<Spec>('keystone-api', ({ scope }) => findUnsettled(scope, awaited) && 'the Keystone API');
       const resources = defined.flatMap(({ resource }, index) => [...(checks[index]?.setup ?? []), resource]);
-      return [bootstrap, ...resources.map((resource) => withHold(resource, hold))];
+      return [bootstrap, ...resources.map((resource) => withGates(resource, gate))];
     },
   };
 }
@@ -136,14 +136,14 @@ function defineCheck<Spec extends CheckSpec>(check: IdentityCheck<Spec>) {
   // Exclude the check from the upgrade and from the checkpoint, by dropping `desiredImage` and `checkpointPatch`. A
   // check that fails because an external server is down must not delay an upgrade of Keystone.
   const { desiredImage: _, ...workload } = optionalWorkload(
-    withHold(
+    withGates(
       deployment,
-      waitingFor(({ scope }) => check.findPendingSetup?.(scope) && 'its registration in Keystone'),
+      waitingFor('registration', ({ scope }) => check.findPendingSetup?.(scope) && 'its registration in Keystone'),
     ),
     isEnabled,
   );
-  const observe = cachedPerContext((scope: RenderContext<Spec>): Observation => {
-    const { checkpointPatch: __, ...observation } = workload.observe(scope);
+  const observe = cachedPerContext((scope: RenderContext<Spec>): ResourceObservation => {
+    const { checkpointPatch: __, ...observation } = observeResource(scope, workload);
     return { ...observation, nonBlocking: true, isUnneeded: true };
   });
   const condition = (scope: RenderContext<Spec>): ConditionInput | undefined => {
@@ -160,7 +160,7 @@ function assessCheck<Spec>(
   scope: RenderContext<Spec>,
   check: IdentityCheck<Spec>,
   id: string,
-  { health, action, message }: Observation,
+  { health, action, message }: ResourceObservation,
 ): Omit<ConditionInput, 'type'> {
   const unknown = { status: 'Unknown', reason: 'Waiting' } as const;
   if (action !== undefined)

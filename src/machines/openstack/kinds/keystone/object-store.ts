@@ -4,7 +4,7 @@ import * as z from 'zod';
 import {
   type FileTemplates,
   type ManagedResource,
-  type Observation,
+  type ResourceObservation,
   unneeded,
 } from '../../../engine/managed-resource.ts';
 import { cachedPerContext, type RenderContext } from '../../../engine/render-context.ts';
@@ -23,6 +23,8 @@ import type { IdentityCheck } from './identity-check.ts';
 import { objectStoreCheckName, objectStoreUser, type ObjectStoreSpec } from '../../service/object-store-spec.ts';
 import { defineEntry, withEntries, withWriteAheadEntries } from '../../../engine/checkpoint-entry.ts';
 import { definePolicyDefaults } from '../../service/policy.ts';
+import { observeResource } from '../../../engine/gate.ts';
+import { causeOf } from '../../../engine/report.ts';
 
 type Spec = BaseServiceSpec & KeystoneSpec & { readonly objectStore?: ObjectStoreSpec | undefined };
 type Scope = RenderContext<Spec>;
@@ -86,8 +88,8 @@ const job = jobResource<Spec>({
     if (typeof database !== 'string') return database;
     const { objectStore } = scope.cr.spec;
     if (objectStore === undefined) return { database, action: 'remove' };
-    const { health, completed: _, ...blocked } = passwordSecret.observe(scope);
-    if (health !== 'ready') return { blocked };
+    const secret = observeResource(scope, passwordSecret);
+    if (secret.health !== 'ready') return { blocked: causeOf(secret) };
     const password = secretDigest(scope, { ...passwordRef(objectStore), providedBy: 'user' }) ?? '';
     return { database, action: 'create', ...endpointsOf(objectStore), password };
   },
@@ -120,9 +122,9 @@ const job = jobResource<Spec>({
 
 const disabledJob = optionalResource(job, () => ({ ...unneeded, message: 'spec.objectStore is not set' }));
 
-const observeJob = cachedPerContext((scope: Scope): Observation => {
-  if (!isJobNeeded(scope)) return disabledJob.observe(scope);
-  const observation = job.observe(scope);
+const observeJob = cachedPerContext((scope: Scope): ResourceObservation => {
+  if (!isJobNeeded(scope)) return observeResource(scope, disabledJob);
+  const observation = observeResource(scope, job);
   const { action, completed } = observation;
   if (scope.cr.spec.objectStore === undefined && !completed) return observation;
   // Record the registration before the Job exists, so that even an interrupted run is followed by a removal.
@@ -131,8 +133,8 @@ const observeJob = cachedPerContext((scope: Scope): Observation => {
 });
 
 function withoutEffectOnReadiness(resource: ManagedResource<Spec>): ManagedResource<Spec> {
-  const observe = (scope: Scope): Observation => {
-    const { stalled: _, ...observation } = resource.observe(scope);
+  const observe = (scope: Scope): ResourceObservation => {
+    const { stalled: _, ...observation } = observeResource(scope, resource);
     return { ...observation, nonBlocking: true, isUnneeded: true };
   };
   return { ...resource, observe };
@@ -161,7 +163,7 @@ export const objectStoreCheck: IdentityCheck<Spec> = {
   findPendingSetup: (scope) => {
     const { completed, health, warning, jobInputs, message } = observeJob(scope);
     if (completed) return undefined;
-    const secret = passwordSecret.observe(scope);
+    const secret = observeResource(scope, passwordSecret);
     if (!secret.completed) return { status: 'False', reason: secret.reason, message: secret.message };
     const hasFailed = health === 'failed' || warning === true || (jobInputs && scope.attempts[id]?.key === jobInputs);
     return hasFailed

@@ -11,7 +11,7 @@ import { mariadb } from './index.ts';
 import { Annotation } from '../../operator.ts';
 import { createRenderContext } from '../../../../../test/support/render-context.ts';
 import { lastBackupEntry, recordLatestBackup } from './backup.ts';
-import type { Observation } from '../../../engine/managed-resource.ts';
+import type { ResourceObservation } from '../../../engine/managed-resource.ts';
 
 const hourMs = 3_600_000;
 
@@ -54,7 +54,7 @@ it('forgets a recorded backup time that is in the future, because it would hide 
     kind: 'MariaDB',
     checkpoint: { entries: lastBackupEntry.write('2099-01-01T00:00:00Z') as Record<string, string> },
   });
-  const resource = recordLatestBackup({ ...mariadb.managedResources[0]!, observe: () => ({}) as Observation });
+  const resource = recordLatestBackup({ ...mariadb.managedResources[0]!, observe: () => ({}) as ResourceObservation });
   expect(resource.observe(scope).checkpointPatch?.entries).toStrictEqual({
     ...lastBackupEntry.write(undefined),
     'resource/missing-keys': undefined,

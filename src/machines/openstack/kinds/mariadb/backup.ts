@@ -12,6 +12,7 @@ import { backupJob } from '../../database/database-lock.ts';
 import { Annotation } from '../../operator.ts';
 import { durationField } from '../../../resources/field-validation.ts';
 import { durationToSeconds } from '../../../../kube/time.ts';
+import { observeResource } from '../../../engine/gate.ts';
 
 /** The spec field for the maximum age of the last backup. After that time, the `BackedUp` condition expires. */
 export const backupMaxAgeField = durationField(
@@ -86,7 +87,7 @@ export function recordLatestBackup<Spec>(resource: ManagedResource<Spec>): Manag
     observe: (scope) => {
       const entry = externalServerOf(scope.cr) === undefined ? lastBackupEntry : lastKeyBackupEntry;
       const time = findLatestBackup(scope, entry);
-      return withEntries(resource.observe(scope), {
+      return withEntries(observeResource(scope, resource), {
         ...entry.write(time),
         ...missingKeysEntry.write(findMissingKeys(scope, time)),
       });

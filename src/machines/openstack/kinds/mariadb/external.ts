@@ -5,7 +5,7 @@ import type { CelValidationRule } from '../../../engine/kind.ts';
 import {
   type FileTemplates,
   type ManagedResource,
-  type Observation,
+  type ResourceObservation,
   unneeded,
 } from '../../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
@@ -34,6 +34,7 @@ import { findUnsettled } from '../../../resources/unsettled.ts';
 import { diagnoseExitCode, type CheckFailure } from '../../../resources/workloads/check-failure.ts';
 import { deploymentResource } from '../../../resources/workloads/workload.ts';
 import { CertificateSecretID } from '../../tls/certificate-secrets.ts';
+import { observeResource } from '../../../engine/gate.ts';
 
 interface ExternalSpec extends ImageSpec, PodScheduling {
   readonly external?: ExternalServer | undefined;
@@ -201,8 +202,8 @@ export function defineExternalServer<Spec extends ExternalSpec>(config: ManagedR
   const deployment: ManagedResource<Spec> = checkDeployment;
   const hasPassed = (scope: RenderContext<Spec>): boolean => findUnsettled(scope, [config, deployment]) === undefined;
 
-  const observeCheck = (scope: RenderContext<Spec>): Observation => {
-    const [observation, { external }] = [deployment.observe(scope), scope.cr.spec];
+  const observeCheck = (scope: RenderContext<Spec>): ResourceObservation => {
+    const [observation, { external }] = [observeResource(scope, deployment), scope.cr.spec];
     if (external === undefined) return observation;
     if (hasPassed(scope)) return verifyAddress(scope, external, observation);
     if (observation.health === 'ready') return observation;
@@ -226,7 +227,7 @@ export function defineExternalServer<Spec extends ExternalSpec>(config: ManagedR
   };
 
   /** Observes the Secret `-tls`, from which the services read the CA bundle of their database server. */
-  const observeTrustedCA = (scope: RenderContext<Spec>): Observation => {
+  const observeTrustedCA = (scope: RenderContext<Spec>): ResourceObservation => {
     const [id, key, name] = [CertificateSecretID.server, 'ca.crt', config.name(scope)];
     const secret = managedResourceName(scope, id);
     const [source, trusted] = [name, secret].map((each) =>
@@ -261,7 +262,7 @@ export function defineExternalServer<Spec extends ExternalSpec>(config: ManagedR
 }
 
 /** Blocks until a user confirms a server that has replaced a volume or another address. */
-function verifyAddress(scope: Scope, server: ExternalServer, observation: Observation): Observation {
+function verifyAddress(scope: Scope, server: ExternalServer, observation: ResourceObservation): ResourceObservation {
   const uid = formatExternalDataID(getOwner(scope), server);
   const claimLabel = `the database server at ${server.host}:${server.port}`;
   const involvedObject = { kind: scope.kind, name: scope.name };

@@ -4,7 +4,7 @@ import { Label } from '../../../engine/annotations.ts';
 import {
   type ManagedResource,
   type FileTemplates,
-  type Observation,
+  type ResourceObservation,
   unneeded,
 } from '../../../engine/managed-resource.ts';
 import { managedResourceName, type Cached, type RenderContext } from '../../../engine/render-context.ts';
@@ -34,6 +34,7 @@ import { clusterMemberMounts, type ServerContainer } from '../../clustering/clus
 import type { IniSections } from '../../config/secret-encodings.ts';
 import { Annotation } from '../../operator.ts';
 import { listenAddress, usesIPv6 } from '../../../resources/network/ip-family.ts';
+import { observeResource } from '../../../engine/gate.ts';
 
 const agentScript = asset(import.meta.url, 'scripts/galera_agent.py');
 const startMemberScript = asset(import.meta.url, 'scripts/start_galera.sh');
@@ -100,11 +101,17 @@ function withoutOutdatedData<Spec extends GaleraSpec>(
     reason: 'DataReplaced',
     message: `Deployment/${proxy.name(scope)} must not run, because the Galera cluster has only outdated data`,
   }));
-  const observe = (scope: RenderContext<Spec>): Observation => {
+  const observe = (scope: RenderContext<Spec>): ResourceObservation => {
     if (!hasOnlyOutdatedData(scope, volumes) || findRestoreOfData(scope, scope.name) !== undefined)
-      return proxy.observe(scope);
+      return observeResource(scope, proxy);
     const checkpointPatch = { completed: { [proxy.id]: undefined } };
-    return { ...deleted.observe(scope), health: 'progressing', isFault: true, available: false, checkpointPatch };
+    return {
+      ...observeResource(scope, deleted),
+      health: 'progressing',
+      isFault: true,
+      available: false,
+      checkpointPatch,
+    };
   };
   return { ...proxy, observe };
 }

@@ -3,10 +3,11 @@
 import type { ManagedResource } from '../../../engine/managed-resource.ts';
 import type { RenderContext } from '../../../engine/render-context.ts';
 import { hasImage, workloadImage } from '../../../resources/workloads/rollout.ts';
-import { holdForBackup } from '../../database/backup-wait.ts';
 import { isOlderVersion, readVersionHistory } from '../../upgrade/downgrade-guard.ts';
 import { imageTag } from '../../upgrade/releases.ts';
 import { serverVersionOfImage, toServerVersion } from '../../upgrade/server-versions.ts';
+import { withGates } from '../../../engine/gate.ts';
+import { backupGate } from '../../database/backup-wait.ts';
 
 /** Makes a newer server version wait for a backup. Another tag counts as newer if a tag does not show the version. */
 export function requireBackupForUpgrade<Spec>(
@@ -23,11 +24,8 @@ export function requireBackupForUpgrade<Spec>(
     if (to !== undefined && started.some((version) => toServerVersion('MariaDB', version) === to)) return false;
     return from === undefined || to === undefined ? imageTag(current) !== imageTag(desired) : isOlderVersion(from, to);
   };
-  return {
-    ...statefulSet,
-    observe: (scope) => {
-      const observation = statefulSet.observe(scope);
-      return isPendingUpgrade(scope) ? holdForBackup(scope, observation, scope.cr, 'of MariaDB') : observation;
-    },
-  };
+  return withGates(
+    statefulSet,
+    backupGate((scope) => (isPendingUpgrade(scope) ? { mariadb: scope.cr, subject: 'of MariaDB' } : undefined)),
+  );
 }

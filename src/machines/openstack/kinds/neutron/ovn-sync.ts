@@ -23,6 +23,7 @@ import { Annotation } from '../../operator.ts';
 import { auditConditionType } from '../../service/audit.ts';
 import { patchScript } from '../../patches/load.ts';
 import { defineEntry } from '../../../engine/checkpoint-entry.ts';
+import { observeResource } from '../../../engine/gate.ts';
 
 export const ovnSyncJobId = 'ovn-sync';
 /** Exists from a restore until the northbound database has been rebuilt. */
@@ -66,7 +67,7 @@ export function ovnDatabaseSyncJob<Spec>(
   return {
     ...syncJob,
     observe: (scope) => {
-      if (scope.checkpoint.jobs[ovnSyncJobId] !== undefined) return syncJob.observe(scope);
+      if (scope.checkpoint.jobs[ovnSyncJobId] !== undefined) return observeResource(scope, syncJob);
       const jobRef = { kind: syncJob.type.kind, name: syncJob.name(scope) };
       const database = verifyDatabaseDataID(scope);
       const inputs = typeof database === 'string' ? syncJobInputs(scope, database) : undefined;

@@ -11,7 +11,7 @@ import {
 } from '../../../../../test/support/render-context.ts';
 import { ShellScriptRunner } from '../../../../../test/support/shell.ts';
 import { Builtin, type KubeObject } from '../../../../kube/object.ts';
-import type { Observation } from '../../../engine/managed-resource.ts';
+import type { ResourceObservation } from '../../../engine/managed-resource.ts';
 import type { SecretTemplate } from '../../../engine/secret-template.ts';
 import { nova } from './index.ts';
 import { prepareNodeScript } from './libvirt.ts';
@@ -21,7 +21,7 @@ function observeResource(
   spec: object,
   objects: readonly KubeObject[] = [],
   checkpoint: object = {},
-): Observation {
+): ResourceObservation {
   const resource = nova.managedResources.find((candidate) => candidate.id === id);
   if (resource === undefined) throw new Error(`no managed resource ${id}`);
   return resource.observe(

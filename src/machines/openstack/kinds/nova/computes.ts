@@ -28,6 +28,7 @@ import { libvirtDaemonSet } from './libvirt.ts';
 import { shutdownEnv } from './shutdown.ts';
 import type { NovaSpec } from './spec.ts';
 import { novaUid } from './storage.ts';
+import { observeResource } from '../../../engine/gate.ts';
 
 const computeImage = (scope: RenderContext<NovaSpec>): string => relatedServiceImage(scope, 'nova-api', 'nova-compute');
 
@@ -134,7 +135,7 @@ export function presentComputeHosts(scope: RenderContext<NovaSpec>): string[] {
 }
 
 export function areComputesSettled(scope: RenderContext<NovaSpec>): boolean {
-  const { health, reason, action, isTolerated } = activeComputes.observe(scope);
+  const { health, reason, action, isTolerated } = observeResource(scope, activeComputes);
   if (isTolerated !== true && (health !== 'ready' || reason !== 'Available')) return false;
   if (usesFakeDriver(scope)) return true;
   if (scope.lookup.isLoading?.(allNodes) === true) return false;

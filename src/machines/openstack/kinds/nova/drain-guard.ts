@@ -12,7 +12,7 @@ import { memoizeRecent } from '../../../../kube/memoize.ts';
 import { Builtin, type ResourceType } from '../../../../kube/object.ts';
 import { Label } from '../../../engine/annotations.ts';
 import { unkeyedHash } from '../../../engine/digest.ts';
-import type { ManagedResource, Observation } from '../../../engine/managed-resource.ts';
+import type { ManagedResource, ResourceObservation } from '../../../engine/managed-resource.ts';
 import { buildManagedObject, selectorLabels } from '../../../engine/ownership.ts';
 import {
   hasPassed,
@@ -34,6 +34,7 @@ import type { LibvirtSpec } from './libvirt.ts';
 import { MANAGED_BY } from '../../operator.ts';
 import { applyOverrides, listOverrides } from '../../../resources/pods/overrides.ts';
 import { defaultNodePriorityClass } from '../../pods/kolla-pod.ts';
+import { observeResource } from '../../../engine/gate.ts';
 
 const guardId = 'drain-guard';
 const guardReplicas = 2;
@@ -192,10 +193,10 @@ export function drainGuards<Spec extends LibvirtSpec>(options: {
  * checkpoint. Their size must not grow with the number of nodes.
  */
 function withActionOnly<Spec>(resource: ManagedResource<Spec>): ManagedResource<Spec> {
-  return { ...resource, observe: (scope) => keepActionOnly(resource.observe(scope)) };
+  return { ...resource, observe: (scope) => keepActionOnly(observeResource(scope, resource)) };
 }
 
-function keepActionOnly({ checkpointPatch: _, action, ...observation }: Observation): Observation {
+function keepActionOnly({ checkpointPatch: _, action, ...observation }: ResourceObservation): ResourceObservation {
   const why = 'the node has no instances left, or is no longer a compute node';
   return {
     ...observation,

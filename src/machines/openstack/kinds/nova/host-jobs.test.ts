@@ -7,7 +7,7 @@ import {
   privilegedNamespace,
 } from '../../../../../test/support/render-context.ts';
 import { Builtin, type KubeObject } from '../../../../kube/object.ts';
-import type { Observation } from '../../../engine/managed-resource.ts';
+import type { ResourceObservation } from '../../../engine/managed-resource.ts';
 import {
   emptyCheckpoint,
   isJobRunInvalidated,
@@ -34,12 +34,12 @@ class NovaHarness {
   checkpoint: Checkpoint = { ...emptyCheckpoint, jobOutputs: { 'cell-setup': 'cell' } };
   readonly #jobs = new Map<string, KubeObject>();
 
-  observe(id: string, nodes: ComputeNodes): Observation {
+  observe(id: string, nodes: ComputeNodes): ResourceObservation {
     const { ready, notReady = [], selected = ready.length + notReady.length, annotations = {} } = nodes;
     const pods = [...ready, ...notReady].map((node) => computePodOn(node, ready.includes(node)));
     const counts = { desiredNumberScheduled: selected, updatedNumberScheduled: selected };
     const status = { ...counts, numberAvailable: Math.min(selected, ready.length) };
-    const observeResource = (resourceId: string, objects: readonly KubeObject[]): Observation => {
+    const observeResource = (resourceId: string, objects: readonly KubeObject[]): ResourceObservation => {
       const resource = nova.managedResources.find((candidate) => candidate.id === resourceId);
       if (resource === undefined) throw new Error(`no managed resource ${resourceId}`);
       return resource.observe(

@@ -1,7 +1,7 @@
 import { Builtin } from '../../../../kube/object.ts';
 import { asset } from '../../../engine/asset.ts';
 import { jobOutputPatterns } from '../../job-outputs.ts';
-import { type ManagedResource, type Observation, unneeded } from '../../../engine/managed-resource.ts';
+import { type ManagedResource, type ResourceObservation, unneeded } from '../../../engine/managed-resource.ts';
 import { isJobRunInvalidated, invalidateJobRun, parseJobInputs, type JobInputs } from '../../../engine/checkpoint.ts';
 import { cachedPerContext, managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
 import { dependencyApiRef, internalApiUrl } from '../../clients/api.ts';
@@ -22,6 +22,7 @@ import { listHostsWithGuard } from './drain-guard.ts';
 import { Annotation } from '../../operator.ts';
 import { listMemberHosts, listNodesWithComputePod, listReadyComputeHosts } from './compute-hosts.ts';
 import { isHashOfHosts, isHostListHash, joinHostList, splitHostList, toHostListInput } from './host-list.ts';
+import { observeResource } from '../../../engine/gate.ts';
 
 /** Options for the Jobs that map and deregister compute hosts. Hosts are identified by their Nova host names. */
 interface ComputeHostJobOptions<Spec> {
@@ -236,7 +237,7 @@ function deregistrationJob<Spec>(
         PLACEMENT_URL: placementApiUrl(scope),
       }),
   });
-  const observeJob = (scope: RenderContext<Spec>): Observation => {
+  const observeJob = (scope: RenderContext<Spec>): ResourceObservation => {
     const jobRef = { kind: Builtin.Job.kind, name: baseJob.name(scope) };
     const notNeeded = {
       health: 'ready',
@@ -274,7 +275,7 @@ function deregistrationJob<Spec>(
       };
     }
     if (removedHosts(scope).length === 0 || !options.isComplete(scope)) return notNeeded;
-    const observation = baseJob.observe(scope);
+    const observation = observeResource(scope, baseJob);
     if (observation.action?.verb === 'create') {
       const inputs = parseJobInputs(observation.jobInputs) ?? {};
       return {
@@ -305,7 +306,7 @@ const retentionMessages: Readonly<Record<string, (hosts: string) => string>> = {
 function describeRetainedHosts<Spec>(
   scope: RenderContext<Spec>,
   retained: ReadonlyMap<string, string>,
-): Pick<Observation, 'message' | 'events'> | undefined {
+): Pick<ResourceObservation, 'message' | 'events'> | undefined {
   if (retained.size === 0) return undefined;
   const message = [
     ...Object.entries(retentionMessages).flatMap(([reason, describe]) => {

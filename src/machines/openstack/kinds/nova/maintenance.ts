@@ -4,7 +4,7 @@ import * as z from 'zod';
 import { asset, withPythonModules } from '../../../engine/asset.ts';
 import { invalidateJobRun, isJobRunInvalidated, parseJobInputs } from '../../../engine/checkpoint.ts';
 import { jobOutputPatterns } from '../../job-outputs.ts';
-import { type ManagedResource, type Observation, unneeded } from '../../../engine/managed-resource.ts';
+import { type ManagedResource, type ResourceObservation, unneeded } from '../../../engine/managed-resource.ts';
 import { cachedPerContext, hasPassed, type RenderContext } from '../../../engine/render-context.ts';
 import type { WorkflowProgress } from '../../../engine/status/workflow-status.ts';
 import { defineWorkflow } from '../../../engine/workflow.ts';
@@ -37,6 +37,7 @@ import { defineEntry, withEntries } from '../../../engine/checkpoint-entry.ts';
 import type { LibvirtSpec } from './libvirt.ts';
 import { Annotation } from '../../operator.ts';
 import { listReadyComputeHosts } from './compute-hosts.ts';
+import { observeResource } from '../../../engine/gate.ts';
 
 type Scope = RenderContext<LibvirtSpec>;
 
@@ -123,7 +124,6 @@ export const nodeMaintenance = defineWorkflow({
   name: 'NodeMaintenance',
   description: 'Disables cordoned compute nodes, and moves their instances to other nodes during a drain.',
   activity: 'Progressing',
-  reserves: 'nothing',
   guards: {
     'compute node cordoned': (scope: Scope) => hostGuard(readMaintenance(scope).cordoned, 'cordoned'),
     'compute services disabled': (scope: Scope) => readMaintenance(scope).areDisabled,
@@ -249,7 +249,7 @@ function jobInputs(scope: Scope) {
 }
 
 /** Schedules the next recount while a host is drained. */
-function withRecountTime(scope: Scope, observation: Observation): Observation {
+function withRecountTime(scope: Scope, observation: ResourceObservation): ResourceObservation {
   const { lastRun, drained } = readMaintenance(scope);
   if (drained.length === 0) return withEntries(observation, recountTimeEntry.write(undefined));
   const stored = recountTimeEntry.read(scope.checkpoint);
@@ -259,7 +259,10 @@ function withRecountTime(scope: Scope, observation: Observation): Observation {
   return withEntries({ ...observation, requeueAt }, recountTimeEntry.write(time));
 }
 
-function observeJob<Spec extends LibvirtSpec>(scope: RenderContext<Spec>, job: ManagedResource<Spec>): Observation {
+function observeJob<Spec extends LibvirtSpec>(
+  scope: RenderContext<Spec>,
+  job: ManagedResource<Spec>,
+): ResourceObservation {
   const involvedObject = { kind: job.type.kind, name: job.name(scope) };
   if (scope.workflowState(nodeMaintenance) === 'Idle')
     return { health: 'ready', completed: true, ...unneeded, message: 'No compute node is cordoned', involvedObject };
@@ -267,7 +270,7 @@ function observeJob<Spec extends LibvirtSpec>(scope: RenderContext<Spec>, job: M
     const [message, requeueAt] = ['The operator is listing the Nodes', scope.now + 1000];
     return { health: 'progressing', completed: false, reason: 'Waiting', message, involvedObject, requeueAt };
   }
-  const observation = job.observe(scope);
+  const observation = observeResource(scope, job);
   const live = getLiveJob(scope, jobId);
   if (observation.reason === 'OldRunActive' && live !== undefined && !hasSameHosts(scope, live.metadata.annotations))
     return { ...observation, ...deleteJobForRerun(live, 'a compute node was cordoned, drained or uncordoned') };
@@ -291,7 +294,7 @@ function hasSameHosts(scope: Scope, annotations: Readonly<Record<string, string>
  * instance cannot move. The report of an uncordoned host is dropped immediately, so that the next drain does not rely
  * on an outdated report of zero instances.
  */
-function withDrainReport(scope: Scope, observation: Observation): Observation {
+function withDrainReport(scope: Scope, observation: ResourceObservation): ResourceObservation {
   const { checkpointPatch, health, reason, message } = observation;
   const { reports } = readMaintenance(scope);
   const latest = parseDrainReport(checkpointPatch?.jobOutputs?.[jobId]);
@@ -324,7 +327,7 @@ function withDrainReport(scope: Scope, observation: Observation): Observation {
  * two ready guard Pods, and a cordoned host needs one until it is empty. A condition that `observation` already has
  * takes precedence, unless a cordoned host is unguarded.
  */
-function withGuardWarning(scope: Scope, observation: Observation): Observation {
+function withGuardWarning(scope: Scope, observation: ResourceObservation): ResourceObservation {
   const { cordoned, drained } = readMaintenance(scope);
   const ready = new Set(listReadyComputeHosts(scope));
   const hosts = listComputeHosts(scope).filter(

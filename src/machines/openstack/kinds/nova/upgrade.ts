@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { Builtin } from '../../../../kube/object.ts';
-import { type ManagedResource, type Observation, unneeded } from '../../../engine/managed-resource.ts';
+import { type ManagedResource, type ResourceObservation, unneeded } from '../../../engine/managed-resource.ts';
 import { asset } from '../../../engine/asset.ts';
 import { managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
 import { databaseJobMutex, type DatabaseSpec } from '../../database/database.ts';
@@ -14,6 +14,7 @@ import type { ContainerOptions } from '../../../resources/pods/pod-spec.ts';
 import { kollaVenvBinary, withRelaxedPythonGc } from '../../pods/service-container.ts';
 import { novaConfigPath } from './config.ts';
 import { defineEntry, withEntries, withWriteAheadEntries } from '../../../engine/checkpoint-entry.ts';
+import { observeResource } from '../../../engine/gate.ts';
 
 const versionsJobId = 'compute-versions';
 const migrationsJobId = 'online-migrations';
@@ -107,7 +108,7 @@ export function withReleaseRecorded<Spec extends ImageSpec>(workload: ManagedRes
   return {
     ...workload,
     observe: (scope) => {
-      const observation = workload.observe(scope);
+      const observation = observeResource(scope, workload);
       const isTracked = isUpgrading(scope) || controlReleaseEntry.read(scope.checkpoint) !== undefined;
       return isTracked
         ? withWriteAheadEntries(observation, controlReleaseEntry.write(desiredRelease(scope)))
@@ -137,7 +138,7 @@ export function checkPreviousUpgradeFinished<Spec extends ImageSpec>(
   return {
     blocked: {
       stalled: true,
-      refusesSpec: true,
+      impact: { refusesSpec: true },
       reason: 'IncompatibleRelease',
       message,
       involvedObject: { kind: scope.kind, name: scope.name },
@@ -174,9 +175,9 @@ export function computeVersionCheckJob<Spec extends ImageSpec>({
     ...checkJob,
     observe: (scope) => {
       const jobRef = { kind: checkJob.type.kind, name: checkJob.name(scope) };
-      const observation: Observation =
+      const observation: ResourceObservation =
         isUpgrading(scope) || scope.checkpoint.jobs[versionsJobId] !== undefined
-          ? checkJob.observe(scope)
+          ? observeResource(scope, checkJob)
           : {
               health: 'ready',
               completed: true,

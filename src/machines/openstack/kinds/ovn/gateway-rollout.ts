@@ -5,8 +5,7 @@
 import { isSameImage } from '../../../../kube/difference.ts';
 import { Builtin } from '../../../../kube/object.ts';
 import { KubernetesLabel } from '../../../engine/annotations.ts';
-import { waitingFor } from '../../../engine/holds.ts';
-import { expandInstances, type Hold, type ManagedResource } from '../../../engine/managed-resource.ts';
+import { expandInstances, type ManagedResource, type ActionGate } from '../../../engine/managed-resource.ts';
 import {
   cachedPerContext,
   hasPassed,
@@ -30,6 +29,7 @@ import {
 import { workloadImage } from '../../../resources/workloads/rollout.ts';
 import { listComponentPods } from '../../../resources/pods/pods.ts';
 import { listGatewayPods, openVSwitchAgent, ovnControllerId, type NodeNetworkSpec } from './node-network.ts';
+import { waitFor } from '../../../engine/gate.ts';
 
 /** One agent on the reachable gateway nodes. */
 interface Agent<Spec> {
@@ -61,9 +61,10 @@ export function defineGatewayRollout<Spec extends NodeNetworkSpec>(
       return gateways !== undefined && test(gateways, scope);
     };
   };
-  const holdAgent =
-    (name: 'openVSwitch' | 'controller', awaited: string): Hold<Spec> =>
-    (pending) => {
+  const agentGate = (name: 'openVSwitch' | 'controller', delays: string, awaited: string): ActionGate<Spec> => ({
+    name: 'gateway-rollout',
+    delays,
+    until: (pending) => {
       const { scope, managed, action, observation } = pending;
       const gateways = getGateways(scope);
       const own = gateways?.[name].rollouts.find(({ group }) => group.id === managed.id);
@@ -72,11 +73,12 @@ export function defineGatewayRollout<Spec extends NodeNetworkSpec>(
       if (isCheckSkipped(scope, 'canary') && isAffinityChanged(action.object, own.live)) return undefined;
       const deadlines = [...gateways.openVSwitch.pods, ...gateways.controller.pods].map(brokenAt);
       const requeueAt = Math.min(observation.requeueAt ?? Infinity, ...deadlines.filter((time) => time > scope.now));
-      const report = waitingFor<Spec>(() => `${awaited} to be updated and ready on all gateway nodes`)(pending);
-      return { ...report, ...(requeueAt !== Infinity && { requeueAt }) };
-    };
-  const holdOpenVSwitch = { [openVSwitchAgent.displayName]: holdAgent('openVSwitch', 'ovn-controller') };
-  const holdControllers = { 'ovn-controller': holdAgent('controller', openVSwitchAgent.displayName) };
+      const wait = waitFor(pending, `${awaited} to be updated and ready on all gateway nodes`);
+      return { ...wait, ...(requeueAt !== Infinity && { requeueAt }) };
+    },
+  });
+  const openVSwitchGate = agentGate('openVSwitch', openVSwitchAgent.displayName, 'ovn-controller');
+  const controllerGate = agentGate('controller', 'ovn-controller', openVSwitchAgent.displayName);
 
   return defineWorkflow<Spec, string, string>({
     name: 'GatewayRollout',
@@ -97,7 +99,7 @@ export function defineGatewayRollout<Spec extends NodeNetworkSpec>(
       },
       WaitingForGateways: {
         description: 'An update waits until the other agent is ready on all gateways.',
-        holds: { ...holdOpenVSwitch, ...holdControllers },
+        gates: [openVSwitchGate, controllerGate],
         transitions: [
           { guard: 'neither agent can wait', target: 'UpdatingBothAgents' },
           { guard: 'Open vSwitch may restart', target: 'UpdatingOpenVSwitch' },
@@ -106,11 +108,11 @@ export function defineGatewayRollout<Spec extends NodeNetworkSpec>(
       },
       UpdatingOpenVSwitch: {
         description: 'Open vSwitch is updated. The gateways keep their ovn-controller Pods.',
-        holds: holdControllers,
+        gates: [controllerGate],
       },
       UpdatingControllers: {
         description: 'ovn-controller is updated on the gateways. Open vSwitch keeps its Pods.',
-        holds: holdOpenVSwitch,
+        gates: [openVSwitchGate],
       },
       UpdatingBothAgents: { description: 'Both agents are updated, because an update may be a repair or has started.' },
     },

@@ -13,7 +13,7 @@ import {
 } from '../../../../../test/support/render-context.ts';
 import { ShellScriptRunner } from '../../../../../test/support/shell.ts';
 import { Builtin, type KubeObject } from '../../../../kube/object.ts';
-import type { Observation } from '../../../engine/managed-resource.ts';
+import type { ResourceObservation } from '../../../engine/managed-resource.ts';
 import { ovnNetwork } from './index.ts';
 import { renderTemplate } from '../../../../../test/support/secret-template.ts';
 
@@ -33,7 +33,7 @@ function observeResource(
   id: string,
   spec: object = {},
   objects: readonly KubeObject[] = [privilegedNamespace, southbound, ...certificates],
-): Observation {
+): ResourceObservation {
   const resource = ovnNetwork.managedResources.find((candidate) => candidate.id === id);
   if (resource === undefined) throw new Error(`no managed resource ${id}`);
   const parsed = ovnNetwork.declaration.spec.parse(spec);

@@ -1,13 +1,13 @@
 /** Refuses an OVN upgrade that skips an LTS version, because the new ovn-controller may not understand the old databases. */
 
-import { withHold } from '../../../engine/holds.ts';
 import type { ReconcilePlan } from '../../../engine/kind.ts';
-import type { Hold } from '../../../engine/managed-resource.ts';
 import { cachedPerContext, type RenderContext } from '../../../engine/render-context.ts';
 import { findRequiredVersion, serverVersionOfImage } from '../../upgrade/server-versions.ts';
 import { listOtherImages } from '../../upgrade/workload-images.ts';
 import { wrapWithInstances } from '../../../resources/for-each.ts';
 import { isCheckSkipped } from '../../../resources/workloads/change-checks.ts';
+import type { ActionGate } from '../../../engine/managed-resource.ts';
+import { withGates } from '../../../engine/gate.ts';
 
 const versionOf = (image: string | undefined) => serverVersionOfImage('OVN', image);
 
@@ -24,14 +24,14 @@ export function addUpgradePathCheck<Spec>(steps: ReconcilePlan<Spec, never>['ste
     );
     return skipped === undefined || isCheckSkipped(scope, 'upgrade') ? undefined : skipped.message;
   });
-  const hold: Hold<Spec> = ({ scope }) => {
+  const until: ActionGate<Spec>['until'] = ({ scope }) => {
     const message = findRejection(scope);
     if (message === undefined) return undefined;
     // The `skip-checks` annotation of a control plane does not trigger a reconcile.
     return {
       health: 'blocked',
       stalled: true,
-      refusesSpec: true,
+      impact: { refusesSpec: true },
       reason: 'IncompatibleRelease',
       message,
       requeueAt: scope.now + 60_000,
@@ -39,7 +39,9 @@ export function addUpgradePathCheck<Spec>(steps: ReconcilePlan<Spec, never>['ste
   };
   const entries = Object.entries(steps).map(([name, step]) => {
     const resources = step.resources.map((resource) =>
-      workloadIds.includes(resource.id) ? wrapWithInstances(resource, (each) => withHold(each, hold)) : resource,
+      workloadIds.includes(resource.id)
+        ? wrapWithInstances(resource, (each) => withGates(each, { name: 'upgrade-path', until }))
+        : resource,
     );
     return [name, { ...step, resources }] as const;
   });

@@ -1,5 +1,6 @@
 import type { ManagedResource } from '../../../engine/managed-resource.ts';
 import { findUnreadyPod, listComponentPods } from '../../../resources/pods/pods.ts';
+import { observeResource } from '../../../engine/gate.ts';
 
 /** Matches the name of the metric that `readiness_probe.sh` prints during an alarm. */
 const alarmMetric = /\brabbitmq_alarms_[a-z_]+(?= 1)/;
@@ -12,7 +13,7 @@ export function withAlarmCheck<Spec>(statefulSet: ManagedResource<Spec>): Manage
   return {
     ...statefulSet,
     observe: (scope) => {
-      const observation = statefulSet.observe(scope);
+      const observation = observeResource(scope, statefulSet);
       if (observation.health !== 'progressing') return observation;
       const pod = findUnreadyPod(listComponentPods(scope, statefulSet.id));
       if (pod?.uid === undefined) return observation;

@@ -12,6 +12,7 @@ import { jobResource } from '../../../resources/jobs/job.ts';
 import { optionalResource } from '../../../resources/optional-resource.ts';
 import { minimalResourceRequests, type PodScheduling } from '../../../resources/pods/pod-spec.ts';
 import { parseQuantity } from '../../../../kube/quantity.ts';
+import { observeResource } from '../../../engine/gate.ts';
 
 const defaultQueueSize = '64Mi';
 
@@ -145,7 +146,7 @@ export function notificationsJob<S extends Spec>(
     ...optional,
     // Forget the run while notifications are off, because an administrator may then delete the virtual host.
     observe: (scope) => ({
-      ...optional.observe(scope),
+      ...observeResource(scope, optional),
       ...(isUnused(scope.cr.spec) && { checkpointPatch: { jobs: { [jobId]: undefined } } }),
     }),
   };

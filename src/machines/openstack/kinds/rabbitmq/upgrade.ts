@@ -1,6 +1,6 @@
 /** The `Upgrade` workflow of RabbitMQ. It runs once for each version on the path (ADR 11). */
 
-import { unneeded, type ManagedResource } from '../../../engine/managed-resource.ts';
+import { unneeded, type ManagedResource, type ActionGate } from '../../../engine/managed-resource.ts';
 import type { RenderContext } from '../../../engine/render-context.ts';
 import { defineWorkflow, type Workflow } from '../../../engine/workflow.ts';
 import { rabbitmqAdminContainer } from '../../credentials/rabbitmq-user.ts';
@@ -19,6 +19,8 @@ import {
   type BrokerSpec,
 } from './upgrade-path.ts';
 import { withEntries } from '../../../engine/checkpoint-entry.ts';
+import { withRunOrder } from '../../../engine/workflow-gates.ts';
+import { observeResource } from '../../../engine/gate.ts';
 
 type Scope = RenderContext<BrokerSpec>;
 
@@ -63,7 +65,10 @@ export function withUpgradePath<Spec extends BrokerSpec>(statefulSet: ManagedRes
       const image = memberImage(scope);
       const { startedImages } = readVersionHistory(scope, statefulSet.id, scope.name);
       const hasStarted = !isRejected(scope) && startedImages.some((each) => imageTag(each) === imageTag(image));
-      const observation = withEntries(guarded.observe(scope), hasStarted ? startedImageEntry.write(image) : {});
+      const observation = withEntries(
+        observeResource(scope, guarded),
+        hasStarted ? startedImageEntry.write(image) : {},
+      );
       if (getUpgradeStep(scope).phase === undefined && !isRejected(scope)) return observation;
       // The `skip-checks` annotation of a control plane does not trigger a reconcile.
       const requeueAt = Math.min(observation.requeueAt ?? Infinity, scope.now + 60_000);
@@ -79,7 +84,7 @@ export function withUpgradePath<Spec extends BrokerSpec>(statefulSet: ManagedRes
 export function defineBrokerUpgrade<Spec extends BrokerSpec>(statefulSet: ManagedResource<Spec>): Workflow<Spec> {
   const canEnableFlags = (scope: RenderContext<Spec>): boolean => {
     if (getUpgradeStep(scope).needsFlags !== true) return false;
-    const { health, action } = statefulSet.observe(scope);
+    const { health, action } = observeResource(scope, statefulSet);
     return health === 'ready' && action === undefined;
   };
   const report = (activity: string) => (scope: Scope) => {
@@ -88,7 +93,13 @@ export function defineBrokerUpgrade<Spec extends BrokerSpec>(statefulSet: Manage
     return { message: `The operator ${activity} RabbitMQ ${version}${rest}` };
   };
   const enablesFlags = { runs: [jobId], progress: report('enables the feature flags of') };
-  return defineWorkflow<Spec, string, string>({
+  const until: ActionGate<Spec>['until'] = ({ scope, managed, action }) => {
+    if (managed.id !== jobId || action.verb !== 'create') return undefined;
+    const message = `Job/${managed.name(scope)} is waiting until all members are ready and run RabbitMQ ${memberVersion(scope)}`;
+    // Count the Job as complete, so that the status reports the members that it waits for.
+    return { health: 'absent', reason: 'Waiting', message, impact: { completed: true } };
+  };
+  const workflow = defineWorkflow<Spec, string, string>({
     name: upgradeWorkflowName,
     description: 'Upgrades RabbitMQ and enables its feature flags. The states repeat for each required version.',
     activity: 'Upgrading',
@@ -101,12 +112,6 @@ export function defineBrokerUpgrade<Spec extends BrokerSpec>(statefulSet: Manage
       'current flags enabled': (scope) =>
         hasNewVersion(scope) && { satisfied: true, message: `The next version is RabbitMQ ${memberVersion(scope)}` },
       'members upgraded': (scope) => hasNewVersion(scope) && canEnableFlags(scope),
-    },
-    reserves: ({ scope, managed, action }) => {
-      if (managed.id !== jobId || action.verb !== 'create') return undefined;
-      const message = `Job/${managed.name(scope)} is waiting until all members are ready and run RabbitMQ ${memberVersion(scope)}`;
-      // Count the Job as complete, so that the status reports the members that it waits for.
-      return { health: 'absent', completed: true, reason: 'Waiting', message };
     },
     states: {
       Idle: {
@@ -139,4 +144,5 @@ export function defineBrokerUpgrade<Spec extends BrokerSpec>(statefulSet: Manage
       },
     },
   });
+  return withRunOrder(workflow, { name: 'upgrade-order', until });
 }

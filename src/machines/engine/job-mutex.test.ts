@@ -1,8 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { createRenderContext } from '../../../test/support/render-context.ts';
 import { Builtin } from '../../kube/object.ts';
-import type { ManagedResource, Action, Observation, JobLock } from './managed-resource.ts';
-import { JobLocks } from './job-locks.ts';
+import type { ManagedResource, Action, ResourceObservation, JobLock } from './managed-resource.ts';
+import { createMutexGate } from './job-mutex.ts';
+import { applyGates, targetOf } from './gate.ts';
 
 type HolderState = ReturnType<JobLock<unknown>['holderState']>;
 
@@ -29,7 +30,7 @@ function jobs(states: Readonly<Record<string, HolderState>>): ManagedResource<un
 }
 
 /** Returns the observation of a Job that needs to run. */
-function pendingJob(id: string): Observation {
+function pendingJob(id: string): ResourceObservation {
   const object = { apiVersion: 'batch/v1', kind: 'Job', metadata: { name: `a-${id}`, namespace: 'ns' } };
   return {
     health: 'absent',
@@ -47,9 +48,9 @@ function pendingJob(id: string): Observation {
  */
 function outcomes(states: Readonly<Record<string, HolderState>>): string[] {
   const resources = jobs(states);
-  const locks = new JobLocks(resources, scope);
+  const gates = [createMutexGate(resources)];
   return resources.map((managed) => {
-    const { action, reason, message } = locks.guard(managed, managed.observe(scope));
+    const { action, reason, message } = applyGates(gates, targetOf(scope, managed), managed.observe(scope));
     if (action?.verb === 'create') return 'starts';
     if (action?.verb === 'delete') return `deletes ${action.ref.name} to get the lock`;
     const others = resources.filter((other) => other !== managed).map((other) => `Job/${other.name(scope)}`);
@@ -57,7 +58,7 @@ function outcomes(states: Readonly<Record<string, HolderState>>): string[] {
   });
 }
 
-describe('JobLocks', () => {
+describe('the mutex of Jobs', () => {
   it('starts the first Job and makes the others wait', () => {
     expect(outcomes({ create: undefined, sync: undefined })).toEqual(['starts', 'Waiting: Job/a-create']);
   });
@@ -80,7 +81,9 @@ describe('JobLocks', () => {
     const other = { ...sync, lock: { name: 'catalog', holderState: () => undefined } };
     const { lock: _, ...unlocked } = sync;
     for (const managed of [other, unlocked]) {
-      expect(new JobLocks([create, managed], scope).guard(managed, pendingJob('sync')).action?.verb).toBe('create');
+      expect(
+        applyGates([createMutexGate([create, managed])], targetOf(scope, managed), pendingJob('sync')).action?.verb,
+      ).toBe('create');
     }
   });
 
@@ -90,6 +93,6 @@ describe('JobLocks', () => {
       ManagedResource<unknown>,
     ];
     const { action: _, ...observation } = pendingJob('sync');
-    expect(new JobLocks([create, sync], scope).guard(sync, observation)).toEqual(observation);
+    expect(applyGates([createMutexGate([create, sync])], targetOf(scope, sync), observation)).toEqual(observation);
   });
 });
