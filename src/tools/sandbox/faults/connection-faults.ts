@@ -29,7 +29,7 @@ export type WatchEventEffect =
   | { readonly type: 'disconnect' | 'expire' | 'silence' | 'repeat' | 'crash' }
   | { readonly type: 'delay'; readonly ms: number };
 
-interface RequestFault {
+export interface RequestFault {
   readonly appliesTo: 'request';
   /** The requests for which a real API server or network can produce the fault. */
   readonly requests: readonly RequestType[];
@@ -37,7 +37,7 @@ interface RequestFault {
   readonly effect: RequestEffect;
 }
 
-interface WatchEventFault {
+export interface WatchEventFault {
   readonly appliesTo: 'watch event';
   readonly description: string;
   readonly effect: WatchEventEffect;

@@ -26,7 +26,7 @@ interface PodFaultOptions {
   readonly componentLog?: string;
 }
 
-interface PodFault extends Fault<'Pods', FaultControls, PodTarget>, PodFaultOptions {
+export interface PodFault extends Fault<'Pods', FaultControls, PodTarget>, PodFaultOptions {
   readonly behavior: PodBehavior;
 }
 
