@@ -89,9 +89,12 @@ export function observeResource<Spec>(
   scope: RenderContext<Spec>,
   resource: ManagedResource<Spec>,
 ): ResourceObservation {
-  const observation = resource.observe(scope);
-  if (observation.action === undefined) return observation;
-  return applyGates(listGates(scope, resource, 'until'), targetOf(scope, resource), observation);
+  const planned = resource.observe(scope);
+  const observation =
+    planned.action === undefined
+      ? planned
+      : applyGates(listGates(scope, resource, 'until'), targetOf(scope, resource), planned);
+  return resource.isBackground ? { isUnneeded: true, ...observation, nonBlocking: true, stalled: false } : observation;
 }
 
 /** Returns the wait of a check of the resource that keeps the spec from being accepted. */

@@ -51,7 +51,7 @@ export function listStepFaultTargets(kind: KindDefinition, kinds: readonly KindD
   // in an empty cluster, it is unnecessary or disabled.
   const isRequired = (resource: ManagedResource<unknown>) => {
     if (resource.verb === 'require') return true;
-    if (resource.isForeign === true) return false;
+    if (resource.isForeign === true || resource.isBackground === true) return false;
     const { completed, nonBlocking } = resource.observe(scope);
     return !completed && nonBlocking !== true;
   };
