@@ -1368,7 +1368,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Memcached, Designate, Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat, Manila, Octavia and Horizon, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3. Otherwise the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 5
@@ -1606,7 +1606,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Memcached, Designate, Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat, Manila, Octavia and Horizon, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3. Otherwise the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 5
@@ -1773,7 +1773,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Memcached, Designate, Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat, Manila, Octavia and Horizon, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 2. Otherwise the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 3
@@ -2074,7 +2074,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Memcached, Designate, Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat, Manila, Octavia and Horizon, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 3. Otherwise the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -2928,7 +2928,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Memcached, Designate, Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat, Manila, Octavia and Horizon, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 2. Otherwise the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -3260,7 +3260,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Memcached, Designate, Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat, Manila, Octavia and Horizon, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 2, unless the API stores data on a PersistentVolumeClaim. Otherwise the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -3645,7 +3645,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Memcached, Designate, Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat, Manila, Octavia and Horizon, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 2. Otherwise the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -4039,7 +4039,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Memcached, Designate, Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat, Manila, Octavia and Horizon, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 2. Otherwise the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -4286,7 +4286,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Memcached, Designate, Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat, Manila, Octavia and Horizon, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 2. Otherwise the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -4683,7 +4683,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Memcached, Designate, Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat, Manila, Octavia and Horizon, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 2. Otherwise the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -5077,7 +5077,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Memcached, Designate, Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat, Manila, Octavia and Horizon, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 2. Otherwise the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -5315,7 +5315,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Memcached, Designate, Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat, Manila, Octavia and Horizon, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 2. Otherwise the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -5610,7 +5610,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Memcached, Designate, Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat, Manila, Octavia and Horizon, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 2. Otherwise the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -5942,7 +5942,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Memcached, Designate, Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat, Manila, Octavia and Horizon, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 2. Otherwise the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32
@@ -6202,7 +6202,7 @@ spec:
                   type: object
                   properties:
                     replicas:
-                      description: Number of Pods for this component. If spec.availability is HA, the default is 3 for MariaDB, RabbitMQ and Keystone, and 2 for Memcached, Designate, Glance, Cinder, Placement, Neutron, Nova, Barbican, Heat, Manila, Octavia and Horizon, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
+                      description: Number of Pods for this component. If spec.availability is HA, the default is 2. Otherwise the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.
                       type: integer
                       minimum: 0
                       maximum: 32

@@ -550,7 +550,7 @@ spec:
                       minItems: 1
                       maxItems: 24
                       type: array
-                      description: Exchanges to which services publish. Each one gets its own user. An exchange has the name of its service, except that Cinder and Manila use openstack.
+                      description: Exchanges to which services publish. Each one gets its own user. An exchange is the control_exchange of its service, such as nova for Nova and openstack for Cinder.
                       items:
                         type: string
                         maxLength: 32

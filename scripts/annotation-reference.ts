@@ -61,7 +61,7 @@ const annotations: Readonly<Record<keyof typeof Annotation, Entry>> = {
       'Confirms that a volume contains [restored data](../operate/manual-backup.md), or that you accept an empty volume. `moved` confirms the current data at a [new address](../configure/external-database.md#change-the-address), and does not rebuild OVN. Take the ID from the condition message or from `status.dataID`. If you annotate a MariaDB resource, the operator then reruns the setup Jobs. To confirm the same ID again, add a suffix, as in `=restored:2`. A suffix that is an OpenStack release, as in `=restored:2025.1`, specifies the release from which the restored database dump was taken.',
   },
   acceptStorageChange: {
-    on: 'A Glance, Cinder, Manila or Nova resource that reports `StorageChangeUnconfirmed`',
+    on: 'A service that reports `StorageChangeUnconfirmed`',
     value: 'The `metadata.generation` of that resource',
     description:
       'Confirms that the service may [stop using a storage location](../operate/change-storage.md). Images, volumes or instance disks that remain there become unusable. The operator does not delete them. The value applies to one version of the spec, so it cannot confirm a later change.',
@@ -102,7 +102,7 @@ const annotations: Readonly<Record<keyof typeof Annotation, Entry>> = {
       'Lifts the [deletion protection](../concepts/deletion.md#deletion-protection) of the whole cloud, or of that object. `kubectl openstack teardown` sets it.',
   },
   audit: {
-    on: 'Glance, Cinder, Manila and Nova',
+    on: 'A service that stores images, volumes, shares or instances',
     value: newValue,
     description: 'Runs the [audit](../operate/after-restore.md) of the service. `kubectl openstack audit` sets it.',
   },

@@ -32,7 +32,7 @@ const links = findInPages(relativeLink).map(({ page, match: [, text = '', path =
 
 it('mentions only repository paths that exist', () => {
   const mentions = findInPages(repositoryPath).map(({ page, match: [path] }) => ({ page, path }));
-  expect(mentions).toContainEqual({ page: 'ARCHITECTURE.md', path: 'src/machines/openstack/kinds/placement.ts' });
+  expect(mentions).toContainEqual({ page: 'ARCHITECTURE.md', path: 'src/machines/openstack/kinds/placement/index.ts' });
   expect(mentions.filter(({ path }) => !existsSync(path) && !examplePaths.includes(path))).toEqual([]);
 });
 

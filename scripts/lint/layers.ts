@@ -45,9 +45,15 @@ const openStackLayers = [
 
 /** The files of other kinds that a kind may import. The control plane and the list of services may import all. */
 const importsBetweenKinds: Readonly<Record<string, readonly string[]>> = {
-  horizon: ['keystone/oidc-spec.ts'],
+  horizon: ['keystone/oidc-spec.ts', 'services.ts'],
   neutron: ['designate/client.ts', 'ovn/node-agents.ts'],
-  nova: ['cinder/client.ts', 'neutron/client.ts', 'neutron/metadata-agent.ts', 'ovn/node-agents.ts', 'placement.ts'],
+  nova: [
+    'cinder/client.ts',
+    'neutron/client.ts',
+    'neutron/metadata-agent.ts',
+    'ovn/node-agents.ts',
+    'placement/client.ts',
+  ],
   octavia: ['neutron/ovn-sync.ts'],
 };
 

@@ -33,7 +33,7 @@ tester.run(
       ['runtime/a.ts', "await import('../tools/web/web.ts')"],
       ['machines/engine/a.ts', "export * from '../index.ts'"],
       ['machines/engine/a.ts', "import '../../kube/clock.ts'"],
-      ['tools/cli/a.ts', `import '../../${os}/kinds/placement.ts'`],
+      ['tools/cli/a.ts', `import '../../${os}/kinds/placement/index.ts'`],
       [`${os}/config/a.ts`, "import type { A } from '../service/policy.ts'"],
       [`${os}/tls/a.ts`, "export { a } from '../upgrade/releases.ts'"],
       [`${os}/service/a.ts`, "import '../unlisted/a.ts'"],

@@ -5,9 +5,11 @@ import { openStackInventory } from './openstack/inventory/index.ts';
 import { infrastructureComponents } from './openstack/kinds/control-plane/components.ts';
 import { defineControlPlane } from './openstack/kinds/control-plane/index.ts';
 import { sortByUpgradeOrder } from './openstack/kinds/control-plane/service-order.ts';
+import { horizon } from './openstack/kinds/horizon/index.ts';
 import { mariadb } from './openstack/kinds/mariadb/index.ts';
 
-const services = sortByUpgradeOrder(Object.values(registeredServices));
+/** The OpenStack services, in upgrade order. */
+export const services = sortByUpgradeOrder([...Object.values(registeredServices), horizon]);
 
 export const openStackControlPlane = defineControlPlane(services);
 

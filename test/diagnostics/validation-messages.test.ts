@@ -1,22 +1,22 @@
 import { expect, it } from 'vitest';
 import { kinds } from '../../src/machines/index.ts';
-import * as services from '../../src/machines/openstack/kinds/services.ts';
 import { getCrdForKind } from '../api-server/validation-cases.ts';
 import { listFieldConstraints } from '../api-server/validation/schema-constraints.ts';
 import { hostileValues } from '../configuration/hostile-values.ts';
 import { renderTemplate } from '../support/secret-template.ts';
+import { allServices } from '../support/services.ts';
 
 // These tests snapshot the wording of validation errors. Other tests check which rule rejects which value.
 
-const serviceName = `(?:${Object.values(services)
-  .map(({ service }) => service.name)
-  .join('|')})`;
+const serviceName = `(?:${allServices.map(({ service }) => service.name).join('|')})`;
 
 /**
  * Replaces the names of OpenStack services with a placeholder, so that adding a service does not change the snapshot.
  */
 const withoutServiceNames = (text: string): string =>
-  text.replaceAll(new RegExp(`(?<=^|among |add )${serviceName}(, ${serviceName})*\\b`, 'g'), '<service>');
+  text
+    .replaceAll(new RegExp(`(?<=^|among |add |tag of the )${serviceName}(, ${serviceName})*\\b`, 'g'), '<service>')
+    .replace(/(?<=^componentReplicas must have only these keys: )[^.]+/, '<components>');
 
 it('reports the expected message for each CRD validation rule', async () => {
   const fieldsByMessage = new Map<string, Set<string>>();

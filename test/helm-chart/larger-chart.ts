@@ -2,8 +2,8 @@ import { execFileSync } from 'node:child_process';
 import { globSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { parseDocument } from 'yaml';
-import * as services from '../../src/machines/openstack/kinds/services.ts';
 import { chartPath } from './helm.ts';
+import { allServices } from '../support/services.ts';
 
 /**
  * Copies the chart to `target` and adds copies of Heat until it has `count` services. Each copy has a CRD and a section
@@ -17,7 +17,7 @@ export function createChartWithServices(target: string, count: number): string[]
   const controlPlane = parseDocument(readFileSync(controlPlaneFile, 'utf8'));
   const sections = ['spec', 'versions', 0, 'schema', 'openAPIV3Schema', 'properties', 'spec', 'properties'];
   const names: string[] = [];
-  for (let index = Object.keys(services).length; index < count; index++) {
+  for (let index = allServices.length; index < count; index++) {
     const name = `extra${index}`;
     const rename = (text: string): string => text.replaceAll('heat', name).replaceAll('Heat', `Extra${index}`);
     writeFileSync(join(dirname(heatFile), `${name}s.yaml`), rename(heat));

@@ -27,6 +27,7 @@ import { generateBackupKeyPair } from '../support/backup-keys.ts';
 import { MariaDBTestServer } from './mariadb-server.ts';
 import { runSubprocess } from './subprocess.ts';
 import { maxRetiredKeys } from '../../src/machines/openstack/credentials/data-key.ts';
+import { kindsWithDatabase } from '../support/services.ts';
 
 const scripts = new URL('../../src/machines/openstack/backup/scripts/', import.meta.url).href;
 const keyPair = generateBackupKeyPair();
@@ -314,8 +315,7 @@ it('backs up only the keys of a cloud with an external database, including all r
     symlinkSync('..1', path('mounted', name, '..data'));
   }
   writeFiles('secrets/encryption', largePair);
-  const services = 'keystone glance placement neutron nova cinder barbican heat manila octavia designate'.split(' ');
-  const releases = Object.fromEntries(services.map((name) => [name, '2026.1']));
+  const releases = Object.fromEntries(kindsWithDatabase.map((kind) => [kind.toLowerCase(), '2026.1']));
   const request = { id: 'b'.repeat(54), writer: 'w'.repeat(36), releases, keysOnly: true };
   for (const command of ['upload', 'verify', 'check'])
     expect(await runArchive(command, request)).toMatchObject(succeeded);

@@ -5,11 +5,10 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { cinder } from '../../src/machines/openstack/kinds/cinder/index.ts';
 import { heat } from '../../src/machines/openstack/kinds/heat/index.ts';
 import { keystone as keystoneKind } from '../../src/machines/openstack/kinds/keystone/index.ts';
-import { placement } from '../../src/machines/openstack/kinds/placement.ts';
+import { placement } from '../../src/machines/openstack/kinds/placement/index.ts';
 import { testCeph } from '../support/ceph.ts';
 import { FakeKeystoneServer } from './fake-keystone.ts';
 import { runSubprocess } from './subprocess.ts';
-
 import { renderJobContainer, type ResourceFixture } from './render.ts';
 
 /**

@@ -8,7 +8,7 @@ import { heat } from '../../src/machines/openstack/kinds/heat/index.ts';
 import { keystone } from '../../src/machines/openstack/kinds/keystone/index.ts';
 import { supportedReleases } from '../../src/machines/openstack/upgrade/releases.ts';
 import { computeVersionCheckScript } from '../../src/machines/openstack/kinds/nova/upgrade.ts';
-import { placement } from '../../src/machines/openstack/kinds/placement.ts';
+import { placement } from '../../src/machines/openstack/kinds/placement/index.ts';
 import { acceptedBrokerUrls } from '../support/broker-urls.ts';
 import { pythonPathForRelease } from './package-options.ts';
 import { runSubprocess } from './subprocess.ts';

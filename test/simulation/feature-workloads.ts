@@ -2,7 +2,6 @@
 
 import { BackendTLSPolicy, Builtin, HTTPRoute, refOf, type KubeObject } from '../../src/kube/object.ts';
 import { cloudKinds } from '../../src/machines/index.ts';
-import * as services from '../../src/machines/openstack/kinds/services.ts';
 import { createCephKeySecrets, withCephIfUsed } from '../support/ceph.ts';
 import { createIdentitySecret, testDirectory } from '../support/identity.ts';
 import { installStubCrd } from '../support/install-crd.ts';
@@ -10,6 +9,12 @@ import { monitorOfTier } from './control-plane-workloads.ts';
 import { buildCoveringArray, type Combination } from './covering-array.ts';
 import { decodeSecretValue, getPath, isConditionTrue } from './invariant-context.ts';
 import type { ScenarioContext, SimulationWorkload } from './workload.ts';
+import { allServices, optionalSections } from '../support/services.ts';
+import type { OpenStackServiceKind } from '../../src/machines/openstack/service/service-descriptor.ts';
+
+/** Cinder has three values, so it is a feature of its own. */
+const switchedServices = Object.keys(optionalSections).filter((name) => name !== 'cinder');
+const switches: {} = Object.fromEntries([...switchedServices, 'ldap'].toSorted().map((name) => [name, [true, false]]));
 
 /** The first values form the combination that the gate runs. */
 export const features = {
@@ -21,13 +26,7 @@ export const features = {
   tls: [true, false],
   networkPolicy: [true, false],
   glanceOnCeph: [true, false],
-  barbican: [true, false],
-  designate: [true, false],
-  heat: [true, false],
-  horizon: [true, false],
-  ldap: [true, false],
-  manila: [true, false],
-  octavia: [true, false],
+  ...switches,
   policyOverrides: [true, false],
   housekeeping: [true, false],
 } as const;
@@ -60,13 +59,8 @@ function buildSpec(row: Features): object {
     ...(exposure && { endpoints: { public: { domains: ['example.org'], [exposure]: exposureMethods[exposure] } } }),
     ...(row.cinder && { cinder: row.cinder === 'cinder' ? {} : { backup: {} } }),
     ...(row.networkPolicy && { networkPolicy: {} }),
-    ...(row.barbican && { barbican: {} }),
-    ...(row.designate && { designate: {} }),
-    ...(row.heat && { heat: {} }),
-    ...(row.horizon && { horizon: {} }),
-    ...(row.manila && { manila: {} }),
-    ...(row.octavia && { octavia: {} }),
-    ...(row.ldap && { keystone: { ldap: [testDirectory] } }),
+    ...Object.fromEntries(switchedServices.filter((name) => getPath(row, name)).map((name) => [name, {}])),
+    ...(getPath(row, 'ldap') === true && { keystone: { ldap: [testDirectory] } }),
     ...(row.policyOverrides && { neutron: { policyOverrides: { create_router: 'role:admin' } } }),
     // No purge is due during a run, which ends with a check that the operator is idle.
     ...(row.housekeeping && { housekeeping: { schedule: '0 3 15 6 *' } }),
@@ -107,8 +101,9 @@ async function deploy(ctx: ScenarioContext, spec: object): Promise<void> {
 const apiWorkloads: Readonly<Record<string, string>> = { neutron: 'server', horizon: 'web' };
 
 /** Checks that a service runs with exactly the selected features. */
-function checkService(ctx: ScenarioContext, row: Features, kind: string, release: string): void {
-  const service = kind.toLowerCase();
+function checkService(ctx: ScenarioContext, row: Features, definition: OpenStackServiceKind, release: string): void {
+  const { kind } = definition.type;
+  const { name: service, usesMessaging } = definition.service;
   const name = `cloud-${service}`;
   const check = (feature: string, actual: boolean, expected = true) =>
     ctx.check(`${kind} has ${expected ? '' : 'no '}${feature}`, actual === expected);
@@ -132,7 +127,7 @@ function checkService(ctx: ScenarioContext, row: Features, kind: string, release
 
   const isAdmittedBy = (server: string) => contains(ctx.find(Builtin.NetworkPolicy, `cloud-${server}`), `"${service}"`);
   check('MariaDB ingress rule', isAdmittedBy('mariadb'), kind !== 'Horizon');
-  check('RabbitMQ ingress rule', isAdmittedBy('rabbitmq'), /Cinder|Designate|Heat|Manila|Neutron|Nova/.test(kind));
+  check('RabbitMQ ingress rule', isAdmittedBy('rabbitmq'), usesMessaging);
   if (['Horizon', 'Keystone'].includes(kind)) return;
   const config = decodeSecretValue(
     ctx.find(Builtin.Secret, `${name}-config`),
@@ -170,7 +165,7 @@ function buildWorkload(row: Features): SimulationWorkload {
     },
     run: async (ctx) => {
       await deploy(ctx, { ...buildSpec(row), release });
-      for (const { type } of Object.values(services)) checkService(ctx, row, type.kind, release);
+      for (const service of allServices) checkService(ctx, row, service, release);
       if (row.cinder) checkCinderWorkers(ctx, row);
       if (row.operation !== 'delete') return;
       await ctx.remove(ctx.typeOf(controlPlane), 'cloud');

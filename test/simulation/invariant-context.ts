@@ -7,6 +7,7 @@ import type { StoreEvent } from '../../src/tools/sandbox/store/store.ts';
 import type { SimulatedRequest } from './network.ts';
 import { fakeReleaseName } from '../support/fake-release.ts';
 import { MANAGED_BY } from '../../src/machines/openstack/operator.ts';
+import { allServices } from '../support/services.ts';
 
 /**
  * Checks one or more invariants. It observes only API requests and stored objects, never the operator's internal state.
@@ -137,9 +138,13 @@ export function firstContainerImage(object: KubeObject): string | undefined {
   return containers?.[0]?.image;
 }
 
-/** Replaces the component in a Cinder, Designate, Heat, Manila, Nova, Neutron or OVN image name with `*`, as in `nova-*:TAG`. */
+const componentImage = new RegExp(
+  `(^|/)(${allServices.map(({ service }) => service.name).join('|')}|ovn)-[a-z\\d-]+(?=[:@]|$)`,
+);
+
+/** Replaces the component in the image name of a service or OVN with `*`, as in `nova-*:TAG`. */
 export function normalizeServiceImage(image: string): string {
-  return image.replace(/(^|\/)(cinder|designate|heat|manila|nova|neutron|ovn)-[a-z\d-]+(?=[:@]|$)/, '$1$2-*');
+  return image.replace(componentImage, '$1$2-*');
 }
 
 /**

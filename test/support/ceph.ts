@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { parseAllDocuments } from 'yaml';
 import type { KubeClient } from '../../src/kube/client.ts';
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
+import { allServices, cephServices } from './services.ts';
 
 /** A value for `spec.ceph` in tests that run no Ceph client. */
 export const testCeph = { fsid: '11111111-2222-4333-8444-555555555555', monitors: ['192.0.2.1', '192.0.2.2'] };
@@ -11,7 +12,7 @@ export const cephKeySecrets = parseAllDocuments(
   readFileSync(new URL('../../samples/sandbox/ceph-keys.yaml', import.meta.url), 'utf8'),
 ).map((document) => document.toJS() as KubeObject);
 
-/** Creates the Secrets that the default Ceph users of Glance, Cinder, Manila and Nova refer to. */
+/** Creates the Secrets that the default Ceph users of the services refer to. */
 export async function createCephKeySecrets(client: KubeClient, namespace: string): Promise<void> {
   for (const secret of cephKeySecrets)
     await client.create(Builtin.Secret, { ...secret, metadata: { ...secret.metadata, namespace } });
@@ -19,8 +20,7 @@ export async function createCephKeySecrets(client: KubeClient, namespace: string
 
 /** Adds `ceph` to the spec of a service or a control plane if the spec needs that field and does not mention it. */
 export function withCephIfUsed<Spec extends object>(spec: Spec): Spec {
-  const { cinder, glance, manila, nova, rbd } = spec as Readonly<
-    Record<string, { readonly rbd?: unknown } | null | undefined>
-  >;
-  return cinder || manila || rbd || glance?.rbd || nova?.rbd ? { ceph: testCeph, ...spec } : spec;
+  const sections = spec as Readonly<Record<string, { readonly rbd?: unknown } | null | undefined>>;
+  const usesRbd = sections['rbd'] || allServices.some(({ service }) => sections[service.name]?.rbd);
+  return usesRbd || cephServices.some(({ service }) => sections[service.name]) ? { ceph: testCeph, ...spec } : spec;
 }

@@ -25,7 +25,7 @@ export const installationIDsPattern = /^[0-9a-f-]{36}(,[0-9a-f-]{36}){0,15}$/;
 
 const annotations = {
   /**
-   * On a Glance, Cinder, Manila or Nova: confirms a spec change that stops using a storage location, such as a Ceph pool. The
+   * On a service with storage: confirms a spec change that stops using a storage location, such as a Ceph pool. The
    * value must equal the current `metadata.generation`.
    */
   acceptStorageChange: `${API_GROUP}/accept-storage-change`,
@@ -49,7 +49,7 @@ const annotations = {
   allowDeletion: `${API_GROUP}/allow-deletion`,
   /** On a control plane or a service: the IDs of the installations whose external stores it may take over. */
   takeOverFrom: `${API_GROUP}/take-over-from`,
-  /** On a Glance, Cinder, Manila or Nova: a new value requests an audit of its data. */
+  /** On a service with an audit: a new value requests an audit of its data. */
   audit: `${API_GROUP}/audit`,
   /** On a service: a new value reruns the Job that registers it in Keystone. On an inventory: reruns its Jobs. */
   repair: `${API_GROUP}/repair`,

@@ -1,11 +1,15 @@
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 import { mentioning, messageThrownBy } from '../../../test/support/messages.ts';
-import { kinds, openStackControlPlane } from '../../machines/index.ts';
+import { kinds, openStackControlPlane, services } from '../../machines/index.ts';
 import { defineKind, type CrdDefinition } from '../../machines/engine/kind.ts';
 import { buildCrd } from './crd.ts';
 import { cachedCrdFor } from '../../../test/support/test-cluster.ts';
 import { openStackOperator } from '../../machines/openstack/operator.ts';
+import { defineOpenStackService } from '../../machines/openstack/service/define-service.ts';
+import { imageTagRequiredRules } from '../../machines/openstack/pods/images.ts';
+import { castellanRestrictedOptions } from '../../machines/openstack/config/forbidden-options.ts';
+import { defineControlPlane } from '../../machines/openstack/kinds/control-plane/index.ts';
 
 interface Schema {
   type?: string;
@@ -256,17 +260,42 @@ describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))('the
   });
 });
 
-it('keeps the CRD of the control plane within its size in version 0.2.0', () => {
-  const crd = crdOf(openStackControlPlane);
-  const spec = crd.spec.versions[0].schema.openAPIV3Schema.properties?.['spec'] ?? {};
-  // Count the fields that hold values, and not those that only group other fields.
-  const fields = [...walkSchema(spec, 'spec')]
-    .flatMap(([, { properties = {} }]) => Object.values(properties))
-    .filter((field) => [...walkSchema(field, '')].every(([, { properties }]) => properties === undefined));
-  expect(fields.length).toBeGreaterThan(400);
-  const advice = 'A setting for several components belongs in spec.overrides';
-  expect(fields.length, advice).toBeLessThanOrEqual(666);
-  expect(JSON.stringify(crd).length, advice).toBeLessThanOrEqual(441 * 1024);
+describe('the CRD of the control plane', () => {
+  /** Returns a service that has a worker, and every standard field that such a service can have. */
+  const defineLargeService = (name: string) =>
+    defineOpenStackService({
+      kind: name.replace(/^./, (first) => first.toUpperCase()),
+      description: 'For tests.',
+      image: `${name}-api`,
+      uid: 42499,
+      catalog: { type: name },
+      crd: { rules: imageTagRequiredRules(`${name}-api`) },
+      messaging: {},
+      api: { port: 8642, wsgi: `${name}.wsgi:application`, healthPath: '/' },
+      workers: { engine: { command: [`${name}-engine`], image: `${name}-engine`, scaling: 'replicated' } },
+      database: { sync: [`${name}-manage`], rollback: 'unsupported' },
+      housekeeping: ({ days }) => [[`${name}-manage`, 'purge', days]],
+      config: { [`/etc/${name}/${name}.conf`]: () => ({}) },
+      restrictedOptions: [castellanRestrictedOptions],
+    });
+
+  it.each([0, 5])('stays within its size limits with %i more services', (count) => {
+    const all = [...services, ...Array.from({ length: count }, (_, index) => defineLargeService(`service${index}`))];
+    const crd = crdOf(count === 0 ? openStackControlPlane : defineControlPlane(all));
+    const spec = crd.spec.versions[0].schema.openAPIV3Schema.properties?.['spec'] ?? {};
+    // Count the fields that hold values, and not those that only group other fields.
+    const fields = [...walkSchema(spec, 'spec')]
+      .flatMap(([, { properties = {} }]) => Object.values(properties))
+      .filter((field) => [...walkSchema(field, '')].every(([, { properties }]) => properties === undefined));
+    expect(fields.length).toBeGreaterThan(400);
+    const advice = 'A setting for several components belongs in spec.overrides';
+    // Only a service earns more room, so that a field in every section still fails this test.
+    const added = all.length - 12;
+    expect(fields.length, advice).toBeLessThanOrEqual(666 + 32 * added);
+    expect(JSON.stringify(crd).length, advice).toBeLessThanOrEqual((441 + 24 * added) * 1024);
+    // By default, etcd rejects a request of more than 1.5 MiB.
+    expect(JSON.stringify(crd).length).toBeLessThanOrEqual(768 * 1024);
+  });
 });
 
 describe('buildCrd', () => {

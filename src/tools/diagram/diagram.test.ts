@@ -24,6 +24,7 @@ import { buildDisplayGraph, omitStates } from './simplify.ts';
 import { listChoices, traceWalk } from './walk.ts';
 import { renderSvg } from './svg.ts';
 import { selectVisibleNodes } from './visible-nodes.ts';
+import { optionalServices } from '../../../test/support/services.ts';
 
 describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))('the diagram of $name', ({ kind }) => {
   const graph = buildStateMachineGraph(kind);
@@ -192,9 +193,7 @@ it.each([
   ['RollingBackKeystone', 'RolledBack', 'step done'],
   ['RollbackRejected', 'Idle', 'release corrected'],
 ])('without optional services, %s leads to %s', (from, to, text) => {
-  const omitted = ['Cinder', 'Designate', 'Barbican', 'Heat', 'Manila', 'Octavia', 'Horizon'].map(
-    (kind) => `Upgrade.Upgrading${kind}`,
-  );
+  const omitted = optionalServices.map(({ type }) => `Upgrade.Upgrading${type.kind}`);
   const { edges } = omitStates(getDiagram(openStackControlPlane), omitted);
   expect(edges.filter((edge) => edge.from === `Upgrade.${from}`)).toMatchObject([{ to: `Upgrade.${to}`, text }]);
 });

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { guestbook } from '../../../examples/guestbook.ts';
 import { buildCoverageOverlay } from '../diagram/coverage.ts';
 import { getDiagram } from '../diagram/layout.ts';
-import { placement } from '../../machines/openstack/kinds/placement.ts';
+import { placement } from '../../machines/openstack/kinds/placement/index.ts';
 import { findCoveredTransitions } from './coverage.ts';
 
 it('marks the provisioning and workflow transitions that the recorded tests cover', () => {

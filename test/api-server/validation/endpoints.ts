@@ -1,4 +1,3 @@
-import * as services from '../../../src/machines/openstack/kinds/services.ts';
 import { mergePatch } from '../../../src/tools/sandbox/json.ts';
 import {
   nestAtPath,
@@ -14,6 +13,7 @@ import {
   invalidValueCase,
   type InvalidUpdateCase,
 } from './field-cases.ts';
+import { allServices } from '../../support/services.ts';
 
 const domain = 'cloud.example.org';
 const gateway = { name: 'public', namespace: 'gateways', sectionName: 'web', backendTLS: false };
@@ -41,7 +41,7 @@ const listItem = (path: string, list = path.replace('[0]', '')) => ({
 
 const invalidHosts = ['', 'Cloud.example.org', 'https://cloud.example.org', '*.example.org', 'cloud.example.org.'];
 const hosts = (length: number): readonly string[] => Array.from({ length }, (_, i) => `${i}.example.org`);
-const serviceCount = Object.keys(services).length;
+const serviceCount = allServices.length;
 /** The APIs that every control plane has. */
 const apis = ['keystone', 'glance', 'placement', 'neutron', 'nova'];
 

@@ -1,4 +1,3 @@
-import * as services from '../../../src/machines/openstack/kinds/services.ts';
 import { testCeph } from '../../support/ceph.ts';
 import {
   withInvalidCases,
@@ -55,6 +54,7 @@ import { controlPlaneExternalDatabaseCases, externalDatabaseCases } from './exte
 import { mariadbOptionCases, rabbitmqOptionCases } from './tuning.ts';
 import { brokerNotificationCases, cloudNotificationCases } from './site-settings.ts';
 import { cloudOverrideCases } from './overrides.ts';
+import { allServices } from '../../support/services.ts';
 
 /** The test cases that are specific to one kind. They add to or override `sharedFieldCases`. */
 export interface KindValidationCases {
@@ -68,7 +68,7 @@ export interface KindValidationCases {
 }
 
 const { true: required = [], false: optional = [] } = Object.groupBy(
-  Object.values(services),
+  allServices,
   ({ service }) => `${service.controlPlane.isRequired === true}`,
 );
 const optionalServiceNames = optional.map(({ service }) => service.name);

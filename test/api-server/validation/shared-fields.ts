@@ -21,6 +21,7 @@ import { policyOverridesCases } from './policy.ts';
 import { extraMetadataCases, nodeSelectorCases, resourceRequirementsCases, tolerationCases } from './scheduling.ts';
 import { httpProxyCases, notificationCases } from './site-settings.ts';
 import { overrideCases } from './overrides.ts';
+import { allServices } from '../../support/services.ts';
 
 const digest = `sha256:${'0'.repeat(64)}`;
 
@@ -405,15 +406,7 @@ export const sharedFieldCases: Readonly<Record<string, FieldValidationCases>> = 
   mariadbRef: withImmutabilityCases(referenceCases('mariadbRef', 'mariadb'), 'mariadbRef'),
   rabbitmqRef: referenceCases('rabbitmqRef', 'rabbitmq'),
   memcachedRef: referenceCases('memcachedRef', 'memcached'),
-  keystoneRef: referenceCases('keystoneRef', 'keystone'),
-  placementRef: referenceCases('placementRef', 'placement'),
-  glanceRef: referenceCases('glanceRef', 'glance'),
-  neutronRef: referenceCases('neutronRef', 'neutron'),
-  cinderRef: referenceCases('cinderRef', 'cinder'),
-  designateRef: referenceCases('designateRef', 'designate'),
-  manilaRef: referenceCases('manilaRef', 'manila'),
-  octaviaRef: referenceCases('octaviaRef', 'octavia'),
-  heatRef: referenceCases('heatRef', 'heat'),
+  ...Object.fromEntries(allServices.map(({ service: { name } }) => [`${name}Ref`, referenceCases(`${name}Ref`, name)])),
   ovnRef: referenceCases('ovnRef', 'ovn'),
   database: objectFieldCases('database', { secretName: secretNameCases('database.secretName') }, [
     {

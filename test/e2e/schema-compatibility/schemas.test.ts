@@ -1,16 +1,16 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { everyNthInNightly } from '../../support/tier.ts';
 import { sortByUpgradeOrder } from '../../../src/machines/openstack/kinds/control-plane/service-order.ts';
-import * as services from '../../../src/machines/openstack/kinds/services.ts';
 import { supportedReleases } from '../../../src/machines/openstack/upgrade/releases.ts';
 import { novaUpgradeCheckScript } from '../../../src/machines/openstack/kinds/nova/upgrade.ts';
 import { ImageChroot, buildImageLayers, type ChrootProcess } from './chroot.ts';
 import { schemaTestServices, type SendApiRequest, type SchemaTestService } from './services.ts';
+import { allServices } from '../../support/services.ts';
 
 const [databasePort, apiPort] = [23306, 28080];
 const venv = '/var/lib/kolla/venv';
 
-const kinds = sortByUpgradeOrder(Object.values(services)).flatMap(({ type, plan, service }) =>
+const kinds = sortByUpgradeOrder(allServices).flatMap(({ type, plan, service }) =>
   service.rollback === 'unsupported' || plan.dependencies?.['database'] === undefined ? [] : [type.kind],
 );
 

@@ -15,6 +15,7 @@ import { interruptions, WorkflowRun, type Interruption, type RunOptions, type Ru
 import { testCeph } from '../../support/ceph.ts';
 import { API_GROUP, API_VERSION } from '../../../src/machines/openstack/operator.ts';
 import { withFixture } from '../fixtures.ts';
+import { cephServices } from '../../support/services.ts';
 
 /** A workflow of a kind, with its scenarios. */
 export interface WorkflowUnderTest {
@@ -89,8 +90,7 @@ export class FailedRuns {
 
 /** The spec fields that apply unless a scenario overrides them. The fake driver needs no compute nodes. */
 const baseSpecs: Readonly<Record<string, object>> = {
-  Cinder: { ceph: testCeph },
-  Manila: { ceph: testCeph },
+  ...Object.fromEntries(cephServices.map(({ type }) => [type.kind, { ceph: testCeph }])),
   Nova: { virtType: 'fake' },
   OpenStackControlPlane: { ovnNetwork: {}, nova: { virtType: 'fake' } },
 };

@@ -17,6 +17,7 @@ import {
   isSupportedRollback,
   type InvariantContext,
 } from '../invariant-context.ts';
+import { isOpenStackService } from '../../../src/machines/openstack/service/service-descriptor.ts';
 
 type RequiredObjects = readonly (readonly [ResourceType, ...suffixes: string[]])[];
 
@@ -27,6 +28,13 @@ const statefulServerObjects: RequiredObjects = [
 ];
 const databaseSecretSuffixes = ['-db-password', '-config'];
 const serviceSecretSuffixes = [...databaseSecretSuffixes, '-service-password', '-app-credential'];
+
+/** The objects of a service that has no entry in `requiredObjectsByKind`. */
+const standardServiceObjects: RequiredObjects = [
+  [Builtin.Deployment, '-api'],
+  [Builtin.Service, '-api'],
+  [Builtin.Secret, ...serviceSecretSuffixes],
+];
 
 /**
  * The objects that must exist when a custom resource reports Ready, by kind. Each entry lists a type and name suffixes.
@@ -83,16 +91,6 @@ const requiredObjectsByKind: Readonly<Record<string, RequiredObjects>> = {
   ],
   Manila: [
     [Builtin.Deployment, '-api', '-scheduler'],
-    [Builtin.Service, '-api'],
-    [Builtin.Secret, ...serviceSecretSuffixes],
-  ],
-  Octavia: [
-    [Builtin.Deployment, '-api'],
-    [Builtin.Service, '-api'],
-    [Builtin.Secret, ...serviceSecretSuffixes],
-  ],
-  Placement: [
-    [Builtin.Deployment, '-api'],
     [Builtin.Service, '-api'],
     [Builtin.Secret, ...serviceSecretSuffixes],
   ],
@@ -375,7 +373,8 @@ export function createReadinessVerifier(ctx: InvariantContext): ReadinessVerifie
     recordReady: (cr) => void readyGenerations.add(generationKeyOf(cr)),
     findUnreadyReason: (kind, cr) => {
       const { namespace = '', name } = cr.metadata;
-      for (const [type, ...suffixes] of requiredObjectsByKind[kind.declaration.kind] ?? []) {
+      const fallback = isOpenStackService(kind) ? standardServiceObjects : [];
+      for (const [type, ...suffixes] of requiredObjectsByKind[kind.declaration.kind] ?? fallback) {
         for (const suffix of suffixes) {
           const objectName = suffix.endsWith('-') ? `${suffix}${name}-0` : name + suffix;
           if (mayBeUnobserved(`${type.kind}/${objectName}`)) continue;

@@ -7,11 +7,13 @@ import { testProvider } from '../../../../test/support/identity.ts';
 import { readReferenceCloud } from '../../../../test/support/reference-cloud.ts';
 import { runCli } from '../../../tools/cli/run.ts';
 import { supportedReleases } from '../upgrade/releases.ts';
+import { optionalSections } from '../../../../test/support/services.ts';
 
 /** Returns the output of the `images` command for a cloud with every feature that has an image of its own. */
 async function listImages(release: string): Promise<string[]> {
   const { controlPlane } = readReferenceCloud();
   const spec = {
+    ...optionalSections,
     ...controlPlane.spec,
     release,
     availability: 'HA',
@@ -20,8 +22,6 @@ async function listImages(release: string): Promise<string[]> {
     keystone: { oidc: testProvider },
     glance: { rbd: {} },
     nova: { rbd: {} },
-    designate: {},
-    manila: {},
   };
   using folder = mkdtempDisposableSync(join(tmpdir(), 'images-'));
   const file = join(folder.path, 'cloud.json');

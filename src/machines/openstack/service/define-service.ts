@@ -176,6 +176,7 @@ export function defineOpenStackService<Fields extends z.ZodRawShape = {}, Status
     catalogType: catalog.type,
     registration: entry,
     checks: options.checks,
+    dashboard: options.dashboard,
     wsgiModule: wsgi.replace(/:.*/, ''),
     usesMessaging: options.messaging !== undefined,
     cephField: (['rbd', 'cephfs'] as const).find((field) => field in (definition.fields ?? {})),

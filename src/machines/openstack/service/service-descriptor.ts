@@ -17,6 +17,7 @@ export interface ServiceDescriptor {
   /** The service's objects in Keystone, which the monitor compares with the live ones. */
   readonly registration?: Registration;
   readonly checks?: ServiceChecks | undefined;
+  readonly dashboard?: DashboardPlugin | undefined;
   /** The WSGI module of the API. */
   readonly wsgiModule: string;
   readonly usesMessaging: boolean;
@@ -44,6 +45,22 @@ export interface ServiceChecks {
   readonly script: string;
   /** The only paths that the module may read as an administrator. `*` stands for one segment. */
   readonly adminPaths?: readonly string[];
+}
+
+/** The Horizon plugin that adds the panels of a service. Horizon's image must contain it. */
+export interface DashboardPlugin {
+  /** The subject of the panels, for the description of Horizon's field `<service>Ref`. */
+  readonly subject: string;
+  /** The Python package that has the subpackage `enabled`. */
+  readonly module: string;
+  readonly distribution: string;
+  /**
+   * The policy files, relative to the package. Without them, Horizon shows every action, and the API rejects those that
+   * its policy forbids. `service` is the name that the plugin uses for them, and defaults to the catalog type.
+   */
+  readonly policy?: { readonly service?: string; readonly overrides: string; readonly defaults: string };
+  /** The Django settings of the plugin. */
+  readonly settings?: Readonly<Record<string, unknown>>;
 }
 
 /** Describes how a control plane deploys a service. The defaults suit most services. */

@@ -24,7 +24,12 @@ import type { ApiCpuRequests } from '../config/availability.ts';
 import type { CatalogEntry } from './catalog.ts';
 import type { Retention, HousekeepingTask } from './housekeeping.ts';
 import type { BrokerAccess } from '../clients/messaging.ts';
-import type { ControlPlaneIntegration, ServiceChecks, ServiceDescriptor } from './service-descriptor.ts';
+import type {
+  ControlPlaneIntegration,
+  ServiceChecks,
+  ServiceDescriptor,
+  DashboardPlugin,
+} from './service-descriptor.ts';
 import type { BaseServiceSpec } from './service-spec.ts';
 import type { StorageClient } from './storage-check.ts';
 
@@ -244,6 +249,8 @@ export interface ServiceOptions<Spec> extends Pick<
   readonly controlPlane?: ControlPlaneIntegration;
   /** The requests with which the monitor tests the service. Without them, it checks only the catalog entry. */
   readonly checks?: ServiceChecks;
+  /** Set if Horizon has a plugin for the service. */
+  readonly dashboard?: DashboardPlugin;
   /** The values with which a backup tests its keys. */
   readonly encryptedValues?: ServiceDescriptor['encryptedValues'];
   /** Set if the service uses RabbitMQ. It adds the spec fields, the dependency and the dedicated RabbitMQ users. */

@@ -2,9 +2,9 @@ import { mariadb } from '../../../../src/machines/openstack/kinds/mariadb/index.
 import { Annotation } from '../../../../src/machines/openstack/operator.ts';
 import { testCeph } from '../../../support/ceph.ts';
 import type { ScenarioAction, WorkflowScenario } from '../scenario.ts';
+import { optionalSections } from '../../../support/services.ts';
 
 const [kind, workflow] = ['OpenStackControlPlane', 'Change'];
-const optionalServices = { barbican: {}, cinder: {}, designate: {}, heat: {}, manila: {}, octavia: {}, horizon: {} };
 
 const edit =
   (spec: object): ScenarioAction =>
@@ -29,7 +29,7 @@ export const changeScenarios: readonly WorkflowScenario[] = [
     kind,
     workflow,
     title: 'edit of all components',
-    specs: { [kind]: { ...optionalServices, ceph: testCeph } },
+    specs: { [kind]: { ...optionalSections, ceph: testCeph } },
     start: edit({ podLabels: { team: 'a' } }),
     actions: { revert: edit({ podLabels: null }) },
     statusOnlyMutants: { 'Idle → Checking without its guard': 'Without an edit, no update is queued.' },

@@ -1,5 +1,6 @@
 import { testCeph } from '../../../support/ceph.ts';
 import type { WorkflowScenario } from '../scenario.ts';
+import { optionalSections } from '../../../support/services.ts';
 
 const kind = 'OpenStackControlPlane';
 
@@ -10,13 +11,7 @@ export const haRolloutScenarios: readonly WorkflowScenario[] = [
     title: 'conversion to high availability',
     specs: {
       [kind]: {
-        barbican: {},
-        cinder: {},
-        designate: {},
-        heat: {},
-        manila: {},
-        octavia: {},
-        horizon: {},
+        ...optionalSections,
         ceph: testCeph,
       },
     },

@@ -4,6 +4,7 @@ import { fakeReleaseName, registerFakeRelease } from '../../../support/fake-rele
 import { namespace } from '../../../support/test-cluster.ts';
 import type { ScenarioAction, WorkflowScenario } from '../scenario.ts';
 import { Annotation } from '../../../../src/machines/openstack/operator.ts';
+import { optionalSections, kindsWithDatabase } from '../../../support/services.ts';
 
 const workflow = 'Upgrade';
 const [oldRelease, newRelease] = ['2025.2', '2026.1'];
@@ -167,9 +168,7 @@ const brokerScenario: WorkflowScenario = {
 };
 
 export const upgradeScenarios: readonly WorkflowScenario[] = [
-  ...['Keystone', 'Glance', 'Cinder', 'Designate', 'Placement', 'Nova', 'Barbican', 'Heat', 'Manila', 'Octavia'].map(
-    serviceScenario,
-  ),
+  ...kindsWithDatabase.filter((kind) => kind !== 'Neutron').map(serviceScenario),
   withNetworkNodes(serviceScenario('Neutron')),
   contractScenario('Keystone', 'keystone'),
   {
@@ -196,13 +195,7 @@ export const upgradeScenarios: readonly WorkflowScenario[] = [
     specs: {
       [controlPlane]: {
         release: oldRelease,
-        barbican: {},
-        cinder: {},
-        designate: {},
-        heat: {},
-        manila: {},
-        octavia: {},
-        horizon: {},
+        ...optionalSections,
         ceph: testCeph,
       },
     },

@@ -59,11 +59,7 @@ export function sectionOf(spec: ControlPlaneSpec, section: string): SectionSpec 
 export function controlPlaneSpecSchema(components: readonly ComponentSection[]) {
   const services = components.map(({ kind }) => kind).filter(isOpenStackService);
   const omittedFields = [...components.map(({ id }) => `${id}Ref`), ...inheritedFields, ...fieldsFromOverrides];
-  const descriptions = describeFieldsWithoutDefault(services);
-  const sections = components.map((component) => [
-    component.section,
-    sectionSchema(component, omittedFields, descriptions),
-  ]);
+  const sections = components.map((component) => [component.section, sectionSchema(component, omittedFields)]);
   return z.strictObject({
     ...cloudFields(services),
     ...(Object.fromEntries(sections) as {}),
@@ -122,7 +118,7 @@ const cloudFields = (services: readonly OpenStackServiceKind[]) => ({
   tls: controlPlaneTlsField,
   networkPolicy: networkPolicyField,
   housekeeping: housekeepingField.describe(
-    'If set, scheduled Jobs permanently remove the database rows of deleted objects in Keystone, Glance, Cinder, Nova, Heat, Manila and Octavia. The field `housekeeping` of a service overrides single settings.',
+    `If set, scheduled Jobs permanently remove the database rows of deleted objects in ${joinWithAnd(kindsWithField(services, 'housekeeping'))}. The field \`housekeeping\` of a service overrides single settings.`,
   ),
 });
 
@@ -150,21 +146,17 @@ const inheritedFields = [
  * Returns the schema of a component's section in the control plane spec. It starts from the component's own spec
  * schema. Fields that the control plane sets are removed, along with their CEL rules.
  */
-function sectionSchema(
-  { kind, isOptional }: ComponentSection,
-  commonOmittedFields: readonly string[],
-  descriptions: Readonly<Record<string, string>>,
-): z.ZodType {
+function sectionSchema({ kind, isOptional }: ComponentSection, commonOmittedFields: readonly string[]): z.ZodType {
   const { managedFields = {}, sectionFields = {} } = isOpenStackService(kind) ? kind.service.controlPlane : {};
   const { kind: name, description, spec, rules = [] } = kind.declaration;
   const omittedFields = [...commonOmittedFields, ...Object.keys(managedFields)];
-  const replacedDescriptions: typeof descriptions =
-    isOptional && isOpenStackService(kind)
-      ? { ...descriptions, deletionPolicy: optionalServiceDeletionPolicy }
-      : descriptions;
+  const descriptions: Readonly<Record<string, string>> = {
+    ...describeFieldsWithoutDefault(kind),
+    ...(isOptional && isOpenStackService(kind) && { deletionPolicy: optionalServiceDeletionPolicy }),
+  };
   const fields = Object.entries(spec.shape as Record<string, z.ZodType>)
     .filter(([field]) => !omittedFields.includes(field))
-    .map(([field, schema]) => [field, withoutDefault(schema, replacedDescriptions[field])]);
+    .map(([field, schema]) => [field, withoutDefault(schema, descriptions[field])]);
   const section = z.strictObject({ ...Object.fromEntries(fields), ...sectionFields });
   // Also drop the CEL rules on the clustering flags, such as `galeraEnabled`, because the control plane's
   // `availability` overrides those flags.
@@ -198,22 +190,29 @@ const describeOvnReplicas = (database: string): string =>
  * Returns descriptions for the component fields whose value the control plane chooses. These fields have no schema
  * default.
  */
-const describeFieldsWithoutDefault = (services: readonly OpenStackServiceKind[]) => ({
+const describeFieldsWithoutDefault = (kind: KindDefinition) => ({
   deletionPolicy:
     'Whether the data, passwords and keys of this component are kept when its custom resource is deleted. Retain keeps them. Delete removes them permanently. Defaults to spec.deletionPolicy of the control plane.',
   release:
     'OpenStack release that selects the container images of this component. By default, OpenStack services such as Nova follow spec.release of the control plane. MariaDB, RabbitMQ, Memcached and OVN keep their initial release until you set this field.',
-  replicas: describeReplicasField(services),
+  replicas: describeReplicasField(kind),
   northboundDBReplicas: describeOvnReplicas('northbound'),
   southboundDBReplicas: describeOvnReplicas('southbound'),
   northdReplicas:
     'Number of ovn-northd Pods. One Pod is active, and the others are on standby. Defaults to 2 if spec.availability is HA, and to 1 otherwise.',
 });
 
-function describeReplicasField(services: readonly OpenStackServiceKind[]): string {
-  const threePodComponents = joinWithAnd(['MariaDB', 'RabbitMQ', ...kindsWithHaReplicas(services, 3)]);
-  const twoPodComponents = joinWithAnd(['Memcached', ...kindsWithHaReplicas(services, 2)]);
-  return `Number of Pods for this component. If spec.availability is HA, the default is 3 for ${threePodComponents}, and 2 for ${twoPodComponents}, unless the API stores data on a PersistentVolumeClaim. In all other cases, the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.`;
+function describeReplicasField(kind: KindDefinition): string {
+  const { shape } = kind.declaration.spec;
+  const serverReplicas = Object.values(clusterEnabledFields).some((field) => field in shape) ? 3 : 2;
+  const haDefault = isOpenStackService(kind) ? haReplicasOf(kind) : serverReplicas;
+  const exception =
+    'storage' in shape && isOpenStackService(kind) ? ', unless the API stores data on a PersistentVolumeClaim' : '';
+  return `Number of Pods for this component. If spec.availability is HA, the default is ${haDefault}${exception}. Otherwise the default is 1, and you can also omit this field and run kubectl scale on the custom resource of the component.`;
+}
+
+function kindsWithField(services: readonly OpenStackServiceKind[], field: string): string[] {
+  return services.filter(({ declaration }) => field in declaration.spec.shape).map(({ type }) => type.kind);
 }
 
 function describeHaReplicas(services: readonly OpenStackServiceKind[]): string {

@@ -140,6 +140,17 @@ export const heat = defineOpenStackService({
   optionReaders: { [middlewareSections]: ['api'] },
   files: () => ({ [pasteFile]: pasteConfig }),
   checks: { script: asset(import.meta.url, 'scripts/heat_checks.py') },
+  dashboard: {
+    subject: 'orchestration',
+    module: 'heat_dashboard',
+    distribution: 'heat-dashboard',
+    policy: { overrides: 'conf/heat_policy.yaml', defaults: 'conf/default_policies/heat.yaml' },
+    settings: {
+      // Do not prompt for the user's password when a stack is created. Heat uses Keystone trusts instead, and single
+      // sign-on users have no password.
+      OPENSTACK_HEAT_STACK: { enable_user_pass: false },
+    },
+  },
   restrictedOptions: [
     {
       credential: 'auth_encryption_key stack_domain_admin_password',

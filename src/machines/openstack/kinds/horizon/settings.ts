@@ -5,7 +5,7 @@ import { getKeystoneRegion, keystoneDependencyUrl } from '../../clients/identity
 import { isPlainHttpServed, apiCAFileOption, catalogCacheKey } from '../../tls/api-tls.ts';
 import { oidcIdentityProviderId, oidcProtocol, type OidcSpec } from '../keystone/oidc-spec.ts';
 import { renderBranding } from './branding.ts';
-import { listEnabledPlugins } from './plugins.ts';
+import { listEnabledPlugins, pluginSettings } from './plugins.ts';
 import type { HorizonSpec } from './spec.ts';
 import { durationToSeconds } from '../../../../kube/time.ts';
 import { joinedCABundlePath } from '../../../resources/pods/ca-bundle.ts';
@@ -41,14 +41,7 @@ export function renderSettings(scope: Scope): string {
     DEFAULT_SERVICE_REGIONS: { '*': getKeystoneRegion(scope) },
     OPENSTACK_KEYSTONE_MULTIDOMAIN_SUPPORT: true,
     OPENSTACK_CINDER_FEATURES: { enable_backup: cinder?.object?.spec?.backup !== undefined },
-    // Do not prompt for the user's password when a stack is created. Heat uses Keystone trusts instead, and single
-    // sign-on users have no password.
-    OPENSTACK_HEAT_STACK: { enable_user_pass: false },
-    OPENSTACK_MANILA_FEATURES: {
-      enabled_share_protocols: ['CephFS'],
-      enable_replication: false,
-      enable_migration: false,
-    },
+    ...pluginSettings,
     CONSOLE_TYPE: 'VNC',
     ENFORCE_PASSWORD_CHECK: true,
     HORIZON_CONFIG: { ...passwordConfig, ...branding.horizonConfig },

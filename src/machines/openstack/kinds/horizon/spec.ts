@@ -3,7 +3,7 @@ import { commonServiceFields, dependencyRefField, patternStringField } from '../
 import { disabledPatchesField } from '../../patches/load.ts';
 import { celValidations, durationField } from '../../../resources/field-validation.ts';
 import { brandingField } from './branding.ts';
-import { horizonPlugins, pluginRef, type PluginRef } from './plugins.ts';
+import { horizonPlugins, pluginRef } from './plugins.ts';
 
 const { mariadbRef: _, memcachedRef: __, database: ___, ...sharedFields } = commonServiceFields;
 
@@ -16,7 +16,7 @@ const pluginRefFields = Object.fromEntries(
       `Name of the ${plugin.kind} resource in the same namespace. Horizon shows the ${plugin.subject} panels if that resource exists.`,
     ),
   ]),
-) as Record<PluginRef, ReturnType<typeof optionalRefField>>;
+) as {};
 
 /** The spec of Horizon. It has no database and no Keystone user, because it acts with the token of each user. */
 export const horizonSpec = z.strictObject({

@@ -162,6 +162,23 @@ export const manila = defineOpenStackService({
     script: asset(import.meta.url, 'scripts/manila_checks.py'),
     adminPaths: ['/v2/services', '/v2/scheduler-stats/pools'],
   },
+  dashboard: {
+    subject: 'share',
+    module: 'manila_ui.local',
+    distribution: 'manila-ui',
+    policy: {
+      service: 'share',
+      overrides: '../conf/manila_policy.yaml',
+      defaults: '../conf/default_policies/manila.yaml',
+    },
+    settings: {
+      OPENSTACK_MANILA_FEATURES: {
+        enabled_share_protocols: ['CephFS'],
+        enable_replication: false,
+        enable_migration: false,
+      },
+    },
+  },
   restrictedOptions: [manilaRestrictedOptions, castellanRestrictedOptions],
   stepDescriptions: { Deployed: 'The Manila API is ready, and manila-share has connected to CephFS and RabbitMQ.' },
   steps: ({ Deployed, Bootstrapped, ...earlierSteps }, { container }) => {

@@ -17,7 +17,7 @@ import { formatNodeList } from '../../../resources/workloads/daemon-set-rollout.
 import { kollaVenvBinary, configFileMounts } from '../../pods/service-container.ts';
 import { neutronApiUrl } from '../neutron/client.ts';
 import { hasLeftNetwork } from './network-label.ts';
-import { placementApiPort } from '../placement.ts';
+import { placementApiPort } from '../placement/client.ts';
 import { listHostsWithGuard } from './drain-guard.ts';
 import { Annotation } from '../../operator.ts';
 import { listMemberHosts, listNodesWithComputePod, listReadyComputeHosts } from './compute-hosts.ts';

@@ -94,6 +94,11 @@ export const octavia = defineOpenStackService({
   files: (scope) => ovnClientCertificateFiles(getOvnConnectionInfo(scope)),
   mountedFiles: (scope) => ovnClientCertificatePaths(getOvnConnectionInfo(scope)),
   checks: { script: asset(import.meta.url, 'scripts/octavia_checks.py') },
+  dashboard: {
+    subject: 'load balancer',
+    module: 'octavia_dashboard',
+    distribution: 'octavia-dashboard',
+  },
   restrictedOptions: [
     castellanRestrictedOptions,
     {

@@ -29,7 +29,7 @@ export const brokerNotificationsField = z
       .min(1)
       .max(24)
       .describe(
-        'Exchanges to which services publish. Each one gets its own user. An exchange has the name of its service, except that Cinder and Manila use openstack.',
+        'Exchanges to which services publish. Each one gets its own user. An exchange is the control_exchange of its service, such as nova for Nova and openstack for Cinder.',
       ),
     maxQueueSize: maxQueueSizeField,
   })

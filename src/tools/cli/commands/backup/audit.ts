@@ -33,7 +33,8 @@ export const auditCommand: CommandDefinition<{ timeout: number; output: 'text' |
     const { cli } = context;
     const { all } = await loadResources(context, output);
     const services = all.filter(({ kind, cr }) => isOpenStackService(kind) && kind.service.hasAudit(cr.spec ?? {}));
-    if (services.length === 0) throw new UsageError('This namespace has no Glance, Cinder, Manila or Nova to audit.');
+    if (services.length === 0)
+      throw new UsageError('This namespace has no service with instances, volumes, shares or images to audit.');
     const [request, deadline] = [new Date(cli.clock.now()).toISOString(), cli.clock.monotonic() + timeout];
     for (const service of services) await annotateResource(context, service, { [Annotation.audit]: request });
     const isRequested = ({ metadata }: KubeObject) =>

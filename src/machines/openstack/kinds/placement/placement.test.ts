@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { createTestCluster } from '../../../../test/support/test-cluster.ts';
-import { Builtin } from '../../../kube/object.ts';
+import { createTestCluster } from '../../../../../test/support/test-cluster.ts';
+import { Builtin } from '../../../../kube/object.ts';
 
 describe('Placement', () => {
   it('drops a partially created database on deletion, even if the operator crashes while stopping the create Job', async () => {

@@ -1,0 +1,1 @@
+export const placementApiPort = 8778;
