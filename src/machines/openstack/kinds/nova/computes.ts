@@ -29,6 +29,7 @@ import { shutdownEnv } from './shutdown.ts';
 import type { NovaSpec } from './spec.ts';
 import { novaUid } from './storage.ts';
 import { observeResource } from '../../../engine/gate.ts';
+import { withVariant } from '../../../resources/refinement.ts';
 
 const computeImage = (scope: RenderContext<NovaSpec>): string => relatedServiceImage(scope, 'nova-api', 'nova-compute');
 
@@ -79,10 +80,7 @@ const libvirtComputes: ManagedResource<NovaSpec> = computeNodeDaemonSet<NovaSpec
 export const selectComputes = (scope: RenderContext<NovaSpec>) =>
   usesFakeDriver(scope) ? fakeComputes : libvirtComputes;
 
-export const activeComputes: ManagedResource<NovaSpec> = {
-  ...fakeComputes,
-  observe: (scope) => selectComputes(scope).observe(scope),
-};
+export const activeComputes = withVariant(fakeComputes, selectComputes);
 
 export const computeWorkloads = [
   optionalResource(fakeComputes, (scope) => skipForOtherDriver(scope, true)),
