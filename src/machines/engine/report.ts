@@ -10,13 +10,14 @@ import type { Impact, Report, ResourceObservation } from './managed-resource.ts'
 export function applyReport(observation: ResourceObservation, report: Report | undefined): ResourceObservation {
   if (report === undefined) return observation;
   const { impact, requeueAt = Infinity, checkpointPatch, writeAhead, watches, events, ...status } = report;
-  const { pendingDiagnosis, ...replaced }: Omit<typeof status, keyof Impact> = status;
-  const { action } = observation;
+  const { pendingDiagnosis, generation, ...replaced }: Omit<typeof status, keyof Impact> = status;
+  const action = observation.action && { ...observation.action, ...(generation !== undefined && { generation }) };
   const add = (patch: CheckpointPatch, to: CheckpointPatch = {}) => mergeCheckpointPatches(to, patch);
   return {
     ...observation,
     ...replaced,
     ...impact,
+    ...(action && { action }),
     ...(requeueAt < (observation.requeueAt ?? Infinity) && { requeueAt }),
     ...(checkpointPatch && { checkpointPatch: add(checkpointPatch, observation.checkpointPatch) }),
     ...(watches && { watches: [...(observation.watches ?? []), ...watches] }),

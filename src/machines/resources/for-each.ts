@@ -12,6 +12,8 @@ export function resourcePerName<Spec>(options: {
   readonly names: (spec: Spec, scope: RenderContext<Spec>) => readonly string[];
   /** Returns the managed resource for one name. The resource must use the given `id`. */
   readonly resourceFor: (id: string, name: string) => ManagedResource<Spec>;
+  /** Why an object is deleted, if the names do not come from the spec. */
+  readonly removalMessage?: string;
 }): ManagedResource<Spec> {
   const prefix = `${options.id}-`;
   // Each resource keeps its identity, and with it its cached results, when other names come and go.
@@ -33,7 +35,9 @@ export function resourcePerName<Spec>(options: {
       const removed = [...new Set(existing.filter((name) => !desired.has(name)))].sort();
       const removedReason = (name: string) => () => ({
         ...unneeded,
-        message: `The entry '${name}' was removed from the spec of ${scope.kind}/${scope.name}, so its ${template.type.kind} is no longer needed`,
+        message:
+          options.removalMessage ??
+          `The entry '${name}' was removed from the spec of ${scope.kind}/${scope.name}, so its ${template.type.kind} is no longer needed`,
       });
       return [
         ...names.map((name) => resourceForName(scope, name)),

@@ -4,7 +4,7 @@ import { KubernetesLabel, Label } from '../../../engine/annotations.ts';
 import { cachedPerContext, hasPassed, type RenderContext } from '../../../engine/render-context.ts';
 import { defineWorkflow, type Workflow } from '../../../engine/workflow.ts';
 import { mergePemBundles, subtractPemBundle } from '../../tls/ca-bundle.ts';
-import type { ComponentHold } from './component-resource.ts';
+import type { ComponentWait } from './component-resource.ts';
 import {
   getCertificateStatus,
   getTlsSpec,
@@ -25,7 +25,7 @@ export interface ApiCARollover {
   /** Returns `remove-ca` in the state `RemovingOldCA`, and otherwise undefined. */
   readonly change: (scope: Scope) => TlsChange | undefined;
   /** Returns why the rollover waits for the service `id` although it is Ready, or undefined if it does not. */
-  readonly findHold: (scope: Scope, id: string) => ComponentHold | undefined;
+  readonly findWait: (scope: Scope, id: string) => ComponentWait | undefined;
 }
 
 /**
@@ -69,7 +69,7 @@ export function defineApiCARollover(serviceIds: readonly string[], getApis: (sco
   return {
     workflow,
     change: (scope) => (scope.workflowState(workflow) === 'RemovingOldCA' ? 'remove-ca' : undefined),
-    findHold: (scope, id) => {
+    findWait: (scope, id) => {
       const api = scope.workflowState(workflow) === 'DistributingCA' ? getApis(scope)[id] : undefined;
       const pod = api && findDrainingPod(scope, api);
       const message = `Pod/${pod?.metadata.name} does not trust the new CA, and is finishing its requests`;

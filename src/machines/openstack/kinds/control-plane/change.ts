@@ -2,7 +2,7 @@
 
 import * as z from 'zod';
 import { heldState } from '../../../engine/approval.ts';
-import { addEntries, defineEntry } from '../../../engine/checkpoint-entry.ts';
+import { defineEntry } from '../../../engine/checkpoint-entry.ts';
 import { unkeyedHash } from '../../../engine/digest.ts';
 import type { ManagedResource, ResourceObservation, ActionGate } from '../../../engine/managed-resource.ts';
 import { cachedPerContext, hasPassed, type RenderContext } from '../../../engine/render-context.ts';
@@ -18,6 +18,7 @@ import type { ControlPlaneSpec } from './spec.ts';
 import type { ControlPlaneUpgrade } from './upgrade.ts';
 import { observeResource } from '../../../engine/gate.ts';
 import { withRunOrder } from '../../../engine/workflow-gates.ts';
+import { withReport } from '../../../resources/refinement.ts';
 
 type Scope = RenderContext<ControlPlaneSpec>;
 
@@ -134,9 +135,9 @@ export function defineChange(
 ): ControlPlaneChange {
   const entries = components.map((component) => {
     const resource = componentResource(component);
-    return { id: resource.id, kind: resource.type.kind, resource, observe: observerOf(component, resource) };
+    return { id: resource.id, kind: resource.type.kind, resource, getMember: memberGetterOf(component, resource) };
   });
-  const listMembers = (scope: Scope) => entries.map(({ observe }) => observe(scope));
+  const listMembers = (scope: Scope) => entries.map(({ getMember }) => getMember(scope));
   const getEdit = cachedPerContext((scope: Scope) => selectEdit(listMembers(scope)));
   const hasQueuedUpdate = cachedPerContext((scope: Scope) => listMembers(scope).some((each) => each.isQueued));
   const getRound = cachedPerContext((scope: Scope) =>
@@ -171,8 +172,9 @@ export function defineChange(
   };
 
   const untilItsTurn: ActionGate<ControlPlaneSpec>['until'] = ({ scope, declarationId }) => {
-    const member = entries.find(({ id }) => id === declarationId)?.observe(scope);
-    if (member?.isQueued !== true || member.unorderedUpdate !== undefined) return undefined;
+    const member = entries.find(({ id }) => id === declarationId)?.getMember(scope);
+    if (member?.isQueued !== true) return undefined;
+    if (member.unorderedUpdate !== undefined) return { instead: member.unorderedUpdate };
     const unverified = findUnverified(scope);
     const requeue = unverified && { requeueAt: getRoundRequeueTime(scope, getRound(scope)?.id) };
     if (member.observation.health !== 'ready') return { ...requeue };
@@ -190,10 +192,10 @@ export function defineChange(
     return { ...waiting, message, ...(awaited && { involvedObject: awaited }), ...findBackupWait(scope) };
   };
 
-  const updatingStates = entries.map(({ id, kind, resource, observe }, index) => {
+  const updatingStates = entries.map(({ id, kind, resource, getMember }, index) => {
     const next = entries[index + 1];
     if (next !== undefined)
-      guards[updatedGuard(kind)] = (scope) => !hasWork(observe(scope), getEdit(scope) ?? Infinity);
+      guards[updatedGuard(kind)] = (scope) => !hasWork(getMember(scope), getEdit(scope) ?? Infinity);
     const state: WorkflowState<string, string, ControlPlaneSpec> = {
       description: `${kind} checks and applies its part of the edit.`,
       runs: [id],
@@ -249,33 +251,26 @@ export function defineChange(
     },
   });
 
-  const resources = entries.map(({ id, kind, resource, observe }) => ({
-    ...resource,
-    observe: (scope: Scope): ResourceObservation => {
-      const { observation, readyDigest, change, isQueued, unorderedUpdate } = observe(scope);
+  const resources = entries.map(({ id, resource, getMember }) =>
+    withReport(resource, (scope, observation) => {
+      const { readyDigest, change, isQueued } = getMember(scope);
       // A component that fails after it was Ready still stops the edit, so keep its record while others wait.
       const isKept = change?.firstGeneration !== 0 || hasQueuedUpdate(scope);
       const { entries: saved, digests } = saveProgress(id, { readyDigest, ...(isKept && { change, isQueued }) });
-      const hasTurn = () => scope.workflowState(workflow) === updatingState(kind) && !findUnverified(scope);
-      const isEarly = unorderedUpdate !== undefined && !hasTurn();
       return {
-        ...observation,
-        ...(isQueued === true &&
-          observation.action &&
-          change && { action: { ...observation.action, generation: change.lastGeneration } }),
-        ...(isEarly && { action: unorderedUpdate }),
+        ...(isQueued === true && change && { generation: change.lastGeneration }),
         ...deferToFailedCheck(scope, components, observation),
-        checkpointPatch: {
-          ...addEntries(observation.checkpointPatch, { ...saved, ...savePassedChecks(scope) }),
-          digests,
-        },
+        checkpointPatch: { entries: { ...saved, ...savePassedChecks(scope) }, digests },
       };
-    },
-  }));
+    }),
+  );
   return { workflow: withRunOrder(workflow, { name: 'component-order', until: untilItsTurn }), resources };
 }
 
-function observerOf(component: ControlPlaneComponent<ControlPlaneSpec>, resource: ManagedResource<ControlPlaneSpec>) {
+function memberGetterOf(
+  component: ControlPlaneComponent<ControlPlaneSpec>,
+  resource: ManagedResource<ControlPlaneSpec>,
+) {
   return cachedPerContext((scope: Scope): Member => {
     const observation = observeResource(scope, resource);
     const target = { kind: resource.type.kind, name: resource.name(scope) };

@@ -2,22 +2,18 @@ import * as z from 'zod';
 import type { KubeObject } from '../../../../kube/object.ts';
 import { isProvisioned } from '../../../engine/checkpoint.ts';
 import { parseSpec, type KindDefinition } from '../../../engine/kind.ts';
-import { type ManagedResource, type ResourceObservation, unneeded } from '../../../engine/managed-resource.ts';
+import { type ManagedResource, unneeded, type Report } from '../../../engine/managed-resource.ts';
 import { buildManagedObject } from '../../../engine/ownership.ts';
-import { managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
+import { managedResourceName, type RenderContext, cachedPerContext } from '../../../engine/render-context.ts';
 import { dependencyNotReady, dependencyUnavailable, isSettled } from '../../../engine/status/dependencies.ts';
 import { readStatusCheckpoint, readStoredStatus, type StoredResource } from '../../../engine/status/stored-status.ts';
 import { specRelease } from '../../upgrade/releases.ts';
 import { isLastApplied, serverSideAppliedResource, type HealthResult } from '../../../resources/applied-resource.ts';
 import { optionalResource } from '../../../resources/optional-resource.ts';
 import { clearEmptiedMaps } from './emptied-maps.ts';
-import {
-  defineEntryPerResource,
-  withEntries,
-  withWriteAheadEntries,
-  type EntryUpdates,
-} from '../../../engine/checkpoint-entry.ts';
-import { observeResource } from '../../../engine/gate.ts';
+import { defineEntryPerResource, type EntryUpdates } from '../../../engine/checkpoint-entry.ts';
+import type { Observation } from '../../../engine/observation.ts';
+import { withReport } from '../../../resources/refinement.ts';
 
 /** A custom resource that the control plane creates and owns, such as its Keystone or MariaDB. */
 export interface ControlPlaneComponent<Spec> {
@@ -39,19 +35,12 @@ export interface ControlPlaneComponent<Spec> {
   readonly entries?: (scope: RenderContext<Spec>) => EntryUpdates;
   /** Returns the `deletionPolicy` that applies to the component when the control plane itself is deleted. */
   readonly deletionPolicy: (spec: Spec) => string | undefined;
-  /**
-   * Returns why the control plane is postponing a change to this component's spec, such as a new release. Returns
-   * undefined if no change is postponed.
-   */
-  readonly findHold?: (scope: RenderContext<Spec>) => ComponentHold | undefined;
+  /** Returns why a workflow still selects the component's previous settings, such as its release. It delays no action. */
+  readonly findWait: (scope: RenderContext<Spec>) => ComponentWait | undefined;
 }
 
-/**
- * The reason why a change to a component is postponed. Set `requeueAt` if no watch event will signal the end of the
- * wait.
- */
-export type ComponentHold = Pick<ResourceObservation, 'message'> &
-  Partial<Pick<ResourceObservation, 'reason' | 'involvedObject' | 'requeueAt'>>;
+/** What a component waits for. Set `requeueAt` if no watch event will signal the end of the wait. */
+export type ComponentWait = Pick<Observation, 'message'> & Pick<Report, 'reason' | 'involvedObject' | 'requeueAt'>;
 
 /**
  * Declares a component's custom resource as a managed resource of the control plane. The component counts as completed
@@ -77,51 +66,41 @@ export function componentResource<Spec>(component: ControlPlaneComponent<Spec>):
       return { ...assessComponentHealth(scope, component, live), ...(action && { action }) };
     },
   });
-  const conditional = optionalResource(managed, (scope) => {
-    if (component.isEnabled(scope.cr.spec)) return undefined;
-    return {
-      ...unneeded,
-      message: `${component.kind.declaration.kind} is not enabled in the OpenStackControlPlane spec`,
-    };
+  const { id, kind, isEnabled } = component;
+  const findWait = cachedPerContext(component.findWait);
+  const getRecords = cachedPerContext((scope: RenderContext<Spec>): Report => {
+    const entries = component.entries?.(scope);
+    const release = releaseEntry(id).write(currentComponentRelease(scope, component));
+    return { ...(entries && { writeAhead: { entries } }), checkpointPatch: { entries: { ...entries, ...release } } };
   });
+  const reported = withReport(managed, (scope, observation) => {
+    const impact = observation.available !== true && isRequired(scope, component) ? { available: false } : {};
+    const report = { ...getRecords(scope), impact };
+    const wait = observation.health === 'ready' || observation.isTolerated === true ? findWait(scope) : undefined;
+    if (wait === undefined) return report;
+    const { reason = 'Waiting', message, requeueAt = Infinity, involvedObject = observation.involvedObject } = wait;
+    const status = { health: 'progressing', reason, message, requeueAt, involvedObject } as const;
+    return { ...report, ...status, impact: { ...impact, isTolerated: false } };
+  });
+  // A disabled component loses its records, so it starts as a new component when it is enabled again.
+  const disabled = {
+    ...unneeded,
+    message: `${kind.declaration.kind} is not enabled in the OpenStackControlPlane spec`,
+    checkpointPatch: { completed: { [id]: undefined }, entries: releaseEntry(id).write(undefined) },
+  };
   return {
-    ...conditional,
-    isDesired: component.isEnabled,
+    ...optionalResource(reported, ({ cr }) => (isEnabled(cr.spec) ? undefined : disabled)),
+    isDesired: isEnabled,
     deletionPolicy: component.deletionPolicy,
-    // Observes the component. A disabled component loses its entries in the checkpoint (the record of completed work).
-    // It therefore starts as a new component when it is enabled again.
-    observe: (scope) => {
-      const observed = observeResource(scope, conditional);
-      const entry = releaseEntry(component.id);
-      if (!component.isEnabled(scope.cr.spec))
-        return {
-          ...observed,
-          checkpointPatch: { completed: { [component.id]: undefined }, entries: entry.write(undefined) },
-        };
-      const entries = component.entries?.(scope);
-      const assessed = withAvailability(scope, component, observed);
-      const observation = withEntries(entries ? withWriteAheadEntries(assessed, entries) : assessed, {
-        ...entries,
-        ...entry.write(currentComponentRelease(scope, component)),
-      });
-      const hold =
-        observation.health === 'ready' || observation.isTolerated === true ? component.findHold?.(scope) : undefined;
-      if (hold === undefined) return observation;
-      const { reason = 'Waiting', message, requeueAt, involvedObject = observation.involvedObject } = hold;
-      const requeue = requeueAt === undefined ? {} : { requeueAt };
-      return { ...observation, ...requeue, health: 'progressing', isTolerated: false, reason, message, involvedObject };
-    },
   };
 }
 
-/** A component that does not exist is unavailable, unless it is an optional service that has never been Ready. */
-function withAvailability<Spec>(
-  scope: RenderContext<Spec>,
+/** Returns true if the control plane is unavailable without the component. An optional service counts once it was Ready. */
+function isRequired<Spec>(
+  { checkpoint }: RenderContext<Spec>,
   { id, isAuxiliary, isOptionalService }: ControlPlaneComponent<Spec>,
-  { available = false, ...observation }: ResourceObservation,
-): ResourceObservation {
-  const isBeingAdded = isOptionalService && !available && scope.checkpoint.completed[id] !== 'Ready';
-  return isAuxiliary === true || isBeingAdded ? observation : { ...observation, available };
+): boolean {
+  return isAuxiliary !== true && (!isOptionalService || checkpoint.completed[id] === 'Ready');
 }
 
 const releaseEntry = defineEntryPerResource('release', 'resource', z.string());
@@ -172,7 +151,7 @@ function isUpgrading(component: KubeObject): boolean {
 
 function assessComponentHealth<Spec>(
   scope: RenderContext<Spec>,
-  { id, isOptionalService }: ControlPlaneComponent<Spec>,
+  { id, isAuxiliary, isOptionalService }: ControlPlaneComponent<Spec>,
   live: KubeObject,
 ): HealthResult {
   const { kind, metadata } = live;
@@ -183,7 +162,7 @@ function assessComponentHealth<Spec>(
   const isRecovered = hasBeenDeployed(live) && (scope.statusCheckpoint === undefined || isUpgrading(live));
   const wasReady = scope.checkpoint.completed[id] === 'Ready' || isRecovered;
   const notReady = dependencyNotReady(scope.operator, dependency, !wasReady);
-  const available = dependencyUnavailable(dependency) === undefined;
+  const serving = isAuxiliary !== true && dependencyUnavailable(dependency) === undefined && { available: true };
   if (notReady === undefined) {
     const message = `${kind}/${metadata.name} is Ready`;
     return {
@@ -191,7 +170,7 @@ function assessComponentHealth<Spec>(
       completed: true,
       reason: 'Ready',
       message,
-      available,
+      ...serving,
       checkpointPatch: { completed: { [id]: 'Ready' } },
     };
   }
@@ -202,7 +181,7 @@ function assessComponentHealth<Spec>(
     completed: wasReady,
     reason: 'NotReady',
     message: notReady.message,
-    ...(wasReady || !isOptionalService ? { available } : { isBeingAdded: true }),
+    ...(wasReady || !isOptionalService ? serving : { isBeingAdded: true }),
     since: notReady.since,
     isTolerated: isSettled(live),
     ...(isStalled ? { stalled: true } : {}),

@@ -160,8 +160,8 @@ export function defineComponents(
       isOptionalService,
       isAuxiliary: kind === memcached,
       ...(isOpenStackService(kind) && { entries: recordTlsChanges }),
-      findHold: (scope) =>
-        upgrade.findHold(scope, kind.type.kind) ?? migration.findHold(scope, id) ?? caRollover.findHold(scope, id),
+      findWait: (scope) =>
+        upgrade.findWait(scope, kind.type.kind) ?? migration.findWait(scope, id) ?? caRollover.findWait(scope, id),
       deletionPolicy: (spec) => getSection(spec) && (getSection(spec)?.deletionPolicy ?? spec.deletionPolicy),
       isEnabled: (spec) => getSection(spec) !== undefined,
       spec: (scope) => {
@@ -181,7 +181,7 @@ export function defineComponents(
           ...referenceFields(scope, referenced),
           ...releaseFields(scope, services, upgrade, component),
           ...configured,
-          ...heldVersionFields(scope, upgrade, component),
+          ...keptVersionFields(scope, upgrade, component),
           ...(housekeeping &&
             'housekeeping' in shape && { housekeeping: { ...housekeeping, ...configured.housekeeping } }),
           ...nodeGroupSpecFields(scope.cr.spec.nodeGroups, section, configured),
@@ -274,13 +274,13 @@ function releaseFields(
       release: release ?? (isOpenStackService(kind) ? oldestRelease(scope, services) : targetRelease(scope, services)),
     };
   if (isOpenStackService(kind))
-    return { release: upgrade.findHold(scope, kind.type.kind)?.currentRelease ?? targetRelease(scope, services) };
+    return { release: upgrade.findWait(scope, kind.type.kind)?.currentRelease ?? targetRelease(scope, services) };
   // The section's own `release` overrides this value. Removing it must withdraw an upgrade that could resume later.
   return release === undefined ? {} : { release: findReleaseBeforeStuckUpgrade(live) ?? release };
 }
 
 /** Returns the fields that keep a component at its current version while its upgrade waits. */
-function heldVersionFields(scope: Scope, upgrade: ControlPlaneUpgrade, { kind }: ComponentSection): ImageSpec {
-  const live = upgrade.findHeldVersion(scope, kind.type.kind)?.live;
+function keptVersionFields(scope: Scope, upgrade: ControlPlaneUpgrade, { kind }: ComponentSection): ImageSpec {
+  const live = upgrade.findKeptVersion(scope, kind.type.kind)?.live;
   return live === undefined ? {} : { release: live.spec?.release, image: live.spec?.image };
 }

@@ -3,9 +3,14 @@
 import * as z from 'zod';
 import { toKubernetesTime } from '../../../../kube/time.ts';
 import { isProvisioned } from '../../../engine/checkpoint.ts';
-import { defineEntry, withEntries } from '../../../engine/checkpoint-entry.ts';
-import type { ManagedResource, ResourceObservation } from '../../../engine/managed-resource.ts';
-import { hasPassed, managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
+import { defineEntry } from '../../../engine/checkpoint-entry.ts';
+import type { ManagedResource, ResourceObservation, Report } from '../../../engine/managed-resource.ts';
+import {
+  hasPassed,
+  managedResourceName,
+  type RenderContext,
+  cachedPerContext,
+} from '../../../engine/render-context.ts';
 import { checksConditionType, type ChecksStatus } from '../../../engine/status/checks.ts';
 import { dependencyUnavailable, isServingWithHeldChange, isSettled } from '../../../engine/status/dependencies.ts';
 import { readStoredStatus, type StoredResource } from '../../../engine/status/stored-status.ts';
@@ -24,7 +29,8 @@ import {
 } from './monitor-findings.ts';
 import { isMonitorEnabled } from './monitor.ts';
 import type { ControlPlaneSpec } from './spec.ts';
-import { observeResource } from '../../../engine/gate.ts';
+import { withFollowUp, type FollowUp } from '../../../resources/follow-up.ts';
+import { withReport } from '../../../resources/refinement.ts';
 
 type Scope = RenderContext<ControlPlaneSpec>;
 type Components = readonly ControlPlaneComponent<ControlPlaneSpec>[];
@@ -165,23 +171,17 @@ function assessFindings(scope: Scope, components: Components): Assessment {
   return hasPassed(scope, faultAt) ? { problem, isFault: true } : { problem, isFault: false, requeueAt: faultAt };
 }
 
-/** Returns the fields with which the fault of a component stops hiding a failed check as the cause. */
-export function deferToFailedCheck(
-  scope: Scope,
-  components: Components,
-  fault: ResourceObservation,
-): Partial<ResourceObservation> {
+/** Returns the report with which the fault of a component stops hiding a failed check as the cause. */
+export function deferToFailedCheck(scope: Scope, components: Components, fault: ResourceObservation): Report {
   if (fault.isFault !== true || !isMonitorEnabled(scope.cr.spec)) return {};
   const { problem, isFault } = assessFindings(scope, components);
   if (!isFault || problem?.check === undefined) return {};
-  if (fault.isTolerated === true) return { nonBlocking: true };
+  if (fault.isTolerated === true) return { impact: { nonBlocking: true } };
   // A broker with an alarm is also unready, but only the check names the alarm.
   const { reason, message, involvedObject } = problem;
   const isSameServer = reason in serverOfCause && involvedObject.name === fault.involvedObject.name;
-  return isSameServer && fault.available === true ? { reason, message, involvedObject, warning: true } : {};
+  return isSameServer && fault.available === true ? { reason, message, involvedObject, impact: { warning: true } } : {};
 }
-
-type Report = Pick<ResourceObservation, 'condition' | 'requeueAt'>;
 
 function reportChecks(scope: Scope, components: Components): Report {
   const type = checksConditionType;
@@ -223,7 +223,7 @@ function reportUnknown(scope: Scope, findings: Findings | undefined): Report {
  * Requests another run of a service's registration Job. The annotation lists the times of the recent requests, so the
  * limit survives the loss of the status.
  */
-function requestRepair(scope: Scope, components: Components): Pick<ResourceObservation, 'action' | 'requeueAt'> {
+function requestRepair(scope: Scope, components: Components): FollowUp {
   const { drift = [] } = getFindings(scope) ?? {};
   const dueTimes: number[] = [];
   for (const { id, kind } of components) {
@@ -249,19 +249,15 @@ function requestRepair(scope: Scope, components: Components): Pick<ResourceObser
 }
 
 /** A problem is tolerated, so that no change, repair or restore waits for it. */
-function reportProblem({ check, reason, message, involvedObject, since }: Problem, isFault: boolean) {
-  return {
-    health: 'progressing',
+function reportProblem({ check, reason, message, involvedObject, since }: Problem, isFault: boolean): Report {
+  const impact = {
     completed: true,
     nonBlocking: false,
     isTolerated: true,
-    reason: isFault ? reason : 'Waiting',
-    message,
-    involvedObject,
-    since,
     ...(check !== undefined && { available: false }),
     ...(isFault && { warning: true }),
-  } as const;
+  };
+  return { health: 'progressing', reason: isFault ? reason : 'Waiting', message, involvedObject, since, impact };
 }
 
 /** Adds the findings of the monitor to the observation of the ConfigMap that holds them, which is one of `resources`. */
@@ -269,30 +265,25 @@ export function withFindings(
   resources: readonly ManagedResource<ControlPlaneSpec>[],
   components: Components,
 ): ManagedResource<ControlPlaneSpec>[] {
-  const observe = (scope: Scope, result: ManagedResource<ControlPlaneSpec>): ResourceObservation => {
-    const observation = observeResource(scope, result);
-    if (!isMonitorEnabled(scope.cr.spec)) return withEntries(observation, incidentEntry.write(undefined));
-    const { problem, isFault, requeueAt } = assessFindings(scope, components);
-    const report = reportChecks(scope, components);
+  const assess = cachedPerContext((scope: Scope) => assessFindings(scope, components));
+  const repair = (scope: Scope): FollowUp => {
+    if (!isMonitorEnabled(scope.cr.spec)) return {};
+    const { problem, isFault } = assess(scope);
     // Drift can be the reason why a component is unavailable, for example without an endpoint of Keystone.
-    const repair = isFault || problem === undefined ? requestRepair(scope, components) : {};
-    const next = Math.min(
-      ...[requeueAt, ...[observation, report, repair].map((each) => each.requeueAt)].map((time) => time ?? Infinity),
-    );
-    return withEntries(
-      {
-        ...repair,
-        ...observation,
-        ...(problem && reportProblem(problem, isFault)),
-        ...report,
-        ...(next < Infinity && { requeueAt: next }),
-      },
-      incidentEntry.write(isFault ? problem : undefined),
-    );
+    return isFault || problem === undefined ? requestRepair(scope, components) : {};
   };
-  return resources.map((each) =>
-    each.id === monitorResultId ? { ...each, observe: (scope) => observe(scope, each) } : each,
-  );
+  const report = (scope: Scope): Report => {
+    if (!isMonitorEnabled(scope.cr.spec)) return { checkpointPatch: { entries: incidentEntry.write(undefined) } };
+    const { problem, isFault, requeueAt = Infinity } = assess(scope);
+    const checks = reportChecks(scope, components);
+    return {
+      ...(problem && reportProblem(problem, isFault)),
+      ...checks,
+      requeueAt: Math.min(requeueAt, checks.requeueAt ?? Infinity),
+      checkpointPatch: { entries: incidentEntry.write(isFault ? problem : undefined) },
+    };
+  };
+  return resources.map((each) => (each.id === monitorResultId ? withReport(withFollowUp(each, repair), report) : each));
 }
 
 /** Returns the field `status.checks`, or nothing if the monitor has no current result. */

@@ -4,7 +4,7 @@ import { lazy } from '../../../../kube/memoize.ts';
 import { Builtin, type ResourceType } from '../../../../kube/object.ts';
 import { durationToSeconds } from '../../../../kube/time.ts';
 import { isImageAllowed } from '../../../engine/images.ts';
-import { unneeded, type ManagedResource, type ResourceObservation } from '../../../engine/managed-resource.ts';
+import { unneeded, type ManagedResource } from '../../../engine/managed-resource.ts';
 import { buildManagedObject } from '../../../engine/ownership.ts';
 import { cachedPerContext, managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
 import { dependencyUnavailable } from '../../../engine/status/dependencies.ts';
@@ -39,7 +39,9 @@ import { getComponent } from './components.ts';
 import { roundEntry } from './monitor-findings.ts';
 import { sectionOf, type ControlPlaneSpec } from './spec.ts';
 import { getCABundle } from '../../clients/site-cas.ts';
-import { waitingFor, withGates, observeResource } from '../../../engine/gate.ts';
+import { waitingFor, withGates } from '../../../engine/gate.ts';
+import { unrecordedResource } from '../../../resources/unrecorded-resource.ts';
+import { withReport } from '../../../resources/refinement.ts';
 
 type Spec = ControlPlaneSpec;
 type Scope = RenderContext<Spec>;
@@ -114,7 +116,7 @@ export function monitorResources(kinds: readonly OpenStackServiceKind[]): Manage
       findUnsettled(scope, prerequisites) ?? (action.verb === 'create' ? findStartingService(scope, kinds) : undefined);
     return awaited && `${awaited.kind}/${awaited.name}`;
   });
-  const workload = optionalResource(withGates(deployment, gate), (scope) => {
+  const workload = optionalResource(withGates(unrecordedResource(deployment), gate), (scope) => {
     const live = getComponent(scope, keystone, 'keystone');
     return live && findPausingRestore(scope, live) ? { ...unneeded, message: 'A restore is in progress' } : undefined;
   });
@@ -122,16 +124,11 @@ export function monitorResources(kinds: readonly OpenStackServiceKind[]): Manage
 }
 
 function withoutEffectOnControlPlane(resource: ManagedResource<Spec>): ManagedResource<Spec> {
-  const { desiredImage, ...optional } = optionalResource(resource, ({ cr }) =>
+  const optional = optionalResource(resource, ({ cr }) =>
     isMonitorEnabled(cr.spec) ? undefined : { ...unneeded, message: 'spec.monitor.enabled is false' },
   );
-  const observe = cachedPerContext((scope: Scope): ResourceObservation => {
-    const { refusesSpec: __, stalled: ___, checkpointPatch, ...observation } = observeResource(scope, optional);
-    // A recorded rollout would make the Deployment part of the control plane's own upgrade and recovery.
-    const record = desiredImage === undefined && checkpointPatch && { checkpointPatch };
-    return { ...observation, ...record, nonBlocking: true, isUnneeded: true };
-  });
-  return { ...optional, observe };
+  const impact = { nonBlocking: true, isUnneeded: true, refusesSpec: false };
+  return withReport(optional, () => ({ stalled: false, impact }));
 }
 
 /** Returns a required service that is not available yet, after the first deployment or a restore. */

@@ -1,7 +1,7 @@
 import { Builtin, type KubeObject } from '../../../../kube/object.ts';
 import { isSettled } from '../../../engine/status/dependencies.ts';
 import { isJobRunInvalidated } from '../../../engine/checkpoint.ts';
-import { type ManagedResource, unneeded, type Report } from '../../../engine/managed-resource.ts';
+import { type ManagedResource, unneeded } from '../../../engine/managed-resource.ts';
 import { buildManagedObject, selectorLabels } from '../../../engine/ownership.ts';
 import { managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
 import { readStatusCheckpoint, type StoredResource } from '../../../engine/status/stored-status.ts';
@@ -42,7 +42,7 @@ import { Annotation } from '../../operator.ts';
 import { awaitIngressCA, ingressBackendTlsAnnotations } from './ingress-backend-tls.ts';
 import { urlHost } from '../../../resources/network/ip-family.ts';
 import type { PublicTlsSpec } from '../../tls/tls-spec.ts';
-import { observeResource } from '../../../engine/gate.ts';
+import { withGates } from '../../../engine/gate.ts';
 
 /**
  * Exposes the APIs of a control plane outside the cluster. Every change of an endpoint follows the same order. First
@@ -146,30 +146,19 @@ function desiredEndpointResource(slot: ExposureSlot): ManagedResource<ControlPla
  * replacement is in use, and is then deleted.
  */
 function obsoleteEndpointResource(slot: ExposureSlot): ManagedResource<ControlPlaneTlsSpec> {
-  const endpointResource = desiredEndpointResource(slot);
-  const removed = optionalResource(endpointResource, () => ({
+  const removed = optionalResource({ ...desiredEndpointResource(slot), watches: () => [] }, () => ({
     ...unneeded,
     message: 'This object is obsolete, because its public URL was removed from the Keystone catalog',
+    checkpointPatch: { completed: { [slot.id]: undefined } },
   }));
-  return {
-    ...endpointResource,
-    watches: () => [],
-    observe: (scope) => {
-      const patch = { completed: { [slot.id]: undefined } };
-      if (!isExposureSlotOwned(scope, slot) || isReplaced(scope, slot.api))
-        return { ...observeResource(scope, removed), checkpointPatch: patch };
-      const objectRef = { kind: endpointResource.type.kind, name: endpointResource.name(scope) };
-      const message = `${objectRef.kind}/${objectRef.name} is kept until the new public endpoint is ready and registered in the Keystone catalog`;
-      return {
-        health: 'ready',
-        completed: true,
-        reason: 'Waiting',
-        message,
-        involvedObject: objectRef,
-        checkpointPatch: patch,
-      };
+  return withGates(removed, {
+    name: 'new-endpoint',
+    until: ({ scope }) => {
+      if (!isExposureSlotOwned(scope, slot) || isReplaced(scope, slot.api)) return undefined;
+      const message = `${removed.type.kind}/${removed.name(scope)} is kept until the new public endpoint is ready and registered in the Keystone catalog`;
+      return { reason: 'Waiting', message, impact: { isUnneeded: false } };
     },
-  };
+  });
 }
 
 /**

@@ -5,7 +5,7 @@ import { cachedPerContext, type RenderContext } from '../../../engine/render-con
 import { defineWorkflow, type Workflow } from '../../../engine/workflow.ts';
 import { hasPodFinished } from '../../../resources/pods/pods.ts';
 import { tlsModes } from '../../tls/tls-spec.ts';
-import type { ComponentHold } from './component-resource.ts';
+import type { ComponentWait } from './component-resource.ts';
 import {
   isTlsEnabled,
   getCertificateStatus,
@@ -30,7 +30,7 @@ export interface TlsMigration {
    * Returns a status message if the HTTP ports cannot close yet, because a terminating Pod of the service `id` may
    * still call them. Otherwise returns undefined.
    */
-  readonly findHold: (scope: Scope, id: string) => ComponentHold | undefined;
+  readonly findWait: (scope: Scope, id: string) => ComponentWait | undefined;
 }
 
 /**
@@ -154,7 +154,7 @@ export function defineTlsMigration(
   return {
     workflow,
     change: (scope) => stages[scope.workflowState(workflow)]?.change,
-    findHold: (scope, id) => {
+    findWait: (scope, id) => {
       const api = getApis(scope)[id];
       const isWaiting = scope.workflowState(workflow) === 'MovingClientsToTLS' && observe(scope).target === 'Required';
       const pod = isWaiting && api !== undefined ? findTerminatingPod(scope, api) : undefined;

@@ -30,36 +30,32 @@ import {
   isBackupRequired,
   selectUpgradeSchedule,
 } from '../../database/backup-wait.ts';
-import { hasBeenDeployed } from './component-resource.ts';
+import { hasBeenDeployed, type ComponentWait } from './component-resource.ts';
 import { isOlderVersion } from '../../upgrade/downgrade-guard.ts';
-import { defineEntry, addEntries } from '../../../engine/checkpoint-entry.ts';
-import { observeResource } from '../../../engine/gate.ts';
+import { defineEntry } from '../../../engine/checkpoint-entry.ts';
+import { withReport } from '../../../resources/refinement.ts';
 
 type Scope = RenderContext<ControlPlaneSpec>;
 
 /** Describes a service that must stay at its current release while the control plane moves to another release. */
-interface UpgradeHold {
+interface UpgradeWait extends ComponentWait {
   readonly currentRelease: string;
-  readonly reason?: string;
-  readonly message: string;
-  /** The service that must change its release first, or the control plane if it needs a backup. */
-  readonly involvedObject?: { readonly kind: string; readonly name: string };
 }
 
-interface HeldVersion {
+interface KeptVersion {
   readonly live: StoredResource;
-  readonly wait: Omit<UpgradeHold, 'currentRelease'>;
+  readonly wait: ComponentWait;
 }
 
 /** The upgrade of a control plane. */
 export interface ControlPlaneUpgrade {
   readonly workflow: Workflow<ControlPlaneSpec>;
   /** Returns why a component must wait before it moves to its requested release, or undefined if it can move now. */
-  readonly findHold: (scope: Scope, kind: string) => UpgradeHold | undefined;
+  readonly findWait: (scope: Scope, kind: string) => UpgradeWait | undefined;
   /** Returns why the requested upgrades cannot start, or undefined unless one of them needs a backup. */
-  readonly findBackupWait: (scope: Scope) => Omit<UpgradeHold, 'currentRelease'> | undefined;
+  readonly findBackupWait: (scope: Scope) => ComponentWait | undefined;
   /** Returns a component with its own `release` or `image` if it must keep its version, and the reason. */
-  readonly findHeldVersion: (scope: Scope, kind: string) => HeldVersion | undefined;
+  readonly findKeptVersion: (scope: Scope, kind: string) => KeptVersion | undefined;
   /** Makes a resource record the release of the last finished upgrade in `checkpoint.release`. */
   readonly recordSettledRelease: (resource: ManagedResource<ControlPlaneSpec>) => ManagedResource<ControlPlaneSpec>;
   /** Returns the status fields `release` and `rollback`. */
@@ -147,7 +143,7 @@ export function defineControlPlaneUpgrade(
       return reportBackupWait(scope, `to release ${target}`);
     return unsaved && reportBackupWait(scope, `of ${unsaved.kind}`);
   });
-  const findHeldVersion = cachedPerContext((scope: Scope, kind: string): HeldVersion | undefined => {
+  const findKeptVersion = cachedPerContext((scope: Scope, kind: string): KeptVersion | undefined => {
     const live = listUnsaved(scope).find((each) => each.kind === kind);
     return live === undefined ? findLockedServer(scope, kind) : { live, wait: reportBackupWait(scope, `of ${kind}`) };
   });
@@ -158,23 +154,20 @@ export function defineControlPlaneUpgrade(
   return {
     workflow,
     findBackupWait,
-    findHeldVersion,
-    recordSettledRelease: (resource) => ({
-      ...resource,
-      observe: (scope) => {
+    findKeptVersion,
+    recordSettledRelease: (resource) =>
+      withReport(resource, (scope) => {
         const isWaiting = findBackupWait(scope) !== undefined;
-        const observation = { ...observeResource(scope, resource), ...(isWaiting && awaitsBackup) };
+        const impact = isWaiting ? awaitsBackup : {};
         const [isIdle, target] = [scope.workflowState(workflow) === 'Idle', inputs.targetRelease(scope)];
-        if (isIdle && isWaiting) return observation;
+        if (isIdle && isWaiting) return { impact };
         const isUpgrading = listProgress(scope).some(({ pending, isAtTarget }) => pending === 'upgrade' && isAtTarget);
-        const started = isIdle || isUpgrading ? startedEntry.write(isIdle ? undefined : target) : {};
-        const patch = addEntries(observation.checkpointPatch, started);
-        return { ...observation, checkpointPatch: { ...patch, release: isIdle ? target : undefined } };
-      },
-    }),
-    findHold: (scope, kind) => {
-      const held = findHeldVersion(scope, kind);
-      if (held !== undefined) return { currentRelease: specRelease(held.live) ?? '', ...held.wait };
+        const entries = isIdle || isUpgrading ? startedEntry.write(isIdle ? undefined : target) : {};
+        return { impact, checkpointPatch: { entries, release: isIdle ? target : undefined } };
+      }),
+    findWait: (scope, kind) => {
+      const kept = findKeptVersion(scope, kind);
+      if (kept !== undefined) return { currentRelease: specRelease(kept.live) ?? '', ...kept.wait };
       const progress = listProgress(scope);
       const service = progress.find((each) => each.kind === kind);
       if (service?.pending === undefined || service.isAtTarget) return undefined;
@@ -192,7 +185,7 @@ export function defineControlPlaneUpgrade(
           message: `${kind}/${service.name} stays at release ${service.release}`,
           ...lockWait,
         };
-      if (state === ownState || skipsWait) return findInfrastructureHold(scope, service);
+      if (state === ownState || skipsWait) return findInfrastructureWait(scope, service);
       const current = progress.find((other) =>
         state === pointOfNoReturnState
           ? other.kind === irreversibleKind
@@ -241,10 +234,10 @@ export function defineControlPlaneUpgrade(
 }
 
 /** A service needs a stable broker for its upgrade, and OVN must be upgraded before Neutron. A rollback does not wait. */
-function findInfrastructureHold(
+function findInfrastructureWait(
   scope: Scope,
   { kind, name, release, pending }: ServiceProgress,
-): UpgradeHold | undefined {
+): UpgradeWait | undefined {
   const server = pending === 'upgrade' ? findUpgradingServer(scope) : undefined;
   if (server === undefined) return undefined;
   return {
@@ -257,7 +250,7 @@ function findInfrastructureHold(
 const getMariaDB = (scope: Scope) =>
   scope.lookup.get(mariadb.type, { namespace: scope.namespace, name: managedResourceName(scope, 'mariadb') });
 
-function reportBackupWait(scope: Scope, subject: string): Omit<UpgradeHold, 'currentRelease'> {
+function reportBackupWait(scope: Scope, subject: string): ComponentWait {
   const report = (
     advice: string,
     reason = 'BackupRequired',
@@ -317,7 +310,7 @@ function listOwnUpgrades(scope: Scope, services: readonly OpenStackServiceKind[]
 }
 
 /** Returns the server of this kind if its upgrade waits for a restore. */
-function findLockedServer(scope: Scope, kind: string): HeldVersion | undefined {
+function findLockedServer(scope: Scope, kind: string): KeptVersion | undefined {
   // MariaDB checks the lock itself, because a new image can be the repair of a failed restore.
   const live = kind === 'MariaDB' ? undefined : listRequestedServerUpgrades(scope).find((each) => each.kind === kind);
   const wait = live && checkLock(scope, lock);

@@ -1,6 +1,6 @@
 /** The configuration, the Secrets and the checks of Keystone's LDAP domains. */
 
-import type { FileTemplates, ManagedResource } from '../../../engine/managed-resource.ts';
+import type { FileTemplates, ManagedResource, Report } from '../../../engine/managed-resource.ts';
 import type { SecretValueRef } from '../../../engine/secret-template.ts';
 import type { ContainerOptions } from '../../../resources/pods/pod-spec.ts';
 import { userSecret } from '../../../resources/data/secret.ts';
@@ -9,6 +9,7 @@ import { isEncryptionUndecided, type LdapDomain } from './ldap-spec.ts';
 import { iniTemplate, type IniSections } from '../../config/secret-encodings.ts';
 import { passwordsUnencrypted } from '../../config/security-risks.ts';
 import { patchScript } from '../../patches/load.ts';
+import { withReport } from '../../../resources/refinement.ts';
 
 export interface LdapSpec {
   readonly ldap?: readonly LdapDomain[] | undefined;
@@ -44,19 +45,26 @@ function secretPerDomain(
   return {
     ...userSecret<LdapSpec>({ id, name: () => undefined, key, field: 'ldap' }),
     instances: ({ cr }) =>
-      listDomains(cr.spec).map((domain, index) => ({
-        ...userSecret({ id: `${id}-${index}`, name: () => domain[field], key, field: `ldap[${index}].${field}` }),
-        ...(field === 'caSecretName' && isEncryptionUndecided(domain) && { observe: reportMissingCA(domain) }),
-      })),
+      listDomains(cr.spec).map((domain, index) => {
+        const secret = userSecret<LdapSpec>({
+          id: `${id}-${index}`,
+          name: () => domain[field],
+          key,
+          field: `ldap[${index}].${field}`,
+        });
+        const isCAMissing = field === 'caSecretName' && isEncryptionUndecided(domain);
+        return isCAMissing ? withReport(secret, () => reportMissingCA(domain)) : secret;
+      }),
   };
 }
 
-function reportMissingCA({ domain }: LdapDomain): ManagedResource<LdapSpec>['observe'] {
-  return ({ kind, name }) => ({
-    ...passwordsUnencrypted,
+function reportMissingCA({ domain }: LdapDomain): Report {
+  const { completed, isTolerated, ...status } = passwordsUnencrypted;
+  return {
+    ...status,
+    impact: { completed, isTolerated, isUnneeded: false },
     message: `Keystone sends the passwords of the LDAP domain ${domain} unencrypted. To use StartTLS, set caSecretName of that domain. To keep clear text, set its allowUnencrypted to true`,
-    involvedObject: { kind, name },
-  });
+  };
 }
 
 /**

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { defineEntry, withEntries } from '../../../engine/checkpoint-entry.ts';
+import { defineEntry } from '../../../engine/checkpoint-entry.ts';
 import type { ManagedResource } from '../../../engine/managed-resource.ts';
 import { getControllerRef } from '../../../engine/ownership.ts';
 import { readStatusCheckpoint, type StoredResource } from '../../../engine/status/stored-status.ts';
@@ -12,7 +12,7 @@ import { backupJob } from '../../database/database-lock.ts';
 import { Annotation } from '../../operator.ts';
 import { durationField } from '../../../resources/field-validation.ts';
 import { durationToSeconds } from '../../../../kube/time.ts';
-import { observeResource } from '../../../engine/gate.ts';
+import { withReport } from '../../../resources/refinement.ts';
 
 /** The spec field for the maximum age of the last backup. After that time, the `BackedUp` condition expires. */
 export const backupMaxAgeField = durationField(
@@ -82,17 +82,12 @@ function findMissingKeys(scope: RenderContext<unknown>, time: string | undefined
 
 /** Makes a resource save the time and the missing keys of the latest backup. */
 export function recordLatestBackup<Spec>(resource: ManagedResource<Spec>): ManagedResource<Spec> {
-  return {
-    ...resource,
-    observe: (scope) => {
-      const entry = externalServerOf(scope.cr) === undefined ? lastBackupEntry : lastKeyBackupEntry;
-      const time = findLatestBackup(scope, entry);
-      return withEntries(observeResource(scope, resource), {
-        ...entry.write(time),
-        ...missingKeysEntry.write(findMissingKeys(scope, time)),
-      });
-    },
-  };
+  return withReport(resource, (scope) => {
+    const entry = externalServerOf(scope.cr) === undefined ? lastBackupEntry : lastKeyBackupEntry;
+    const time = findLatestBackup(scope, entry);
+    const entries = { ...entry.write(time), ...missingKeysEntry.write(findMissingKeys(scope, time)) };
+    return { checkpointPatch: { entries } };
+  });
 }
 
 /** Returns a service with keys that no backup contains. Without a control plane, no OpenStackBackup is possible. */

@@ -1,12 +1,7 @@
 import type { V1Probe } from '@kubernetes/client-node';
 import { Builtin, type Deployment } from '../../../../kube/object.ts';
 import { Label } from '../../../engine/annotations.ts';
-import {
-  type ManagedResource,
-  type FileTemplates,
-  type ResourceObservation,
-  unneeded,
-} from '../../../engine/managed-resource.ts';
+import { type ManagedResource, type FileTemplates, unneeded } from '../../../engine/managed-resource.ts';
 import { managedResourceName, type Cached, type RenderContext } from '../../../engine/render-context.ts';
 import { optionalResource } from '../../../resources/optional-resource.ts';
 import { defineQuorumCluster } from '../../../resources/clustering/membership.ts';
@@ -34,7 +29,7 @@ import { clusterMemberMounts, type ServerContainer } from '../../clustering/clus
 import type { IniSections } from '../../config/secret-encodings.ts';
 import { Annotation } from '../../operator.ts';
 import { listenAddress, usesIPv6 } from '../../../resources/network/ip-family.ts';
-import { observeResource } from '../../../engine/gate.ts';
+import { withReport, withVariant } from '../../../resources/refinement.ts';
 
 const agentScript = asset(import.meta.url, 'scripts/galera_agent.py');
 const startMemberScript = asset(import.meta.url, 'scripts/start_galera.sh');
@@ -100,20 +95,12 @@ function withoutOutdatedData<Spec extends GaleraSpec>(
   const deleted = optionalResource(proxy, (scope) => ({
     reason: 'DataReplaced',
     message: `Deployment/${proxy.name(scope)} must not run, because the Galera cluster has only outdated data`,
+    checkpointPatch: { completed: { [proxy.id]: undefined } },
   }));
-  const observe = (scope: RenderContext<Spec>): ResourceObservation => {
-    if (!hasOnlyOutdatedData(scope, volumes) || findRestoreOfData(scope, scope.name) !== undefined)
-      return observeResource(scope, proxy);
-    const checkpointPatch = { completed: { [proxy.id]: undefined } };
-    return {
-      ...observeResource(scope, deleted),
-      health: 'progressing',
-      isFault: true,
-      available: false,
-      checkpointPatch,
-    };
-  };
-  return { ...proxy, observe };
+  const stopped = withReport(deleted, () => ({ health: 'progressing', impact: { isFault: true, available: false } }));
+  return withVariant(proxy, (scope) =>
+    hasOnlyOutdatedData(scope, volumes) && findRestoreOfData(scope, scope.name) === undefined ? stopped : undefined,
+  );
 }
 
 function getProxyDeployment(scope: GaleraScope): Cached<Deployment> | undefined {

@@ -4,7 +4,7 @@ import { parseDataAcceptance } from '../../../engine/annotations.ts';
 import { unkeyedHash } from '../../../engine/digest.ts';
 import { readStatusCheckpoint } from '../../../engine/status/stored-status.ts';
 import { asset } from '../../../engine/asset.ts';
-import { type ManagedResource, unneeded } from '../../../engine/managed-resource.ts';
+import type { ManagedResource } from '../../../engine/managed-resource.ts';
 import {
   invalidateForNewData,
   isJobRunInvalidated,
@@ -23,7 +23,7 @@ import { Annotation } from '../../operator.ts';
 import { auditConditionType } from '../../service/audit.ts';
 import { patchScript } from '../../patches/load.ts';
 import { defineEntry } from '../../../engine/checkpoint-entry.ts';
-import { observeResource } from '../../../engine/gate.ts';
+import { skipWhile } from '../../../resources/refinement.ts';
 
 export const ovnSyncJobId = 'ovn-sync';
 /** Exists from a restore until the northbound database has been rebuilt. */
@@ -64,23 +64,15 @@ export function ovnDatabaseSyncJob<Spec>(
     },
     checkpointOnSuccess: (scope) => ({ jobOutputs: ovnSyncResult(scope), entries: rebuildEntry.write(undefined) }),
   });
-  return {
-    ...syncJob,
-    observe: (scope) => {
-      if (scope.checkpoint.jobs[ovnSyncJobId] !== undefined) return observeResource(scope, syncJob);
-      const jobRef = { kind: syncJob.type.kind, name: syncJob.name(scope) };
-      const database = verifyDatabaseDataID(scope);
-      const inputs = typeof database === 'string' ? syncJobInputs(scope, database) : undefined;
-      return {
-        health: 'ready',
-        completed: true,
-        ...unneeded,
-        message: skippedMessage,
-        involvedObject: jobRef,
-        ...(inputs?.['northbound'] === undefined ? {} : { checkpointPatch: { jobs: { [ovnSyncJobId]: inputs } } }),
-      };
-    },
-  };
+  return skipWhile(syncJob, (scope) => {
+    if (scope.checkpoint.jobs[ovnSyncJobId] !== undefined) return undefined;
+    const database = verifyDatabaseDataID(scope);
+    const inputs = typeof database === 'string' ? syncJobInputs(scope, database) : undefined;
+    return {
+      message: skippedMessage,
+      ...(inputs?.['northbound'] === undefined ? {} : { checkpointPatch: { jobs: { [ovnSyncJobId]: inputs } } }),
+    };
+  });
 }
 
 /**

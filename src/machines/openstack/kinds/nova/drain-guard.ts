@@ -12,7 +12,7 @@ import { memoizeRecent } from '../../../../kube/memoize.ts';
 import { Builtin, type ResourceType } from '../../../../kube/object.ts';
 import { Label } from '../../../engine/annotations.ts';
 import { unkeyedHash } from '../../../engine/digest.ts';
-import type { ManagedResource, ResourceObservation } from '../../../engine/managed-resource.ts';
+import type { ManagedResource } from '../../../engine/managed-resource.ts';
 import { buildManagedObject, selectorLabels } from '../../../engine/ownership.ts';
 import {
   hasPassed,
@@ -26,7 +26,7 @@ import { relatedServiceImage } from '../../pods/images.ts';
 import { listLabeledNodes } from '../../nodes/node-agent.ts';
 import { serverSideAppliedResource } from '../../../resources/applied-resource.ts';
 import { isPodNodeDown } from '../../../resources/workloads/daemon-set.ts';
-import { wrapWithInstances, resourcePerName } from '../../../resources/for-each.ts';
+import { resourcePerName } from '../../../resources/for-each.ts';
 import { podMetadata, restrictedPodSpec } from '../../../resources/pods/pod-spec.ts';
 import { hasPodFinished, isPodReady, isPodTerminating, listComponentPods } from '../../../resources/pods/pods.ts';
 import { listCustomTaints, withoutDrainOptOuts, withoutDrainTolerations } from './drain-tools.ts';
@@ -34,7 +34,6 @@ import type { LibvirtSpec } from './libvirt.ts';
 import { MANAGED_BY } from '../../operator.ts';
 import { applyOverrides, listOverrides } from '../../../resources/pods/overrides.ts';
 import { defaultNodePriorityClass } from '../../pods/kolla-pod.ts';
-import { observeResource } from '../../../engine/gate.ts';
 
 const guardId = 'drain-guard';
 const guardReplicas = 2;
@@ -149,21 +148,25 @@ export function drainGuards<Spec extends LibvirtSpec>(options: {
     hosts: HostList<Spec>,
     spec: (scope: RenderContext<Spec>, host: string) => object,
   ) => {
-    const resourceFor = (instanceId: string, name: string) =>
-      serverSideAppliedResource<Spec>({
+    const resourceFor = (instanceId: string, name: string): ManagedResource<Spec> => ({
+      // The size of Nova's status must not grow with the number of nodes.
+      isBackground: true,
+      ...serverSideAppliedResource<Spec>({
         id: instanceId,
         suffix: `${guardId}-${name || 'node'}`,
         type,
         desired: (scope, self) => ({
           object: { ...buildManagedObject(scope, self, instanceId), spec: spec(scope, hostOf(scope, name)) },
         }),
-      });
+      }),
+    });
     const all = resourcePerName<Spec>({
       id,
       names: (_, scope) => hosts(scope).map((host) => shortHostName(host)),
       resourceFor,
+      removalMessage: 'the node has no instances left, or is no longer a compute node',
     });
-    return { ...wrapWithInstances(all, withActionOnly), isNodeBound: true as const };
+    return { ...all, isNodeBound: true as const };
   };
   const podLabels = (scope: RenderContext<Spec>, host: string) => selectorLabels(scope, guardComponent(host));
   return [
@@ -186,24 +189,6 @@ export function drainGuards<Spec extends LibvirtSpec>(options: {
       },
     })),
   ];
-}
-
-/**
- * Wraps a per-node object so that the operator reconciles it, but records nothing about it in Nova's status or
- * checkpoint. Their size must not grow with the number of nodes.
- */
-function withActionOnly<Spec>(resource: ManagedResource<Spec>): ManagedResource<Spec> {
-  return { ...resource, observe: (scope) => keepActionOnly(observeResource(scope, resource)) };
-}
-
-function keepActionOnly({ checkpointPatch: _, action, ...observation }: ResourceObservation): ResourceObservation {
-  const why = 'the node has no instances left, or is no longer a compute node';
-  return {
-    ...observation,
-    ...(action && { action: action.verb === 'delete' ? { ...action, why } : action }),
-    isUnneeded: true,
-    nonBlocking: true,
-  };
 }
 
 /**

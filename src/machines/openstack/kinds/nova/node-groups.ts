@@ -3,7 +3,7 @@
 import * as z from 'zod';
 import { asset } from '../../../engine/asset.ts';
 import { jobOutputPatterns } from '../../job-outputs.ts';
-import { type ManagedResource, type ResourceObservation, unneeded } from '../../../engine/managed-resource.ts';
+import type { ManagedResource, Report } from '../../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
 import { extraConfigList } from '../../config/extra-config.ts';
 import { castellanRestrictedOptions } from '../../config/forbidden-options.ts';
@@ -29,7 +29,7 @@ import { migrationCIDRField } from './migration-network.ts';
 import { nodeGroupRestrictedOptions } from './restricted-options.ts';
 import { Annotation } from '../../operator.ts';
 import { computeNodeId } from './compute-hosts.ts';
-import { observeResource } from '../../../engine/gate.ts';
+import { withReport, skipWhile } from '../../../resources/refinement.ts';
 
 export const computeExtraConfigField = extraConfigList(['nova.conf'], 16, [
   nodeGroupRestrictedOptions,
@@ -88,7 +88,7 @@ function listBlockedHosts(scope: RenderContext<ComputeGroupsSpec>): string[] {
  * Returns the condition `ZonesAssigned=False` if hosts cannot change their availability zone because they have
  * instances. These hosts still work, so Nova stays Ready.
  */
-function describeBlockedHosts(scope: RenderContext<ComputeGroupsSpec>): Pick<ResourceObservation, 'condition'> {
+function describeBlockedHosts(scope: RenderContext<ComputeGroupsSpec>): Report {
   const hosts = listBlockedHosts(scope);
   if (hosts.length === 0) return {};
   const message = `Cannot change the availability zone of compute hosts that have instances: ${formatNodeList(hosts)}. Move or delete the instances, and then run 'kubectl openstack retry nova/${scope.name}'`;
@@ -143,21 +143,10 @@ export function availabilityZonesJob<Spec extends ComputeGroupsSpec>(options: {
       ],
     }),
   });
-  return {
-    ...job,
-    observe: (scope) => {
-      const usesZones = scope.cr.spec.nodeGroups?.some(({ availabilityZone }) => availabilityZone !== undefined);
-      const hasRun = zonesJobId in scope.checkpoint.jobs;
-      if ((usesZones === true || hasRun) && options.isComplete(scope))
-        return { ...observeResource(scope, job), ...describeBlockedHosts(scope) };
-      return {
-        ...describeBlockedHosts(scope),
-        health: 'ready',
-        completed: true,
-        ...unneeded,
-        message: 'No compute host needs an availability zone at the moment',
-        involvedObject: { kind: job.type.kind, name: job.name(scope) },
-      };
-    },
-  };
+  const skipped = skipWhile(job, (scope) => {
+    const usesZones = scope.cr.spec.nodeGroups?.some(({ availabilityZone }) => availabilityZone !== undefined);
+    const isNeeded = (usesZones === true || zonesJobId in scope.checkpoint.jobs) && options.isComplete(scope);
+    return isNeeded ? undefined : { message: 'No compute host needs an availability zone at the moment' };
+  });
+  return withReport(skipped, describeBlockedHosts);
 }

@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { Builtin } from '../../../../kube/object.ts';
-import { type ManagedResource, type ResourceObservation, unneeded } from '../../../engine/managed-resource.ts';
+import type { ManagedResource } from '../../../engine/managed-resource.ts';
 import { asset } from '../../../engine/asset.ts';
 import { managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
 import { databaseJobMutex, type DatabaseSpec } from '../../database/database.ts';
@@ -13,8 +13,8 @@ import { migrationResources } from '../../database/database-lock.ts';
 import type { ContainerOptions } from '../../../resources/pods/pod-spec.ts';
 import { kollaVenvBinary, withRelaxedPythonGc } from '../../pods/service-container.ts';
 import { novaConfigPath } from './config.ts';
-import { defineEntry, withEntries, withWriteAheadEntries } from '../../../engine/checkpoint-entry.ts';
-import { observeResource } from '../../../engine/gate.ts';
+import { defineEntry } from '../../../engine/checkpoint-entry.ts';
+import { withReport, skipWhile } from '../../../resources/refinement.ts';
 
 const versionsJobId = 'compute-versions';
 const migrationsJobId = 'online-migrations';
@@ -105,16 +105,11 @@ export function novaUpgradeOrder<Spec extends ImageSpec>(
  * in the checkpoint (the persisted record of progress).
  */
 export function withReleaseRecorded<Spec extends ImageSpec>(workload: ManagedResource<Spec>): ManagedResource<Spec> {
-  return {
-    ...workload,
-    observe: (scope) => {
-      const observation = observeResource(scope, workload);
-      const isTracked = isUpgrading(scope) || controlReleaseEntry.read(scope.checkpoint) !== undefined;
-      return isTracked
-        ? withWriteAheadEntries(observation, controlReleaseEntry.write(desiredRelease(scope)))
-        : observation;
-    },
-  };
+  return withReport(workload, (scope) =>
+    isUpgrading(scope) || controlReleaseEntry.read(scope.checkpoint) !== undefined
+      ? { writeAhead: { entries: controlReleaseEntry.write(desiredRelease(scope)) } }
+      : undefined,
+  );
 }
 
 /**
@@ -171,24 +166,14 @@ export function computeVersionCheckJob<Spec extends ImageSpec>({
       env: { WAIT_SECONDS: '60' },
     }),
   });
-  return {
-    ...checkJob,
-    observe: (scope) => {
-      const jobRef = { kind: checkJob.type.kind, name: checkJob.name(scope) };
-      const observation: ResourceObservation =
-        isUpgrading(scope) || scope.checkpoint.jobs[versionsJobId] !== undefined
-          ? observeResource(scope, checkJob)
-          : {
-              health: 'ready',
-              completed: true,
-              ...unneeded,
-              message: 'No upgrade is in progress',
-              involvedObject: jobRef,
-            };
-      if (observation.health !== 'ready') return observation;
-      return withEntries(observation, computeReleaseEntry.write(desiredRelease(scope)));
-    },
-  };
+  const skipped = skipWhile(checkJob, (scope) =>
+    isUpgrading(scope) || scope.checkpoint.jobs[versionsJobId] !== undefined
+      ? undefined
+      : { message: 'No upgrade is in progress' },
+  );
+  return withReport(skipped, (scope, { health }) =>
+    health === 'ready' ? { checkpointPatch: { entries: computeReleaseEntry.write(desiredRelease(scope)) } } : undefined,
+  );
 }
 
 /** Returns the Job `-online-migrations` and its PodDisruptionBudget. */

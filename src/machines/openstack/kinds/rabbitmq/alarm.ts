@@ -1,6 +1,6 @@
 import type { ManagedResource } from '../../../engine/managed-resource.ts';
 import { findUnreadyPod, listComponentPods } from '../../../resources/pods/pods.ts';
-import { observeResource } from '../../../engine/gate.ts';
+import { withReport } from '../../../resources/refinement.ts';
 
 /** Matches the name of the metric that `readiness_probe.sh` prints during an alarm. */
 const alarmMetric = /\brabbitmq_alarms_[a-z_]+(?= 1)/;
@@ -10,18 +10,13 @@ const alarmMetric = /\brabbitmq_alarms_[a-z_]+(?= 1)/;
  * members: https://www.rabbitmq.com/docs/alarms
  */
 export function withAlarmCheck<Spec>(statefulSet: ManagedResource<Spec>): ManagedResource<Spec> {
-  return {
-    ...statefulSet,
-    observe: (scope) => {
-      const observation = observeResource(scope, statefulSet);
-      if (observation.health !== 'progressing') return observation;
-      const pod = findUnreadyPod(listComponentPods(scope, statefulSet.id));
-      if (pod?.uid === undefined) return observation;
-      const metric = alarmMetric.exec(scope.lookup.diagnosis(pod.uid) ?? '')?.[0];
-      if (metric === undefined) return observation;
-      const { involvedObject } = pod;
-      const message = `Pod/${involvedObject.name} has a resource alarm (${metric}), so all RabbitMQ members block their publishers`;
-      return { ...observation, reason: 'ResourceAlarm', message, involvedObject, available: false, isTolerated: false };
-    },
-  };
+  return withReport(statefulSet, (scope, { health }) => {
+    const pod = health === 'progressing' ? findUnreadyPod(listComponentPods(scope, statefulSet.id)) : undefined;
+    if (pod?.uid === undefined) return undefined;
+    const metric = alarmMetric.exec(scope.lookup.diagnosis(pod.uid) ?? '')?.[0];
+    if (metric === undefined) return undefined;
+    const { involvedObject } = pod;
+    const message = `Pod/${involvedObject.name} has a resource alarm (${metric}), so all RabbitMQ members block their publishers`;
+    return { reason: 'ResourceAlarm', message, involvedObject, impact: { available: false, isTolerated: false } };
+  });
 }

@@ -12,7 +12,6 @@ import { jobResource } from '../../../resources/jobs/job.ts';
 import { optionalResource } from '../../../resources/optional-resource.ts';
 import { minimalResourceRequests, type PodScheduling } from '../../../resources/pods/pod-spec.ts';
 import { parseQuantity } from '../../../../kube/quantity.ts';
-import { observeResource } from '../../../engine/gate.ts';
 
 const defaultQueueSize = '64Mi';
 
@@ -137,17 +136,10 @@ export function notificationsJob<S extends Spec>(
       };
     },
   });
-  const optional = optionalResource(job, ({ cr }) =>
-    isUnused(cr.spec) || cr.spec.replicas === 0
-      ? { ...unneeded, message: 'The broker receives no notifications' }
-      : undefined,
-  );
-  return {
-    ...optional,
+  return optionalResource(job, ({ cr }) => {
+    const disabled = { ...unneeded, message: 'The broker receives no notifications' };
     // Forget the run while notifications are off, because an administrator may then delete the virtual host.
-    observe: (scope) => ({
-      ...observeResource(scope, optional),
-      ...(isUnused(scope.cr.spec) && { checkpointPatch: { jobs: { [jobId]: undefined } } }),
-    }),
-  };
+    if (isUnused(cr.spec)) return { ...disabled, checkpointPatch: { jobs: { [jobId]: undefined } } };
+    return cr.spec.replicas === 0 ? disabled : undefined;
+  });
 }

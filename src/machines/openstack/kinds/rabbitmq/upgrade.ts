@@ -18,9 +18,9 @@ import {
   versionOf,
   type BrokerSpec,
 } from './upgrade-path.ts';
-import { withEntries } from '../../../engine/checkpoint-entry.ts';
 import { withRunOrder } from '../../../engine/workflow-gates.ts';
 import { observeResource } from '../../../engine/gate.ts';
+import { withReport } from '../../../resources/refinement.ts';
 
 type Scope = RenderContext<BrokerSpec>;
 
@@ -57,27 +57,21 @@ export function withUpgradePath<Spec extends BrokerSpec>(statefulSet: ManagedRes
     image: memberImage,
     findRejection: (scope) => getUpgradeStep(scope).rejection,
   });
-  return {
-    ...guarded,
-    // The image check also pulls the last image of the path before the first member stops.
-    podImages: (scope) => [memberImage(scope), requestedImage(scope)],
-    observe: (scope) => {
-      const image = memberImage(scope);
-      const { startedImages } = readVersionHistory(scope, statefulSet.id, scope.name);
-      const hasStarted = !isRejected(scope) && startedImages.some((each) => imageTag(each) === imageTag(image));
-      const observation = withEntries(
-        observeResource(scope, guarded),
-        hasStarted ? startedImageEntry.write(image) : {},
-      );
-      if (getUpgradeStep(scope).phase === undefined && !isRejected(scope)) return observation;
-      // The `skip-checks` annotation of a control plane does not trigger a reconcile.
-      const requeueAt = Math.min(observation.requeueAt ?? Infinity, scope.now + 60_000);
-      if (observation.health !== 'ready') return { ...observation, requeueAt };
-      // Between two versions, the broker must not count as Ready, which would also start a waiting password rotation.
-      const message = `StatefulSet/${scope.name} is being upgraded to RabbitMQ ${targetVersion(scope)}`;
-      return { ...observation, requeueAt, health: 'progressing', reason: 'Waiting', message };
-    },
-  };
+  const reported = withReport(guarded, (scope, { health }) => {
+    const image = memberImage(scope);
+    const { startedImages } = readVersionHistory(scope, statefulSet.id, scope.name);
+    const hasStarted = !isRejected(scope) && startedImages.some((each) => imageTag(each) === imageTag(image));
+    const checkpointPatch = { entries: hasStarted ? startedImageEntry.write(image) : {} };
+    if (getUpgradeStep(scope).phase === undefined && !isRejected(scope)) return { checkpointPatch };
+    // The `skip-checks` annotation of a control plane does not trigger a reconcile.
+    const requeueAt = scope.now + 60_000;
+    if (health !== 'ready') return { checkpointPatch, requeueAt };
+    // Between two versions, the broker must not count as Ready, which would also start a waiting password rotation.
+    const message = `StatefulSet/${scope.name} is being upgraded to RabbitMQ ${targetVersion(scope)}`;
+    return { checkpointPatch, requeueAt, health: 'progressing', reason: 'Waiting', message };
+  });
+  // The image check also pulls the last image of the path before the first member stops.
+  return { ...reported, podImages: (scope) => [memberImage(scope), requestedImage(scope)] };
 }
 
 /** Defines the workflow. The feature flags are enabled only while all members of `statefulSet` are ready and current. */
