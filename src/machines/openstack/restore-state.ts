@@ -1,11 +1,11 @@
 import { Builtin, type KubeObject } from '../../kube/object.ts';
-import type { ManagedResource, ResourceObservation } from '../engine/managed-resource.ts';
+import type { ManagedResource } from '../engine/managed-resource.ts';
 import type { PauseCause, PauseContext } from '../engine/operator-definition.ts';
 import { getControllerRef } from '../engine/ownership.ts';
 import type { RenderContext } from '../engine/render-context.ts';
 import type { StoredResource } from '../engine/status/stored-status.ts';
 import { isPodReady, isPodTerminating, listComponentPods } from '../resources/pods/pods.ts';
-import { observeResource } from '../engine/gate.ts';
+import { withReport } from '../resources/refinement.ts';
 
 const kind = 'OpenStackRestore';
 
@@ -58,11 +58,9 @@ export function withRestartByRestore<Spec>(
   resource: ManagedResource<Spec>,
   component = resource.id,
 ): ManagedResource<Spec> {
-  const observe = (scope: RenderContext<Spec>): ResourceObservation => {
-    const observation = observeResource(scope, resource);
-    const isDown = observation.reason === 'Degraded' && observation.isTolerated !== true;
-    const restore = isDown ? findFinishingRestore(scope) : undefined;
-    if (restore === undefined) return observation;
+  return withReport(resource, (scope, { reason, isTolerated }) => {
+    const restore = reason === 'Degraded' && isTolerated !== true ? findFinishingRestore(scope) : undefined;
+    if (restore === undefined) return undefined;
     const isOverdue = listComponentPods(scope, component).some(
       (pod) =>
         !isPodReady(pod) &&
@@ -70,11 +68,9 @@ export function withRestartByRestore<Spec>(
         Date.parse(pod.metadata.creationTimestamp ?? '') + restartDeadlineMs <= scope.now,
     );
     // The end of the restore triggers no reconcile.
-    const restart = { reason: 'RollingOut', isFault: false, podsLost: false, requeueAt: scope.now + 5000 };
-    const involvedObject = { kind, name: restore.metadata.name };
-    return isOverdue ? observation : { ...observation, ...restart, involvedObject };
-  };
-  return { ...resource, observe };
+    const restart = { reason: 'RollingOut', impact: { isFault: false, podsLost: false }, requeueAt: scope.now + 5000 };
+    return isOverdue ? undefined : { ...restart, involvedObject: { kind, name: restore.metadata.name } };
+  });
 }
 
 /**

@@ -1,7 +1,8 @@
 import { Label } from '../engine/annotations.ts';
-import { type ManagedResource, unneeded } from '../engine/managed-resource.ts';
+import { type ManagedResource, unneeded, type ResourceObservation } from '../engine/managed-resource.ts';
 import { optionalResource } from './optional-resource.ts';
 import { cachedPerContext, type RenderContext } from '../engine/render-context.ts';
+import { observeResource } from '../engine/gate.ts';
 
 /**
  * Declares one Kubernetes object per name in the spec, such as one workload per storage back end. Removing a name
@@ -45,6 +46,22 @@ export function resourcePerName<Spec>(options: {
       ];
     },
   };
+}
+
+/** Declares several objects. A resource that waits for the result observes the one that is furthest from done. */
+export function withInstances<Spec>(
+  template: ManagedResource<Spec>,
+  instances: (scope: RenderContext<Spec>) => readonly ManagedResource<Spec>[],
+): ManagedResource<Spec> {
+  const observe = (scope: RenderContext<Spec>) =>
+    instances(scope)
+      .map((instance) => observeResource(scope, instance))
+      .reduce((worst, each) => (distanceFromDone(each) > distanceFromDone(worst) ? each : worst));
+  return { ...template, instances, observe };
+}
+
+function distanceFromDone({ completed, health, action, isUnneeded }: ResourceObservation): number {
+  return [isUnneeded !== true, action !== undefined, health !== 'ready', !completed].lastIndexOf(true);
 }
 
 /**

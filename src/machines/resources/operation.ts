@@ -114,8 +114,10 @@ export function task<Spec>(options: {
   /** The status message of the finished task. */
   readonly done: string;
   readonly next: (scope: RenderContext<Spec>) => TaskProgress;
+  /** Set if the task creates and deletes objects of the custom resource instead. */
+  readonly ownsObjects?: true;
 }): ManagedResource<Spec> {
-  const { id, type, name, done, next } = options;
+  const { id, type, name, done, next, ownsObjects } = options;
   const observe = (scope: RenderContext<Spec>): ResourceObservation => {
     const progress = next(scope);
     const involvedObject = { kind: type.kind, name: name(scope) };
@@ -124,18 +126,11 @@ export function task<Spec>(options: {
     if ('blocked' in progress) return blockedAt('inputs', progress.blocked);
     const message = `The operator is ${'why' in progress ? progress.why : 'working'}`;
     // The changed object has another owner, so the arrival of the change in the cache triggers no reconcile.
-    const requeueAt = scope.now + 1000;
-    return {
-      health: 'progressing',
-      completed: false,
-      reason: 'Waiting',
-      message,
-      involvedObject,
-      action: progress,
-      requeueAt,
-    };
+    const poll = !ownsObjects && { requeueAt: scope.now + 1000 };
+    const waiting = { health: 'progressing', completed: false, reason: 'Waiting' } as const;
+    return { ...waiting, message, involvedObject, action: progress, ...poll };
   };
-  return { id, type, verb: 'apply', retain: false, isForeign: true, name, observe };
+  return { id, type, verb: 'apply', retain: false, ...(!ownsObjects && { isForeign: true }), name, observe };
 }
 
 /**

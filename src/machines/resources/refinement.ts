@@ -1,7 +1,13 @@
 /** The building blocks with which a kind adapts another building block. None of them can remove or change an action. */
 
 import { blockedAt } from '../engine/gate.ts';
-import { unneeded, type ManagedResource, type Report, type ResourceObservation } from '../engine/managed-resource.ts';
+import {
+  unneeded,
+  type ManagedResource,
+  type Report,
+  type ResourceObservation,
+  type Wait,
+} from '../engine/managed-resource.ts';
 import type { RenderContext } from '../engine/render-context.ts';
 import { applyReport } from '../engine/report.ts';
 import type { Observation } from '../engine/observation.ts';
@@ -54,7 +60,7 @@ export function skipWhile<Spec>(
 export function withPrecondition<Spec>(
   resource: ManagedResource<Spec>,
   name: string,
-  until: (scope: RenderContext<Spec>) => (Report & Pick<Observation, 'reason' | 'message'>) | undefined,
+  until: (scope: RenderContext<Spec>) => (Wait & Pick<Observation, 'reason' | 'message'>) | undefined,
 ): ManagedResource<Spec> {
   const observe = (scope: RenderContext<Spec>): ResourceObservation => {
     const wait = until(scope);

@@ -13,7 +13,7 @@ import { Builtin, HTTPRoute, type KubeObject } from '../../kube/object.ts';
 import type { SecretCertificates, ParsedCertificate } from '../engine/certificates.ts';
 import type { ManagedResource } from '../engine/managed-resource.ts';
 import { serverSideAppliedResource } from './applied-resource.ts';
-import { observeSkippedCleanup } from '../openstack/clients/cleanup.ts';
+import { cleanupJob } from '../openstack/clients/cleanup.ts';
 import { configSecret } from '../openstack/config/config-secret.ts';
 import { rejectStandaloneOnClusterData } from './clustering/replicated-volumes.ts';
 import { verifyDatabaseDataID, databasePasswordSecrets } from '../openstack/database/database.ts';
@@ -137,11 +137,11 @@ describe('data', () => {
 
 describe('skipped clean-up', () => {
   const message = (overrides: ScopeOptions) =>
-    observeSkippedCleanup(scope(overrides), {
+    cleanupJob(generatedSecret({ id: 'any', keys: {} }), {
       dependency: 'database',
       setupJobId: 'db-create',
       messagePrefix: '<result>',
-    })?.message;
+    }).observe(scope(overrides)).message;
   const record = { jobs: { 'db-create': {} } };
 
   snapshotMessages({

@@ -4,7 +4,7 @@ import * as z from 'zod';
 import { findMisfit } from '../../../kube/node-fit.ts';
 import { Builtin } from '../../../kube/object.ts';
 import { Label } from '../../engine/annotations.ts';
-import { defineEntry, withEntries } from '../../engine/checkpoint-entry.ts';
+import { defineEntry } from '../../engine/checkpoint-entry.ts';
 import type { ManagedResource } from '../../engine/managed-resource.ts';
 import { cachedPerContext } from '../../engine/render-context.ts';
 import { heldChangeReasons } from '../../engine/status/dependencies.ts';
@@ -24,7 +24,7 @@ import { listCloudOverrides } from '../config/cloud-overrides.ts';
 import { describeObject, getControlPlane, listPodsOf, listServices, waitFor, type DataKinds } from './cloud.ts';
 import type { RestoreScope as Scope, RestoreSpec } from './restore-spec.ts';
 import { listDeploymentsToStop } from './service-pause.ts';
-import { observeResource } from '../../engine/gate.ts';
+import { withReport } from '../../resources/refinement.ts';
 
 const holdReasons = [...heldChangeReasons, 'ExtraConfigInvalid', 'PolicyInvalid', 'InvalidSpec'];
 
@@ -108,12 +108,10 @@ export function checkServicesCanRestart(scope: Scope, kinds: DataKinds): Blocked
 /** Makes the task that calls `checkServicesCanRestart` request the Nodes, the files and the dry runs. */
 export function withRestartCheck(task: ManagedResource<RestoreSpec>, kinds: DataKinds): ManagedResource<RestoreSpec> {
   return {
-    ...task,
+    ...withReport(task, (scope, { completed }) => ({
+      pendingDiagnosis: listDryRuns(scope, kinds).map((each) => each.pendingDiagnosis),
+      checkpointPatch: { entries: passedEntry.write(completed || undefined) },
+    })),
     watches: (scope) => [allNodes, ...listFileCopies(scope, kinds).map(({ watch }) => watch)],
-    observe: (scope) => {
-      const pendingDiagnosis = listDryRuns(scope, kinds).map((each) => each.pendingDiagnosis);
-      const observation = { ...observeResource(scope, task), pendingDiagnosis };
-      return withEntries(observation, passedEntry.write(observation.completed || undefined));
-    },
   };
 }

@@ -2,7 +2,7 @@
 
 import * as z from 'zod';
 import { defineKind, type KindDefinition } from '../../engine/kind.ts';
-import type { ManagedResource, ResourceObservation } from '../../engine/managed-resource.ts';
+import type { Report } from '../../engine/managed-resource.ts';
 import { buildManagedObject, getControllerRef } from '../../engine/ownership.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { buildCapability, type Capability } from '../../engine/status/capability.ts';
@@ -10,6 +10,7 @@ import type { StoredResource } from '../../engine/status/stored-status.ts';
 import { selectUpgradeSchedule } from '../database/backup-wait.ts';
 import { waitingForBackupState } from '../../openstack/upgrade/upgrade-workflow.ts';
 import { buildDeleteAction } from '../../resources/delete-action.ts';
+import { task, type TaskProgress } from '../../resources/operation.ts';
 import { cronScheduleField, latestScheduledTime, nextScheduledTime } from '../../resources/jobs/schedule.ts';
 import {
   checkTestRestore,
@@ -26,6 +27,7 @@ import { backupKeys, s3Credentials } from './containers.ts';
 import { backupFields, keepField, minimalCommonSpec } from '../../openstack/backup/spec.ts';
 import { openStackOperator } from '../../openstack/operator.ts';
 import { defineEntry } from '../../engine/checkpoint-entry.ts';
+import { withReport } from '../../resources/refinement.ts';
 
 const spec = z.strictObject({
   schedule: cronScheduleField.describe('Times of the backups, as a cron expression in UTC, such as 0 2 * * *.'),
@@ -113,15 +115,16 @@ export function defineBackupSchedule(kinds: DataKinds, { type }: KindDefinition)
       .filter((backup) => getControllerRef(backup)?.uid === cr.metadata.uid && !backup.metadata.deletionTimestamp)
       .toSorted((a, b) => suffixOf(b).localeCompare(suffixOf(a)));
 
-  /**
-   * Returns the action that deletes an expired or failed OpenStackBackup, or creates the one that is due. Returns
-   * undefined if there is nothing to do. `newest` is the name suffix of the last backup that was created.
-   */
-  const planAction = (
-    scope: Scope,
-    backups: readonly StoredResource[],
-    newest: string,
-  ): ResourceObservation['action'] => {
+  /** Returns the name suffix of the last backup that was created. */
+  const getNewest = (scope: Scope, backups: readonly StoredResource[]): string =>
+    [newestEntry.read(scope.checkpoint) ?? '', ...backups.map(suffixOf)].toSorted().at(-1) ?? '';
+
+  /** Deletes an expired or failed OpenStackBackup, or creates the one that is due. */
+  const next = (scope: Scope): TaskProgress => {
+    const mariadb = requireSupportedMariaDB(scope);
+    if (isWaiting(mariadb)) return mariadb;
+    const backups = listBackups(scope);
+    const newest = getNewest(scope, backups);
     const { schedule: _, suspend: __, ...backupSpec } = scope.cr.spec;
     const expired = backups.filter(isCompleted)[backupSpec.keep];
     if (expired !== undefined)
@@ -145,12 +148,9 @@ export function defineBackupSchedule(kinds: DataKinds, { type }: KindDefinition)
     return count === 0 ? [] : [buildCapability('Stored backups', 'Data', count)];
   };
 
-  const observe = (scope: Scope): ResourceObservation => {
-    const mariadb = requireSupportedMariaDB(scope);
-    if (isWaiting(mariadb)) return { ...mariadb.blocked, health: 'blocked', completed: false };
+  const reportMissedBackup = (scope: Scope): Report => {
     const backups = listBackups(scope);
-    const newest = [newestEntry.read(scope.checkpoint) ?? '', ...backups.map(suffixOf)].toSorted().at(-1) ?? '';
-    const action = planAction(scope, backups, newest);
+    const newest = getNewest(scope, backups);
     const unfinished = backups.find((backup) => !isCompleted(backup));
     const isSkipping = unfinished !== undefined && findDueBackup(scope, newest) !== undefined;
     const missed =
@@ -166,15 +166,14 @@ export function defineBackupSchedule(kinds: DataKinds, { type }: KindDefinition)
       ...((upgrade !== undefined || !isWaitingForBackup(scope)) && upgradeEntry.write(upgrade)),
     };
     const common = {
-      completed: true,
+      impact: { completed: true, nonBlocking: !isMissed },
       requeueAt: Math.min(nextScheduledTime(scope.cr.spec.schedule, scope.now), scope.now + pollIntervalMs),
       checkpointPatch: { entries },
       involvedObject: { kind: scope.kind, name: scope.name },
-      ...(action && { action }),
     };
     if (!isMissed) {
       const message = 'The schedule has not missed a backup';
-      return { ...common, health: 'ready', reason: 'Ready', message, nonBlocking: true };
+      return { ...common, health: 'ready', reason: 'Ready', message };
     }
     const failed = { ...common, health: 'failed', reason: 'BackupMissed' } as const;
     if (unfinished === undefined)
@@ -187,14 +186,17 @@ export function defineBackupSchedule(kinds: DataKinds, { type }: KindDefinition)
     return { ...failed, message, involvedObject, ...(isFailing(unfinished) && { reason: 'NotReady' }) };
   };
 
-  const backups: ManagedResource<Spec> = {
-    id: 'backups',
-    type,
-    verb: 'apply',
-    retain: false,
-    name: (scope) => listBackups(scope)[0]?.metadata.name ?? '',
-    observe,
-  };
+  const backups = withReport(
+    task<Spec>({
+      id: 'backups',
+      type,
+      name: (scope) => listBackups(scope)[0]?.metadata.name ?? '',
+      done: 'No backup is due',
+      next,
+      ownsObjects: true,
+    }),
+    (scope, { health }) => (health === 'blocked' ? undefined : reportMissedBackup(scope)),
+  );
 
   return defineKind(
     {

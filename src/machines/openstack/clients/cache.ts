@@ -1,7 +1,7 @@
 /** The connection from an OpenStack service to the Memcached that is its `cache` dependency (ADR 16). */
 
 import * as z from 'zod';
-import { defineEntry, withEntries } from '../../engine/checkpoint-entry.ts';
+import { defineEntry } from '../../engine/checkpoint-entry.ts';
 import type { FileTemplates, ManagedResource } from '../../engine/managed-resource.ts';
 import { getControllerRef } from '../../engine/ownership.ts';
 import { cachedPerContext, managedResourceName, type RenderContext } from '../../engine/render-context.ts';
@@ -16,7 +16,7 @@ import { specFields } from '../config/availability.ts';
 import type { IniSections } from '../config/secret-encodings.ts';
 import { tokenValidationTimeouts } from './timeouts.ts';
 import { usesIPv6 } from '../../resources/network/ip-family.ts';
-import { observeResource } from '../../engine/gate.ts';
+import { withReport } from '../../resources/refinement.ts';
 
 type Scope = RenderContext<unknown>;
 
@@ -77,11 +77,10 @@ function countServers(scope: Scope): number {
 
 /** Makes the `-config` Secret of a service save the number of its Memcached servers. */
 export function recordCacheServers<Spec>(config: ManagedResource<Spec>): ManagedResource<Spec> {
-  const observe = (scope: RenderContext<Spec>) => {
+  return withReport(config, (scope) => {
     const count = countServers(scope);
-    return withEntries(observeResource(scope, config), serverCountEntry.write(count > 1 ? count : undefined));
-  };
-  return { ...config, observe };
+    return { checkpointPatch: { entries: serverCountEntry.write(count > 1 ? count : undefined) } };
+  });
 }
 
 /**

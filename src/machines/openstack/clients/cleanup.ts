@@ -1,44 +1,36 @@
 import { Builtin } from '../../../kube/object.ts';
-import type { ResourceObservation } from '../../engine/managed-resource.ts';
+import type { ManagedResource, Report } from '../../engine/managed-resource.ts';
 import { ownedObjectExists } from '../../engine/ownership.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
+import { skipWhile } from '../../resources/refinement.ts';
 
 /** Returns true if the Secret `<name>-<id>` exists and this custom resource owns it. */
 export function hasOwnedSecret<Spec>(scope: RenderContext<Spec>, id: string): boolean {
   return ownedObjectExists(scope, { id, type: Builtin.Secret, retain: false, name: managedResourceName(scope, id) });
 }
 
+interface CleanupOptions {
+  readonly dependency: string;
+  /** The ID of the Job whose effect the cleanup reverts. */
+  readonly setupJobId: string;
+  /** The start of the message of a skipped cleanup, such as `The operator did not drop this service's database`. */
+  readonly messagePrefix: string;
+}
+
 /**
- * Returns a `Skipped` observation if a cleanup Job is impossible or unnecessary, or undefined if the Job should run.
- * The Job needs its configuration Secret and the dependency that it cleans up. Skipping emits a warning Event only if
- * the setup Job (`setupJobId`) had completed.
+ * Makes `job` revert a setup Job. It is skipped without its configuration Secret or the dependency that it cleans up.
+ * Skipping emits a warning Event only if the setup Job had completed.
  */
-export function observeSkippedCleanup<Spec>(
-  scope: RenderContext<Spec>,
-  options: {
-    readonly dependency: string;
-    /** The ID of the Job whose effect the cleanup reverts. */
-    readonly setupJobId: string;
-    /**
-     * The start of the message that reports a skipped cleanup, such as `The operator did not drop this service's
-     * database`.
-     */
-    readonly messagePrefix: string;
-  },
-): ResourceObservation | undefined {
+export function cleanupJob<Spec>(job: ManagedResource<Spec>, options: CleanupOptions): ManagedResource<Spec> {
+  return { ...skipWhile(job, (scope) => findSkipReason(scope, options)), undoes: options.setupJobId };
+}
+
+function findSkipReason(scope: RenderContext<unknown>, options: CleanupOptions) {
   const { kind, name, object } = scope.dependency(options.dependency);
-  const skip = (cause: string, isSilent = false): ResourceObservation => {
+  const skip = (cause: string, isSilent = false): Report & { message: string } => {
     const message = `${options.messagePrefix}: ${cause}`;
-    const observation = {
-      health: 'ready',
-      completed: true,
-      reason: 'Skipped',
-      message,
-      involvedObject: { kind, name },
-    } as const;
-    return isSilent
-      ? observation
-      : { ...observation, events: [{ type: 'Warning', reason: 'CleanUpSkipped', message }] };
+    const report = { reason: 'Skipped', message, involvedObject: { kind, name }, impact: { isUnneeded: false } };
+    return isSilent ? report : { ...report, events: [{ type: 'Warning', reason: 'CleanUpSkipped', message }] };
   };
   if (scope.checkpoint.jobs[options.setupJobId] === undefined)
     return skip(

@@ -1,12 +1,7 @@
 /** Passes `spec.caBundleSecretName` to the containers of a service (ADR 17). */
 
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
-import {
-  type FileTemplates,
-  type ManagedResource,
-  type ResourceObservation,
-  unneeded,
-} from '../../engine/managed-resource.ts';
+import { type FileTemplates, type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
 import { managedResourceName, type CABundle, type RenderContext } from '../../engine/render-context.ts';
 import type { StoredResource } from '../../engine/status/stored-status.ts';
 import { copiedUserSecret } from '../../resources/data/copied-secret.ts';
@@ -16,6 +11,8 @@ import { caBundleKey } from '../../resources/pods/ca-bundle.ts';
 import { configSecret } from '../config/config-secret.ts';
 import { caFilePath } from '../tls/server-tls.ts';
 import { observeResource } from '../../engine/gate.ts';
+import { causeOf } from '../../engine/report.ts';
+import { withReport, withPrecondition } from '../../resources/refinement.ts';
 
 type Scope = RenderContext<unknown>;
 
@@ -47,17 +44,13 @@ const defects = {
 const source = userSecret<unknown>({ id: `${id}-source`, name: (_, { cr }) => secretNameOf(cr), key: 'ca.crt', field });
 
 /** The user's Secret. One damaged certificate would make OpenSSL reject the whole file, including the public CAs. */
-export const caBundleSource: ManagedResource<unknown> = {
-  ...source,
-  observe: (scope) => {
-    const name = secretNameOf(scope.cr);
-    const defect = name && scope.lookup.get(Builtin.Secret, { namespace: scope.namespace, name })?.caDefect;
-    const observation = observeResource(scope, source);
-    if (!defect) return observation;
-    const message = `Secret/${name} (spec.${field}): the key 'ca.crt' ${defects[defect]}`;
-    return { ...observation, health: 'blocked', completed: false, stalled: true, reason: 'SecretInvalid', message };
-  },
-};
+export const caBundleSource = withReport(source, ({ cr, lookup, namespace }) => {
+  const name = secretNameOf(cr);
+  const defect = name && lookup.get(Builtin.Secret, { namespace, name })?.caDefect;
+  if (!defect) return undefined;
+  const message = `Secret/${name} (spec.${field}): the key 'ca.crt' ${defects[defect]}`;
+  return { health: 'blocked', stalled: true, reason: 'SecretInvalid', message, impact: { completed: false } };
+});
 
 const copyDigest = (scope: Scope, { kind, metadata }: KubeObject) =>
   secretDigest(scope, {
@@ -68,21 +61,22 @@ const copyDigest = (scope: Scope, { kind, metadata }: KubeObject) =>
 
 const hasCopy = (scope: Scope): boolean => copyDigest(scope, scope.cr) !== undefined;
 
-const copy = configSecret<unknown>({ id, files: caBundleFiles, omitsTrustedCAs: true });
-
-function observeCopy(scope: Scope): ResourceObservation {
-  const observation = observeResource(scope, caBundleSource);
-  if (observation.completed) return observeResource(scope, copy);
-  if (!hasCopy(scope)) return observation;
-  const involvedObject = { kind: 'Secret', name: copy.name(scope) };
-  const message = `Secret/${involvedObject.name} has the previous CA bundle`;
-  return { health: 'ready', completed: true, reason: 'Exists', message, involvedObject };
-}
+const copy = withPrecondition(
+  configSecret<unknown>({ id, files: caBundleFiles, omitsTrustedCAs: true }),
+  id,
+  (scope) => {
+    const observation = observeResource(scope, caBundleSource);
+    if (observation.completed) return undefined;
+    if (!hasCopy(scope)) return causeOf(observation);
+    const message = `Secret/${managedResourceName(scope, id)} has the previous CA bundle`;
+    return { health: 'ready', reason: 'Exists', message, impact: { completed: true } };
+  },
+);
 
 /** The user's Secret, and the Secret `-ca-bundle` with its last valid certificates. */
 export const caBundleSecrets: readonly ManagedResource<unknown>[] = [
   copiedUserSecret(caBundleSource, hasCopy),
-  optionalResource({ ...copy, observe: observeCopy }, ({ cr }) =>
+  optionalResource(copy, ({ cr }) =>
     hasCABundle(cr) ? undefined : { ...unneeded, message: `spec.${field} is not set` },
   ),
 ];

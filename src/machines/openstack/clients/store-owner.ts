@@ -3,13 +3,14 @@
 import * as z from 'zod';
 import { Builtin } from '../../../kube/object.ts';
 import { asset } from '../../engine/asset.ts';
-import { defineEntry, withEntries } from '../../engine/checkpoint-entry.ts';
-import type { ResourceObservation } from '../../engine/managed-resource.ts';
+import { defineEntry } from '../../engine/checkpoint-entry.ts';
+import type { ManagedResource, Report } from '../../engine/managed-resource.ts';
 import { getControllerRef } from '../../engine/ownership.ts';
 import { cachedPerContext, managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { listComponentPods } from '../../resources/pods/pods.ts';
 import { pollForOverride } from '../../resources/workloads/change-checks.ts';
 import { Annotation, installationIDsPattern } from '../operator.ts';
+import { withReport } from '../../resources/refinement.ts';
 
 type Scope = RenderContext<unknown>;
 
@@ -51,22 +52,17 @@ export const storeOwnerEnv = cachedPerContext((scope: Scope) => ({
     .join(','),
 }));
 
-/**
- * Completes the observation of the Job or check `id` that marks a store. It saves the installation ID, and reports a
- * store of another installation.
- */
-export function withStoreOwner(scope: Scope, id: string, observation: ResourceObservation): ResourceObservation {
-  const entry = installationEntry.write({ id: getInstallationID(scope), uids: listUIDs(scope) });
-  const recorded = withEntries(observation, entry);
-  const conflict = ['failed', 'progressing'].includes(observation.health) ? describeConflict(scope, id) : undefined;
-  if (conflict === undefined) return recorded;
-  return { ...recorded, ...conflict, reason: 'StoreInUse', stalled: true, warning: true, ...pollForOverride(scope) };
+/** Makes a Job or check that marks a store save the installation ID, and report a store of another installation. */
+export function withStoreOwner<Spec>(resource: ManagedResource<Spec>): ManagedResource<Spec> {
+  return withReport(resource, (scope, { health }) => {
+    const entries = installationEntry.write({ id: getInstallationID(scope), uids: listUIDs(scope) });
+    const conflict = ['failed', 'progressing'].includes(health) ? describeConflict(scope, resource.id) : undefined;
+    const inUse = { reason: 'StoreInUse', stalled: true, impact: { warning: true } };
+    return { checkpointPatch: { entries }, ...(conflict && { ...conflict, ...inUse, ...pollForOverride(scope) }) };
+  });
 }
 
-function describeConflict(
-  scope: Scope,
-  id: string,
-): Pick<ResourceObservation, 'message' | 'involvedObject'> | undefined {
+function describeConflict(scope: Scope, id: string): Report | undefined {
   for (const { metadata, status } of listComponentPods(scope, id)) {
     const { ready, state, lastState } = status?.containerStatuses?.find(({ name }) => name === id) ?? {};
     const exit = state?.terminated ?? lastState?.terminated;

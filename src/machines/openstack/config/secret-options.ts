@@ -6,12 +6,7 @@
 import { Builtin } from '../../../kube/object.ts';
 import { isSameInputValue } from '../../engine/checkpoint.ts';
 import { unkeyedHash } from '../../engine/digest.ts';
-import {
-  type FileTemplates,
-  type ManagedResource,
-  type ResourceObservation,
-  unneeded,
-} from '../../engine/managed-resource.ts';
+import { type FileTemplates, type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
 import { cachedPerContext, managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import type { SecretValueRef } from '../../engine/secret-template.ts';
 import { copiedUserSecret } from '../../resources/data/copied-secret.ts';
@@ -19,7 +14,9 @@ import { secretDigest, userSecret } from '../../resources/data/secret.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
 import { isCheckSkipped } from '../../resources/workloads/change-checks.ts';
 import { configSecret } from './config-secret.ts';
-import { observeResource } from '../../engine/gate.ts';
+import { observeResource, type Blocker } from '../../engine/gate.ts';
+import { causeOf } from '../../engine/report.ts';
+import { withReport, withPrecondition } from '../../resources/refinement.ts';
 
 type Scope = RenderContext<unknown>;
 
@@ -117,19 +114,21 @@ const listUserSecrets = cachedPerContext((scope: Scope) =>
 
 /** Makes `input`, which has the `candidateFiles`, watch the user's Secrets and report one that it cannot use. */
 export function withSecretOptions<Spec>(input: ManagedResource<Spec>): ManagedResource<Spec> {
-  const observe = (scope: RenderContext<Spec>): ResourceObservation => {
+  const checked = withPrecondition(input, copiesId, (scope) => {
     const secrets = listUserSecrets(scope).map((secret) => observeResource(scope, secret));
-    const problem = checkCount(scope) ?? secrets.find(({ completed }) => !completed);
-    return { ...(problem ?? observeResource(scope, input)), watches: secrets.flatMap(({ watches = [] }) => watches) };
-  };
-  return { ...input, observe };
+    const unusable = secrets.find(({ completed }) => !completed);
+    return checkCount(scope) ?? (unusable && causeOf(unusable));
+  });
+  return withReport(checked, (scope) => ({
+    watches: listUserSecrets(scope).flatMap(({ watches }) => watches?.(scope) ?? []),
+  }));
 }
 
-function checkCount(scope: Scope): ResourceObservation | undefined {
+function checkCount(scope: Scope): Blocker | undefined {
   if (new Set(listSecretOptions(scope).map(copyKey)).size <= maxSecretOptions) return undefined;
   const message = `extraConfig must read at most ${maxSecretOptions} values from Secrets, including those of node groups. Remove some entries`;
   const involvedObject = { kind: scope.kind, name: scope.name };
-  return { health: 'blocked', completed: false, stalled: true, reason: 'ExtraConfigInvalid', message, involvedObject };
+  return { stalled: true, reason: 'ExtraConfigInvalid', message, involvedObject };
 }
 
 /** The user's Secrets, and the Secret `-secret-options` with the values in use. */

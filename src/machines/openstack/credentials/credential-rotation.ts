@@ -37,14 +37,14 @@ export function defineCredentialRotation<Spec>(
   users: readonly ManagedResource<Spec>[],
 ): CredentialRotation<Spec> {
   if (credentials.length === 0) return { workflows: [], secrets: [], grantJobs: [], revokeJobs: [] };
-  const secrets = credentials.map((credential) => observedOnce(credentialSecret(credential)));
-  const grants = credentials.map((credential) => observedOnce(credentialJob(credential, 'grant')));
-  const revokes = credentials.map((credential) => observedOnce(credentialJob(credential, 'revoke')));
+  const secrets = credentials.map((credential) => credentialSecret(credential));
+  const grants = credentials.map((credential) => credentialJob(credential, 'grant'));
+  const revokes = credentials.map((credential) => credentialJob(credential, 'revoke'));
   const workloads = users.filter(isWorkload);
   const findIncomplete = (scope: RenderContext<Spec>, resources: readonly ManagedResource<Spec>[]) =>
     resources.map((resource) => observeResource(scope, resource)).find(({ completed }) => !completed)?.involvedObject;
 
-  const observe = cachedPerContext((scope: RenderContext<Spec>) => {
+  const readProgress = cachedPerContext((scope: RenderContext<Spec>) => {
     const isDue = secrets.some((secret) => writesSecret(observeResource(scope, secret)));
     const [pendingGrant, pendingRevoke] = [findIncomplete(scope, grants), findIncomplete(scope, revokes)];
     const blocker = isDue ? findUnreadyDependency(undefined, scope, grantDependencies) : undefined;
@@ -58,25 +58,25 @@ export function defineCredentialRotation<Spec>(
     const outdated = isRollingOut ? (findUnsettled(scope, grants) ?? findOutdated(scope, workloads)) : undefined;
     return { isRequested, blocker, pendingGrant, pendingRevoke, outdated };
   });
-  const when = (holds: (facts: ReturnType<typeof observe>) => boolean) => (scope: RenderContext<Spec>) =>
-    holds(observe(scope));
+  const when = (holds: (facts: ReturnType<typeof readProgress>) => boolean) => (scope: RenderContext<Spec>) =>
+    holds(readProgress(scope));
 
   // Every new Pod reads the latest value of the Secret, and could not authenticate with an invalid credential. A new
   // credential is therefore written only when the grant Job is able to make it valid.
   const untilGrantable: ActionGate<Spec>['until'] = ({ scope, observation }) => {
     if (!writesSecret(observation)) return undefined;
-    const { reason, message, involvedObject = observation.involvedObject } = observe(scope).blocker ?? observation;
+    const { reason, message, involvedObject = observation.involvedObject } = readProgress(scope).blocker ?? observation;
     return { health: 'blocked', reason, message, involvedObject };
   };
   const revocationGate = waitingFor<Spec>('credential-rollout', ({ scope, declarationId }) => {
     const secret = secrets[idsOf(revokes).indexOf(declarationId)];
     if (secret === undefined) return undefined;
-    const { pendingGrant, outdated } = observe(scope);
+    const { pendingGrant, outdated } = readProgress(scope);
     // A compromised node could stop the rollout, and thereby keep its credential valid.
     return outdated !== undefined && isForced(scope, secret) ? undefined : describeCause(pendingGrant ?? outdated);
   });
   const grantGate = waitingFor<Spec>('credential-grant', ({ scope, declarationId }) =>
-    idsOf(workloads).includes(declarationId) ? describeCause(observe(scope).pendingGrant) : undefined,
+    idsOf(workloads).includes(declarationId) ? describeCause(readProgress(scope).pendingGrant) : undefined,
   );
 
   const workflow = defineWorkflow({
@@ -128,11 +128,6 @@ export function defineCredentialRotation<Spec>(
 }
 
 const idsOf = (resources: readonly { readonly id: string }[]): string[] => resources.map(({ id }) => id);
-
-/** Caches the result of `resource.observe`, because both the workflow guards and the reconcile step call it. */
-function observedOnce<Spec>(resource: ManagedResource<Spec>): ManagedResource<Spec> {
-  return { ...resource, observe: cachedPerContext(resource.observe) };
-}
 
 function writesSecret(observation: ResourceObservation | undefined): boolean {
   return observation?.action?.verb === 'generate' || observation?.action?.verb === 'rotate';

@@ -30,10 +30,12 @@ import { jobResource } from '../../resources/jobs/job.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
 import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
 import { hasPodFinished, listComponentPods } from '../../resources/pods/pods.ts';
-import { generatedSecret, rotateAction, withoutRotationRequest } from '../../resources/data/secret.ts';
+import { generatedSecret, rotateAction } from '../../resources/data/secret.ts';
+import { withTransitions } from '../../resources/data/secret-transitions.ts';
 import { Annotation } from '../operator.ts';
-import { defineEntryPerResource, withEntries } from '../../engine/checkpoint-entry.ts';
+import { defineEntryPerResource } from '../../engine/checkpoint-entry.ts';
 import { waitingFor, withGates, observeResource } from '../../engine/gate.ts';
+import { withReport } from '../../resources/refinement.ts';
 
 type Scope = RenderContext<Spec>;
 type Steps<S> = Readonly<Record<'SecretsReady' | 'Deployed', ReconcileStep<S>>>;
@@ -77,6 +79,8 @@ export function defineDataKey(options: DataKeyOptions) {
     rotate: {
       target: options.id,
       stagedKeys: { [options.entries.new]: { generate: 'key', bytes: 32 } },
+      // A new request would overwrite a key that may be in use.
+      isPostponed: (scope) => isRotating(scope, options),
       noEffectReason: (_, live) => findRefusal(options, live),
     },
   });
@@ -162,22 +166,15 @@ function withRotation<S extends Spec>(
     isRotating(scope, options) &&
     !hasOldPods(scope) &&
     (!hasOldKey(scope, options) || observeResource(scope, job).completed);
-  const secret: ManagedResource<S> = {
-    ...keySecret,
-    observe: (scope) => {
-      // Postpone a new rotation request until the current rotation has finished. It would overwrite a key that may be
-      // in use.
-      const observation = keySecret.observe(isRotating(scope, options) ? withoutRotationRequest(scope) : scope);
-      const live = getLiveSecret(scope, options);
-      if (live === undefined || observation.health !== 'ready') return observation;
-      const action = observation.action ?? (isTransitionDue(scope) ? nextTransition(scope, options, live) : undefined);
-      const active = { names: listActiveEntries(scope, options), rotatedAt: getRotationTime(live) };
-      return {
-        ...withEntries(observation, activeKeysEntry(options.id).write(active)),
-        ...(action && { action: withIncreasingTime(action) }),
-      };
-    },
-  };
+  const advancing = withTransitions<S>(keySecret, (scope, live) =>
+    isTransitionDue(scope) ? nextTransition(scope, options, live) : undefined,
+  );
+  const secret = withReport(advancing, (scope, { health }) => {
+    const live = getLiveSecret(scope, options);
+    if (live === undefined || health !== 'ready') return undefined;
+    const active = { names: listActiveEntries(scope, options), rotatedAt: getRotationTime(live) };
+    return { checkpointPatch: { entries: activeKeysEntry(options.id).write(active) } };
+  });
   const optionalJob = optionalResource(job, (scope) =>
     isRotating(scope, options) ? undefined : { ...unneeded, message: `The ${options.label} is not being rotated` },
   );
@@ -221,16 +218,6 @@ function nextTransition(scope: Scope, options: DataKeyOptions, live: CachedSecre
   const why = `activating the new ${label}, because every API Pod has loaded it`;
   const keys = { [current]: copyOf(entries.new), [entries.old]: copyOf(current), [entries.new]: none };
   return rotateAction(scope, live, keys, why);
-}
-
-/**
- * Ensures that the timestamp of a rotation is later than that of the previous rotation, even if the clock has gone
- * back. The operator would mistake an earlier timestamp for a Secret that was restored from a backup.
- */
-function withIncreasingTime(action: Action): Action {
-  if (action.verb !== 'rotate') return action;
-  const earliest = Date.parse(action.previous ?? '') + 1;
-  return earliest > Date.parse(action.at) ? { ...action, at: new Date(earliest).toISOString() } : action;
 }
 
 function rewrapJob<S extends Spec>(options: DataKeyOptions, container: BaseContainer<S>): ManagedResource<S> {

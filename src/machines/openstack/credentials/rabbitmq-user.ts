@@ -4,7 +4,7 @@ import { managedResourceName, type RenderContext } from '../../engine/render-con
 import { jobResource } from '../../resources/jobs/job.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
 import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
-import { observeSkippedCleanup } from '../clients/cleanup.ts';
+import { cleanupJob } from '../clients/cleanup.ts';
 import { dependencyImage } from '../pods/images.ts';
 import {
   brokerUserNamePrefix,
@@ -18,7 +18,6 @@ import {
 } from '../clients/messaging.ts';
 import type { RotatableCredential } from './credential.ts';
 import { serviceAddress } from '../clients/server-addresses.ts';
-import { observeResource } from '../../engine/gate.ts';
 
 const id = brokerUserSecretId;
 const serviceRolePermissions = { permissions: { configure: '.*', write: '.*', read: '.*' } };
@@ -51,13 +50,9 @@ export function rabbitmqUserRemovalJob(access: BrokerAccess): ManagedResource<Me
     inputs: ({ cr }) => ({ uid: cr.metadata.uid ?? '' }),
     container: (scope) => userJobContainer(scope, access, 'remove', {}),
   });
-  const observe = (scope: RenderContext<MessagingSpec>) =>
-    observeSkippedCleanup(scope, {
-      dependency: 'messaging',
-      setupJobId: grantJobId,
-      messagePrefix: "The operator did not remove this service's users from RabbitMQ",
-    }) ?? observeResource(scope, removalJob);
-  return optionalResource({ ...removalJob, undoes: grantJobId, observe }, (scope) =>
+  const messagePrefix = "The operator did not remove this service's users from RabbitMQ";
+  const job = cleanupJob(removalJob, { dependency: 'messaging', setupJobId: grantJobId, messagePrefix });
+  return optionalResource(job, (scope) =>
     scope.hasDependency('messaging') && scope.checkpoint.jobs[grantJobId] !== undefined
       ? undefined
       : { ...unneeded, message: 'This OpenStack service has no RabbitMQ users that need to be removed' },

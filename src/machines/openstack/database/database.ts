@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { Builtin } from '../../../kube/object.ts';
 import { parseDataAcceptance } from '../../engine/annotations.ts';
-import type { ManagedResource, FileTemplates, ResourceObservation } from '../../engine/managed-resource.ts';
+import type { ManagedResource, FileTemplates, Report } from '../../engine/managed-resource.ts';
 import {
   isInvalidatedForNewData,
   isJobRunInvalidated,
@@ -15,7 +15,7 @@ import type { UndeterminedState } from '../../resources/applied-resource.ts';
 import { jobResource, getLiveJob, type BlockedResult } from '../../resources/jobs/job.ts';
 import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
 import { databaseClientTimeouts } from '../clients/timeouts.ts';
-import { observeSkippedCleanup } from '../clients/cleanup.ts';
+import { cleanupJob } from '../clients/cleanup.ts';
 import { getInstallationID, storeOwnerEnv, withStoreOwner } from '../clients/store-owner.ts';
 import { caFileName, caFilePath, caFilesByMountPath } from '../tls/server-tls.ts';
 import {
@@ -36,8 +36,8 @@ import { secretDigest, userSecret, generatedSecret, passwordGenerator } from '..
 import { dependencyImage } from '../pods/images.ts';
 import { dependencyServers } from '../clients/server-addresses.ts';
 import type { IniSections } from '../config/secret-encodings.ts';
-import { defineEntry, withEntries } from '../../engine/checkpoint-entry.ts';
-import { observeResource } from '../../engine/gate.ts';
+import { defineEntry } from '../../engine/checkpoint-entry.ts';
+import { withReport, withVariant } from '../../resources/refinement.ts';
 
 export const mysqlUid = 42434;
 
@@ -432,23 +432,18 @@ export function databaseCreateJob<Spec extends DatabaseSpec>(
       },
     }),
   });
-  const observe = (scope: RenderContext<Spec>) => {
-    const observation = recordClaimedAddress(scope, observeResource(scope, job));
-    return getExternalServer(scope) === undefined ? observation : withStoreOwner(scope, job.id, observation);
-  };
-  return { ...job, observe };
+  const recorded = withReport(job, (scope, { completed }) => (completed ? recordClaimedAddress(scope) : undefined));
+  const external = withStoreOwner(recorded);
+  return withVariant(recorded, (scope) => getExternalServer(scope) && external);
 }
 
-function recordClaimedAddress<Spec extends DatabaseSpec>(
-  scope: RenderContext<Spec>,
-  job: ResourceObservation,
-): ResourceObservation {
-  if (!job.completed || !isDataIDOfServer(getDatabaseDataID(scope) ?? '', getExternalServer(scope))) return job;
+function recordClaimedAddress(scope: RenderContext<unknown>): Report | undefined {
+  if (!isDataIDOfServer(getDatabaseDataID(scope) ?? '', getExternalServer(scope))) return undefined;
   const [requested, { host, port }] = [getRequestedAddress(scope), getAddressInUse(scope)];
-  const recorded = withEntries(job, claimedAddressEntry.write(requested));
+  const checkpointPatch = { entries: claimedAddressEntry.write(requested) };
   // The configuration changes only after the checkpoint has the address. No migration may start before that.
   const isInUse = host === requested.host && port === requested.port;
-  return isInUse ? recorded : { ...recorded, completed: false, requeueAt: scope.now + 1000 };
+  return { checkpointPatch, ...(!isInUse && { impact: { completed: false }, requeueAt: scope.now + 1000 }) };
 }
 
 const databaseInstanceEntry = defineEntry('database-instance', 'data', z.string());
@@ -478,16 +473,10 @@ export function databaseDropJob<Spec extends DatabaseSpec>(baseNames?: readonly 
     container: (scope) =>
       externalJobContainer(scope, 'db-drop', 'drop', baseNames) ?? sqlJobContainer(scope, 'db-drop', 'drop.sql'),
   });
+  const messagePrefix = "The operator did not drop this service's database";
   return {
-    ...baseJob,
-    undoes: 'db-create',
+    ...cleanupJob(baseJob, { dependency: 'database', setupJobId: 'db-create', messagePrefix }),
     removes: 'databases',
-    observe: (scope) =>
-      observeSkippedCleanup(scope, {
-        dependency: 'database',
-        setupJobId: 'db-create',
-        messagePrefix: "The operator did not drop this service's database",
-      }) ?? observeResource(scope, baseJob),
   };
 }
 

@@ -9,18 +9,11 @@ import {
   type CheckpointPatch,
   type JobInputs,
 } from '../../engine/checkpoint.ts';
-import { type ManagedResource, type ResourceObservation, unneeded } from '../../engine/managed-resource.ts';
+import { type ManagedResource, unneeded, type Wait, type Report } from '../../engine/managed-resource.ts';
 import { buildManagedObject, isOwned } from '../../engine/ownership.ts';
-import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
+import { managedResourceName, type RenderContext, cachedPerContext } from '../../engine/render-context.ts';
 import { deleteJobForRerun } from '../../resources/jobs/job-failure.ts';
-import {
-  getLiveJob,
-  isBlocked,
-  jobPhase,
-  jobResource,
-  waitingObservation,
-  type BlockedResult,
-} from '../../resources/jobs/job.ts';
+import { getLiveJob, isBlocked, jobPhase, jobResource, type BlockedResult } from '../../resources/jobs/job.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
 import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
 import { listComponentPods } from '../../resources/pods/pods.ts';
@@ -39,9 +32,10 @@ import {
 } from '../upgrade/releases.ts';
 import { Annotation } from '../operator.ts';
 import { omitCacheClientMounts } from '../clients/cache.ts';
-import { withEntries, withWriteAheadEntries } from '../../engine/checkpoint-entry.ts';
-import { withGates, observeResource } from '../../engine/gate.ts';
+import { withGates } from '../../engine/gate.ts';
 import { backupGate } from './backup-wait.ts';
+import type { Observation } from '../../engine/observation.ts';
+import { withReport, skipWhile, withPrecondition } from '../../resources/refinement.ts';
 
 const id = 'db-sync';
 export const dbSyncJobId = id;
@@ -135,29 +129,22 @@ export function dbSyncJob<Spec extends ImageSpec & DatabaseSpec>(
       desired > (schemaRelease(scope.checkpoint) ?? '') && targetReleaseEntry.read(scope.checkpoint) !== desired;
     return isPending ? { mariadb: scope.dependency('database').object, subject: `to release ${desired}` } : undefined;
   });
-  return {
-    ...withGates(baseJob, gate),
-    observe: (scope) => {
-      const observation =
-        observeSchemaRollback(scope, baseJob, options) ?? clearPendingUpgrade(scope, observeResource(scope, baseJob));
-      if (!isUpgrade(scope) || observation.action?.verb !== 'create') return observation;
-      // Save the target release before creating the migration Job, because the schema may be at the old or the new
-      // release as soon as the Job exists.
-      return withWriteAheadEntries(observation, targetReleaseEntry.write(desiredRelease(scope)));
-    },
-  };
-}
-
-/**
- * Clears the saved target release once the upgrade's migration has completed. A stale status can bring the entry back,
- * and the operator would mistake it for another upgrade.
- */
-function clearPendingUpgrade<Spec>(
-  { checkpoint }: RenderContext<Spec>,
-  observation: ResourceObservation,
-): ResourceObservation {
-  if (observation.health !== 'ready' || targetReleaseEntry.read(checkpoint) === undefined) return observation;
-  return withEntries(observation, targetReleaseEntry.write(undefined));
+  const job = withReport(withGates(baseJob, gate), (scope, { health, action }) => {
+    // Save the target release before creating the Job, because the schema may then be at the old or the new release.
+    if (action?.verb === 'create' && isUpgrade(scope))
+      return { writeAhead: { entries: targetReleaseEntry.write(desiredRelease(scope)) } };
+    // A stale status can bring the entry back, and the operator would mistake it for another upgrade.
+    const isStale = health === 'ready' && targetReleaseEntry.read(scope.checkpoint) !== undefined;
+    return isStale ? { checkpointPatch: { entries: targetReleaseEntry.write(undefined) } } : undefined;
+  });
+  const isRollback = cachedPerContext(
+    (scope: RenderContext<Spec>) => supportsRollback(scope, options) && typeof verifyDatabaseDataID(scope) === 'string',
+  );
+  return withPrecondition(
+    skipWhile(job, (scope) => (isRollback(scope) ? describeKeptSchema(scope) : undefined)),
+    'earlier-migration',
+    (scope) => (isRollback(scope) ? waitForUpgradeJob(scope, baseJob) : undefined),
+  );
 }
 
 /**
@@ -187,10 +174,12 @@ export function dbContractJob<Spec extends ImageSpec & DatabaseSpec>(
       ...options.container(scope, 'contract'),
     }),
   });
-  const job: ManagedResource<Spec> = {
-    ...baseJob,
-    observe: (scope) => withStartRecorded(observeResource(scope, baseJob)),
-  };
+  // Record the start before creating the Job, because a rollback is unsafe as soon as the Job exists.
+  const job = withReport(baseJob, (_, { action, jobInputs }) =>
+    action?.verb === 'create'
+      ? { writeAhead: { jobs: { [contractJobId]: invalidateJobRun(parseJobInputs(jobInputs) ?? {}) } } }
+      : undefined,
+  );
   return optionalResource(job, (scope) => {
     if (hasContractMigration(scope.kind, desiredRelease(scope))) return undefined;
     return {
@@ -209,16 +198,6 @@ export function isContractMigrationPending<Spec extends ImageSpec>(scope: Render
   if (!hasContractMigration(scope.kind, release) || schemaRelease(scope.checkpoint) !== release) return false;
   const lastRun = scope.checkpoint.jobs[contractJobId];
   return lastRun?.['release'] !== release || isJobRunInvalidated(lastRun);
-}
-
-/**
- * Records that the contract migration has started, before the operator creates the Job. This migration drops obsolete
- * tables and columns, so a rollback is unsafe as soon as the Job exists.
- */
-function withStartRecorded(observation: ResourceObservation): ResourceObservation {
-  if (observation.action?.verb !== 'create') return observation;
-  const writeAhead = { jobs: { [contractJobId]: invalidateJobRun(parseJobInputs(observation.jobInputs) ?? {}) } };
-  return { ...observation, action: { ...observation.action, writeAhead } };
 }
 
 /**
@@ -304,89 +283,54 @@ export function isLaterMigrationActive<Spec extends ImageSpec>(scope: RenderCont
   return live !== undefined && ['pending', 'running'].includes(jobPhase(live, listComponentPods(scope, id)));
 }
 
-/**
- * Observes the db-sync Job during a rollback to an older release. Returns undefined if the normal Job logic applies. If
- * the older release can run on the newer schema, the migration is skipped, because older migration tools do not
- * recognize newer revisions.
- */
-function observeSchemaRollback<Spec extends ImageSpec & DatabaseSpec>(
-  scope: RenderContext<Spec>,
-  baseJob: ManagedResource<Spec>,
-  options: SchemaMigrationOptions<Spec>,
-): ResourceObservation | undefined {
-  const { jobs } = scope.checkpoint;
-  const lastRun = jobs[id];
-  const current = schemaRelease(scope.checkpoint);
-  if (lastRun === undefined || current === undefined || !supportsRollback(scope, options)) return undefined;
-  if (typeof verifyDatabaseDataID(scope) !== 'string') return undefined;
-  const desired = desiredRelease(scope);
-  const newest = targetReleaseEntry.read(scope.checkpoint) ?? current;
-  const involvedObject = { kind: 'Job', name: managedResourceName(scope, id) };
-  const upgradeJob = observeUpgradeJob(scope, baseJob, lastRun, newest);
-  if (upgradeJob !== undefined) return upgradeJob;
-  if (newest !== current) return desired > current ? undefined : incompleteMigration(scope, current, newest);
-  const message = `The database schema stays at release ${newest}, which is compatible with the requested release ${desired}`;
-  return { health: 'ready', completed: true, reason: 'Succeeded', message, involvedObject };
-}
+/** Returns the newest release whose migration has started. */
+const getNewestRelease = ({ checkpoint }: RenderContext<unknown>) =>
+  targetReleaseEntry.read(checkpoint) ?? schemaRelease(checkpoint);
 
 /**
- * Observes the leftover db-sync Job when the upgrade to release `newest` is rolled back. Cancels the Job if it has not
- * started.
+ * Returns why a rollback skips the migration, or undefined if it must run. Older migration tools do not recognize newer
+ * revisions. The Pods also roll back after an incomplete migration.
  */
-function observeUpgradeJob<Spec extends ImageSpec>(
+function describeKeptSchema(scope: RenderContext<ImageSpec>): (Report & Observation) | undefined {
+  const [current = '', newest] = [schemaRelease(scope.checkpoint), getNewestRelease(scope)];
+  const desired = desiredRelease(scope);
+  const kept = { health: 'ready', impact: { isUnneeded: false } } as const;
+  if (newest === current) {
+    const message = `The database schema stays at release ${newest}, which is compatible with the requested release ${desired}`;
+    return { ...kept, reason: 'Succeeded', message };
+  }
+  if (desired > current) return undefined;
+  const message =
+    `${scope.kind}/${scope.name}: the schema migration from release ${current} to ${newest} did not complete. The database schema ` +
+    `may be partly migrated. Complete the upgrade to ${newest}, or restore a backup`;
+  const condition = { type: 'SchemaConsistent', status: 'False', reason: 'MigrationIncomplete', message } as const;
+  return { ...kept, reason: condition.reason, message, condition };
+}
+
+/** Waits for the db-sync Job of an upgrade that was rolled back. Cancels the Job if it has not started. */
+function waitForUpgradeJob<Spec extends ImageSpec>(
   scope: RenderContext<Spec>,
-  baseJob: ManagedResource<Spec>,
-  lastRun: JobInputs,
-  newest: string,
-): ResourceObservation | undefined {
-  const involvedObject = { kind: 'Job', name: managedResourceName(scope, id) };
-  const live = getLiveJob(scope, id);
+  job: ManagedResource<Spec>,
+): (Wait & Observation) | undefined {
+  const [live, lastRun = {}] = [getLiveJob(scope, id), scope.checkpoint.jobs[id]];
   const liveInputs = parseJobInputs(live?.metadata.annotations?.[Annotation.key]);
   const hasOtherInputs =
     liveInputs !== undefined && serializeJobInputs(liveInputs) !== serializeJobInputs(stripInvalidationMarker(lastRun));
-  if (live === undefined || !hasOtherInputs || !isOwned(scope.operator, live, buildManagedObject(scope, baseJob, id)))
+  if (live === undefined || !hasOtherInputs || !isOwned(scope.operator, live, buildManagedObject(scope, job, id)))
     return undefined;
-  const pods = listComponentPods(scope, id);
-  const phase = jobPhase(live, pods);
+  const [{ name }, newest = ''] = [live.metadata, getNewestRelease(scope)];
+  const phase = jobPhase(live, listComponentPods(scope, id));
   if (phase === 'succeeded') {
     const patch = { release: newest, entries: targetReleaseEntry.write(undefined), jobs: { [id]: liveInputs } };
-    const message = `Job/${involvedObject.name} had already migrated the database schema to release ${newest} when the upgrade was rolled back`;
-    return {
-      health: 'lost',
-      completed: false,
-      reason: 'Superseded',
-      message,
-      involvedObject,
-      checkpointPatch: patch,
-    };
+    const message = `Job/${name} had already migrated the database schema to release ${newest} when the upgrade was rolled back`;
+    return { health: 'lost', reason: 'Superseded', message, checkpointPatch: patch };
   }
-  if (phase === 'running')
-    return waitingObservation(
-      involvedObject,
-      `Job/${involvedObject.name} is still migrating the database schema to release ${newest}`,
-      'OldRunActive',
-    );
-  if (phase === 'pending' && live.metadata.deletionTimestamp === undefined) {
-    const previousRelease = desiredRelease(scope);
-    const cause = `the OpenStack upgrade was rolled back to release ${previousRelease}`;
-    return {
-      ...waitingObservation(involvedObject, `Job/${involvedObject.name} is canceled because ${cause}`, 'KeyChanged'),
-      ...deleteJobForRerun(live, cause),
-    };
+  if (phase === 'running') {
+    const message = `Job/${name} is still migrating the database schema to release ${newest}`;
+    return { health: 'progressing', reason: 'OldRunActive', message };
   }
-  return undefined;
-}
-
-/** Lets the Pods roll back after an incomplete migration. Warns that the schema may be partly changed. */
-function incompleteMigration<Spec>(
-  scope: RenderContext<Spec>,
-  oldRelease: string,
-  newRelease: string,
-): ResourceObservation {
-  const message =
-    `${scope.kind}/${scope.name}: the schema migration from release ${oldRelease} to ${newRelease} did not complete. The database schema ` +
-    `may be partly migrated. Complete the upgrade to ${newRelease}, or restore a backup`;
-  const condition = { type: 'SchemaConsistent', status: 'False', reason: 'MigrationIncomplete', message } as const;
-  const involvedObject = { kind: 'Job', name: managedResourceName(scope, id) };
-  return { health: 'ready', completed: true, reason: condition.reason, message, involvedObject, condition };
+  if (phase !== 'pending' || live.metadata.deletionTimestamp !== undefined) return undefined;
+  const cause = `the OpenStack upgrade was rolled back to release ${desiredRelease(scope)}`;
+  const instead = deleteJobForRerun(live, cause).action;
+  return { health: 'progressing', reason: 'KeyChanged', message: `Job/${name} is canceled because ${cause}`, instead };
 }

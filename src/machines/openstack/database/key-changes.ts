@@ -2,13 +2,13 @@
 
 import * as z from 'zod';
 import { Builtin } from '../../../kube/object.ts';
-import { defineEntry, withEntries } from '../../engine/checkpoint-entry.ts';
+import { defineEntry } from '../../engine/checkpoint-entry.ts';
 import type { ManagedResource } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { Annotation } from '../operator.ts';
 import { dbSyncJobId } from './db-sync.ts';
 import { getExternalServer } from '../clients/external-server.ts';
-import { observeResource } from '../../engine/gate.ts';
+import { withReport } from '../../resources/refinement.ts';
 
 /**
  * The time from which a backup contains the current keys of a service, in milliseconds since the epoch. A backup omits a
@@ -27,14 +27,12 @@ export function recordKeyChange<Spec>(
   secret: ManagedResource<Spec>,
   keys: readonly ManagedResource<Spec>[],
 ): ManagedResource<Spec> {
-  const observe = (scope: RenderContext<Spec>) => {
-    const observation = observeResource(scope, secret);
-    if (getExternalServer(scope) === undefined || !(dbSyncJobId in scope.checkpoint.jobs)) return observation;
+  return withReport(secret, (scope) => {
+    if (getExternalServer(scope) === undefined || !(dbSyncJobId in scope.checkpoint.jobs)) return undefined;
     const times = keys.map((each) => getKeyChangeTime(scope, each.name(scope))).filter(Number.isFinite);
-    if (times.length === 0) return observation;
+    if (times.length === 0) return undefined;
     // The time of a backup has whole seconds.
     const recorded = keyChangeEntry.read(scope.checkpoint) ?? scope.now - (scope.now % 1000);
-    return withEntries(observation, keyChangeEntry.write(Math.max(recorded, ...times)));
-  };
-  return { ...secret, observe };
+    return { checkpointPatch: { entries: keyChangeEntry.write(Math.max(recorded, ...times)) } };
+  });
 }

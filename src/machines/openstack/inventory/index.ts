@@ -18,7 +18,7 @@ import { findUnsettled } from '../../resources/unsettled.ts';
 import { configSecret } from '../config/config-secret.ts';
 import { renderCAFile, renderClientFiles } from '../credentials/accounts.ts';
 import { openStackOperator } from '../operator.ts';
-import { observeSkippedCleanup } from '../clients/cleanup.ts';
+import { cleanupJob } from '../clients/cleanup.ts';
 import { sharedProxyEnv } from '../clients/http-proxy.ts';
 import { checkKeystoneExists } from '../clients/identity.ts';
 import { getKeystone, inventoryContainer, inventoryJob } from './jobs.ts';
@@ -269,15 +269,12 @@ export const openStackInventory = defineKind(
     },
     cleanUp: [
       {
-        ...revokeJob,
-        undoes: identityJob.id,
+        ...cleanupJob(revokeJob, {
+          dependency: 'identity',
+          setupJobId: identityJob.id,
+          messagePrefix: 'The operator did not revoke the accounts and role assignments',
+        }),
         removes: 'Keystone accounts and role assignments',
-        observe: (scope) =>
-          observeSkippedCleanup(scope, {
-            dependency: 'identity',
-            setupJobId: identityJob.id,
-            messagePrefix: 'The operator did not revoke the accounts and role assignments',
-          }) ?? observeResource(scope, revokeJob),
       },
     ],
   },

@@ -5,8 +5,8 @@
 import * as z from 'zod';
 import { hostnameLabel } from '../../../kube/node-fit.ts';
 import { asWorkload, Builtin, omitUndefined, type DaemonSet, type KubeObject } from '../../../kube/object.ts';
-import { defineEntryPerResource, withEntries, withWriteAheadEntries } from '../../engine/checkpoint-entry.ts';
-import type { Action, ManagedResource, ResourceObservation } from '../../engine/managed-resource.ts';
+import { defineEntryPerResource } from '../../engine/checkpoint-entry.ts';
+import type { Action, ManagedResource, ActionGate, Wait, Report } from '../../engine/managed-resource.ts';
 import { cachedPerContext, hasPassed, type CachedPod, type RenderContext } from '../../engine/render-context.ts';
 import { findPodFailure, isPodTerminating, listComponentPods } from '../../resources/pods/pods.ts';
 import { allNodes, isCheckSkipped, reportHeldChange } from '../../resources/workloads/change-checks.ts';
@@ -15,7 +15,9 @@ import { getDaemonSetPods, isPodNodeDown, nodeNamesOf } from '../../resources/wo
 import { isServing, soakedAt, toNodeCount, brokenAt } from '../../resources/workloads/rollout-budget.ts';
 import { isAffinityChanged, isMoving, movingDigest } from './group-rollout.ts';
 import { matchesTerm, toTerm } from '../../../kube/node-selector-terms.ts';
-import { withoutAction, observeResource } from '../../engine/gate.ts';
+import { observeResource, withGates } from '../../engine/gate.ts';
+import type { Observation } from '../../engine/observation.ts';
+import { withReport } from '../../resources/refinement.ts';
 
 /** The nodes that a group has released last. It exists while nodes are leaving the group. */
 export const moveEntry = defineEntryPerResource(
@@ -44,6 +46,8 @@ interface MoveOptions<Spec> {
 interface Move {
   readonly id: string;
   readonly live: DaemonSet;
+  /** The update or deletion that ends the move. */
+  readonly goal: Action | undefined;
   /** The nodes that were released last. */
   readonly batch: readonly string[];
   readonly isCanary: boolean;
@@ -66,20 +70,23 @@ export function moveGradually<Spec>(
   const listMoves = cachedPerContext((scope: RenderContext<Spec>) =>
     options.listGroups(scope).flatMap((group) => readMove(scope, group, options) ?? []),
   );
-  const observe = (scope: RenderContext<Spec>, group: ManagedResource<Spec>): ResourceObservation => {
-    const observation = observeResource(scope, group);
-    const move = listMoves(scope).find(({ id }) => id === group.id);
-    if (move === undefined)
-      return isMoving(scope, getLive(scope, group))
-        ? observation
-        : withEntries(observation, moveEntry(group.id).write(undefined));
-    const watched = { ...observation, watches: [...(observation.watches ?? []), allNodes] };
+  const findMove = (scope: RenderContext<Spec>, id: string) => listMoves(scope).find((move) => move.id === id);
+  const until: ActionGate<Spec>['until'] = ({ scope, managed, observation }) => {
+    const move = findMove(scope, managed.id);
+    if (move === undefined) return undefined;
     if (scope.lookup.isLoading?.(allNodes) !== true)
-      return observeMove(scope, move, listMoves(scope), options, watched);
-    const message = `The operator is listing the Nodes of DaemonSet/${group.name(scope)}`;
-    return withoutAction(watched, { health: 'progressing', reason: 'Waiting', message, requeueAt: scope.now + 1000 });
+      return planMove(scope, move, listMoves(scope), options, observation);
+    const message = `The operator is listing the Nodes of DaemonSet/${managed.name(scope)}`;
+    return { health: 'progressing', reason: 'Waiting', message, requeueAt: scope.now + 1000 };
   };
-  return (group) => ({ ...group, observe: (scope) => observe(scope, group) });
+  return (group) => {
+    const recorded = withReport(group, (scope) => {
+      if (findMove(scope, group.id) !== undefined) return { watches: [allNodes] };
+      if (isMoving(scope, getLive(scope, group))) return undefined;
+      return { checkpointPatch: { entries: moveEntry(group.id).write(undefined) } };
+    });
+    return withGates(recorded, { name: 'gradual-move', until });
+  };
 }
 
 function getLive<Spec>(scope: RenderContext<Spec>, group: ManagedResource<Spec>): DaemonSet | undefined {
@@ -126,6 +133,7 @@ function readMove<Spec>(
   return {
     id,
     live,
+    goal: action,
     batch,
     isCanary: recorded.isCanary,
     remaining: new Map(listRemaining(ownPods).map((node) => [node, leaving.get(node) ?? node])),
@@ -137,13 +145,14 @@ function readMove<Spec>(
   };
 }
 
-function observeMove<Spec>(
+/** Returns the current step of a move, or undefined if all nodes have moved. */
+function planMove<Spec>(
   scope: RenderContext<Spec>,
   move: Move,
   moves: readonly Move[],
   { maxUnavailable }: MoveOptions<Spec>,
-  observation: ResourceObservation,
-): ResourceObservation {
+  observation: Observation,
+): Wait | undefined {
   const { id, live, working, releasable, otherPods } = move;
   const needsSoak = moves.some((each) => each.working.length > 0);
   const isBatchDone = ({ batch, isCanary, otherPods: pods }: Move): boolean => {
@@ -153,7 +162,7 @@ function observeMove<Spec>(
       pods.some((pod) => pod.nodeName === node && isMoved(pod) && !isPodNodeDown(scope, pod)),
     );
   };
-  if (isBatchDone(move) && working.length === 0) return observation;
+  if (isBatchDone(move) && working.length === 0) return undefined;
 
   let { batch, isCanary } = move;
   // A group releases its canary when no other node is on its way. The first group that can release one goes first.
@@ -167,21 +176,18 @@ function observeMove<Spec>(
   const kept = [...move.remaining].flatMap(([node, hostname]) => (batch.includes(node) ? [] : hostname));
   if (JSON.stringify(kept).length > maxNodeListLength) {
     const cause = `${kept.length} nodes are too many to leave DaemonSet/${live.metadata.name} in one edit`;
-    return withoutAction(observation, reportHeldChange(scope, 'canary', 'nodeGroups', cause));
+    return reportHeldChange(scope, 'canary', 'nodeGroups', cause);
   }
-  const step = buildStep(scope, live, observation.action, kept);
+  const step = buildStep(scope, live, move.goal, kept);
   const newPods = otherPods.filter(({ nodeName = '' }) => batch.includes(nodeName));
   const unplaced = isBatchDone(move) && releasable.length === 0 ? working : [];
   const report = describeMove(scope, live, { batch, newPods, remaining: kept.length, awaited, unplaced });
-  const entries = moveEntry(id).write({ batch: [...batch], isCanary });
+  const patch = { entries: moveEntry(id).write({ batch: [...batch], isCanary }) };
   // Watches report every other change, but not the end of a soak or the time from which an agent counts as broken.
   const deadlines = [...newPods.map(soakedAt), ...move.ownPods.map(brokenAt)].filter((time) => !hasPassed(scope, time));
   const requeueAt = Math.min(observation.requeueAt ?? Infinity, ...deadlines);
-  const waiting = withEntries(
-    withoutAction(observation, { ...report, ...(requeueAt !== Infinity && { requeueAt }) }),
-    entries,
-  );
-  return step === undefined ? waiting : withWriteAheadEntries({ ...waiting, action: step }, entries);
+  const waiting = { ...report, checkpointPatch: patch, ...(requeueAt !== Infinity && { requeueAt }) };
+  return step === undefined ? waiting : { ...waiting, instead: step, writeAhead: patch };
 }
 
 /**
@@ -233,8 +239,8 @@ function describeMove<Spec>(
   scope: RenderContext<Spec>,
   { metadata: { name } }: DaemonSet,
   { batch, newPods, remaining, awaited, unplaced }: MoveProgress,
-): Partial<ResourceObservation> {
-  const common = { health: 'progressing', isUnneeded: false } as const;
+): Report {
+  const common = { health: 'progressing', impact: { isUnneeded: false } } as const;
   const lost = nodeNamesOf(newPods.filter((pod) => isPodNodeDown(scope, pod)));
   if (lost.length > 0) {
     const message = `DaemonSet/${name} keeps its other nodes, because the move to another node group may have disconnected ${formatNodeList(lost)}. Correct or revert the change, and then restore the connection`;
@@ -249,5 +255,5 @@ function describeMove<Spec>(
       ? `is waiting for ${cause}`
       : `is moving ${formatNodeList(batch)} to another node group`;
   const message = `DaemonSet/${name} ${progress} (nodes that have not moved: ${remaining})${failure ? `; ${failure.message}` : ''}`;
-  return { ...common, reason: 'RollingOut', message, ...(failure && { isFault: true }) };
+  return { ...common, reason: 'RollingOut', message, ...(failure && { impact: { ...common.impact, isFault: true } }) };
 }

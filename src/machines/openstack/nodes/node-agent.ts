@@ -1,13 +1,14 @@
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import { KubernetesLabel } from '../../engine/annotations.ts';
-import type { ManagedResource, ResourceObservation } from '../../engine/managed-resource.ts';
+import type { ManagedResource } from '../../engine/managed-resource.ts';
 import type { ReconcileStep } from '../../engine/kind.ts';
 import { getControllerRef } from '../../engine/ownership.ts';
 import { cachedPerContext, type RenderContext } from '../../engine/render-context.ts';
 import { optionalResource, type DisabledReason } from '../../resources/optional-resource.ts';
 import { allNodes } from '../../resources/workloads/change-checks.ts';
 import { API_GROUP } from '../operator.ts';
-import { observeResource } from '../../engine/gate.ts';
+import type { Blocker } from '../../engine/gate.ts';
+import { withPrecondition } from '../../resources/refinement.ts';
 
 /**
  * A role that a node gets through a label. Each role has one label key, and the label's value names a custom resource.
@@ -59,19 +60,18 @@ export function privilegedNodeAgent<Spec>(
   resource: ManagedResource<Spec>,
   options: NodeAgentOptions<Spec>,
 ): ManagedResource<Spec> {
-  const gated = optionalResource(resource, (scope) => findDisabledReason(scope, resource, options));
+  const optional = optionalResource(resource, (scope) => findDisabledReason(scope, resource, options));
+  const gated = withPrecondition(optional, 'privileged-pods', (scope) => {
+    if (isNamespaceUnreadable(scope)) return reportUnreadableNamespace(scope, resource);
+    const disabled = findDisabledReason(scope, resource, options);
+    const name = resource.name(scope);
+    if (disabled === undefined || !listAgentsWithNodes(scope).includes(name)) return undefined;
+    const message = `${disabled.message}. The existing Pods keep running without updates, because instances may depend on them. To stop them, delete DaemonSet/${name}`;
+    return { stalled: true, reason: disabled.reason, message, impact: { completed: true } };
+  });
   return {
     ...gated,
     isPrivileged: true,
-    observe: (scope) => {
-      if (isNamespaceUnreadable(scope)) return namespaceUnreadableObservation(scope, resource);
-      const disabled = findDisabledReason(scope, resource, options);
-      const name = resource.name(scope);
-      if (disabled === undefined || !listAgentsWithNodes(scope).includes(name)) return observeResource(scope, gated);
-      const message = `${disabled.message}. The existing Pods keep running without updates, because instances may depend on them. To stop them, delete DaemonSet/${name}`;
-      const involvedObject = { kind: resource.type.kind, name };
-      return { health: 'blocked', completed: true, stalled: true, reason: disabled.reason, message, involvedObject };
-    },
     watches: (scope) => [
       ...(resource.watches?.(scope) ?? []),
       ...(scope.settings.allowPrivileged ? [{ type: Builtin.Namespace, ref: { name: scope.namespace } }] : []),
@@ -136,21 +136,12 @@ function isNamespaceUnreadable<Spec>(scope: RenderContext<Spec>): boolean {
   return scope.settings.allowPrivileged && getNamespace(scope) === undefined;
 }
 
-function namespaceUnreadableObservation<Spec>(
-  scope: RenderContext<Spec>,
-  resource: ManagedResource<Spec>,
-): ResourceObservation {
+function reportUnreadableNamespace<Spec>(scope: RenderContext<Spec>, resource: ManagedResource<Spec>): Blocker {
   const name = resource.name(scope);
   const live = scope.lookup.get(resource.type, { namespace: scope.namespace, name });
   const message = `The operator cannot read Namespace/${scope.namespace}. It needs the Pod Security level of the namespace to decide whether ${resource.type.kind}/${name} can run`;
-  const namespaceRef = { kind: 'Namespace', name: scope.namespace };
-  return {
-    health: 'blocked',
-    completed: live !== undefined,
-    reason: 'NamespaceUnknown',
-    message,
-    involvedObject: namespaceRef,
-  };
+  const involvedObject = { kind: 'Namespace', name: scope.namespace };
+  return { reason: 'NamespaceUnknown', message, involvedObject, impact: { completed: live !== undefined } };
 }
 
 function getNamespace<Spec>(scope: RenderContext<Spec>): KubeObject | undefined {

@@ -5,12 +5,12 @@ import * as z from 'zod';
 import { Builtin } from '../../../kube/object.ts';
 import { Label } from '../../engine/annotations.ts';
 import type { CelValidationRule } from '../../engine/kind.ts';
-import { type ManagedResource, type ResourceObservation, unneeded } from '../../engine/managed-resource.ts';
+import { type ManagedResource, unneeded, type Report } from '../../engine/managed-resource.ts';
 import { selectorLabels } from '../../engine/ownership.ts';
 import { cachedPerContext, type CachedPod, type RenderContext } from '../../engine/render-context.ts';
 import { daemonSetResource, type DaemonSetOptions, type DaemonSpec } from '../../resources/workloads/daemon-set.ts';
 import { allNodes } from '../../resources/workloads/change-checks.ts';
-import { resourcePerName } from '../../resources/for-each.ts';
+import { resourcePerName, withInstances } from '../../resources/for-each.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
 import { isPodTerminating, listComponentPods } from '../../resources/pods/pods.ts';
 import { labelNameField } from '../../resources/field-validation.ts';
@@ -18,7 +18,8 @@ import { celValidations, patternStringField, labelSelectorField } from '../confi
 import { openStackOperator } from '../operator.ts';
 import { negateSelectors, toTerm, matchesTerm } from '../../../kube/node-selector-terms.ts';
 import { moveEntry, moveGradually, noNodesTerm } from './group-move.ts';
-import { observeResource } from '../../engine/gate.ts';
+import type { Observation } from '../../engine/observation.ts';
+import { withReport } from '../../resources/refinement.ts';
 
 /** The node group for all nodes that no other group selects. It exists even if the spec does not list it. */
 export const defaultGroupName = 'default';
@@ -98,8 +99,7 @@ export function nameForGroup(name: string, group: string): string {
 }
 
 /**
- * Declares one DaemonSet per node group. The Pods of all groups have the component label `id`. The `observe` function
- * of the result summarizes all DaemonSets, so that other resources can wait for them.
+ * Declares one DaemonSet per node group. The Pods of all groups have the component label `id`.
  */
 export function nodeGroupDaemonSets<Spec extends NodeGroupsSpec<unknown> & DaemonSpec>(options: {
   readonly id: string;
@@ -120,14 +120,13 @@ export function nodeGroupDaemonSets<Spec extends NodeGroupsSpec<unknown> & Daemo
       podLabels: { [Label.component]: id, [openStackOperator.labels.nodeGroup]: group },
       pod: (scope) => ({ ...daemonSet.pod(scope), affinity: groupAffinity(scope, id, group) }),
     });
-    const observe = (scope: RenderContext<Spec>) =>
-      explainWaitingPod(scope, id, group, observeResource(scope, resource));
+    const explained = withReport(resource, (scope, observation) => explainWaitingPod(scope, id, group, observation));
     // Only the Nodes show which labeled node lacks a Pod.
     const watches = (scope: RenderContext<Spec>) => {
       const live = scope.lookup.get(Builtin.DaemonSet, { namespace: scope.namespace, name: resource.name(scope) });
       return [...(resource.watches?.(scope) ?? []), ...(live?.status?.desiredNumberScheduled ? [allNodes] : [])];
     };
-    return optionalResource(options.wrap({ ...resource, observe, watches }, group), (scope) =>
+    return optionalResource(options.wrap({ ...explained, watches }, group), (scope) =>
       options.isEnabled?.(scope.cr.spec, group) === false
         ? { ...unneeded, message: `The node group '${group}' does not need DaemonSet/${resource.name(scope)}` }
         : undefined,
@@ -155,19 +154,10 @@ export function nodeGroupDaemonSets<Spec extends NodeGroupsSpec<unknown> & Daemo
     },
     maxUnavailable: (spec) => spec.nodeRollout?.maxUnavailable ?? 1,
   });
-  const instances = cachedPerContext((scope: RenderContext<Spec>) => listGroups(scope).map(withGradualMove));
-  return {
-    ...defaultGroup,
-    instances,
-    observe: (scope) =>
-      instances(scope)
-        .map((instance) => observeResource(scope, instance))
-        .reduce((worst, each) => (distanceFromDone(each) > distanceFromDone(worst) ? each : worst)),
-  };
-}
-
-function distanceFromDone({ completed, health, action, isUnneeded }: ResourceObservation): number {
-  return [isUnneeded !== true, action !== undefined, health !== 'ready', !completed].lastIndexOf(true);
+  return withInstances(
+    defaultGroup,
+    cachedPerContext((scope) => listGroups(scope).map(withGradualMove)),
+  );
 }
 
 /**
@@ -247,37 +237,35 @@ export function findNodeGroupOverlap<Spec>(scope: RenderContext<Spec>, component
 }
 
 /**
- * Rewrites the status of a node group's DaemonSet if anti-affinity makes one of its Pods unschedulable. The new message
+ * Explains the status of a node group's DaemonSet if anti-affinity makes one of its Pods unschedulable. The message
  * names the cause: either two node groups select the same node, or the node is moving from one group to another.
  */
 function explainWaitingPod<Spec>(
   scope: RenderContext<Spec>,
   component: string,
   group: string,
-  observation: ResourceObservation,
-): ResourceObservation {
-  if (observation.reason !== 'Unschedulable') return observation;
+  observation: Observation,
+): Report | undefined {
+  if (observation.reason !== 'Unschedulable') return undefined;
   const [waiting] = listWaitingPods(scope, component)
     .filter((each) => each.group === group)
     .toSorted((a, b) => a.overlapAt - b.overlapAt);
   // Also handle an anti-affinity message when no other Pod is on the node. The other group's Pod has then already
   // exited, and the message remains until the scheduler tries again.
-  if (waiting === undefined && !observation.message.includes("didn't match pod anti-affinity")) return observation;
+  if (waiting === undefined && !observation.message.includes("didn't match pod anti-affinity")) return undefined;
   const overlapAt = waiting?.overlapAt ?? Infinity;
-  if (overlapAt <= scope.now) return { ...observation, ...findNodeGroupOverlap(scope, component), stalled: true };
+  if (overlapAt <= scope.now) return { ...findNodeGroupOverlap(scope, component), stalled: true };
   // A Pod that has been Pending for long is reported as stalled. Keep the message of kube-scheduler in that case.
   const waitsForTurn = waiting !== undefined && isReleasingNodes(scope, component, waiting.runningGroup);
-  if (observation.stalled === true && !waitsForTurn) return observation;
+  if (observation.stalled === true && !waitsForTurn) return undefined;
   return {
-    ...observation,
     reason: 'RollingOut',
     message:
       waiting === undefined
         ? `A node is moving to the node group '${group}', and its new Pod is waiting to be scheduled`
         : `Node/${waiting.node} is moving from the node group '${waiting.runningGroup}' to '${group}'`,
     stalled: false,
-    warning: false,
-    isFault: false,
-    requeueAt: Math.min(observation.requeueAt ?? Infinity, overlapAt, scope.now + overlapGraceMs),
+    impact: { warning: false, isFault: false },
+    requeueAt: Math.min(overlapAt, scope.now + overlapGraceMs),
   };
 }

@@ -8,7 +8,7 @@ import { isPodNodeDown, nodeNamesOf } from '../../resources/workloads/daemon-set
 import { jobOutputPatterns } from '../job-outputs.ts';
 import type { UnusableNodes } from './node-availability.ts';
 import { nodeGroupOf } from './node-groups.ts';
-import { observeResource } from '../../engine/gate.ts';
+import { withReport } from '../../resources/refinement.ts';
 
 /** The name of the container or init container with which a node agent applies its network settings. */
 export const nodeNetworkContainerName = 'node-network';
@@ -96,16 +96,9 @@ export function withNodeNetworkDiagnosis<Spec>(
   component: string,
   group: string,
 ): ManagedResource<Spec> {
-  return {
-    ...resource,
-    observe: (scope) => {
-      const observation = observeResource(scope, resource);
-      const isWaitingForPods = observation.health === 'progressing' && observation.action === undefined;
-      const problem = isWaitingForPods
-        ? (findMisconfiguredNodes(scope, component, group) ?? findNodesWithLinkFault(scope, component, group))
-        : undefined;
-      if (problem === undefined) return observation;
-      return { ...observation, reason: problem.reason, message: problem.message, warning: true, stalled: true };
-    },
-  };
+  return withReport(resource, (scope, { health, action }) => {
+    if (health !== 'progressing' || action !== undefined) return undefined;
+    const problem = findMisconfiguredNodes(scope, component, group) ?? findNodesWithLinkFault(scope, component, group);
+    return problem && { reason: problem.reason, message: problem.message, stalled: true, impact: { warning: true } };
+  });
 }

@@ -3,7 +3,7 @@ import { asset } from '../../engine/asset.ts';
 import type { ManagedResource, FileTemplates } from '../../engine/managed-resource.ts';
 import { invalidateForNewData, type CheckpointPatch, type JobInputs } from '../../engine/checkpoint.ts';
 import { cachedPerContext, managedResourceName, type RenderContext } from '../../engine/render-context.ts';
-import { hasOwnedSecret, observeSkippedCleanup } from '../clients/cleanup.ts';
+import { cleanupJob, hasOwnedSecret } from '../clients/cleanup.ts';
 import { secretDigest } from '../../resources/data/secret.ts';
 import { jobResource, getLiveJob, type BlockedResult } from '../../resources/jobs/job.ts';
 import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
@@ -22,7 +22,6 @@ import {
 import { dependencyImage } from '../pods/images.ts';
 import { unkeyedHash } from '../../engine/digest.ts';
 import { Annotation } from '../operator.ts';
-import { observeResource } from '../../engine/gate.ts';
 
 /** Describes a service's registration in Keystone: its user and its catalog entry. */
 export interface CatalogEntry<Spec> extends Registration {
@@ -159,16 +158,10 @@ export function catalogRemovalJob<Spec>(): ManagedResource<Spec> {
     inputs: (scope) => ({ uid: scope.cr.metadata.uid ?? '' }),
     container: (scope) => catalogContainer(scope, 'remove'),
   });
+  const messagePrefix = 'The operator did not remove this service from the Keystone catalog';
   return {
-    ...removalJob,
-    undoes: 'endpoint-create',
+    ...cleanupJob(removalJob, { dependency: 'identity', setupJobId: 'endpoint-create', messagePrefix }),
     removes: 'Keystone catalog entries',
-    observe: (scope) =>
-      observeSkippedCleanup(scope, {
-        dependency: 'identity',
-        setupJobId: 'endpoint-create',
-        messagePrefix: 'The operator did not remove this service from the Keystone catalog',
-      }) ?? observeResource(scope, removalJob),
   };
 }
 

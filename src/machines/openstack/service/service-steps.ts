@@ -4,7 +4,7 @@ import type { ReconcilePlan, ReconcileStep } from '../../engine/kind.ts';
 import { type FileTemplates, type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import type { UndeterminedState } from '../../resources/applied-resource.ts';
-import { withPreviousPasswordRemoval } from '../../resources/data/previous-password.ts';
+import { withPreviousPasswordRemoval } from '../../resources/data/secret-transitions.ts';
 import { ingressNetworkPolicy } from '../../resources/network/network-policy.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
 import { findUnsettled } from '../../resources/unsettled.ts';

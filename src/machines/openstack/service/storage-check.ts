@@ -256,13 +256,13 @@ function checkDeployment<Spec extends PodScheduling>(options: StorageCheckOption
       });
     },
   });
-  return {
+  return withStoreOwner({
     ...deployment,
     observe: (scope) => {
       const observation = observeResource(scope, deployment);
       const describe = (exitCode: number) => options.describeExitCode(scope.cr.spec, exitCode);
       const failure = observation.health === 'progressing' ? diagnoseExitCode(scope, options.id, describe) : undefined;
-      return withStoreOwner(scope, options.id, { ...observation, ...failure });
+      return { ...observation, ...failure };
     },
-  };
+  });
 }

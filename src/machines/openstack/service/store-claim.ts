@@ -79,10 +79,9 @@ export function defineStoreClaim<Spec>(options: StoreClaimOptions<Spec>) {
     ),
     checksSpec: true,
   });
-  const job = whileNeeded({
-    ...run,
-    observe: (scope) => withStoreOwner(scope, id, options.assess(scope, observeResource(scope, run))),
-  });
+  const job = whileNeeded(
+    withStoreOwner({ ...run, observe: (scope) => options.assess(scope, observeResource(scope, run)) }),
+  );
   const observe = (scope: RenderContext<Spec>): ResourceObservation => {
     const observation = observeResource(scope, job);
     // Another installation can take the store over before the spec names it again.

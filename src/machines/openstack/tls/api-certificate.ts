@@ -1,9 +1,8 @@
 import * as z from 'zod';
-import { Builtin } from '../../../kube/object.ts';
-import { type ManagedResource, type ResourceObservation, unneeded } from '../../engine/managed-resource.ts';
+import { type ManagedResource, type Report } from '../../engine/managed-resource.ts';
 import type { ConditionInput } from '../../engine/kind.ts';
-import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
-import { generatedSecret, withoutRotationRequest, type SecretRenewal } from '../../resources/data/secret.ts';
+import { managedResourceName, type RenderContext, cachedPerContext } from '../../engine/render-context.ts';
+import { generatedSecret, watchedSecret, type SecretRenewal } from '../../resources/data/secret.ts';
 import { subtractPemBundle } from './ca-bundle.ts';
 import { certManagerCertificate } from './cert-manager.ts';
 import { dayMs } from './lifetime.ts';
@@ -19,7 +18,7 @@ import type { TlsSpec } from './tls-spec.ts';
 import { CertificateSecretID } from './certificate-secrets.ts';
 import { expiringCondition } from '../../engine/renewal.ts';
 import { toKubernetesTime } from '../../../kube/time.ts';
-import { observeResource } from '../../engine/gate.ts';
+import { withReport, withPrecondition } from '../../resources/refinement.ts';
 
 /**
  * Declares the resources for an API's TLS certificate. cert-manager or a CA from a Secret issues each new certificate.
@@ -33,55 +32,46 @@ export function apiCertificateResources(...serviceSuffixes: readonly string[]): 
     ...serviceSuffixes.map((suffix) => `${managedResourceName(scope, suffix)}.${scope.namespace}.svc`),
     ...splitCertificateHosts(scope).dnsNames,
   ];
-  const certManagerRequest = certManagerCertificate(dnsNames);
+  const getCandidate = cachedPerContext((scope: RenderContext<TlsSpec>) =>
+    buildCandidateCertificate(scope, dnsNames(scope)),
+  );
   const secret = generatedSecret<TlsSpec>({
     id: CertificateSecretID.api,
     isUnused: ({ tls }) => tls === undefined,
-    keys: (_, scope) => buildCandidateCertificate(scope, dnsNames(scope)).keys,
-    renewal: (scope) => planRenewal(scope, buildCandidateCertificate(scope, dnsNames(scope))),
+    keys: (_, scope) => getCandidate(scope).keys,
+    renewal: (scope) => planRenewal(scope, getCandidate(scope)),
     rotate: {
       target: CertificateSecretID.api,
+      isPostponed: (scope) => !isUsable(scope, getCandidate(scope)),
       noEffectReason: ({ tls }) =>
         tls?.issuerRef &&
         'the API certificate is issued by cert-manager, not by the operator. To renew it, run `cmctl renew`',
     },
   });
-  const observe = (scope: RenderContext<TlsSpec>): ResourceObservation => {
-    if (scope.cr.spec.tls === undefined) return observeResource(scope, secret);
-    const candidate = buildCandidateCertificate(scope, dnsNames(scope));
-    const { problem } = candidate;
-    const liveSecret = scope.lookup.get(secret.type, { namespace: scope.namespace, name: secret.name(scope) });
-    if (problem !== undefined && liveSecret === undefined) return { ...problem, health: 'blocked', completed: false };
-    const observation = secret.observe(isUsable(scope, candidate) ? scope : withoutRotationRequest(scope));
-    // If the certificate Secret is damaged, report any problem with the CA or issuer. The operator reissues the
-    // certificate as soon as that problem is fixed.
-    if (problem !== undefined && observation.dataRisk !== undefined) {
-      const message = `Secret/${observation.involvedObject.name} has a missing or invalid certificate or private key. The operator will reissue the certificate after this problem is fixed: ${problem.message}`;
-      return { ...observation, message, involvedObject: problem.involvedObject };
-    }
-    if (observation.health !== 'ready') return observation;
-    const expiring = observeExpiry(scope);
-    const requeueAt = Math.min(observation.requeueAt ?? Infinity, expiring.requeueAt ?? Infinity);
-    return {
-      ...observation,
-      ...expiring,
-      ...(requeueAt === Infinity ? {} : { requeueAt }),
-      ...(problem === undefined ? {} : { ...problem, health: 'blocked' }),
-    };
+  const reported = withReport(secret, (scope, { health, dataRisk }) => {
+    if (scope.cr.spec.tls === undefined) return undefined;
+    const { problem } = getCandidate(scope);
+    if (health === 'ready') return { ...reportExpiry(scope), ...(problem && { ...problem, health: 'blocked' }) };
+    if (problem === undefined || dataRisk === undefined) return undefined;
+    const message = `Secret/${secret.name(scope)} has a missing or invalid certificate or private key. The operator will reissue the certificate after this problem is fixed: ${problem.message}`;
+    return { message, involvedObject: problem.involvedObject };
+  });
+  const findBlocker = (scope: RenderContext<TlsSpec>) => {
+    const live = scope.lookup.get(secret.type, { namespace: scope.namespace, name: secret.name(scope) });
+    return scope.cr.spec.tls === undefined || live !== undefined ? undefined : getCandidate(scope).problem;
   };
   return [
-    {
-      ...certManagerRequest,
-      observe: (scope) => withoutBlockingIfServing(scope, observeResource(scope, certManagerRequest)),
-    },
+    // While the API has a certificate, a problem with the next one blocks nothing else.
+    withReport(certManagerCertificate(dnsNames), (scope, { completed }) =>
+      completed || getServedCertificate(scope) === undefined ? undefined : { impact: { completed: true } },
+    ),
     watchedSecret('authority', ({ cr }) => cr.spec.tls?.caSecretName),
     watchedSecret(
       'issued-secret',
       (scope) => scope.cr.spec.tls?.issuerRef && managedResourceName(scope, certManagerCertificateId),
     ),
     {
-      ...secret,
-      observe,
+      ...withPrecondition(reported, 'certificate-issuer', findBlocker),
       observeCertificates: (scope) => ({ expiries: [getServedCertificate(scope)?.expiry ?? []].flat() }),
     },
   ];
@@ -115,53 +105,12 @@ function planRenewal(scope: RenderContext<TlsSpec>, candidate: CandidateCertific
     : { reason: 'reissuing the certificate because it no longer matches the TLS configuration or is due for renewal' };
 }
 
-/**
- * Lets reconciliation continue if the API already has a certificate. A problem with the next certificate then blocks
- * nothing else.
- */
-function withoutBlockingIfServing(
-  scope: RenderContext<TlsSpec>,
-  observation: ResourceObservation,
-): ResourceObservation {
-  return observation.completed || getServedCertificate(scope) === undefined
-    ? observation
-    : { ...observation, completed: true };
-}
-
-/**
- * Declares a watch on a Secret that the operator only reads. If the contents are invalid, the status reports the
- * problem on the API's certificate Secret.
- */
-function watchedSecret(
-  id: string,
-  getName: (scope: RenderContext<TlsSpec>) => string | undefined,
-): ManagedResource<TlsSpec> {
-  return {
-    id,
-    type: Builtin.Secret,
-    verb: 'require',
-    retain: true,
-    name: (scope) => getName(scope) ?? '',
-    watches: (scope) => {
-      const name = getName(scope);
-      return name === undefined ? [] : [{ type: Builtin.Secret, ref: { namespace: scope.namespace, name } }];
-    },
-    observe: ({ kind, name }) => ({
-      health: 'ready',
-      completed: true,
-      ...unneeded,
-      message: `The operator reads certificates from Secret/${name}. No action is needed`,
-      involvedObject: { kind, name },
-    }),
-  };
-}
-
 /** Returns the expiry information of the API's certificate, for the status. */
-function observeExpiry(scope: RenderContext<TlsSpec>): Partial<ResourceObservation> {
+function reportExpiry(scope: RenderContext<TlsSpec>): Report {
   const expiry = getServedCertificate(scope)?.expiry;
   if (expiry === undefined) return {};
   const { status, reason, message } = expiringCondition(scope, expiry);
-  if (expiry.expiresAt <= scope.now) return { available: false };
+  if (expiry.expiresAt <= scope.now) return { impact: { available: false } };
   const requeueAt = Math.min(status === 'True' ? expiry.expiresAt : expiry.overdueAt, scope.now + dayMs);
   return { message, requeueAt, ...(status === 'True' ? { events: [{ type: 'Warning', reason, message }] } : {}) };
 }

@@ -63,11 +63,11 @@ export function defineCARollover<Spec>(options: CARolloverOptions<Spec>): CARoll
   const { id, isUnused, qualifier, reloadDelayMs } = options;
   const ca = qualifier === undefined ? 'CA' : `${qualifier.toLowerCase()} CA`;
   const [replaced, trusted, unused] = [`${ca} replaced`, `all Pods trust new ${ca}`, `no Pod uses old ${ca}`];
-  const observe = cachedPerContext((scope: RenderContext<Spec>) =>
+  const getRollover = cachedPerContext((scope: RenderContext<Spec>) =>
     isUnused?.(scope.cr.spec) === true ? undefined : observeRollover(scope, options),
   );
   const describeWait = (scope: RenderContext<Spec>): string | undefined => {
-    const blocker = observe(scope)?.blocker;
+    const blocker = getRollover(scope)?.blocker;
     return blocker && `Secret/${managedResourceName(scope, id)}: the switch to a new CA is waiting for ${blocker}`;
   };
   const load = reloadDelayMs === undefined ? 'restart to load' : 'reload';
@@ -78,9 +78,9 @@ export function defineCARollover<Spec>(options: CARolloverOptions<Spec>): CARoll
     activity: 'Progressing',
     runType: 'Rotation',
     guards: {
-      [replaced]: (scope) => observe(scope) !== undefined,
-      [trusted]: (scope) => observe(scope)?.isNewCATrusted === true,
-      [unused]: (scope) => observe(scope)?.isOldCAUnused === true,
+      [replaced]: (scope) => getRollover(scope) !== undefined,
+      [trusted]: (scope) => getRollover(scope)?.isNewCATrusted === true,
+      [unused]: (scope) => getRollover(scope)?.isOldCAUnused === true,
     },
     states: {
       Idle: {
@@ -110,7 +110,7 @@ export function defineCARollover<Spec>(options: CARolloverOptions<Spec>): CARoll
     workflow,
     describeWait,
     checkpointPatch: (scope) => {
-      const { oldCAIDs = [] } = observe(scope) ?? {};
+      const { oldCAIDs = [] } = getRollover(scope) ?? {};
       return { entries: oldCAEntry(id).write(oldCAIDs.length === 0 ? undefined : oldCAIDs) };
     },
   };

@@ -1,8 +1,13 @@
 import type { CertificateRequest, ParsedCertificate } from '../../engine/certificates.ts';
-import type { ManagedResource, ResourceObservation, SecretGenerators } from '../../engine/managed-resource.ts';
-import { managedResourceName, type RenderContext, type CachedSecret } from '../../engine/render-context.ts';
+import type { ManagedResource, SecretGenerators, Report } from '../../engine/managed-resource.ts';
+import {
+  managedResourceName,
+  type RenderContext,
+  type CachedSecret,
+  cachedPerContext,
+} from '../../engine/render-context.ts';
 import type { Workflow } from '../../engine/workflow.ts';
-import { generatedSecret, withoutRotationRequest, type SecretRenewal } from '../../resources/data/secret.ts';
+import { generatedSecret, type SecretRenewal } from '../../resources/data/secret.ts';
 import { mergePemBundles } from './ca-bundle.ts';
 import { defineCARollover, type CARollover, type CARolloverOptions } from './ca-rollover.ts';
 import { selfSignedCASecret, readSigningCA, type SigningCA } from './ca.ts';
@@ -14,7 +19,7 @@ import {
   type CertificateLifetime,
 } from './lifetime.ts';
 import { chainExpiry, defaultCertificateSubject, getCachedSecret } from './candidate-certificate.ts';
-import { observeResource } from '../../engine/gate.ts';
+import { withReport, withPrecondition } from '../../resources/refinement.ts';
 
 interface InternalCertificateOptions<Spec> extends CARolloverOptions<Spec> {
   /**
@@ -47,21 +52,29 @@ export function certificateWithDedicatedCA<Spec>(options: InternalCertificateOpt
   const { id, isUnused = () => false } = options;
   const caID = `${id}-ca`;
   const rollover = defineCARollover(options);
-  const baseSecret = generatedSecret<Spec>({ id, keys: {}, isUnused, rotate: { target: id } });
-  const observe = (scope: RenderContext<Spec>): ResourceObservation => {
-    if (isUnused(scope.cr.spec)) return observeResource(scope, baseSecret);
-    const ca = readSigningCA(scope, caID);
-    // Wait while the CA is missing or due for renewal. The CA's Secret is regenerated separately, and a later reconcile
-    // then handles the leaf certificate.
-    if (ca === undefined || scope.now >= ca.renewAt)
-      return waitingForCA(scope, managedResourceName(scope, id), managedResourceName(scope, caID));
-    const plan = planLeaf(scope, options, ca, rollover);
-    const secret = generatedSecret<Spec>({ id, keys: plan.keys, rotate: { target: id }, renewal: () => plan.renewal });
-    const observation = secret.observe(plan.isUntrusted ? withoutRotationRequest(scope) : scope);
-    if (observation.health !== 'ready') return observation;
-    const checkpointPatch = { ...observation.checkpointPatch, ...rollover.checkpointPatch(scope) };
-    return { ...observation, ...plan.waiting, checkpointPatch };
-  };
+  // The CA's Secret is regenerated separately if it is missing or due for renewal.
+  const getPlan = cachedPerContext((scope: RenderContext<Spec>) => {
+    const ca = isUnused(scope.cr.spec) ? undefined : readSigningCA(scope, caID);
+    return ca === undefined || scope.now >= ca.renewAt ? undefined : planLeaf(scope, options, ca, rollover);
+  });
+  const baseSecret = generatedSecret<Spec>({
+    id,
+    isUnused,
+    keys: (_, scope) => getPlan(scope)?.keys ?? {},
+    renewal: (scope) => getPlan(scope)?.renewal ?? {},
+    rotate: { target: id, isPostponed: (scope) => getPlan(scope)?.isUntrusted === true },
+  });
+  const reported = withReport(baseSecret, (scope, { health }) => {
+    const plan = health === 'ready' ? getPlan(scope) : undefined;
+    return plan && { ...plan.waiting, checkpointPatch: rollover.checkpointPatch(scope) };
+  });
+  const secret = withPrecondition(reported, 'certificate-authority', (scope) => {
+    if (isUnused(scope.cr.spec) || getPlan(scope) !== undefined) return undefined;
+    const name = baseSecret.name(scope);
+    const completed = getCachedSecret(scope, name) !== undefined;
+    const message = `The operator cannot issue the certificate in Secret/${name} until the CA in Secret/${managedResourceName(scope, caID)} is available`;
+    return { health: completed ? 'ready' : 'absent', reason: 'Waiting', message, impact: { completed } };
+  });
   const observeCertificates = (scope: RenderContext<Spec>) => {
     const name = baseSecret.name(scope);
     const chain = getCachedSecret(scope, name)?.certificates?.chain ?? [];
@@ -69,20 +82,8 @@ export function certificateWithDedicatedCA<Spec>(options: InternalCertificateOpt
     return { expiries: expiry ? [{ ...expiry, description: `The certificate in Secret/${name}` }] : [] };
   };
   return {
-    secrets: [selfSignedCASecret(caID, 'Ed25519', isUnused), { ...baseSecret, observe, observeCertificates }],
+    secrets: [selfSignedCASecret(caID, 'Ed25519', isUnused), { ...secret, observeCertificates }],
     caRollover: rollover.workflow,
-  };
-}
-
-function waitingForCA<Spec>(scope: RenderContext<Spec>, name: string, caName: string): ResourceObservation {
-  const exists = getCachedSecret(scope, name) !== undefined;
-  const message = `The operator cannot issue the certificate in Secret/${name} until the CA in Secret/${caName} is available`;
-  return {
-    health: exists ? 'ready' : 'absent',
-    completed: exists,
-    reason: 'Waiting',
-    message,
-    involvedObject: { kind: 'Secret', name },
   };
 }
 
@@ -93,7 +94,7 @@ interface LeafPlan {
   /** True while some Pods would reject a certificate of the current CA. */
   readonly isUntrusted?: true;
   /** The status to report while a CA rollover waits for a Pod. It names that Pod. */
-  readonly waiting?: Partial<ResourceObservation>;
+  readonly waiting?: Report;
 }
 
 /**

@@ -1,15 +1,15 @@
 import * as z from 'zod';
 import { type StatefulSet, Builtin } from '../../../kube/object.ts';
-import type { ManagedResource, ResourceObservation } from '../../engine/managed-resource.ts';
+import type { ManagedResource, ResourceObservation, ActionGate, Wait } from '../../engine/managed-resource.ts';
 import { getControllerRef } from '../../engine/ownership.ts';
-import type { RenderContext, CachedPod } from '../../engine/render-context.ts';
+import { cachedPerContext, type RenderContext, type CachedPod } from '../../engine/render-context.ts';
 import { usesOnDeleteStrategy, isPodUnableToStart, liveReplicas } from '../../resources/clustering/cluster-members.ts';
 import { hasAnyPodStarted, isPodTerminating, listComponentPods } from '../../resources/pods/pods.ts';
 import { workloadImage, specReplicas } from '../../resources/workloads/rollout.ts';
 import { versionInImageTag } from './releases.ts';
 import { listStatefulSetClaims } from '../../resources/data/volume.ts';
-import { defineEntryPerResource, withEntries, withWriteAheadEntries } from '../../engine/checkpoint-entry.ts';
-import { withoutAction, observeResource } from '../../engine/gate.ts';
+import { defineEntryPerResource } from '../../engine/checkpoint-entry.ts';
+import { withReport } from '../../resources/refinement.ts';
 
 interface DowngradeGuardOptions<Spec> {
   readonly image: (scope: RenderContext<Spec>) => string;
@@ -29,7 +29,29 @@ export function preventDowngrade<Spec>(
   statefulSet: ManagedResource<Spec>,
   options: DowngradeGuardOptions<Spec>,
 ): ManagedResource<Spec> {
-  return { ...statefulSet, observe: (scope) => observeWithDowngradeGuard(scope, statefulSet, options) };
+  const readGuard = cachedPerContext((scope: RenderContext<Spec>) => {
+    const history = readVersionHistory(scope, statefulSet.id, statefulSet.name(scope));
+    if (history.claims.length === 0) return undefined;
+    const image = options.image(scope);
+    const message = findDowngrade(scope, statefulSet.name(scope), image, history) ?? options.findRejection?.(scope);
+    const impact = { completed: history.live !== undefined, refusesSpec: true };
+    const rejection: Wait | undefined =
+      message === undefined
+        ? undefined
+        : { health: 'blocked', stalled: true, reason: 'IncompatibleRelease', message, impact };
+    return { applied: history.applied, checkpointPatch: { entries: history.entries }, rejection };
+  });
+  const recorded = withReport(statefulSet, (scope, observation) => {
+    const guard = readGuard(scope);
+    if (guard === undefined) return undefined;
+    const { applied, checkpointPatch, rejection } = guard;
+    const next = startsPods(observation) ? versionsIn(options.image(scope)) : [];
+    const entries = versionHistoryEntries.applied(statefulSet.id).write(newestVersions([...applied, ...next]));
+    return { checkpointPatch, ...(rejection ?? { writeAhead: { entries } }) };
+  });
+  // This gate is first, so that the wait of another gate cannot hide a rejection.
+  const gate: ActionGate<Spec> = { name: 'compatible-version', until: ({ scope }) => readGuard(scope)?.rejection };
+  return { ...recorded, gates: (scope) => [gate, ...(statefulSet.gates?.(scope) ?? [])] };
 }
 
 const stringList = z.array(z.string());
@@ -78,46 +100,25 @@ export function readVersionHistory<Spec>(scope: RenderContext<Spec>, id: string,
   return { claims, live, started, applied, startedImages, entries };
 }
 
-function observeWithDowngradeGuard<Spec>(
-  scope: RenderContext<Spec>,
-  statefulSet: ManagedResource<Spec>,
-  options: DowngradeGuardOptions<Spec>,
-): ResourceObservation {
-  const observation = observeResource(scope, statefulSet);
-  const [name, image] = [statefulSet.name(scope), options.image(scope)];
-  const { claims, live, started, applied, entries } = readVersionHistory(scope, statefulSet.id, name);
-  if (claims.length === 0) return observation;
-  const withVersions = withEntries(observation, entries);
-  const reject = (message: string): ResourceObservation =>
-    withoutAction(withVersions, {
-      health: 'blocked',
-      completed: live !== undefined,
-      stalled: true,
-      refusesSpec: true,
-      reason: 'IncompatibleRelease',
-      message,
-    });
-
+/** Returns a message if the volumes of the StatefulSet `name` may have data of a newer version than that of `image`. */
+function findDowngrade(
+  scope: RenderContext<unknown>,
+  name: string,
+  image: string,
+  { claims, live, started, applied }: ReturnType<typeof readVersionHistory>,
+): string | undefined {
   const version = versionInImageTag(image);
   const required = newestVersions([...started, ...applied]).find((other) => isOlderVersion(version, other));
-  if (required === undefined) {
-    const rejection = options.findRejection?.(scope);
-    if (rejection !== undefined) return reject(rejection);
-    const next = startsPods(observation) ? versionsIn(image) : [];
-    return withWriteAheadEntries(
-      withVersions,
-      versionHistoryEntries.applied(statefulSet.id).write(newestVersions([...applied, ...next])),
-    );
-  }
+  if (required === undefined) return undefined;
   const claimName = claims[0]?.name;
   const createdOrUpdated = live === undefined ? 'created' : 'updated';
   const spec = serverSpecPath(scope);
   const fields = isReleaseVersion(required) ? `${spec}.release or ${spec}.image` : `${spec}.image`;
-  const message =
-    `${statefulSet.type.kind}/${name} cannot be ${createdOrUpdated}, because image ${image} is a downgrade to version ${version}. ` +
+  return (
+    `StatefulSet/${name} cannot be ${createdOrUpdated}, because image ${image} is a downgrade to version ${version}. ` +
     `PersistentVolumeClaim/${claimName} may contain data from version ${required}. Older versions cannot read ` +
-    `that data. Set ${fields} to version ${required} or later, or restore a backup into a new ${scope.kind} resource`;
-  return reject(message);
+    `that data. Set ${fields} to version ${required} or later, or restore a backup into a new ${scope.kind} resource`
+  );
 }
 
 /**

@@ -8,7 +8,6 @@ import {
 } from '../../engine/managed-resource.ts';
 import { findOwnershipConflict, isTrustedSecret, buildManagedObject } from '../../engine/ownership.ts';
 import {
-  withOverrides,
   cachedPerContext,
   managedResourceName,
   matchesSecretDigest,
@@ -22,6 +21,7 @@ import { findObjectDifference, checkTerminating } from '../applied-resource.ts';
 import { detectForeignFields, correctDrift } from '../drift.ts';
 import type { OperatorDefinition } from '../../engine/operator-definition.ts';
 import { FORCE_ROTATION_SUFFIX } from '../../engine/password-rotation.ts';
+import { applyGates, targetOf } from '../../engine/gate.ts';
 
 /** Returns a generator for a random alphanumeric password. With 62 symbols, 22 characters give 130 bits of entropy. */
 export function passwordGenerator(length: number): SecretGenerator {
@@ -36,16 +36,6 @@ export interface SecretRenewal {
   readonly reason?: string;
   readonly keys?: SecretGenerators;
   readonly requeueAt?: number;
-}
-
-/**
- * Hides the user's pending rotation request from the render context. Use it for a Secret that cannot be rotated yet. A
- * later reconcile handles the request.
- */
-export function withoutRotationRequest<Spec>(scope: RenderContext<Spec>): RenderContext<Spec> {
-  return withOverrides(scope, {
-    pendingRequest: (annotation) => (annotation === 'rotate' ? undefined : scope.pendingRequest(annotation)),
-  });
 }
 
 interface GeneratedSecretOptions<Spec> {
@@ -89,6 +79,8 @@ interface GeneratedSecretOptions<Spec> {
      * pass the Secret through `withPreviousPasswordRemoval`.
      */
     readonly previousKey?: string;
+    /** While it returns true, the gate `rotation-order` is closed, and a request stays pending. */
+    readonly isPostponed?: (scope: RenderContext<Spec>) => boolean;
     /** The keys to regenerate. Defaults to all keys. */
     readonly keys?: readonly string[];
     /**
@@ -123,7 +115,7 @@ export function generatedSecret<Spec>(options: GeneratedSecretOptions<Spec>): Ma
     encryptsData: options.encryptsData,
     isIrreplaceable: options.findDependentData !== undefined,
     name: (scope) => managedResourceName(scope, options.id),
-    observe: (scope) => observeGeneratedSecret(scope, options, resource),
+    observe: cachedPerContext((scope) => observeGeneratedSecret(scope, options, resource)),
   };
   return resource;
 }
@@ -159,12 +151,14 @@ function observeGeneratedSecret<Spec>(
     (reason === undefined ? findDamagedValue(keys, live) : undefined) ??
     (options.encryptsData && digestChanges.events ? findReplacedKey(scope, live) : undefined);
   if (damage !== undefined) return { health: 'failed', stalled: true, involvedObject, ...damage };
-  const rotation: Partial<ResourceObservation> =
+  const planned: Partial<ResourceObservation> =
     reason === undefined
       ? planRotation(scope, options, keys, live)
       : { action: rotateAction(scope, live, renewed, reason) };
+  const isPostponed = reason === undefined && options.rotate?.isPostponed?.(scope) === true;
+  const rotation = isPostponed ? {} : planned;
   const repair = repairSecretMetadata(scope, live, object);
-  return {
+  const observation: ResourceObservation = {
     health: 'ready',
     completed: true,
     reason: 'Exists',
@@ -175,9 +169,11 @@ function observeGeneratedSecret<Spec>(
     ...rotation,
     ...repair,
     checkpointPatch: { ...digestChanges.checkpointPatch, ...rotation.checkpointPatch },
-    // If both a rotation and a metadata repair are due, execute the rotation.
-    ...(rotation.action && { action: rotation.action }),
   };
+  if (planned.action === undefined) return observation;
+  // If both a rotation and a metadata repair are due, execute the rotation.
+  const gate = { name: 'rotation-order', until: () => (repair.action ? { instead: repair.action } : {}) };
+  return applyGates(isPostponed ? [gate] : [], targetOf(scope, resource), { ...observation, action: planned.action });
 }
 
 /** Plans the generation of a missing Secret. If existing data depends on the lost value, reports the loss instead. */
@@ -433,6 +429,31 @@ export function rotateAction<Spec>(
   } as const;
 }
 
+/** Declares a watch on a Secret that the operator only reads. The resource that uses it must report invalid contents. */
+export function watchedSecret<Spec>(
+  id: string,
+  getName: (scope: RenderContext<Spec>) => string | undefined,
+): ManagedResource<Spec> {
+  return {
+    id,
+    type: Builtin.Secret,
+    verb: 'require',
+    retain: true,
+    name: (scope) => getName(scope) ?? '',
+    watches: (scope) => {
+      const name = getName(scope);
+      return name === undefined ? [] : [{ type: Builtin.Secret, ref: { namespace: scope.namespace, name } }];
+    },
+    observe: ({ kind, name }) => ({
+      health: 'ready',
+      completed: true,
+      ...unneeded,
+      message: `The operator reads certificates from Secret/${name}. No action is needed`,
+      involvedObject: { kind, name },
+    }),
+  };
+}
+
 /**
  * Declares a user-provided Secret that must contain `key`. It lacks the operator's labels, so it is watched by name.
  * `name` returns undefined if the spec references no Secret.
@@ -452,16 +473,8 @@ export function userSecret<Spec>(options: {
 }): ManagedResource<Spec> {
   const hasKnownFormat = options.isOneLine ?? userSecretKeys.some((key) => key === options.key);
   return {
-    id: options.id,
-    type: Builtin.Secret,
-    verb: 'require',
+    ...watchedSecret<Spec>(options.id, (scope) => options.name(scope.cr.spec, scope)),
     requiredKey: options.key,
-    retain: true,
-    name: (scope) => options.name(scope.cr.spec, scope) ?? '',
-    watches: (scope) => {
-      const name = options.name(scope.cr.spec, scope);
-      return name === undefined ? [] : [{ type: Builtin.Secret, ref: { namespace: scope.namespace, name } }];
-    },
     observe: (scope) => {
       const name = options.name(scope.cr.spec, scope);
       if (name === undefined) {

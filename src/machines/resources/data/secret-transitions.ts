@@ -1,5 +1,8 @@
+/** The later steps of a rotation, which the operator takes when the Pods are ready for them (ADR 19). */
+
 import { Builtin } from '../../../kube/object.ts';
-import type { ManagedResource } from '../../engine/managed-resource.ts';
+import type { Action, ManagedResource } from '../../engine/managed-resource.ts';
+import type { CachedSecret, RenderContext } from '../../engine/render-context.ts';
 import { findDrainingPod, findUnfinishedRollout } from '../workloads/outdated.ts';
 import { rotateAction } from './secret.ts';
 
@@ -30,4 +33,31 @@ export function withPreviousPasswordRemoval<Spec>(
       return { ...observation, action: rotateAction(scope, live, { [key]: { generate: 'none' } }, why) };
     },
   };
+}
+
+/** Runs the action from `findNext` while a generated Secret is ready and needs no other action. */
+export function withTransitions<Spec>(
+  secret: ManagedResource<Spec>,
+  findNext: (scope: RenderContext<Spec>, live: CachedSecret) => Action | undefined,
+): ManagedResource<Spec> {
+  return {
+    ...secret,
+    observe: (scope) => {
+      const observation = secret.observe(scope);
+      const live = scope.lookup.get(Builtin.Secret, { namespace: scope.namespace, name: secret.name(scope) });
+      if (live === undefined || observation.health !== 'ready') return observation;
+      const action = observation.action ?? findNext(scope, live);
+      return action === undefined ? observation : { ...observation, action: withIncreasingTime(action) };
+    },
+  };
+}
+
+/**
+ * Ensures that the timestamp of a rotation is later than that of the previous rotation, even if the clock has gone
+ * back. The operator would mistake an earlier timestamp for a Secret that was restored from a backup.
+ */
+function withIncreasingTime(action: Action): Action {
+  if (action.verb !== 'rotate') return action;
+  const earliest = Date.parse(action.previous ?? '') + 1;
+  return earliest > Date.parse(action.at) ? { ...action, at: new Date(earliest).toISOString() } : action;
 }
