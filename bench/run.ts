@@ -1,5 +1,5 @@
 /** `npm run bench` prints the CPU time of one state machine decision for each kind. It asserts nothing. */
-import { getCompiledMachine, nextState, nextStateFrom } from '../src/machines/engine/machine/next-state.ts';
+import { nextState } from '../src/machines/engine/machine/next-state.ts';
 import {
   deletionNotStarted,
   createStepStatus,
@@ -8,7 +8,7 @@ import {
 import { kinds } from '../src/machines/index.ts';
 
 /** Measures the CPU time per call in five batches, and formats the minimum, median and maximum in microseconds. */
-function measureCpuTime(run: () => void, times = 2000): string {
+function measureCpuTime(run: () => void, times = 200): string {
   for (let i = 0; i < 500; i++) run();
   const batches = Array.from({ length: 5 }, () => {
     const startUsage = process.cpuUsage();
@@ -20,7 +20,6 @@ function measureCpuTime(run: () => void, times = 2000): string {
 }
 
 for (const kind of kinds) {
-  const machine = getCompiledMachine(kind);
   const allStepsDone: MachineInput = {
     lifecycle: 'live',
     steps: Object.fromEntries(kind.stepNames.map((step) => [step, createStepStatus('done')])),
@@ -35,9 +34,6 @@ for (const kind of kinds) {
   const stored = JSON.stringify({ version: kind.plan.version, value: { Provisioning: 'Ready' } });
   console.log(
     `${name}: a decision in Ready (parse, decide, serialise): ${measureCpuTime(() => JSON.stringify(nextState(kind, JSON.parse(stored), allStepsDone).state))}`,
-  );
-  console.log(
-    `${name}: the same decision without the cache: ${measureCpuTime(() => nextStateFrom(machine, { Provisioning: 'Ready' }, allStepsDone), 200)}`,
   );
   console.log(`${name}: a decision in Pending: ${measureCpuTime(() => nextState(kind, undefined, noStepsDone))}`);
   console.log(

@@ -96,12 +96,23 @@ export const guestbook = defineKind(
     // This Secret holds a copy of the checkpoint, so that a lost status does not repeat the migration.
     checkpointSecret: 'password',
     workflows: [upgrade],
-    // Each step becomes a state and a status condition. A step starts when the previous steps are complete.
+    // Each step becomes a state, a status condition and an actor. A step starts when the previous steps are complete.
     steps: {
-      Migrated: { description: 'The schema exists.', completeWhen: 'Job succeeded', resources: [password, migrate] },
+      Migrated: {
+        actor: 'migrate',
+        description: 'The schema exists.',
+        completeWhen: 'Job succeeded',
+        resources: [password, migrate],
+      },
       // A `sticky` step also manages its existing objects while an earlier step is incomplete. The operator can
       // therefore stop the server while the migration is waiting.
-      Deployed: { description: 'The server runs.', completeWhen: 'Pods ready', order: 'sticky', resources: [server] },
+      Deployed: {
+        actor: 'deploy',
+        description: 'The server runs.',
+        completeWhen: 'Pods ready',
+        order: 'sticky',
+        resources: [server],
+      },
     },
   },
 );

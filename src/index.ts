@@ -7,6 +7,8 @@ export * as z from 'zod';
 export { Builtin, type KubeObject, type ResourceType } from './kube/object.ts';
 export { defineOperator, type OperatorConfig, type OperatorDefinition } from './machines/engine/operator-definition.ts';
 export { defineKind, type Dependency, type KindDefinition } from './machines/engine/kind.ts';
+export { getCompiledMachine } from './machines/engine/machine/next-state.ts';
+export type { WriteInput } from './machines/engine/machine/reconcile-region.ts';
 export { defineWorkflow } from './library/workflow.ts';
 export { defineOperation } from './machines/resources/operation.ts';
 export type { Lock, LockUse } from './machines/engine/lock.ts';

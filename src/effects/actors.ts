@@ -1,86 +1,98 @@
-import { createActor, fromPromise, toPromise, type InputFrom } from 'xstate';
-import type { KubeObject, ResourceType } from '../kube/object.ts';
+/** Runs the state machine of a kind for one reconcile, and connects its actors to the operator. */
+
+import { createActor, fromPromise, matchesState, waitFor, type AnyActorLogic, type InspectionEvent } from 'xstate';
+import { memoizeByIdentity } from '../kube/memoize.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
-import type { KindMachine } from '../machines/engine/machine/machine.ts';
-import { getCompiledMachine } from '../machines/engine/machine/next-state.ts';
-import type { Action, EffectVerb } from '../machines/engine/managed-resource.ts';
-import { writeCheckpointToSecret } from './checkpoint.ts';
-import type { EffectContext, EffectResult } from './context.ts';
-import { executeAction } from './execute.ts';
-import { addFinalizer, removeFinalizer } from './finalizer.ts';
+import type { MachineContext, TriggerEvent } from '../machines/engine/machine/context.ts';
+import {
+  getCompiledMachine,
+  toDecision,
+  toPersistedSnapshot,
+  type MachineDecision,
+} from '../machines/engine/machine/next-state.ts';
+import type { ObserveInput, Outcome, WriteInput } from '../machines/engine/machine/reconcile-region.ts';
+import { RECONCILE, type PersistedState } from '../machines/engine/machine/state-value.ts';
+import type { ClusterObservation } from '../machines/engine/machine/writes.ts';
 
-/**
- * Creates the XState actor logic for a side effect that runs once per invocation. `run` must be idempotent. Its abort
- * signal fires when the reconcile is canceled or the actor is stopped.
- */
-export function effectActor<Work>(run: (work: Work, context: EffectContext) => Promise<EffectResult | void>) {
-  return fromPromise<EffectResult | void, { readonly work: Work; readonly context: EffectContext }>(
-    ({ input: { work, context }, signal }) =>
-      run(work, { ...context, signal: AbortSignal.any([context.signal, signal]) }),
-  );
+/** The work behind the actors of one reconcile. A result of `false` or `undefined` means that nothing was achieved. */
+export interface ActorHandlers {
+  observe(input: ObserveInput): Promise<ClusterObservation | undefined>;
+  /** Called when the states have settled after an observation. */
+  onDecision(context: MachineContext): void;
+  saveRevision(): Promise<boolean>;
+  addFinalizer(): Promise<boolean>;
+  confirmResource(): Promise<boolean>;
+  /** Serves the actors of all steps. The name of such an actor only selects the writes that it receives. */
+  write(input: WriteInput): Promise<void>;
+  saveCheckpoint(): Promise<void>;
+  removeFinalizer(): Promise<boolean>;
 }
 
-interface CustomResourceRef {
-  readonly type: ResourceType;
-  readonly cr: KubeObject;
+export interface MachineOptions {
+  /** Replaces the logic of actors by name, such as `syncDatabase`. */
+  readonly actors?: Readonly<Record<string, AnyActorLogic>> | undefined;
+  /** Receives the events of XState's inspection API. The ID of each root actor is the key of its custom resource. */
+  readonly inspect?: ((event: InspectionEvent) => void) | undefined;
 }
 
-/** Performs one pending action of a managed resource, such as creating or updating its object. */
-const resourceActor = effectActor<Action>(executeAction);
+interface MachineRun {
+  readonly key: string;
+  readonly stored: PersistedState | undefined;
+  readonly event: TriggerEvent;
+  readonly handlers: ActorHandlers;
+}
 
-/**
- * The logic of every actor that the state machines invoke. Each way of managing an object (`generate`, `apply`, `run`
- * and so on) has its own actor name. A test can therefore replace just one, such as the actor that runs Jobs.
- */
-export const effectActors = {
-  generate: resourceActor,
-  require: resourceActor,
-  apply: resourceActor,
-  run: resourceActor,
-  claim: resourceActor,
-  remove: resourceActor,
-  addFinalizer: effectActor<CustomResourceRef & { readonly operatorNamespace: string }>(
-    ({ type, cr, operatorNamespace }, context) => addFinalizer(type, cr, operatorNamespace, context),
-  ),
-  removeFinalizer: effectActor<CustomResourceRef>(({ type, cr }, context) => removeFinalizer(type, cr, context)),
-  saveCheckpoint: effectActor<{ readonly secret: KubeObject; readonly text: string }>(({ secret, text }, context) =>
-    writeCheckpointToSecret(secret, text, context),
-  ),
-} satisfies Record<EffectVerb, unknown>;
+/** Restores a machine, sends it the event, and resolves when it is idle again. Rejects if the reconcile is aborted. */
+export type MachineRunner = (
+  kind: KindDefinition,
+  run: MachineRun,
+) => Promise<{ readonly decision: MachineDecision; readonly endedIn: (outcome: Outcome) => boolean }>;
 
-export type EffectActors = typeof effectActors;
+/** `provide` would rebuild the machine for each reconcile, and the context would show the handlers to inspectors. */
+const handlersBySystem = new WeakMap<object, ActorHandlers>();
 
-/** A request to run an actor: the actor's name (`verb`) and its input (`work`). */
-export type EffectInvocation = {
-  [Verb in EffectVerb]: { readonly verb: Verb; readonly work: InputFrom<EffectActors[Verb]>['work'] };
-}[EffectVerb];
+function handlersOf(system: object): ActorHandlers {
+  const handlers = handlersBySystem.get(system);
+  if (handlers === undefined) throw new Error('Report this bug in the operator: an actor runs outside a reconcile');
+  return handlers;
+}
 
-/**
- * Returns a function that builds a kind's state machine on first use. Each machine gets its actor logic from `actors`.
- */
-export function provideActors(actors: EffectActors): (kind: KindDefinition) => KindMachine {
-  const machines = new WeakMap<KindDefinition, KindMachine>();
-  return (kind) => {
-    const machine = machines.get(kind) ?? getCompiledMachine(kind).provide({ actors });
-    machines.set(kind, machine);
-    return machine;
+const writeActor = fromPromise<void, WriteInput>(({ system, input }) => handlersOf(system).write(input));
+
+const namedActors: Readonly<Record<string, AnyActorLogic>> = {
+  observe: fromPromise<unknown, ObserveInput>(({ system, input }) => handlersOf(system).observe(input)),
+  saveRevision: fromPromise(({ system }) => handlersOf(system).saveRevision()),
+  addFinalizer: fromPromise(({ system }) => handlersOf(system).addFinalizer()),
+  confirmResource: fromPromise(({ system }) => handlersOf(system).confirmResource()),
+  saveCheckpoint: fromPromise(({ system }) => handlersOf(system).saveCheckpoint()),
+  removeFinalizer: fromPromise(({ system }) => handlersOf(system).removeFinalizer()),
+};
+
+const provideActors = (overrides: MachineOptions['actors']) =>
+  memoizeByIdentity((kind: KindDefinition) => {
+    const machine = getCompiledMachine(kind);
+    const names = Object.keys(machine.implementations.actors);
+    return machine.provide({
+      actors: { ...Object.fromEntries(names.map((name) => [name, writeActor])), ...namedActors, ...overrides },
+      actions: { onDecision: ({ context, system }) => handlersOf(system).onDecision(context) },
+    });
+  });
+
+const defaultMachineOf = provideActors({});
+
+export function createMachineRunner({ actors, inspect }: MachineOptions): MachineRunner {
+  const machineOf = actors === undefined ? defaultMachineOf : provideActors(actors);
+  return async (kind, { key, stored, event, handlers }) => {
+    const snapshot = toPersistedSnapshot(kind, stored);
+    const actor = createActor(machineOf(kind), { id: key, snapshot, ...(inspect && { inspect }) });
+    handlersBySystem.set(actor.system, handlers);
+    // Without an error observer, XState rethrows an error from a timer, which would crash the process.
+    actor.subscribe({ error: () => {} });
+    actor.start().send(event);
+    // A cancellation ends the requests, and not this wait. The key must stay locked while a request is in flight.
+    const last = await waitFor(actor, (current) => current.hasTag('idle')).finally(() => actor.stop());
+    const endedIn = (outcome: Outcome): boolean => matchesState({ [RECONCILE]: { Idle: outcome } }, last.value);
+    if (endedIn('Aborted')) throw last.context.failure?.error;
+    return { decision: toDecision(last), endedIn };
   };
-}
-
-/**
- * Runs one of the machine's actors to completion, and rejects if the actor fails. The machine does not receive the
- * result. Only the next observation of the cluster changes its state.
- */
-export async function invokeActor(
-  machine: KindMachine,
-  { verb, work }: EffectInvocation,
-  context: EffectContext,
-): Promise<unknown> {
-  const logic = machine.implementations.actors[verb];
-  if (logic === undefined || 'src' in logic)
-    throw new Error(`Report this bug in the operator: the action '${verb}' has no implementation`);
-  const actor = createActor(logic, { input: { work, context } });
-  // Without an error observer, XState rethrows an actor's error from a timer, which would crash the process.
-  actor.subscribe({ error: () => {} });
-  return await toPromise(actor.start());
 }

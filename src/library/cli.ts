@@ -20,7 +20,7 @@ import { integerParser, ipFamilyOption, parseImageList } from '../runtime/flag-p
 import type { KindDefinition } from '../machines/engine/kind.ts';
 import { getOperatorOf } from '../machines/engine/operator-definition.ts';
 import { createLogReader } from '../runtime/client/pod-log.ts';
-import { runOperator, type WebUiOptions } from '../runtime/main.ts';
+import { runOperator, type RunOperatorOptions, type WebUiOptions } from '../runtime/main.ts';
 
 /** The web UI computes each plan in a child process, which runs the same script with this command. */
 const planServerCommand = 'serve-plan';
@@ -31,12 +31,12 @@ const planServerCommand = 'serve-plan';
  *
  * @returns The exit code of the process.
  */
-export function runCli({ kinds }: { readonly kinds: readonly KindDefinition[] }): Promise<number> {
+export function runCli({ kinds, inspect }: Pick<RunOperatorOptions, 'kinds' | 'inspect'>): Promise<number> {
   const userAgent = `${getOperatorOf(kinds).name}-cli`;
-  return runInProcess(kinds, userAgent, (cli) => runProgram(createProgram(kinds), process.argv.slice(2), cli));
+  return runInProcess(kinds, userAgent, (cli) => runProgram(createProgram(kinds, inspect), process.argv.slice(2), cli));
 }
 
-export function createProgram(kinds: readonly KindDefinition[]): Program {
+export function createProgram(kinds: readonly KindDefinition[], inspect?: RunOperatorOptions['inspect']): Program {
   const { command, application } = getOperatorOf(kinds);
   // The examples name OpenStack resources.
   const withoutExamples = (...commands: CommandDefinition[]) => commands.map((each) => ({ ...each, examples: {} }));
@@ -54,7 +54,7 @@ export function createProgram(kinds: readonly KindDefinition[]): Program {
       ),
       'Operate:': withoutExamples(createPlanCommand(), retryCommand, pauseCommand, resumeCommand),
     },
-    extend: addOperatorCommands,
+    extend: (...args) => addOperatorCommands(inspect, ...args),
   };
 }
 
@@ -68,6 +68,7 @@ interface RunFlags extends GlobalFlags {
 }
 
 function addOperatorCommands(
+  inspect: RunOperatorOptions['inspect'],
   root: Command,
   { kinds, print }: CliEnvironment,
   setExitCode: (code: number) => void,
@@ -108,6 +109,7 @@ function addOperatorCommands(
         await runOperator({
           ...options,
           kinds,
+          inspect,
           settings: { ...settings, ...overrides, ...(ipFamily && { ipFamily }) },
           ...(webPort > 0 && { webUi }),
         }),

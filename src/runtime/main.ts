@@ -29,7 +29,7 @@ import { systemClock, systemRandom } from './system.ts';
 import { type OperatorConfig, getOperatorOf } from '../machines/engine/operator-definition.ts';
 
 /** Options for running the operator as a process against a Kubernetes API server. */
-export interface RunOperatorOptions {
+export interface RunOperatorOptions extends Pick<OperatorOptions, 'inspect'> {
   readonly kinds: readonly KindDefinition[];
   readonly settings: OperatorConfig;
   readonly identity: string;
@@ -143,6 +143,7 @@ async function runProcess(options: RunOperatorOptions): Promise<number> {
     resyncPeriodMs: 600_000,
     log,
     hooks: createMetricsHooks(metrics),
+    inspect: options.inspect,
     ...(options.onTransition === undefined ? {} : { onTransition: options.onTransition }),
   });
   void watchAndRestoreDigestKey({

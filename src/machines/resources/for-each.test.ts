@@ -3,7 +3,7 @@ import * as z from 'zod';
 import { conditionOf, isReady, createTestCluster, type TestCluster } from '../../../test/support/test-cluster.ts';
 import { Builtin } from '../../kube/object.ts';
 import { defineKind } from '../engine/kind.ts';
-import { buildKindMachine } from '../engine/machine/machine.ts';
+import { actorsOf, buildKindMachine } from '../engine/machine/machine.ts';
 import { deploymentVolume } from './data/volume.ts';
 import { jobResource } from './jobs/job.ts';
 import { restrictedPodSpec } from './pods/pod-spec.ts';
@@ -107,15 +107,9 @@ describe('a step with one resource for each name in the spec', () => {
     await cloud.start();
   });
 
-  it('invokes one actor for each declaration, regardless of the number of names', () => {
+  it('invokes one actor for each step, regardless of the number of names', () => {
     const ready = buildKindMachine(storage).machine.getStateNodeById(`${storage.type.kind}.Provisioning.Ready`);
-    expect(ready.invoke.map(({ id }) => id)).toEqual([
-      'addFinalizer',
-      'claim:disk',
-      'run:format',
-      'apply:backend',
-      'saveCheckpoint',
-    ]);
+    expect(actorsOf(ready)).toEqual(storage.stepNames.map((step) => `ensure${step}`));
   });
 
   it('completes with an empty list', async () => {

@@ -7,9 +7,8 @@ import {
   findPlannedChange,
   type StepProgress,
 } from '../../machines/engine/machine/machine-input.ts';
-import type { MachineTransition } from '../../machines/engine/machine/machine.ts';
 import type { ObservedState } from '../../machines/engine/observe.ts';
-import { isOperatingState } from '../../machines/engine/machine/state-value.ts';
+import { isOperatingState, type MachineTransition } from '../../machines/engine/machine/state-value.ts';
 import { getTransitionHistory } from '../../machines/engine/status/run.ts';
 import { isOutageTransition } from '../../machines/engine/status/status.ts';
 import { readStoredStatus, type StoredResource } from '../../machines/engine/status/stored-status.ts';

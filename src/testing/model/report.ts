@@ -1,6 +1,6 @@
 import { toCoverageKey } from '../../tools/diagram/coverage.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
-import type { MachineTransition } from '../../machines/engine/machine/machine.ts';
+import type { MachineTransition } from '../../machines/engine/machine/state-value.ts';
 import { type ModelCluster, openSandboxCluster } from './cluster.ts';
 import { selectFaults } from './fault-selection.ts';
 import {

@@ -53,12 +53,14 @@ describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))('the
   it('contains each transition of the state machine exactly once', () => {
     interface Node {
       path: readonly string[];
+      tags: readonly string[];
       states: Record<string, Node>;
-      always?: readonly { target?: readonly { path: readonly string[] }[] }[];
+      transitions: Map<string, readonly { target?: readonly { path: readonly string[] }[] }[]>;
     }
     const actual: string[] = [];
     const walk = (node: Node): void => {
-      for (const transition of node.always ?? [])
+      if (node.tags.includes('internal')) return;
+      for (const transition of [...node.transitions.values()].flat().filter(({ target }) => target))
         actual.push(`${node.path.join('.')}>${transition.target?.[0]?.path.join('.')}`.replaceAll('Provisioning.', ''));
       Object.values(node.states).forEach(walk);
     };
@@ -71,7 +73,10 @@ describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))('the
   it('is exported as a complete XState configuration that createMachine accepts', () => {
     const machine = getCompiledMachine(kind);
     const config = JSON.parse(JSON.stringify(machine.config)) as object;
-    expect(config).toEqual(machine.config);
+    // The `input` of an invocation is the only function, and therefore the only field that the export omits.
+    JSON.stringify(machine.config, (key, value: unknown) =>
+      typeof value === 'function' ? void expect(key).toBe('input') : value,
+    );
     expect(descendantStates(createMachine(config).root).flatMap(transitionsOf)).toEqual(
       descendantStates(machine.root).flatMap(transitionsOf),
     );

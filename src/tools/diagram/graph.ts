@@ -2,8 +2,9 @@ import { createHash } from 'node:crypto';
 import { goalState, type KindDefinition } from '../../machines/engine/kind.ts';
 import { getCompiledMachine, getGuards } from '../../machines/engine/machine/next-state.ts';
 import {
+  actorsOf,
+  childStates,
   descendantStates,
-  effectsOf,
   statePath,
   transitionsOf,
   type StateMeta,
@@ -41,7 +42,7 @@ export interface GraphNode {
   /** Whether a workflow state is idle, part of a requested change or a fault. Omitted for nodes outside workflows. */
   readonly category?: WorkflowStateCategory;
   readonly description: string;
-  /** The lock, the side effects and the holds of the state, each as a verb and its target, such as `apply api`. */
+  /** The lock, the actors and the holds of the state, such as `syncDatabase` or `hold workloads`. */
   readonly effects: readonly string[];
 }
 
@@ -106,13 +107,13 @@ function toGraphNode({ plan }: KindDefinition, state: StateNode): GraphNode {
   return {
     id: pathOf(state),
     ...(parent === '' ? {} : { parent }),
-    type: state.type === 'compound' ? 'compound' : 'state',
+    type: childStates(state).length > 0 ? 'compound' : 'state',
     isInitial: state.parent?.config.initial === state.key,
     ...(workflow && { category: stateCategory(workflow, state.key) }),
     description: state.description ?? '',
     effects: [
       ...(lock === undefined ? [] : [`lock ${lock}`]),
-      ...effectsOf(state).map(({ verb, resource }) => (resource === undefined ? verb : `${verb} ${resource}`)),
+      ...actorsOf(state),
       ...holds.map((name) => `hold ${name}`),
     ],
   };

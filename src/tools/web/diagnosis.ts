@@ -3,7 +3,7 @@ import type { KubeObject } from '../../kube/object.ts';
 import { goalState, type KindDefinition } from '../../machines/engine/kind.ts';
 import { evaluateGuard, outgoingTransitions } from '../../machines/engine/machine/next-state.ts';
 import { deletionSteps, type StepStatus } from '../../machines/engine/machine/machine-input.ts';
-import type { MachineTransition } from '../../machines/engine/machine/machine.ts';
+import type { MachineTransition } from '../../machines/engine/machine/state-value.ts';
 import { readStoredStatus } from '../../machines/engine/status/stored-status.ts';
 import type { ResourceEvaluation, OperatorView } from '../../runtime/server/operator-view.ts';
 import type { Authorizer } from './access/access.ts';

@@ -77,7 +77,7 @@ describe('the HTTP API', () => {
     const machine = createMachine((await requestPath('/api/v1/statemachines/keystone/config')).body);
     const snapshot = (await requestPath(`/api/v1${keystone}`)).body['snapshot'] as Snapshot<unknown>;
     const restored = createActor(machine, { snapshot }).start().getSnapshot();
-    expect(restored).toMatchObject({ status: 'active', value: { Provisioning: 'Ready' } });
+    expect(restored).toMatchObject({ status: 'active', value: { Provisioning: { Ready: 'idle' } } });
 
     const steps = Object.fromEntries(
       kind.stepNames.map((step) => [step, createStepStatus(step === 'Deployed' ? 'lost' : 'done')]),
@@ -85,7 +85,7 @@ describe('the HTTP API', () => {
     const input = { lifecycle: 'live', steps, deletion: deletionNotStarted };
     const runnable = machine.provide(getCompiledMachine(kind).implementations as never);
     const [next] = transition(runnable, runnable.resolveState(restored), { type: 'OBSERVED', input });
-    expect(next.value).toMatchObject({ Provisioning: 'DBSynced' });
+    expect(next.value).toMatchObject({ Provisioning: { DBSynced: 'idle' } });
   });
 
   it('paginates resources and returns 304 if nothing changed', async () => {

@@ -170,7 +170,7 @@ interface Stop extends Replay {
  */
 export async function replayWorkflow(subject: WorkflowUnderTest, isExhaustive: boolean): Promise<WorkflowReport> {
   const { workflow, scenarios, kinds } = subject;
-  const paths = generatePaths(workflow);
+  const paths = generatePaths(subject.kind, workflow);
   const unreachable = new Set(scenarios.flatMap((scenario) => Object.keys(scenario.unreachable ?? {})));
   const failures = new FailedRuns();
   const covered = new Set<string>();
@@ -248,7 +248,7 @@ export async function replayWorkflow(subject: WorkflowUnderTest, isExhaustive: b
 export function listCoveredTransitions(workflows: readonly WorkflowUnderTest[]): Record<string, string[]> {
   const byKind: Record<string, string[]> = {};
   for (const { kind, workflow, scenarios } of workflows) {
-    const keys = generatePaths(workflow)
+    const keys = generatePaths(kind, workflow)
       .filter(({ transition }) => scenarios.every(({ unreachable = {} }) => !(transition in unreachable)))
       .map(({ transition }) => `${workflow.name}.${transition.replace(' → ', `>${workflow.name}.`)}`);
     (byKind[kind.type.kind] ??= []).push(...keys);

@@ -316,6 +316,7 @@ export function defineBackup(kinds: DataKinds): KindDefinition {
       notifies: ({ controlPlaneRef }) => ({ kind: 'MariaDB', name: `${controlPlaneRef}-mariadb` }),
       checks: {
         SecretsReady: {
+          actor: 'createSecrets',
           description: 'The Secrets with the public key and the storage credentials exist.',
           completeWhen: 'Secrets exist',
           resources: [...backupKeys<Spec>(), ...s3Credentials<Spec>()],
@@ -324,16 +325,19 @@ export function defineBackup(kinds: DataKinds): KindDefinition {
       stages: [
         {
           Uploaded: {
+            actor: 'uploadBackup',
             description: 'The databases and the encryption keys are dumped, encrypted and uploaded.',
             completeWhen: 'upload Job succeeded',
             resources: [uploadJob(kinds)],
           },
           Verified: {
+            actor: 'verifyBackup',
             description: 'The stored files match their checksums, and the backup can be restored.',
             completeWhen: 'verify Job succeeded',
             resources: [archiveJob('verify')],
           },
           Pruned: {
+            actor: 'pruneBackups',
             description: 'The backups beyond spec.keep and the expired undo backups are deleted from the storage.',
             completeWhen: 'old backups deleted',
             resources: [optionalResource(archiveJob('prune'), (scope) => findReasonNotToPrune(scope, kinds))],

@@ -351,6 +351,7 @@ export function defineRestoreChecks(kinds: DataKinds, backup: KindDefinition) {
   );
   return {
     SecretsReady: {
+      actor: 'createSecrets',
       description: 'The backup is selected, and the Secrets with the private key and the storage credentials exist.',
       completeWhen: 'Secrets exist',
       resources: [
@@ -365,11 +366,13 @@ export function defineRestoreChecks(kinds: DataKinds, backup: KindDefinition) {
       ],
     },
     Checked: {
+      actor: 'checkBackup',
       description: 'The backup is complete and authentic, and the private key decrypts it. Nothing has been changed.',
       completeWhen: 'check Job succeeded',
       resources: [checkJob],
     },
     Compatible: {
+      actor: 'checkCompatibility',
       description:
         'The control plane has the services and releases of the backup, and its Pods can be stopped. Nothing has been changed.',
       completeWhen: 'services and releases match',
@@ -381,11 +384,13 @@ export function defineRestoreChecks(kinds: DataKinds, backup: KindDefinition) {
       ],
     },
     Confirmed: {
+      actor: 'awaitConfirmation',
       description: 'A user has confirmed this run with the confirm-restore annotation. Nothing has been changed.',
       completeWhen: 'user confirmed',
       resources: [controlPlaneTask('confirmation', 'The restore is confirmed', checkConfirmation)],
     },
     UndoPrepared: {
+      actor: 'backUpCurrentData',
       description: 'The current data is backed up, unless spec.backupCurrentState is false.',
       completeWhen: 'current data backed up',
       resources: [publicKeySecret, undoBackup(backup)],

@@ -209,6 +209,7 @@ export function defineRestore(kinds: DataKinds, backup: KindDefinition): KindDef
   const lock = useDatabaseLock<Spec>('restore', mariadbName);
   const replacement = {
     ServicesStopped: {
+      actor: 'stopServices',
       description:
         'The services that use the databases are paused and have no running Pods. The undo backup contains their last changes.',
       completeWhen: 'Pods terminated',
@@ -232,6 +233,7 @@ export function defineRestore(kinds: DataKinds, backup: KindDefinition): KindDef
       ],
     },
     Imported: {
+      actor: 'importDatabases',
       description:
         'The databases contain the data of the backup. Each instance and volume is locked until it is found to match its record.',
       completeWhen: 'import Job succeeded',
@@ -239,6 +241,7 @@ export function defineRestore(kinds: DataKinds, backup: KindDefinition): KindDef
       resources: [importStep],
     },
     KeysRestored: {
+      actor: 'restoreKeys',
       description:
         'The Secrets contain the encryption keys of the backup, all tokens are invalid, and the MariaDB has accepted the data.',
       completeWhen: 'keys written',
@@ -251,6 +254,7 @@ export function defineRestore(kinds: DataKinds, backup: KindDefinition): KindDef
   };
   const resumption = {
     ServicesResumed: {
+      actor: 'resumeServices',
       description: 'The services are resumed. They rerun outdated setup Jobs, rebuild OVN and start their Pods.',
       completeWhen: 'pause removed',
       lock,
@@ -264,6 +268,7 @@ export function defineRestore(kinds: DataKinds, backup: KindDefinition): KindDef
       ],
     },
     Audited: {
+      actor: 'auditServices',
       description:
         'nova-compute is restarted, and the services have compared their databases with the real instances, volumes and images.',
       completeWhen: 'audit Jobs finished',
@@ -276,6 +281,7 @@ export function defineRestore(kinds: DataKinds, backup: KindDefinition): KindDef
       ],
     },
     Completed: {
+      actor: 'completeRestore',
       description:
         'The control plane has become Ready with the restored data, except for held changes and single broken node agents.',
       completeWhen: 'control plane Ready',

@@ -226,11 +226,13 @@ export function defineBackupSchedule(kinds: DataKinds, { type }: KindDefinition)
       version: 1,
       steps: {
         SecretsReady: {
+          actor: 'createSecrets',
           description: 'The Secrets with the public key and the storage credentials exist.',
           completeWhen: 'Secrets exist',
           resources: [...backupKeys<Spec>(), ...s3Credentials<Spec>()],
         },
         Scheduled: {
+          actor: 'scheduleBackups',
           description: 'The control plane exists, and the operator creates a backup at each scheduled time.',
           completeWhen: 'control plane exists',
           resources: [backups],

@@ -245,22 +245,26 @@ export const openStackInventory = defineKind(
     },
     steps: {
       SecretsReady: {
+        actor: 'createSecrets',
         description: 'The egress policy, the passwords of the accounts and the configuration of the Jobs exist.',
         completeWhen: 'Secrets exist',
         resources: [egress, passwords, config],
       },
       IdentityApplied: {
+        actor: 'applyIdentity',
         description: 'The projects, accounts and role assignments match the spec, and each account has its Secret.',
         completeWhen: 'identity Job succeeded',
         resources: [accountSecrets, withRefusal(identityJob, refusedRoles)],
       },
       ResourcesApplied: {
+        actor: 'applyResources',
         description: 'The flavors, networks, host aggregates and quotas match the spec.',
         completeWhen: 'resources Job succeeded',
         order: { after: 'SecretsReady' },
         resources: [onlyIf(hasResources, withRefusal(resourcesJob, refusedQuotas))],
       },
       ImagesApplied: {
+        actor: 'applyImages',
         description: 'The images are active and have the declared checksums.',
         completeWhen: 'images Job succeeded',
         order: { after: 'SecretsReady' },

@@ -96,6 +96,7 @@ export const memcached = defineKindWithOverrides(
     status: (scope) => ({ replicas: countPods(scope) }),
     steps: {
       Deployed: {
+        actor: 'deploy',
         description: 'Memcached is running and accepts connections.',
         completeWhen: 'Pods ready',
         resources: [

@@ -88,6 +88,7 @@ export function nodeAgentsStep<Spec, DependencyName extends string = never>(
   ...dependencies: readonly DependencyName[]
 ): ReconcileStep<Spec, DependencyName> {
   return {
+    actor: 'deployNodeAgents',
     description:
       'The networking DaemonSets run on the nodes that have the label openstack.k8s.io/network=NAMESPACE.OVNNETWORK_NAME. The operator deploys them only if it runs with --allow-privileged and the Pod Security level of the namespace is privileged.',
     completeWhen: 'node agents ready',

@@ -109,6 +109,7 @@ export function buildStandardSteps(
   );
   return {
     SecretsReady: {
+      actor: 'createSecrets',
       description:
         options.stepDescriptions?.SecretsReady ??
         'The Secrets that contain the passwords and configuration files of the service exist.',
@@ -133,18 +134,21 @@ export function buildStandardSteps(
       ],
     },
     DBCreated: {
+      actor: 'createDatabase',
       description: `The ${migration.baseNames === undefined ? 'database' : 'databases'} and the database user exist in MariaDB, and the user's password matches the password in the Secret.`,
       completeWhen: 'db-create Job succeeded',
       dependsOn: ['database'],
       resources: [createJob, ...brokerClaims.map(({ job }) => job)],
     },
     DBSynced: {
+      actor: 'syncDatabase',
       description: 'The database schema is migrated to the version that the image requires.',
       completeWhen: 'db-sync Job succeeded',
       dependsOn: ['database'],
       resources: migrationResources(syncJob),
     },
     Deployed: {
+      actor: 'deploy',
       description: options.stepDescriptions?.Deployed ?? `The ${kind} API is running and ready.`,
       completeWhen: 'Pods ready',
       dependsOn: [...Object.keys(standardDependencies), ...criticalDependencies.map(([id]) => id)],
@@ -157,6 +161,7 @@ export function buildStandardSteps(
       ],
     },
     Bootstrapped: {
+      actor: 'bootstrap',
       description: 'The user account and the catalog endpoints of this service exist in Keystone.',
       completeWhen: 'endpoints registered',
       dependsOn: ['identity'],

@@ -137,6 +137,7 @@ export const cinder = defineOpenStackService({
     return {
       ...earlierSteps,
       BackendsReady: {
+        actor: 'prepareBackends',
         description: 'The Ceph users can write to their pools, and each backend has a volume type.',
         completeWhen: 'Ceph check passed',
         dependsOn: ['database'],
@@ -145,6 +146,7 @@ export const cinder = defineOpenStackService({
       Deployed: { ...Deployed, resources },
       Bootstrapped,
       DBCleanedUp: {
+        actor: 'cleanUpDatabase',
         description: 'The online data migrations have completed, and the records of removed services are deleted.',
         completeWhen: 'db-clean-up Job succeeded',
         dependsOn: ['database'],

@@ -103,12 +103,14 @@ const statusSchema = z.object({
  * creates a component, it keeps reconciling that component in every phase.
  */
 function phaseStep(
+  actor: string,
   completeWhen: string,
   description: string,
   components: readonly ManagedResource<Spec>[],
   ...extraResources: readonly ManagedResource<Spec>[]
 ): ReconcileStep<Spec, never> {
   return {
+    actor,
     description,
     completeWhen,
     order: 'sticky',
@@ -213,14 +215,21 @@ export function defineControlPlane(services: readonly OpenStackServiceKind[]): K
       ],
       steps: {
         InfrastructureReady: phaseStep(
+          'deployInfrastructure',
           'infrastructure deployed',
           'MariaDB, RabbitMQ, Memcached and OVN have each become Ready at least once.',
           inPhase('Infrastructure'),
           upgrade.recordSettledRelease(haRollout.withStartCheck<Spec>(controlPlaneCASecret)),
         ),
-        IdentityReady: phaseStep('Keystone deployed', 'Keystone has become Ready at least once.', inPhase('Identity')),
+        IdentityReady: phaseStep(
+          'deployIdentity',
+          'Keystone deployed',
+          'Keystone has become Ready at least once.',
+          inPhase('Identity'),
+        ),
         CoreServicesReady: {
           ...phaseStep(
+            'deployCoreServices',
             'core services deployed',
             `${joinWithAnd(requiredCoreKinds)} have each become Ready at least once.`,
             [...inPhase('CoreServices'), ...withFindings(monitorResources(services), components)],
@@ -228,6 +237,7 @@ export function defineControlPlane(services: readonly OpenStackServiceKind[]): K
           startsEarly: isWaitingForRestore,
         },
         PublicEndpointsReady: {
+          actor: 'exposeEndpoints',
           description:
             'The OpenStack APIs are exposed outside the cluster as configured in spec.endpoints.public. If that field is omitted, nothing is exposed.',
           completeWhen: 'APIs exposed',

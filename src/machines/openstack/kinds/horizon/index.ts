@@ -159,6 +159,7 @@ const kind = defineKindWithOverrides(
     },
     steps: {
       SecretsReady: {
+        actor: 'createSecrets',
         description: 'The Secrets that contain the keys for session cookies and the configuration exist.',
         completeWhen: 'Secrets exist',
         resources: [
@@ -178,6 +179,7 @@ const kind = defineKindWithOverrides(
         ],
       },
       Deployed: {
+        actor: 'deploy',
         description: 'Horizon is running and serves its sign-in page.',
         completeWhen: 'Pods ready',
         dependsOn: ['identity'],

@@ -246,6 +246,7 @@ export const keystone = defineOpenStackService({
     ...standard,
     ...credentialKeys.withRotation(standard, container),
     Bootstrapped: {
+      actor: 'bootstrap',
       description: 'The admin user, the service project and the catalog endpoints of Keystone exist.',
       completeWhen: 'bootstrap Job succeeded',
       // The Job uses the cache, and would start without a client certificate if Memcached had not issued one yet.

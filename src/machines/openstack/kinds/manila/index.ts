@@ -197,6 +197,7 @@ export const manila = defineOpenStackService({
     return {
       ...earlierSteps,
       BackendsReady: {
+        actor: 'prepareBackends',
         description: 'The Ceph user can create subvolumes in the file system, and the default share type exists.',
         completeWhen: 'Ceph check passed',
         dependsOn: ['database'],

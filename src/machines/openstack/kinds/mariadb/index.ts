@@ -155,6 +155,7 @@ export const mariadb = defineKindWithOverrides(
     workflows: [serverCertificate.caRollover, galeraCertificate.caRollover, mariadbStatefulSetOptions.membership],
     steps: {
       SecretsReady: {
+        actor: 'createSecrets',
         description: 'The Secrets that contain the root password, the TLS certificate and the configuration exist.',
         completeWhen: 'Secrets exist',
         resources: [
@@ -187,6 +188,7 @@ export const mariadb = defineKindWithOverrides(
         ],
       },
       Deployed: {
+        actor: 'deploy',
         description:
           'MariaDB is running and responds to queries, and its data volumes are bound. An external server has passed its check.',
         completeWhen: 'Pods ready',

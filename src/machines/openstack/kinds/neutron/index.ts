@@ -189,6 +189,7 @@ export const neutron = defineOpenStackService({
   steps: ({ Deployed, Bootstrapped, ...earlierSteps }, { container }) => ({
     ...earlierSteps,
     OVNSynced: {
+      actor: 'syncOVN',
       description: 'The OVN northbound database is synchronized with the Neutron database.',
       completeWhen: 'OVN sync Job succeeded',
       dependsOn: ['database', 'network'],

@@ -64,6 +64,7 @@ export const novaSteps: NonNullable<ServiceOptions<NovaSpec>['steps']> = (
       ],
     },
     CellReady: {
+      actor: 'setUpCell',
       description:
         'The Nova cell (a group of compute hosts that share a database and a message queue) is registered in the Nova API database.',
       completeWhen: 'cell-setup Job succeeded',
@@ -73,6 +74,7 @@ export const novaSteps: NonNullable<ServiceOptions<NovaSpec>['steps']> = (
     Deployed: { ...Deployed, resources: orderControlServices(Deployed.resources) },
     Bootstrapped,
     ComputesReady: {
+      actor: 'mapComputeHosts',
       description: 'All compute hosts are mapped to the Nova cell, and the online data migrations have completed.',
       completeWhen: 'compute hosts ready',
       dependsOn: ['database', 'identity', 'messaging', 'placement'],

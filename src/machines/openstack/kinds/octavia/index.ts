@@ -119,6 +119,7 @@ export const octavia = defineOpenStackService({
   steps: (standard, { container }) => ({
     ...standard,
     OVNSynced: {
+      actor: 'syncOVN',
       description: 'The OVN northbound database contains the load balancers.',
       completeWhen: 'OVN sync Job succeeded',
       dependsOn: ['database', 'network', 'neutron'],

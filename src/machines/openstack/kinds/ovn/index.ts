@@ -143,6 +143,7 @@ const chassisCertificate = certificateWithDedicatedCA<Spec>({
 
 const uncheckedSteps: ReconcilePlan<Spec, never>['steps'] = {
   Deployed: {
+    actor: 'deploy',
     description: 'The OVN northbound and southbound databases accept connections, and ovn-northd is connected to both.',
     completeWhen: 'Pods ready',
     resources: [

@@ -126,6 +126,7 @@ export const rabbitmq = defineKindWithOverrides(
     ],
     steps: {
       SecretsReady: {
+        actor: 'createSecrets',
         description:
           'The Secrets that contain the credentials, the Erlang cookie, the TLS certificate and the configuration exist.',
         completeWhen: 'Secrets exist',
@@ -150,6 +151,7 @@ export const rabbitmq = defineKindWithOverrides(
         ],
       },
       Deployed: {
+        actor: 'deploy',
         description: 'RabbitMQ is running and accepts messages, and its data volumes are bound.',
         completeWhen: 'Pods ready',
         resources: [
