@@ -2,8 +2,6 @@
 
 A check receives a `Context`, and raises an exception if it fails. It must leave a bounded number of database rows, so
 it updates one long-lived object with the name `context.name`, or creates objects whose rows are really deleted.
-
-`withServiceChecks` concatenates all modules, so their top-level names must be unique.
 """
 
 import re

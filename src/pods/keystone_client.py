@@ -1,4 +1,4 @@
-"""Keystone client for Jobs. `withKeystoneClient` prepends this module to each script that imports it.
+"""Keystone client for Jobs.
 
 The `ensure` methods are idempotent: they read the current state and change only what differs. A request that Keystone
 rejects raises a keystoneauth1 exception, which fails the Job.

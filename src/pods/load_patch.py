@@ -4,6 +4,7 @@ This code runs before eventlet patches the standard library, so it must not impo
 """
 
 import importlib
+import json
 import os
 import re
 import sys
@@ -40,13 +41,17 @@ def check_targets(patch: Any) -> bool:
 
 
 def log_patch(patch: Any, result: str) -> None:
-    if __name__ == "sitecustomize" and "onImport" not in patch:
-        # Each Python command that the service runs also loads this module, and the service reads its output.
+    if patch["logOnce"] and "onImport" not in patch:
+        # Each Python command that the service runs also loads the patch, and the service reads its output.
         marker = "LOGGED_PATCH_" + patch["name"].replace("-", "_")
         if marker in os.environ:
             return
         os.environ[marker] = "true"
     print(f"Runtime patch {patch['name']}: {result}\n", end="", file=sys.stderr, flush=True)
+
+
+def import_file(path: str) -> Any:
+    return importlib.import_module(os.path.splitext(os.path.basename(path))[0])
 
 
 def apply_patch(patch: Any) -> None:
@@ -55,7 +60,9 @@ def apply_patch(patch: Any) -> None:
     try:
         if not check_targets(patch):
             return log_patch(patch, "not needed")
-        exec(compile(patch["source"], f"<patch {patch['name']}>", "exec"), {"__name__": patch["name"]})
+        module = import_file(patch["source"])
+        if "args" in patch:
+            module.apply(*patch["args"])
     except Exception as error:
         problem = f"({type(error).__name__}: {error}). Use an image of a supported OpenStack release"
         if patch["onFailure"] == "skip":
@@ -87,8 +94,13 @@ class PatchOnImport:
         return spec
 
 
-def load_patch(patch: Any) -> None:
-    if "onImport" in patch and patch["onImport"] not in sys.modules:
-        sys.meta_path.insert(0, PatchOnImport(patch))
-    else:
-        apply_patch(patch)
+def load_modules(entries: str, log_once: bool = False) -> None:
+    """Imports the patches and the other modules in a result of `encodeModules` (load.ts)."""
+    for entry in json.loads(entries):
+        entry["logOnce"] = log_once
+        if "name" not in entry:
+            import_file(entry["source"])
+        elif "onImport" in entry and entry["onImport"] not in sys.modules:
+            sys.meta_path.insert(0, PatchOnImport(entry))
+        else:
+            apply_patch(entry)

@@ -12,6 +12,7 @@ import { cephClusterField, listMonitorAddresses } from '../../src/machines/opens
 import { storeInUseExitCode } from '../../src/machines/openstack/clients/store-owner.ts';
 import { cephExitCodes } from '../../src/tools/sandbox/faults/service-faults.ts';
 import { RealCeph } from '../support/real-ceph.ts';
+import { hostProgram } from '../support/programs.ts';
 
 const [address, deadMonitor] = ['127.0.0.46', '127.0.0.47'];
 const wrongKey = 'AQAAAAAAAAAAABAAd3Jvbmcga2V5ICAgICAgIA==';
@@ -51,7 +52,7 @@ function createPod({ key, targets = [volumes], ...cluster }: CheckInput, overrid
   };
   const isReady = (): boolean => existsSync(join(directory, 'passed'));
   const start = () => {
-    const child = spawn('/usr/bin/python3', ['-c', script], { env, stdio: ['ignore', 'inherit', 'inherit'] });
+    const child = spawn('/usr/bin/python3', [hostProgram(script)], { env, stdio: ['ignore', 'inherit', 'inherit'] });
     onTestFinished(() => void child.kill('SIGKILL'));
     const exitCode = once(child, 'exit').then(([code]) => code as number | null);
     return { child, exitCode };

@@ -28,6 +28,7 @@ import { MariaDBTestServer } from './mariadb-server.ts';
 import { runSubprocess } from './subprocess.ts';
 import { maxRetiredKeys } from '../../src/machines/openstack/credentials/data-key.ts';
 import { kindsWithDatabase } from '../support/services.ts';
+import { hostProgram } from '../support/programs.ts';
 
 const scripts = new URL('../../src/machines/openstack/backup/scripts/', import.meta.url).href;
 const keyPair = generateBackupKeyPair();
@@ -61,7 +62,7 @@ function runShell(script: 'dump.sh' | 'import.sh', work: string, env: Record<str
 }
 
 function runArchive(command: string, backup: object = {}, work = mkdtempSync(path('work-'))) {
-  return runSubprocess([process.env['TEST_PYTHON'] ?? '', '-c', archiveScript, command], '', {
+  return runSubprocess([process.env['TEST_PYTHON'] ?? '', hostProgram(archiveScript), command], '', {
     BACKUP: JSON.stringify({
       controlPlane: 'c',
       writer: 'uid-1',

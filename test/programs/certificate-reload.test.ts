@@ -9,6 +9,7 @@ import { createTestCa, issueTestTlsSecretData } from '../support/certificates.ts
 import { startContainerProcess } from './container-process.ts';
 import { MariaDBTestServer } from './mariadb-server.ts';
 import { reservePort } from './reserve-port.ts';
+import { hostCommand } from '../support/programs.ts';
 
 const ca = await createTestCa();
 const issue = (notAfter?: number) => issueTestTlsSecretData(ca, ['localhost'], notAfter);
@@ -38,8 +39,11 @@ async function start(server: string, reload: CertificateReload, pod = 'db-0') {
     command: [],
     mounts: [],
   });
-  const faster = prelude.replace('sleep 20', 'sleep 0.1').replace('30 + 30', '2 + 2');
-  const command = launchCommand('direct', ['sh', '-c', server], [], false, `hostname ${pod}\n${faster}`);
+  const faster = (text: string) => text.replace('sleep 20', 'sleep 0.1').replace('30 + 30', '2 + 2');
+  const command = hostCommand(
+    launchCommand('direct', ['sh', '-c', server], [], false, `hostname ${pod}\n${prelude}`),
+    faster,
+  );
   // A server may listen on only the second address of a dual-stack Pod.
   const variables = ['POD_IPS=127.0.0.2,127.0.0.1', `TLS_LISTENERS=${env?.['TLS_LISTENERS'] as string}`];
   // `timeout` is the init process.

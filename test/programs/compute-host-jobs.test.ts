@@ -12,6 +12,8 @@ import { assignZonesScript } from '../../src/machines/openstack/kinds/nova/node-
 import { FakeKeystoneServer } from './fake-keystone.ts';
 import { startPlacement } from './placement-server.ts';
 import { runSubprocess, virtualTime } from './subprocess.ts';
+import type { PythonProgram } from '../../src/machines/engine/programs.ts';
+import { programSource } from '../support/programs.ts';
 
 interface Service {
   readonly id: string;
@@ -80,10 +82,12 @@ afterEach(async () => {
   rmSync(folder, { recursive: true });
 });
 
-async function runJob(source: string, env: Record<string, string>) {
-  const script = source
-    .replaceAll('/etc/nova/service-password', join(folder, 'password'))
-    .replaceAll('/dev/termination-log', join(folder, 'termination-log'));
+async function runJob(program: PythonProgram, env: Record<string, string>) {
+  const script = programSource(program, (text) =>
+    text
+      .replaceAll('/etc/nova/service-password', join(folder, 'password'))
+      .replaceAll('/dev/termination-log', join(folder, 'termination-log')),
+  );
   writeFileSync(join(folder, 'password'), 'pw');
   writeFileSync(join(folder, 'termination-log'), '');
   const { port } = nova.address() as AddressInfo;

@@ -9,6 +9,7 @@ import { configCheckScript } from '../../src/machines/openstack/service/config-c
 import { supportedReleases } from '../../src/machines/openstack/upgrade/releases.ts';
 import { pythonPathForRelease } from './package-options.ts';
 import { runSubprocess } from './subprocess.ts';
+import { hostProgram } from '../support/programs.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'config-check-'));
 afterAll(() => rmSync(directory, { recursive: true }));
@@ -43,7 +44,7 @@ describe.each(Object.keys(supportedReleases))('OpenStack %s', (release) => {
     const [input, log] = [join(directory, 'input'), join(directory, 'termination-log')];
     writeFileSync(input, JSON.stringify({ digest, entries }));
     writeFileSync(log, '');
-    const command = [python, '-c', configCheckScript, service, input, 'current'];
+    const command = [python, hostProgram(configCheckScript), service, input, 'current'];
     const { code, stdout, stderr } = await runSubprocess(command, '', { TERMINATION_LOG: log });
     return { code, output: stdout + stderr, message: readFileSync(log, 'utf8') };
   }

@@ -9,6 +9,7 @@ import { kollaVenvPath } from '../../src/machines/openstack/pods/service-contain
 import { createRenderContext } from '../support/render-context.ts';
 import { oldestAndNewestRelease, pythonPathForRelease } from './package-options.ts';
 import { reservePort } from './reserve-port.ts';
+import { hostCommand } from '../support/programs.ts';
 
 const token = '0b7e3a52-6f1c-4d0e-9a44-5c2f8e1d7b90';
 
@@ -24,7 +25,7 @@ async function readProxyLog(release: string, hasEnv: boolean): Promise<string> {
   const bin = dirname(pythonPathForRelease(release));
   const defaults = { command: [`${kollaVenvPath}/bin/nova-novncproxy`, '--config-file', config], mounts: [] };
   const { command, env } = consoleProxyContainer(scope, defaults);
-  const [program = '', ...args] = command.map((word) => word.replace(`${kollaVenvPath}/bin`, bin));
+  const [program = '', ...args] = hostCommand(command, (word) => word.replace(`${kollaVenvPath}/bin`, bin));
   const proxy = spawn(program, args, {
     stdio: ['ignore', 'pipe', 'pipe'],
     env: { ...process.env, ...(hasEnv && (env as object)) },

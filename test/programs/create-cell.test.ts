@@ -5,6 +5,8 @@ import { everyNthInGate } from '../support/tier.ts';
 import { MariaDBTestServer } from './mariadb-server.ts';
 import { oldestAndNewestRelease, pythonPathForRelease } from './package-options.ts';
 import { runSubprocess } from './subprocess.ts';
+import { pythonProgram } from '../../src/machines/engine/asset.ts';
+import { hostProgram } from '../support/programs.ts';
 
 let server: MariaDBTestServer;
 beforeAll(async () => void (server = await MariaDBTestServer.start('root')));
@@ -27,9 +29,13 @@ it.each(everyNthInGate(2, oldestAndNewestRelease, 1))(
     await server.query(`INSERT INTO ${database}.cell_mappings (uuid, name, transport_url, database_connection, disabled)
       VALUES (UUID(), 'cell11', 'rabbit://other', 'mysql://other', 0)`);
     const message = server.writeConfigFile('termination-log', '');
-    const source = readFileSync('src/machines/openstack/kinds/nova/scripts/create_cell.py', 'utf8');
+    const program = pythonProgram(import.meta.url, '../../src/machines/openstack/kinds/nova/scripts/create_cell.py');
     const runJob = async (): Promise<string> => {
-      const command = [python, '-c', source.replace('/dev/termination-log', message), ...config];
+      const command = [
+        python,
+        hostProgram(program, (text) => text.replace('/dev/termination-log', message)),
+        ...config,
+      ];
       const { code, stderr } = await runSubprocess(command, '', { CELL: 'cell1' });
       expect(code, stderr).toBe(0);
       return readFileSync(message, 'utf8');

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { evacuateScript } from '../../src/tools/cli/commands/evacuate/evacuate.ts';
 import { runSubprocess, virtualTime } from './subprocess.ts';
+import { programSource } from '../support/programs.ts';
 
 /** Replaces openstacksdk with a cloud that has one instance. Each read returns the next entry of `$STATES`. */
 const fakeSdk = `import json, os, sys
@@ -23,7 +24,7 @@ it.each([
   { states: [rebuilding, ['old', null, 'ACTIVE']], code: 1, output: 'was not evacuated: ACTIVE' },
   { states: [rebuilding, ['new', null, 'ERROR']], code: 1, output: 'was not evacuated: ERROR' },
 ])('evacuate waits for the new host, and reports that the instance $output', async ({ states, code, output }) => {
-  const program = virtualTime + fakeSdk + evacuateScript;
+  const program = virtualTime + fakeSdk + programSource(evacuateScript);
   const env = { HOST: 'old', STATES: JSON.stringify(states) };
   const result = await runSubprocess([process.env['TEST_PYTHON'] ?? '', '-c', program], '', env);
   expect(result).toEqual({ code, stdout: expect.stringContaining(output), stderr: '' });
@@ -115,7 +116,7 @@ it.each([
     output: 'is ACTIVE on new',
   },
 ])('evacuate $behavior', async ({ env, actions, code, output }) => {
-  const command = [process.env['TEST_PYTHON'] ?? '', '-c', virtualTime + fakeGroup + evacuateScript];
+  const command = [process.env['TEST_PYTHON'] ?? '', '-c', virtualTime + fakeGroup + programSource(evacuateScript)];
   const result = await runSubprocess(command, '', { HOST: 'old', ALWAYS: '', FAULT: groupConflict, ...env });
   expect(result).toEqual({ code, stdout: expect.stringContaining(output), stderr: `${actions.join('\n')}\n` });
 });

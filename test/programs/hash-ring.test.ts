@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { patchScript } from '../../src/machines/openstack/patches/load.ts';
 import { supportedReleases } from '../../src/machines/openstack/upgrade/releases.ts';
 import { pythonPathForRelease } from './package-options.ts';
 import { runSubprocess } from './subprocess.ts';
+import { loaderSource } from '../support/programs.ts';
 
 /** Replaces the only API process, and prints the process that gets the next event, before and after the patch. */
 const replaceProcess = `
@@ -30,7 +30,7 @@ it.each(Object.keys(supportedReleases))('Neutron %s assigns no OVN event to a st
     pythonPathForRelease(release),
     '-c',
     replaceProcess,
-    patchScript(['neutron-hash-ring']),
+    loaderSource(['neutron-hash-ring']),
   ]);
   expect(result).toMatchObject({ stdout: 'old new\n' });
 });

@@ -3,14 +3,14 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
-import { patchScript } from '../../src/machines/openstack/patches/load.ts';
 import { supportedReleases } from '../../src/machines/openstack/upgrade/releases.ts';
 import { httpProxyEnv } from '../../src/machines/resources/network/http-proxy.ts';
 import { pythonPathForRelease } from './package-options.ts';
 import { runSubprocess } from './subprocess.ts';
+import { loaderSource } from '../support/programs.ts';
 
 /** The proxy refuses the tunnel, so only the first download returns data. */
-const program = `${patchScript(['glance-http-proxy'])}
+const program = `${loaderSource(['glance-http-proxy'])}
 import contextlib, socket
 import glance.async_.flows._internal_plugins, glance.common.config
 from glance.common.scripts import utils

@@ -1,31 +1,37 @@
 // @module-tag data-safety
 /** Account policies, TOTP, audit events, LDAP, single sign-on and key rotation with the real Keystone. */
 import { createHmac } from 'node:crypto';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { request } from 'playwright-core';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFailed, onTestFinished, vi } from 'vitest';
-import { asset } from '../../src/machines/engine/asset.ts';
+import { pythonProgram } from '../../src/machines/engine/asset.ts';
 import { heat } from '../../src/machines/openstack/kinds/heat/index.ts';
 import { horizon } from '../../src/machines/openstack/kinds/horizon/index.ts';
 import { keyDirectory } from '../../src/machines/openstack/kinds/horizon/settings.ts';
 import { checkScript } from '../../src/machines/openstack/kinds/keystone/identity-check.ts';
-import { withKeystoneClient } from '../../src/machines/openstack/clients/keystone-client-script.ts';
 import { passwordOf, RealDirectory, RealProvider } from '../support/identity-servers.ts';
 import { prepareKeystone, waitOptions } from './keystone-server.ts';
 import { oldestAndNewestRelease } from './package-options.ts';
 import { renderConfigFiles, type ResourceFixture } from './render.ts';
 import { reservePort } from './reserve-port.ts';
 import { runSubprocess } from './subprocess.ts';
+import { programDirectory } from '../../src/machines/engine/programs.ts';
+import { mountNamedPrograms, hostProgram } from '../support/programs.ts';
 
-const rewrapScript = asset(
+const horizonModules = [
+  pythonProgram(import.meta.url, '../../src/machines/openstack/kinds/horizon/scripts/local/local_settings.py'),
+  pythonProgram(import.meta.url, '../../src/machines/openstack/kinds/horizon/scripts/local/preload.py'),
+];
+const rewrapScript = pythonProgram(
   import.meta.url,
   '../../src/machines/openstack/kinds/keystone/scripts/rewrap_credentials.py',
 );
-const nodeUserScript = withKeystoneClient(
-  asset(import.meta.url, '../../src/machines/openstack/credentials/scripts/node_user.py'),
-).replace(/Path\("\/dev\/termination-log"\).write_text\(("[-a-z]+").*/, 'print($1)');
+const nodeUserScript = hostProgram(
+  pythonProgram(import.meta.url, '../../src/machines/openstack/credentials/scripts/node_user.py'),
+  (text) => text.replace(/Path\("\/dev\/termination-log"\).write_text\(("[-a-z]+").*/, 'print($1)'),
+);
 const option = (section: string, key: string, value: string) => ({ file: 'keystone.conf', section, key, value });
 const extraConfig = [option('cache', 'enabled', 'false'), option('identity', 'password_hash_rounds', '4')];
 const [strongPassword, dashboard] = ['Correct-horse-1', 'https://horizon.example.org'];
@@ -111,7 +117,7 @@ describe.each(oldestAndNewestRelease)('Keystone %s', (release) => {
     ];
     return {
       ...api,
-      command: [server.python, '-u', '-c', checkScript, type, settings[0]],
+      command: [server.python, '-u', hostProgram(checkScript), type, settings[0]],
       env: { OS_AUTH_URL: `${server.url}/v3`, OS_PASSWORD: 'secret' },
       files: () => [...api.files(), settings],
     };
@@ -126,12 +132,15 @@ describe.each(oldestAndNewestRelease)('Keystone %s', (release) => {
     );
     const inputs = JSON.parse(files['settings.json'] ?? '') as { settings: object };
     inputs.settings = { ...inputs.settings, WEBSSO_ENABLED: 'token' in form, WEBSSO_USE_HTTP_REFERER: false };
-    mkdirSync(join(folder, 'local'));
-    for (const [name, text] of Object.entries({ ...files, 'settings.json': JSON.stringify(inputs) }))
-      writeFileSync(join(folder, 'local', name), text);
+    writeFileSync(join(folder, 'settings.json'), JSON.stringify(inputs));
+    const forHost = mountNamedPrograms(horizonModules);
     writeFileSync(join(folder, '1'), 'signing key');
     const command = [server.python, join(import.meta.dirname, 'horizon_session.py')];
-    const env = { PYTHONPATH: folder, HOME: folder };
+    const env = {
+      PYTHONPATH: forHost(programDirectory),
+      HORIZON_SETTINGS: join(folder, 'settings.json'),
+      HOME: folder,
+    };
     const { code, stdout, stderr } = await runSubprocess(command, JSON.stringify({ path, form, project }), env);
     expect(code, stderr).toBe(0);
     expect(JSON.parse(stdout)).toEqual({ before: [200, 200, 200], after: [401, 401, 401] });
@@ -239,7 +248,7 @@ describe.each(oldestAndNewestRelease)('Keystone %s', (release) => {
     const runJob = async (verb: string, user: string) => {
       const { code, stdout, stderr } = await server.run({
         ...api,
-        command: [server.python, '-c', nodeUserScript, verb, 'service'],
+        command: [server.python, nodeUserScript, verb, 'service'],
         env: { AUTH_URL: `${server.url}/v3`, SERVICE_USER: 'heat', CREDENTIAL: user },
         files: () => [
           ['/etc/catalog/service-password', 'second'],
@@ -405,7 +414,7 @@ describe.each(oldestAndNewestRelease)('Keystone %s', (release) => {
     const rewrap = async (keys: Record<string, string>) => {
       const args = ['/etc/keystone/credential-keys/-2', '--config-file', '/etc/keystone/keystone.conf'];
       const container = await server.render(withSecret(hardened, 'credential-keys', keys), 'bootstrap');
-      return server.run({ ...container, command: [server.python, '-c', rewrapScript, ...args] });
+      return server.run({ ...container, command: [server.python, hostProgram(rewrapScript), ...args] });
     };
     expect(await rewrap({ 1: newKey, '-2': newKey })).toMatchObject({ code: 1, stderr: expect.stringContaining(id) });
     expect(await rewrap({ 1: newKey, '-2': oldKey })).toMatchObject({ code: 0 });

@@ -7,6 +7,7 @@ import {
   type NodeRequirements,
 } from '../../src/tools/cli/commands/preflight/node-checks.ts';
 import { runSubprocess } from './subprocess.ts';
+import { hostCommand } from '../support/programs.ts';
 
 const computeNode: NodeRequirements = {
   virtType: 'kvm',
@@ -88,7 +89,7 @@ it.each<[setup: string, requirements: Partial<NodeRequirements>, problems: strin
     '--mount-proc',
     '--kill-child',
     ...shell,
-    ...buildInspectCommand(node, '192.0.2.10', '/mnt/facts'),
+    ...hostCommand(buildInspectCommand(node, '192.0.2.10', '/mnt/facts')),
   ];
   const { code, stdout, stderr } = await runSubprocess(command, '', { PATH: '/usr/sbin:/usr/bin' });
   expect(code, stderr).toBe(0);

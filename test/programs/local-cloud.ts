@@ -10,6 +10,7 @@ import { launchedCommand } from '../support/launched-command.ts';
 import { isReady, type TestCluster } from '../support/test-cluster.ts';
 import { pythonPathForRelease } from './package-options.ts';
 import { runSubprocess } from './subprocess.ts';
+import { mountPrograms } from '../support/programs.ts';
 
 const hosts = ['memcached', 'keystone-api', 'placement-api'].map((name) => `cloud-${name}.default.svc`);
 const mountScript = 'mount -t overlay -o "lowerdir=$0/etc:/etc" etc /etc && mount -t tmpfs tmp /tmp && exec "$@"';
@@ -63,7 +64,7 @@ export async function createLocalCloud(
   const findPod = (prefix: string) =>
     pods.findLast(
       ({ metadata }) => metadata.name.startsWith(`cloud-${prefix}-`) && !metadata.name.includes('-memcached-server-'),
-    )?.['spec'] as V1PodSpec | undefined;
+    ) as { spec: V1PodSpec } | undefined;
 
   const writeFiles = ({ volumes = [] }: V1PodSpec, { volumeMounts = [] }: V1Container): string => {
     const root = mkdtempSync(join(folder, 'root-'));
@@ -84,10 +85,13 @@ export async function createLocalCloud(
   const containersOf = (prefix: string) => {
     const pod = findPod(prefix);
     if (pod === undefined) throw new Error(`The operator created no Pod for ${prefix}`);
-    return pod.containers.map((container) => {
+    const forHost = mountPrograms(pod, rewrite);
+    return pod.spec.containers.map((container) => {
       const variables = (container.env ?? []).map(({ name, value, valueFrom }) => [
         name,
-        value ?? secret(valueFrom?.secretKeyRef?.name)[valueFrom?.secretKeyRef?.key ?? ''],
+        value === undefined
+          ? secret(valueFrom?.secretKeyRef?.name)[valueFrom?.secretKeyRef?.key ?? '']
+          : forHost(value),
       ]);
       const env: Record<string, string> = {
         ...Object.fromEntries(variables),
@@ -97,9 +101,9 @@ export async function createLocalCloud(
         OS_PLACEMENT_DATABASE__CONNECTION: `sqlite:///${folder}/placement.db`,
       };
       // The launcher would wait for MariaDB.
-      const command = launchedCommand(container).map(rewrite);
+      const command = launchedCommand(container).map(forHost);
       if (command.includes('memcached')) command.push('--user=root');
-      const wrapper = [...enter, 'unshare', '--mount', 'sh', '-c', mountScript, writeFiles(pod, container)];
+      const wrapper = [...enter, 'unshare', '--mount', 'sh', '-c', mountScript, writeFiles(pod.spec, container)];
       // Only the launcher opens the readiness port.
       return { wrapper, command, env, ports: (container.ports ?? []).filter(({ name }) => name !== 'readiness') };
     });
@@ -141,6 +145,7 @@ export async function createLocalCloud(
     secret,
     run,
     start,
+    commandOf: (prefix: string) => containersOf(prefix)[0]!.command,
     /** Starts Keystone and Placement, and runs their Jobs. */
     async startApis(): Promise<void> {
       await run('keystone-api', ['keystone-manage', 'db_sync']);

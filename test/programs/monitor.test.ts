@@ -27,7 +27,10 @@ beforeAll(async () => {
     adminPassword: cloud.secret('cloud-keystone-admin-password')['password'],
   };
   const script = readFileSync(join(import.meta.dirname, 'monitor_faults.py'), 'utf8');
-  report = JSON.parse(await cloud.run('monitor', ['python3', '-c', script], JSON.stringify(input))) as typeof report;
+  const programs = cloud.commandOf('monitor').filter((word) => word.endsWith('.py'));
+  report = JSON.parse(
+    await cloud.run('monitor', ['python3', '-c', script, ...programs], JSON.stringify(input)),
+  ) as typeof report;
 });
 afterAll(() => cloud.stop());
 

@@ -1,6 +1,6 @@
 """Runs the rendered monitor against a real Keystone and Placement, and changes objects in Keystone.
 
-Reads {settings, adminPassword} as JSON. Prints a JSON object with what the monitor has reported in each situation.
+The arguments are those of the Pod. Reads {settings, adminPassword} as JSON. Prints a JSON object with what the monitor has reported in each situation.
 """
 
 import contextlib
@@ -17,7 +17,9 @@ from keystoneauth1.identity import v3
 from keystoneauth1.session import Session
 
 given = json.load(sys.stdin)
-program = runpy.run_path("/etc/openstack/monitor.py")
+sys.path.insert(0, os.path.dirname(sys.argv[1]))
+program = runpy.run_path(sys.argv.pop(1))
+program["load_checks"]()
 with open("/etc/openstack/clouds.yaml", encoding="utf-8") as file:
     clouds = json.load(file)["clouds"]
 url, ca = clouds["member"]["auth"]["auth_url"], clouds["member"]["cacert"]

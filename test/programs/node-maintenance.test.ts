@@ -9,6 +9,7 @@ import { jobOutputPatterns } from '../../src/machines/openstack/job-outputs.ts';
 import { nodeMaintenanceScript } from '../../src/machines/openstack/kinds/nova/maintenance.ts';
 import { FakeKeystoneServer } from './fake-keystone.ts';
 import { runSubprocess, virtualTime } from './subprocess.ts';
+import { programSource } from '../support/programs.ts';
 
 interface Instance {
   readonly id: string;
@@ -134,9 +135,11 @@ afterEach(async () => {
 
 /** Runs the Job's program, asserts that it succeeds, and returns its report. */
 async function runJob(cordoned: string, draining = '', previous = 'none', recount = ''): Promise<string> {
-  const script = nodeMaintenanceScript
-    .replaceAll('/etc/nova/service-password', join(folder, 'password'))
-    .replaceAll('/dev/termination-log', join(folder, 'report'));
+  const script = programSource(nodeMaintenanceScript, (text) =>
+    text
+      .replaceAll('/etc/nova/service-password', join(folder, 'password'))
+      .replaceAll('/dev/termination-log', join(folder, 'report')),
+  );
   writeFileSync(join(folder, 'password'), 'pw');
   const result = await runSubprocess([process.env['TEST_PYTHON'] ?? '', '-c', virtualTime + script], '', {
     AUTH_URL: `http://${keystone.address}/v3`,

@@ -6,9 +6,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'v
 import { kinds } from '../../src/machines/index.ts';
 import { patchCheckArguments } from '../../src/machines/openstack/service/patch-check.ts';
 import { isOpenStackService } from '../../src/machines/openstack/service/service-descriptor.ts';
-import { patchScript } from '../../src/machines/openstack/patches/load.ts';
 import { patchNames, runtimePatches } from '../../src/machines/openstack/patches/registry.ts';
-import { relaxedGcScript } from '../../src/machines/openstack/pods/service-container.ts';
 import { supportedReleases } from '../../src/machines/openstack/upgrade/releases.ts';
 import { createCephKeySecrets, testCeph } from '../support/ceph.ts';
 import { createTestCluster, namespace } from '../support/test-cluster.ts';
@@ -16,6 +14,10 @@ import { waitOptions } from './keystone-server.ts';
 import { createLocalCloud, type LocalCloud } from './local-cloud.ts';
 import { pythonPathForRelease } from './package-options.ts';
 import { runSubprocess } from './subprocess.ts';
+import { pythonProgram } from '../../src/machines/engine/asset.ts';
+import { hostCommand, programSource, loaderSource } from '../support/programs.ts';
+
+const relaxedGc = pythonProgram(import.meta.url, '../../src/pods/relaxed_gc.py');
 
 /** The state in which each service loads its patches. The virtual environments have no python-ldap. */
 const setUp = {
@@ -64,7 +66,7 @@ describe.each(Object.keys(supportedReleases))('OpenStack %s', (release) => {
       (name) => name !== 'memcached-tls' && (runtimePatches[name].kinds?.includes(kind) ?? true),
     );
     const imports = names.flatMap((name) => runtimePatches[name].onImport ?? []).join(', ');
-    const program = `${relaxedGcScript}${prelude}\n${patchScript(names)}import ${imports}`;
+    const program = `${programSource(relaxedGc)}${prelude}\n${loaderSource(names)}import ${imports}`;
     const folder = mkdtempSync(join(tmpdir(), 'patches-'));
     onTestFinished(() => rmSync(folder, { recursive: true }));
     const env = { HEARTBEAT_FILE: join(folder, 'heartbeat'), HEARTBEAT_DIRECTORY: folder };
@@ -84,7 +86,7 @@ describe.each(Object.keys(supportedReleases))('OpenStack %s', (release) => {
     [[], 'started\n'],
     [['manila-finish-requests'], 'started\nfinished\n'],
   ] as const)('stops a Manila service during a request, with the patches %j', async (names, expected) => {
-    const program = `${relaxedGcScript}${patchScript(names)}${stopManilaDuringRequest}`;
+    const program = `${programSource(relaxedGc)}${loaderSource(names)}${stopManilaDuringRequest}`;
     const { stdout, stderr } = await runSubprocess([pythonPathForRelease(release), '-c', program], '');
     expect(stdout, stderr).toBe(expected);
   });
@@ -100,7 +102,7 @@ describe.each(Object.keys(supportedReleases))('OpenStack %s', (release) => {
       onTestFinished(() => rmSync(folder, { recursive: true }));
       const env = { TERMINATION_LOG: join(folder, 'message') };
       const { code, stdout, stderr } = await runSubprocess(
-        [pythonPathForRelease(release), ...patchCheckArguments(names)],
+        [pythonPathForRelease(release), ...hostCommand(patchCheckArguments(names))],
         '',
         env,
       );

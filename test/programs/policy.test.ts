@@ -9,6 +9,7 @@ import { supportedReleases } from '../../src/machines/openstack/upgrade/releases
 import { kindByConfigFile } from '../support/options.ts';
 import { pythonPathForRelease } from './package-options.ts';
 import { runSubprocess } from './subprocess.ts';
+import { hostCommand } from '../support/programs.ts';
 
 type Rules = Readonly<Record<string, string>>;
 
@@ -47,7 +48,7 @@ describe.each(Object.keys(supportedReleases))('OpenStack %s', (release) => {
   beforeAll(() => void (python = pythonPathForRelease(release)));
 
   async function check(service: string, policyOverrides: Rules) {
-    const command = [python, ...policyCheckArguments(service, { policyOverrides })];
+    const command = [python, ...hostCommand(policyCheckArguments(service, { policyOverrides }))];
     const result = await runSubprocess(command, '', { TERMINATION_LOG: terminationLog });
     const rejected = [...result.stdout.matchAll(/^rule '(.+?)'/gm)].map(([, name]) => name).sort();
     return { ...result, rejected };

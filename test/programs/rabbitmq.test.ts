@@ -21,6 +21,7 @@ import { pythonPathForRelease } from './package-options.ts';
 import { renderConfigFiles } from './render.ts';
 import { reservePort } from './reserve-port.ts';
 import { runSubprocess } from './subprocess.ts';
+import { hostProgram } from '../support/programs.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'rabbitmq-'));
 const [amqp, amqps, management, distribution, epmd] = await Promise.all(Array.from({ length: 5 }, () => reservePort()));
@@ -111,7 +112,7 @@ it.each([
     for (const [name, content] of Object.entries(files)) writeFileSync(join(folder, name), content);
     const marker = `owner.${'a'.repeat(32)}`;
     const claim = (INSTALLATION: string, TAKE_OVER_FROM = '') =>
-      runSubprocess([python, '-c', brokerClaimScript, config, `${purpose}=${marker}`], '', {
+      runSubprocess([python, hostProgram(brokerClaimScript), config, `${purpose}=${marker}`], '', {
         INSTALLATION,
         TAKE_OVER_FROM,
       });

@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { launchCommand, readinessPort } from '../../src/machines/resources/pods/launch.ts';
 import { reservePort } from './reserve-port.ts';
+import { hostCommand } from '../support/programs.ts';
 
 const waitOptions = { timeout: 60_000 };
 
@@ -16,7 +17,7 @@ async function start() {
   const setCheck = (script: string) => writeFileSync(join(cwd, 'check'), script);
   setCheck('true');
   const command = launchCommand('direct', ['sleep', 'infinity'], [], true);
-  const [shell = '', ...args] = command.map((word) => word.replace(`${readinessPort}`, `${port}`));
+  const [shell = '', ...args] = hostCommand(command, (word) => word.replace(`${readinessPort}`, `${port}`));
   const env = { ...process.env, READINESS_COMMAND: JSON.stringify(['sh', 'check']) };
   const child = spawn(shell, args, { cwd, env, detached: true });
   onTestFinished(() => {

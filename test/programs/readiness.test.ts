@@ -8,7 +8,9 @@ import { projectKeysScript } from '../../src/machines/openstack/kinds/barbican/k
 import { glance } from '../../src/machines/openstack/kinds/glance/index.ts';
 import { runSubprocess } from './subprocess.ts';
 import { MariaDBTestServer } from './mariadb-server.ts';
-import { renderConfigFiles } from './render.ts';
+import { renderConfigFiles, renderJobContainer, type ResourceFixture, type HostPathRewriter } from './render.ts';
+import { hostProgram } from '../support/programs.ts';
+import { listUwsgiEnv } from '../support/projected-files.ts';
 
 /** Calls the WSGI application once and prints the HTTP status code. */
 const probe = 'import ready; ready.application({}, lambda status, headers: print(status.split()[0]))';
@@ -25,6 +27,16 @@ afterAll(async () => {
   rmSync(folder, { recursive: true });
 });
 
+/** Writes the files of a service to `folder`, and calls the readiness application with the settings of its API. */
+async function runProbeOf(fixture: ResourceFixture, rewriteAddresses: HostPathRewriter) {
+  const rewrite = (text: string) => rewriteAddresses(text.replaceAll(`/etc/${fixture.name}`, folder));
+  for (const [file, text] of Object.entries(await renderConfigFiles(fixture, rewrite)))
+    writeFileSync(join(folder, file), text);
+  const { command } = await renderJobContainer(fixture, 'api', rewrite);
+  const env = { ...listUwsgiEnv({ command }), PYTHONPATH: command[command.indexOf('--pythonpath') + 1] ?? '' };
+  return runSubprocess([process.env['TEST_PYTHON'] ?? '', '-c', probe], '', env);
+}
+
 /** Returns the status code of Glance's readiness endpoint. `port` replaces the port of the database. */
 async function readinessStatus(port?: number): Promise<number> {
   const secrets = {
@@ -32,16 +44,9 @@ async function readinessStatus(port?: number): Promise<number> {
     'glance-service-password': { password: 'x', 'cache-key': 'x' },
     'glance-app-credential': { password: 'x' },
   };
-  const files = await renderConfigFiles({ kind: glance, name: 'glance', secrets }, (text) => {
-    const rewritten = text.replaceAll('/etc/glance', folder);
-    return port === undefined
-      ? server.rewriteForHost(rewritten)
-      : rewritten.replaceAll('mariadb.ns.svc:3306', `127.0.0.1:${port}`);
-  });
-  for (const file of ['glance-api.conf', 'ready.py', 'ready.json'])
-    writeFileSync(join(folder, file), files[file] ?? '');
-  const command = [process.env['TEST_PYTHON'] ?? '', '-c', probe];
-  const { code, stdout, stderr } = await runSubprocess(command, '', { PYTHONPATH: folder });
+  const { code, stdout, stderr } = await runProbeOf({ kind: glance, name: 'glance', secrets }, (text) =>
+    port === undefined ? server.rewriteForHost(text) : text.replaceAll('mariadb.ns.svc:3306', `127.0.0.1:${port}`),
+  );
   if (code !== 0) throw new Error(stderr);
   return Number(stdout);
 }
@@ -76,26 +81,26 @@ describe("Barbican's project keys", () => {
       INSERT INTO kek_data VALUES (9, 9, 0, NULL), ${tokens.map((token, id) => `(${id}, ${id}, 0, '${token}')`).join(', ')}`);
   }
 
-  async function writeConfig(keys: Record<string, string>): Promise<void> {
+  function runProbe(keys: Record<string, string>) {
     const secrets = {
       'barbican-db-password': { password: 'pw' },
       'barbican-service-password': { password: 'x', 'cache-key': 'x' },
       'barbican-app-credential': { password: 'x' },
       'barbican-kek': keys,
     };
-    const rewrite = (text: string) => server.rewriteForHost(text.replaceAll('/etc/barbican', folder));
-    const files = await renderConfigFiles({ kind: barbican, name: 'barbican', secrets }, rewrite);
-    for (const [file, text] of Object.entries({ ...files, ...keys })) writeFileSync(join(folder, file), text);
-  }
-
-  async function runProbe(keys: Record<string, string>) {
-    await writeConfig(keys);
-    return runSubprocess([python, '-c', probe], '', { PYTHONPATH: folder });
+    for (const [file, text] of Object.entries(keys)) writeFileSync(join(folder, file), text);
+    return runProbeOf({ kind: barbican, name: 'barbican', secrets }, server.rewriteForHost);
   }
 
   async function rewrap() {
-    await writeConfig({ kek: newKey, 'old-kek': oldKey });
-    return runSubprocess([python, '-c', projectKeysScript, folder, '--config-file', join(folder, 'barbican.conf')]);
+    await runProbe({ kek: newKey, 'old-kek': oldKey });
+    return runSubprocess([
+      python,
+      hostProgram(projectKeysScript),
+      folder,
+      '--config-file',
+      join(folder, 'barbican.conf'),
+    ]);
   }
 
   it('stop the API if no configured key decrypts one of them, or if a key is malformed', async () => {

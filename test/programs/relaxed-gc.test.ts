@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { withRelaxedPythonGc } from '../../src/machines/openstack/pods/service-container.ts';
 import { runSubprocess } from './subprocess.ts';
+import { hostCommand } from '../support/programs.ts';
 
 const python = process.env['TEST_PYTHON'] ?? '';
 
@@ -22,7 +23,7 @@ sys.exit(3)
 `,
   );
   const [, ...args] = withRelaxedPythonGc([manage, 'db', 'sync']);
-  expect(await runSubprocess([python, ...args], '')).toEqual({
+  expect(await runSubprocess([python, ...hostCommand(args)], '')).toEqual({
     code: 3,
     stdout: `__main__ ${manage} db sync 50000 True`,
     stderr: '',

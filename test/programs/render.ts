@@ -16,6 +16,7 @@ import {
 } from '../support/render-context.ts';
 import { launchedCommand } from '../support/launched-command.ts';
 import { Annotation } from '../../src/machines/openstack/operator.ts';
+import { mountPrograms } from '../support/programs.ts';
 
 /** A custom resource and the Secrets that it reads. `secrets` maps each Secret name to its keys and values. */
 export interface ResourceFixture {
@@ -77,11 +78,9 @@ export async function renderJobContainer(
     resource.undoes === undefined ? checkpoint : { dataID: 'd1', jobs: { [resource.undoes]: {} } };
   const { action, message } = resource.observe(buildRenderContext(fixture, { objects, checkpoint: storedCheckpoint }));
   if (action?.verb !== 'create') throw new Error(`${fixture.kind.declaration.kind}/${fixture.name}: ${id}: ${message}`);
-  const {
-    containers,
-    initContainers = [],
-    volumes = [],
-  } = (action.object['spec'] as { template: { spec: V1PodSpec } }).template.spec;
+  const { template } = action.object['spec'] as { template: { spec: V1PodSpec } };
+  const { containers, initContainers = [], volumes = [] } = template.spec;
+  const rewrite = mountPrograms(template, rewriteForHost);
   const container = [...containers, ...initContainers].find(({ name }) => name === (containerName ?? name));
   // The launcher would wait for servers that exist only in a cluster.
   const command = launchedCommand(container);
@@ -110,9 +109,9 @@ export async function renderJobContainer(
     });
   const variables = env.map(({ name, value, valueFrom }): [string, string] => {
     const { name: secret = '', key = '' } = valueFrom?.secretKeyRef ?? {};
-    return [name, value === undefined ? readSecretValue(secret, key) : rewriteForHost(value)];
+    return [name, value === undefined ? readSecretValue(secret, key) : rewrite(value)];
   });
-  return { command: command.map(rewriteForHost), env: Object.fromEntries(variables), files, directoryFiles };
+  return { command: command.map(rewrite), env: Object.fromEntries(variables), files, directoryFiles };
 }
 
 /** Returns the checkpoint entries that record a successful run of each of these Jobs. */

@@ -5,7 +5,7 @@ import { writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { asset, withPythonModules } from '../../src/machines/engine/asset.ts';
+import { asset } from '../../src/machines/engine/asset.ts';
 import { jobOutputPatterns } from '../../src/machines/openstack/job-outputs.ts';
 import { cinderAudit } from '../../src/machines/openstack/kinds/cinder/audit.ts';
 import { novaAudit } from '../../src/machines/openstack/kinds/nova/audit.ts';
@@ -15,15 +15,13 @@ import { testCeph } from '../support/ceph.ts';
 import { byTier } from '../support/tier.ts';
 import { MariaDBTestServer } from './mariadb-server.ts';
 import { pythonPathForRelease } from './package-options.ts';
-import { renderConfigFiles, renderJobContainer } from './render.ts';
+import { renderJobContainer } from './render.ts';
 import { prepareServiceJobs, withMountedFiles } from './schema-job.ts';
 import { runSubprocess } from './subprocess.ts';
+import { programSource, findPreload } from '../support/programs.ts';
+import { renderCloud } from '../support/rendered-clouds.ts';
 
-const readScript = (path: `${string}.${'py' | 'sh'}`) => asset(import.meta.url, `../../src/machines/openstack/${path}`);
-const importScript = readScript('backup/scripts/import.sh');
-const auditPrograms = [cinderAudit, novaAudit].map(({ script }) =>
-  withPythonModules({ audit: readScript('../../pods/audit.py') }, script),
-);
+const importScript = asset(import.meta.url, '../../src/machines/openstack/backup/scripts/import.sh');
 const auditSettings = { config: '/etc/cinder/cinder.conf', user: 'cinder', pools: { 'rbd-ceph': 'volumes' } };
 const releases = Object.keys(supportedReleases);
 
@@ -41,8 +39,8 @@ describe.each(byTier({ gate: releases.slice(-1), nightly: releases }))('Cinder %
       { spec: { ceph: testCeph }, secrets: { 'ceph-cinder': { userKey: `AQ${'A'.repeat(36)}==` } } },
     );
     const job = await renderJobContainer(fixture, 'db-sync', server.rewriteForHost);
-    const files = await renderConfigFiles(fixture, server.rewriteForHost);
-    const { preload } = JSON.parse(files['ready.json'] ?? '') as { preload: string };
+    const preload = findPreload(await renderCloud('single'), 'cinder');
+    const auditPrograms = [cinderAudit, novaAudit].map(({ script }) => programSource(script));
     // The scenario writes the restored rows itself, so the dump is empty.
     writeFileSync(join(server.folder, 'databases.sql.gz'), gzipSync(''));
     const runImport = ['bash', '--norc', '-c', importScript, 'import', server.clientCommand('admin.cnf')[1] ?? ''];

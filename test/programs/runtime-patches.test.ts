@@ -4,10 +4,11 @@ import { basename, join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { jobOutputPatterns } from '../../src/machines/openstack/job-outputs.ts';
 import { patchCheckArguments } from '../../src/machines/openstack/service/patch-check.ts';
-import { disabledPatchesField, patchScript } from '../../src/machines/openstack/patches/load.ts';
+import { disabledPatchesField } from '../../src/machines/openstack/patches/load.ts';
 import { patchNames, runtimePatches, type PatchName } from '../../src/machines/openstack/patches/registry.ts';
 import { supportedReleases } from '../../src/machines/openstack/upgrade/releases.ts';
 import { runSubprocess } from './subprocess.ts';
+import { hostCommand, loaderSource } from '../support/programs.ts';
 
 const python = process.env['TEST_PYTHON'] ?? '';
 const folder = 'src/machines/openstack/patches';
@@ -39,7 +40,9 @@ describe('the registry', () => {
 
   it('has a target for each attribute that a patch replaces', async () => {
     const changes = await findChanges(
-      Object.fromEntries(patchNames.map((name) => [name, runtimePatches[name].source])),
+      Object.fromEntries(
+        patchNames.map((name) => [name, read(`${folder}/scripts/${basename(runtimePatches[name].source)}`)]),
+      ),
     );
     // The search must recognize every known patch.
     expect(new Set(changes.map(([name]) => name))).toEqual(new Set(patchNames));
@@ -90,7 +93,7 @@ class Reconnect:
         ${member}
 sys.modules["ovs.reconnect"] = sys.modules[__name__]
 before = dict(vars(Reconnect.Backoff))
-${patchScript(['neutron-ovsdb-reconnect'])}
+${loaderSource(['neutron-ovsdb-reconnect'])}
 print("unchanged" if before == vars(Reconnect.Backoff) else "changed", end="")`;
     expect(await runSubprocess([python, '-c', program], '', { DISABLED_PATCHES: disabled })).toEqual({
       code: 0,
@@ -114,7 +117,7 @@ try:
 finally:
     print("still running")`;
     const env = { DISABLED_PATCHES: offSwitch === undefined ? '' : name };
-    expect(await runSubprocess([python, '-c', program, patchScript([name]), ...targets], '', env)).toEqual({
+    expect(await runSubprocess([python, '-c', program, loaderSource([name]), ...targets], '', env)).toEqual({
       code: 22,
       stdout: '',
       stderr: expect.stringContaining(targets[0] ?? ''),
@@ -143,7 +146,11 @@ describe('the check of an image', () => {
     for (const [path, text] of Object.entries({ ...image, ...change }))
       if (text !== undefined) writeFileSync(join(root, path), text);
     const env = { PYTHONPATH: root, TERMINATION_LOG: join(root, 'message') };
-    const command = [python, '-S', ...patchCheckArguments(['cinder-root-helper', 'neutron-ovsdb-reconnect'])];
+    const command = [
+      python,
+      '-S',
+      ...hostCommand(patchCheckArguments(['cinder-root-helper', 'neutron-ovsdb-reconnect'])),
+    ];
     const result = await runSubprocess(command, '', env);
     expect({ code: result.code, message: read(env.TERMINATION_LOG) }).toEqual({ code, message });
   });

@@ -7,11 +7,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { s3CheckScript } from '../../src/machines/openstack/kinds/glance/s3.ts';
-import { patchScript } from '../../src/machines/openstack/patches/load.ts';
 import { storeInUseExitCode } from '../../src/machines/openstack/clients/store-owner.ts';
 import { defaultRelease } from '../../src/machines/openstack/upgrade/releases.ts';
 import { pythonPathForRelease } from './package-options.ts';
 import { runSubprocess } from './subprocess.ts';
+import { hostProgram, loaderSource } from '../support/programs.ts';
 
 const address = '127.0.0.48';
 const controlServer = (action: string) =>
@@ -33,7 +33,7 @@ function startCheck(overrides: Readonly<Record<string, string>>) {
     OWNER_MARKER: 'owner',
     ...overrides,
   };
-  const child = spawn(pythonPathForRelease(defaultRelease), ['-c', s3CheckScript], { env, stdio: 'inherit' });
+  const child = spawn(pythonPathForRelease(defaultRelease), [hostProgram(s3CheckScript)], { env, stdio: 'inherit' });
   onTestFinished(() => {
     child.kill('SIGKILL');
     rmSync(directory, { recursive: true });
@@ -74,7 +74,7 @@ CONF.set_override("enabled_backends", {"s3": "s3"})
 stores.register_store_opts(CONF)
 CONF([])
 CONF.set_override("default_backend", "s3", "glance_store")
-${patchScript(['glance-foreign-images'])}
+${loaderSource(['glance-foreign-images'])}
 def use(bucket):
     options = dict(host="http://${address}:8333", access_key="test-access-key", secret_key="test-secret-key", bucket_url_format="path", bucket=bucket)
     for name, value in options.items():

@@ -8,6 +8,7 @@ import { supportedReleases } from '../../src/machines/openstack/upgrade/releases
 import { renderCloud, type RenderedCloud } from '../support/rendered-clouds.ts';
 import { pythonPathForRelease } from './package-options.ts';
 import { runSubprocess } from './subprocess.ts';
+import { findPreload } from '../support/programs.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'service-clients-'));
 afterAll(() => rmSync(directory, { recursive: true }));
@@ -19,7 +20,7 @@ beforeAll(async () => void (cloud = await renderCloud('single')));
 function writeConfig(service: string, file: string) {
   const files = cloud.secrets.get(`cloud-${service}-config`) ?? {};
   writeFileSync(join(directory, file), files[file] ?? '');
-  const { preload = '' } = JSON.parse(files['ready.json'] ?? '{}') as { preload?: string };
+  const preload = findPreload(cloud, service);
   return { path: join(directory, file), preload };
 }
 

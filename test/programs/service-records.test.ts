@@ -8,12 +8,12 @@ import type { KindDefinition } from '../../src/machines/engine/kind.ts';
 import { heat } from '../../src/machines/openstack/kinds/heat/index.ts';
 import { neutron } from '../../src/machines/openstack/kinds/neutron/index.ts';
 import { nova } from '../../src/machines/openstack/kinds/nova/index.ts';
-import { patchScript } from '../../src/machines/openstack/patches/load.ts';
 import { supportedReleases } from '../../src/machines/openstack/upgrade/releases.ts';
 import { byTier, isGate } from '../support/tier.ts';
 import { MariaDBTestServer } from './mariadb-server.ts';
 import { pythonPathForRelease } from './package-options.ts';
 import { prepareServiceJobs } from './schema-job.ts';
+import { loaderSource } from '../support/programs.ts';
 
 const pem = '-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n';
 
@@ -23,7 +23,7 @@ afterAll(() => server.stop());
 
 /** Starts and stops a compute service with the state directory in the argument. It uses the database directly. */
 const startCompute = `import nova.cmd.compute
-${patchScript(['nova-node-identity'])}
+${loaderSource(['nova-node-identity'])}
 from unittest import mock
 from nova import config, objects, service
 os.environ.update(OS_DEFAULT__STATE_PATH=sys.argv[1], OS_DEFAULT__TRANSPORT_URL="fake://a:b@broker:1/",

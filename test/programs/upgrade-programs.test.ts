@@ -15,6 +15,7 @@ import { runSubprocess } from './subprocess.ts';
 import { MariaDBTestServer } from './mariadb-server.ts';
 import { prepareSchemaJob } from './schema-job.ts';
 import { renderTemplate } from '../support/secret-template.ts';
+import { hostProgram } from '../support/programs.ts';
 
 /**
  * Some of the operator's scripts depend on OpenStack code. These tests run those scripts with the packages of each
@@ -88,7 +89,8 @@ describe.each(upgrades)('OpenStack $to', ({ from, to }) => {
       VALUES ('host-old', 'nova-compute', 0, 68, 0, 0), ('host-new', 'nova-compute', 0, 999, 0, 0),
              ('host-down', 'nova-compute', 0, 68, 1, 0), ('host-deleted', 'nova-compute', 0, 68, 0, 1),
              ('host-conductor', 'nova-conductor', 0, 68, 0, 0)`);
-    const check = () => runSubprocess([python, '-c', computeVersionCheckScript, ...config], '', { WAIT_SECONDS: '0' });
+    const check = () =>
+      runSubprocess([python, hostProgram(computeVersionCheckScript), ...config], '', { WAIT_SECONDS: '0' });
 
     const { code, stderr } = await check();
     expect({ code, hosts: stderr.match(/host-\w+/g) }, stderr).toEqual({ code: 1, hosts: ['host-old'] });

@@ -7,17 +7,14 @@ import { dirname, join } from 'node:path';
 import { connect as connectTls } from 'node:tls';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { kollaVenvPath } from '../../src/machines/openstack/pods/service-container.ts';
-import {
-  renderUwsgiConfig,
-  uwsgiContainerOptions,
-  uwsgiStartupFiles,
-} from '../../src/machines/openstack/service/uwsgi.ts';
+import { renderUwsgiConfig, uwsgiContainerOptions } from '../../src/machines/openstack/service/uwsgi.ts';
 import { withConnectionDraining } from '../../src/machines/resources/pods/connection-draining.ts';
 import { restrictedPodSpec } from '../../src/machines/resources/pods/pod-spec.ts';
 import { apiCertificateDirectory } from '../../src/machines/openstack/tls/api-tls.ts';
 import { createRenderContext } from '../support/render-context.ts';
 import { startContainerProcess } from './container-process.ts';
 import { reservePort } from './reserve-port.ts';
+import { hostCommand } from '../support/programs.ts';
 
 const servers = [
   { name: 'threads', hasTls: false },
@@ -55,7 +52,6 @@ async function startApi(server: (typeof servers)[number], onLoad = '', ...extraA
       .replace(/(http-headers-timeout =) \d+/, '$1 4');
   const spec = server.hasTls ? ({ tls: { mode: 'Required' } } as const) : {};
   const files = {
-    ...uwsgiStartupFiles,
     'uwsgi.ini': renderUwsgiConfig(createRenderContext(), { ...server, module: 'app:application', port: 5000 }, spec),
     'app.py': [`import atexit, signal, time\n${onLoad}`, echoApplication],
   };
@@ -71,13 +67,12 @@ async function startApi(server: (typeof servers)[number], onLoad = '', ...extraA
     directory,
     port: 5000,
     healthPaths: { startupPath: '/' },
-    hasDatabase: false,
     workers: { minimum: 2, memoryMiB: 1 },
   });
   const pod = restrictedPodSpec(scope, { ...options, name: 'api', image: 'api', user: 1, ports: { api: port } });
   const { command = [], lifecycle } = withConnectionDraining(pod, 600).containers[0] ?? {};
   const api = startContainerProcess(
-    [...command.map(forHost), '--hook-accepting', 'print:serving', ...extraArguments],
+    [...hostCommand(command, forHost), '--hook-accepting', 'print:serving', ...extraArguments],
     directory,
   );
   const open = async (): Promise<Socket> => {

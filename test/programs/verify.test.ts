@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { buildSmokeTest } from '../../src/tools/cli/commands/verify/verify.ts';
-import { kinds } from '../../src/machines/index.ts';
 import { runSubprocess } from './subprocess.ts';
+import { programSource } from '../support/programs.ts';
+import { smokeTestScript } from '../../src/tools/cli/commands/verify/verify.ts';
 
 /** One run of the smoke test. */
 interface Run {
@@ -48,7 +48,10 @@ interface RunResult {
 
 async function execute(...runs: Run[]): Promise<RunResult[]> {
   const command = [process.env['TEST_PYTHON'] ?? '', 'test/programs/verify_cloud.py'];
-  const { stdout, stderr } = await runSubprocess(command, JSON.stringify({ script: buildSmokeTest(kinds), runs }));
+  const { stdout, stderr } = await runSubprocess(
+    command,
+    JSON.stringify({ script: programSource(smokeTestScript), runs }),
+  );
   expect(stderr).toBe('');
   return JSON.parse(stdout) as RunResult[];
 }

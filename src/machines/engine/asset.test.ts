@@ -1,40 +1,6 @@
 import { globSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { stripPython, stripShell } from './asset.ts';
-
-describe('stripPython', () => {
-  it('returns the same program after comments, docstrings and blank lines are edited', () => {
-    const plain = 'import os\ndef f(\n    a,\n):\n    return a\n';
-    const commented = `#!/usr/bin/env python3
-"""Module "docstring".
-
-It's long.
-"""
-
-import os  # Don't (
-
-def f(
-    # First argument.
-
-    a,  # Any value.
-):
-    """Returns a."""
-    return a`;
-    expect(stripPython(commented)).toBe(plain);
-  });
-
-  it('replaces a docstring that is a whole block with pass', () => {
-    expect(stripPython('class A:\n    """Doc."""\nA()\n')).toBe('class A:\n    pass\nA()\n');
-  });
-
-  it.each([
-    `a = "# x" + '\\' # y'\n`,
-    'a = """\n# x\n\n"""\n',
-    'f(\n    """x"""\n)\n',
-    'a = \\\n    """x"""\n',
-    '"""x""".join(a)\n',
-  ])('keeps %j', (source) => expect(stripPython(source)).toBe(source));
-});
+import { stripShell } from './asset.ts';
 
 describe('stripShell', () => {
   it('returns the same program after comments and blank lines are edited', () => {
@@ -59,7 +25,7 @@ describe('stripShell', () => {
 
 it('has no script that Kubernetes would rewrite in the command of a container', () => {
   // Kubernetes reduces $$ to $, and replaces $(NAME) with the value of that environment variable.
-  const scripts = globSync('src/**/*.{sh,py}');
+  const scripts = globSync('src/**/*.sh');
   expect(scripts).not.toEqual([]);
   expect(scripts.filter((path) => /\$\$|\$\([A-Z_][A-Z0-9_]*\)/.test(readFileSync(path, 'utf8')))).toEqual([]);
 });

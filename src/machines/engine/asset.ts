@@ -1,66 +1,67 @@
-/** Loads the Python and shell programs that run in Pods. */
+/** Loads the Python and shell programs that run in Pods. The build replaces the calls (`scripts/inline-assets.ts`). */
 // oxlint-disable-next-line no-restricted-imports -- The files are source code, and the build inlines them.
-import { readFileSync } from 'node:fs';
+import { existsSync, globSync, readFileSync } from 'node:fs';
+import { dirname, join, relative } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { registerProgram, type PythonProgram } from './programs.ts';
 
 /**
- * Returns the text of a `.py` or `.sh` file without comments, docstrings and blank lines. Pod templates and Job inputs
- * embed this text. Without the stripping, editing a comment would restart Pods.
+ * Returns the text of a shell script without comments and blank lines, so that editing a comment restarts no Pod. Call
+ * it at module level, exactly as `asset(import.meta.url, 'scripts/name.sh')`.
  *
- * Call it at module level, exactly as `asset(import.meta.url, 'scripts/name.py')`. The build replaces each such call
- * with its result (see `scripts/inline-assets.ts`).
- *
- * @throws If the file does not exist, or if a shell here-document is not terminated.
+ * @throws If the file does not exist, or if a here-document is not terminated.
  */
-export function asset(moduleUrl: string, path: `${string}.${'py' | 'sh'}`): string {
-  const source = readFileSync(new URL(path, moduleUrl), 'utf8');
-  return path.endsWith('.py') ? stripPython(source) : stripShell(source);
+export function asset(moduleUrl: string, path: `${string}.sh`): string {
+  return stripShell(readFileSync(new URL(path, moduleUrl), 'utf8'));
 }
 
 /**
- * Returns a self-contained Python program: the source of each module, followed by `script` without its imports of them.
- * Each import must have the form `from MODULE import NAMES`.
+ * Returns the path that a Python file has in a container. Call it at module level, exactly as
+ * `pythonProgram(import.meta.url, 'scripts/name.py')`.
  */
-export function withPythonModules(modules: Readonly<Record<string, string>>, script: string): string {
-  const imports = new RegExp(`^from (?:pods\\.)?(${Object.keys(modules).join('|')}) import (\\([^)]*\\)|.*)\n`, 'gm');
-  return Object.values(modules).join('') + script.replaceAll(imports, '');
+export function pythonProgram(moduleUrl: string, path: `${string}.py`): PythonProgram {
+  const files = [...findProgramFiles(fileURLToPath(new URL(path, moduleUrl)))];
+  return registerProgram(Object.fromEntries(files.map(([name, file]) => [name, readFileSync(file, 'utf8')])));
+}
+
+/** Returns the directory from which Python imports a file: the nearest one that is not a package. */
+function findImportRoot(file: string): string {
+  const folder = dirname(file);
+  return existsSync(join(folder, '__init__.py')) ? findImportRoot(folder) : folder;
+}
+
+/** Maps the path of each Python file in a container to the source file. A Pod has all of them in one directory. */
+let sourceFiles: ReadonlyMap<string, string> | undefined;
+
+const toEntry = (file: string): [string, string] => [relative(findImportRoot(file), file), file];
+
+/** Returns the paths at which the modules that a Python source imports would be, with those of their packages. */
+function listImportedPaths(source: string): string[] {
+  const statements = source.matchAll(/^ *(?:import ([\w.]+)|from ([\w.]+) import (\([^)]*\)|.*))/gm);
+  return [...statements].flatMap(([, plain, from = plain ?? '', names = '']) => {
+    const parents = from.split('.').map((_, index, parts) => parts.slice(0, index + 1).join('/'));
+    const members = names.match(/\w+/g)?.map((name) => `${parents.at(-1)}/${name}`) ?? [];
+    return [...parents, ...members].flatMap((module) => [`${module}.py`, `${module}/__init__.py`]);
+  });
+}
+
+/** Maps paths in a container to source files: first the program, and then the modules that it needs. */
+export function findProgramFiles(program: string): Map<string, string> {
+  const src = join(import.meta.dirname, '../..');
+  sourceFiles ??= new Map(globSync('**/*.py', { cwd: src }).map((file) => toEntry(join(src, file))));
+  const files = new Map([toEntry(program)]);
+  for (const [name, file] of files) {
+    for (const path of [join(dirname(name), '__init__.py'), ...listImportedPaths(readFileSync(file, 'utf8'))]) {
+      const found = sourceFiles.get(path);
+      if (found !== undefined) files.set(path, found);
+    }
+  }
+  return files;
 }
 
 /** Returns a command that runs a shell script with these positional parameters. The script exits on any error. */
 export function shellCommand(script: string, ...args: readonly (string | number)[]): string[] {
   return ['sh', '-ec', script, 'sh', ...args.map(String)];
-}
-
-/**
- * Matches one token of Python source: a line end, string, line continuation, run of spaces or other character. Group 1
- * captures a line end and any comment before it.
- */
-const pythonToken = /([ \t]*(?:#[^\n]*)?\n)|("""|'''|"|')(?:\\.|[^\\])*?\2|\\\n|[ \t]+|./gsy;
-
-/**
- * Removes comments, docstrings and blank lines from Python source. It does not support f-strings that nest their own
- * quote character, which Python allows since 3.12.
- */
-export function stripPython(source: string): string {
-  const statements: string[] = [];
-  let statement = '';
-  let depth = 0;
-  for (const [token, lineEnd] of `${source}\n`.matchAll(pythonToken)) {
-    if ('([{'.includes(token)) depth++;
-    if (')]}'.includes(token)) depth--;
-    if (lineEnd === undefined) statement += token;
-    else if (depth > 0) statement += statement.endsWith('\n') ? '' : '\n';
-    else if (statement !== '') {
-      statements.push(`${statement}\n`);
-      statement = '';
-    }
-  }
-  const withoutDocstring = (text: string, index: number): string => {
-    const indent = /^( *)"""(?:(?!""").)*"""\n$/s.exec(text)?.[1];
-    if (indent === undefined) return text;
-    const isWholeBlock = statements[index - 1]?.endsWith(':\n') && !statements[index + 1]?.startsWith(indent);
-    return isWholeBlock ? `${indent}pass\n` : '';
-  };
-  return statements.map(withoutDocstring).join('');
 }
 
 /**

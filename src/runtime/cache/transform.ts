@@ -6,6 +6,7 @@ import {
   type KubeObject,
   type ResourceType,
   type Wire,
+  type WithPodTemplate,
   type Pod,
   type Secret,
   ofType,
@@ -15,6 +16,7 @@ import { Label } from '../../machines/engine/annotations.ts';
 import { namespacedDigest, type KeyedDigestFn } from '../../machines/engine/digest.ts';
 import { getControllerRef } from '../../machines/engine/ownership.ts';
 import { fileCopyComponent } from '../../machines/engine/pod-override.ts';
+import { programAnnotationPrefix, shareProgramText } from '../../machines/engine/programs.ts';
 import { ownershipSignature } from '../../machines/engine/signature.ts';
 import {
   userSecretKeys,
@@ -56,9 +58,27 @@ export function cacheTransform(
       case qualifiedResourceName(Builtin.Node):
         return (object) => trimNode(operator, object);
       default:
-        return (object) => limitObjectSize(trimMetadata(operator, object));
+        return (object) => trimOtherObject(trimMetadata(operator, object));
     }
   };
+}
+
+/**
+ * The programs in a Pod template do not count toward the size limit. The API server limits them to 256 KiB, and those of
+ * this operator version share their memory.
+ */
+function trimOtherObject(object: KubeObject): KubeObject {
+  const { spec }: WithPodTemplate = object;
+  const entries = Object.entries(spec?.template?.metadata?.annotations ?? {});
+  const others = entries.filter(([name]) => !name.startsWith(programAnnotationPrefix));
+  if (others.length === entries.length) return limitObjectSize(object);
+  const withAnnotations = (annotations: readonly [string, string][]): KubeObject => {
+    const metadata = { ...spec?.template?.metadata, annotations: Object.fromEntries(annotations) };
+    return { ...object, spec: { ...spec, template: { ...spec?.template, metadata } } };
+  };
+  const limited = limitObjectSize(withAnnotations(others));
+  if ('unreadBytes' in limited) return limited;
+  return withAnnotations(entries.map(([name, text]) => [name, shareProgramText(name, text)]));
 }
 
 function trimNode(operator: OperatorDefinition, node: KubeObject): KubeObject {

@@ -6,6 +6,7 @@ import { novaUpgradeCheckScript } from '../../../src/machines/openstack/kinds/no
 import { ImageChroot, buildImageLayers, type ChrootProcess } from './chroot.ts';
 import { schemaTestServices, type SendApiRequest, type SchemaTestService } from './services.ts';
 import { allServices } from '../../support/services.ts';
+import { programDirectory, listProgramFiles } from '../../../src/machines/engine/programs.ts';
 
 const [databasePort, apiPort] = [23306, 28080];
 const venv = '/var/lib/kolla/venv';
@@ -123,8 +124,10 @@ it('the Nova upgrade check lists the compute services that are too old for a rel
   const rows = ['old', 'older'].map((host) => `('${host}', 'nova-compute', 0, 0, 0, 60)`).join();
   const columns = 'host, `binary`, report_count, forced_down, deleted, version';
   await database.run('mariadb', 'nova', '-e', `INSERT INTO services (${columns}) VALUES ${rows}`);
+  for (const { path, text } of listProgramFiles(novaUpgradeCheckScript))
+    chroot.writeFile(`${programDirectory}/${path}`, text);
   const check = [`${venv}/bin/nova-status`, '--config-file', '/etc/nova/nova.conf', 'upgrade', 'check'];
-  await expect(chroot.run(`${venv}/bin/python3`, '-c', novaUpgradeCheckScript, ...check)).rejects.toMatchObject({
+  await expect(chroot.run(`${venv}/bin/python3`, novaUpgradeCheckScript, ...check)).rejects.toMatchObject({
     code: 2,
     stdout: expect.stringMatching(/\bold, older\b(?!,)/),
   });

@@ -1,6 +1,5 @@
 /** The container that runs `archive.py`, and the lists of releases in its output. */
 
-import { asset, withPythonModules } from '../../engine/asset.ts';
 import type { StoredResource } from '../../engine/status/stored-status.ts';
 import type { ContainerOptions, PodScheduling } from '../../resources/pods/pod-spec.ts';
 import { mysqlUid } from '../database/database.ts';
@@ -8,11 +7,9 @@ import { kollaVenvBinary } from '../pods/service-container.ts';
 import type { BackupStorage } from './spec.ts';
 import { httpProxyEnv, type HttpProxy } from '../../resources/network/http-proxy.ts';
 import { sharedCABundle } from '../clients/site-cas.ts';
+import { pythonProgram } from '../../engine/asset.ts';
 
-export const archiveScript = withPythonModules(
-  { old_formats: asset(import.meta.url, 'scripts/old_formats.py') },
-  asset(import.meta.url, 'scripts/archive.py'),
-);
+export const archiveScript = pythonProgram(import.meta.url, 'scripts/archive.py');
 
 export const workDirectory = '/tmp';
 const secretsDirectory = '/etc/backup';
@@ -46,7 +43,7 @@ export function archiveCommand(
   const s3Proxy = storage.s3 && proxy;
   return {
     name: command,
-    command: [kollaVenvBinary('python3'), '-c', archiveScript, command],
+    command: [kollaVenvBinary('python3'), archiveScript, command],
     env: {
       BACKUP: JSON.stringify(backup),
       STORAGE: JSON.stringify(storage.s3 ?? { path: volumeDirectory }),

@@ -1,8 +1,7 @@
 /** The program of the Ceph check, and the status messages for its exit codes. */
 
-import { asset } from '../../engine/asset.ts';
-import { withCheckLoop } from '../service/storage-check.ts';
 import type { CheckFailure } from '../../resources/workloads/check-failure.ts';
+import { pythonProgram } from '../../engine/asset.ts';
 
 /** One pool or CephFS file system, and the Ceph user that must be able to write to it. */
 interface CheckTarget {
@@ -24,7 +23,7 @@ export interface CheckSettings {
 
 type Causes = Readonly<Record<number, (subject: CheckSettings & CheckTarget & { monitor: string }) => CheckFailure>>;
 
-export const cephCheckScript = withCheckLoop(asset(import.meta.url, 'scripts/check_ceph.py'));
+export const cephCheckScript = pythonProgram(import.meta.url, 'scripts/check_ceph.py');
 
 /**
  * Maps each failure cause of `check_ceph.py` to a status reason and message. The key is the exit code divided

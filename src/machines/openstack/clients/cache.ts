@@ -11,12 +11,12 @@ import { secretDigest } from '../../resources/data/secret.ts';
 import type { ContainerMount } from '../../resources/pods/pod-spec.ts';
 import { getCachedSecret } from '../tls/candidate-certificate.ts';
 import { CertificateSecretID } from '../tls/certificate-secrets.ts';
-import { patchScript, siteModule } from '../patches/load.ts';
 import { specFields } from '../config/availability.ts';
 import type { IniSections } from '../config/secret-encodings.ts';
 import { tokenValidationTimeouts } from './timeouts.ts';
 import { usesIPv6 } from '../../resources/network/ip-family.ts';
 import { withReport } from '../../resources/refinement.ts';
+import { encodeModules, siteModuleEnv } from '../patches/load.ts';
 
 type Scope = RenderContext<unknown>;
 
@@ -26,13 +26,10 @@ export const cacheServers = {
   keystone: { port: 11213, certificate: CertificateSecretID.keystoneCache },
 } as const;
 
-const moduleFile = 'memcached-hook.py';
-const moduleScript = patchScript(['memcached-tls']);
-
 const serverFor = ({ kind }: Scope) => cacheServers[kind === 'Keystone' ? 'keystone' : 'services'];
 
-/** `memcache_tls.py` and `load_cache_client.py` read from this directory. */
-const moduleDirectory = '/etc/memcached-client';
+/** `memcache_tls.py` reads from this directory. */
+const certificateDirectory = '/etc/memcached-client';
 
 function certificateRef(scope: Scope, key: string): SecretValueRef {
   const { kind, name } = scope.dependency('cache');
@@ -46,7 +43,8 @@ function certificateRef(scope: Scope, key: string): SecretValueRef {
  */
 const hasCacheCertificate = cachedPerContext((scope: Scope): boolean => {
   const { object } = scope.dependency('cache');
-  if (getCachedSecret(scope, managedResourceName(scope, 'config'))?.digests[moduleFile] !== undefined) return true;
+  if (getCachedSecret(scope, managedResourceName(scope, 'config'))?.digests['memcached-tls.crt'] !== undefined)
+    return true;
   return object !== undefined && secretDigest(scope, certificateRef(scope, 'tls.crt')) !== undefined;
 });
 
@@ -109,24 +107,27 @@ export function cacheConfigSection<Spec>(scope: RenderContext<Spec>): IniSection
   };
 }
 
-/** Returns the client certificate and the Python module that presents it, as files for the `-config` Secret. */
+/** Returns the client certificate, as files for the `-config` Secret. */
 export function cacheClientFiles(scope: Scope): FileTemplates {
   if (!hasCacheCertificate(scope)) return {};
   const pemFiles = ['ca.crt', 'tls.crt', 'tls.key'].map((key) => [`memcached-${key}`, [certificateRef(scope, key)]]);
-  return { [moduleFile]: [moduleScript], ...Object.fromEntries(pemFiles) };
+  return Object.fromEntries(pemFiles);
 }
 
-/** Returns the mounts of `cacheClientFiles`. A container without them gets only cache misses. */
+const env = { ...siteModuleEnv, CACHE_CLIENT_PATCHES: encodeModules(['memcached-tls']) };
+
+/** Returns the mounts of `cacheClientFiles`, and the patch that uses them. A container without them gets only cache misses. */
 export function cacheClientMounts(scope: Scope): ContainerMount[] {
   const secret = managedResourceName(scope, 'config');
-  const pathOf = (file: string) => `${moduleDirectory}/${file === moduleFile ? siteModule : file}`;
-  return Object.keys(cacheClientFiles(scope)).map((file) => ({ path: pathOf(file), secret, file }));
+  return Object.keys(cacheClientFiles(scope)).map((file) => ({
+    path: `${certificateDirectory}/${file}`,
+    secret,
+    file,
+    env,
+  }));
 }
 
 /** Returns the mounts without those of `cacheClientMounts`. */
 export function omitCacheClientMounts(mounts: readonly ContainerMount[]): ContainerMount[] {
-  return mounts.filter(({ path }) => !path.startsWith(`${moduleDirectory}/`));
+  return mounts.filter(({ path }) => !path.startsWith(`${certificateDirectory}/`));
 }
-
-/** The environment with which Python finds the module in `cacheClientMounts`. It has no effect without the mounts. */
-export const cacheClientEnv = { PYTHONPATH: moduleDirectory };

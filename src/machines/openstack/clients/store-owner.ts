@@ -2,7 +2,6 @@
 
 import * as z from 'zod';
 import { Builtin } from '../../../kube/object.ts';
-import { asset } from '../../engine/asset.ts';
 import { defineEntry } from '../../engine/checkpoint-entry.ts';
 import type { ManagedResource, Report } from '../../engine/managed-resource.ts';
 import { getControllerRef } from '../../engine/ownership.ts';
@@ -13,9 +12,6 @@ import { Annotation, installationIDsPattern } from '../operator.ts';
 import { withReport } from '../../resources/refinement.ts';
 
 type Scope = RenderContext<unknown>;
-
-/** The Python module `store_owner`, for `withPythonModules`. It needs `storeOwnerEnv`. */
-export const storeOwnerModule = { store_owner: asset(import.meta.url, '../../../pods/store_owner.py') };
 
 /** The exit code of a program that has found the marker of another installation. */
 export const storeInUseExitCode = 90;

@@ -43,7 +43,8 @@ export function configSecret<Spec>(options: {
     desired: (scope, self) => {
       const blocked = options.blocker?.(scope);
       if (blocked !== undefined) return blocked;
-      const files = options.omitsTrustedCAs ? options.files(scope) : getFiles(scope, options.files as BuildFiles);
+      const current = options.omitsTrustedCAs ? options.files(scope) : getFiles(scope, options.files as BuildFiles);
+      const files = { ...getRetiredFiles(scope, options.id), ...current };
       const refs = Object.values(files).flatMap(listSecretRefs);
       const missing = refs.find((ref) => secretDigest(scope, ref) === undefined || isDamagedPem(scope, ref));
       if (missing !== undefined) {
@@ -90,6 +91,17 @@ export function configSecret<Spec>(options: {
 export function liveEntryRef(scope: RenderContext<unknown>, id: string, key: string): SecretValueRef {
   return { secret: managedResourceName(scope, id), key, providedBy: 'user', encoding: 'verbatim' };
 }
+
+/** The entries from which the Pods of version 0.3.0 read their programs. */
+const retiredKey =
+  /\.py$|^(ready|nova-(compute|libvirt|ssh)|neutron-ovn-metadata-agent)\.json$|^(start_galera|start_libvirt|discover_hosts|migrate_schemas)\.sh$/;
+
+/** Keeps the retired entries of a Secret, because an outdated Pod can restart at any time before its rollout. */
+const getRetiredFiles = cachedPerContext((scope: RenderContext<unknown>, id: string): FileTemplates => {
+  const live = scope.lookup.get(Builtin.Secret, { namespace: scope.namespace, name: managedResourceName(scope, id) });
+  const keys = Object.keys(live?.digests ?? {}).filter((key) => retiredKey.test(key));
+  return Object.fromEntries(keys.map((key) => [key, [liveEntryRef(scope, id, key)]]));
+});
 
 /**
  * Returns true if the referenced certificate or key is damaged. The configuration Secret then keeps its existing copy

@@ -1,6 +1,5 @@
 /** Keystone accounts for clients that are not OpenStack services, with a maintained `clouds.yaml`. */
 
-import { asset } from '../../engine/asset.ts';
 import type { JobInputs } from '../../engine/checkpoint.ts';
 import type { FileTemplates, ManagedResource } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
@@ -16,9 +15,10 @@ import type { TlsSpec } from '../tls/tls-spec.ts';
 import { configSecret, configSourceDigest } from '../config/config-secret.ts';
 import type { ApiEndpointSpec } from '../clients/api.ts';
 import { keystoneAdminPasswordRef, keystoneApiUrl, keystoneUid, type KeystoneSpec } from '../clients/identity.ts';
-import { withKeystoneClient } from '../clients/keystone-client-script.ts';
 import { kollaVenvBinary } from '../pods/service-container.ts';
 import { waitingFor, withGates } from '../../engine/gate.ts';
+import { pythonProgram } from '../../engine/asset.ts';
+import type { PythonProgram } from '../../engine/programs.ts';
 
 /** A user with roles in one project. Both are in the default domain. They and the roles are created if missing. */
 interface Account {
@@ -45,8 +45,6 @@ interface AccountsOptions<Spec> {
   readonly identity: (scope: RenderContext<Spec>) => { keystone: KeystoneResource; image: string } | undefined;
   /** Returns additional inputs of the Job. It runs again when they change. */
   readonly inputs?: (scope: RenderContext<Spec>) => JobInputs;
-  /** Returns additional files for the `-config` Secret. */
-  readonly files?: () => FileTemplates;
 }
 
 /** The directory at which a client mounts the `-config` Secret. OpenStack clients search it for `clouds.yaml`. */
@@ -54,7 +52,7 @@ export const cloudsDirectory = '/etc/openstack';
 
 const caPath = `${cloudsDirectory}/ca.crt`;
 const credentialName = 'openstack-operator';
-const script = withKeystoneClient(asset(import.meta.url, 'scripts/accounts.py'));
+const script = pythonProgram(import.meta.url, 'scripts/accounts.py');
 
 const authUrlOf = ({ metadata: { name, namespace = '' }, spec }: KeystoneResource): string =>
   `${keystoneApiUrl({ name, namespace, tls: spec?.tls })}/v3`;
@@ -66,7 +64,7 @@ export const listServers = (keystone: KeystoneResource): string[] => [new URL(au
  * Declares a Secret with generated passwords, a Secret with `clouds.yaml` and `ca.crt`, and the Job that creates the
  * accounts. The Job runs again after a rotation, and after Keystone's database was restored or replaced.
  */
-export function defineAccounts<Spec>({ id, accounts, identity, inputs, files }: AccountsOptions<Spec>) {
+export function defineAccounts<Spec>({ id, accounts, identity, inputs }: AccountsOptions<Spec>) {
   const passwordId = `${id}-password`;
   const clouds = Object.keys(accounts);
   const passwords = generatedSecret<Spec>({
@@ -81,7 +79,7 @@ export function defineAccounts<Spec>({ id, accounts, identity, inputs, files }: 
   };
   const renderFiles = (scope: RenderContext<Spec>): FileTemplates => {
     const { keystone } = identity(scope) ?? {};
-    return { ...(keystone && renderClientFiles(keystone, accounts, passwords.name(scope))), ...files?.() };
+    return keystone ? renderClientFiles(keystone, accounts, passwords.name(scope)) : {};
   };
   const config: ManagedResource<Spec> = configSecret<Spec>({
     id: `${id}-config`,
@@ -130,7 +128,7 @@ export function defineAccounts<Spec>({ id, accounts, identity, inputs, files }: 
 export function adminContainer(
   keystone: KeystoneResource,
   image: string,
-  program: string,
+  program: PythonProgram,
   secret: string,
 ): Omit<ContainerOptions, 'name'> {
   const admin = keystoneAdminPasswordRef(keystone.metadata.name, keystone.spec ?? {});
@@ -138,7 +136,7 @@ export function adminContainer(
     image,
     user: keystoneUid,
     servers: listServers(keystone),
-    command: [kollaVenvBinary('python3'), '-u', '-Wignore', '-c', program],
+    command: [kollaVenvBinary('python3'), '-u', '-Wignore', program],
     env: { AUTH_URL: authUrlOf(keystone), HOME: '/tmp', ...(keystone.spec?.tls && { REQUESTS_CA_BUNDLE: caPath }) },
     mounts: [
       { path: cloudsDirectory, secret },

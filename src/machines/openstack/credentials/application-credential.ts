@@ -1,8 +1,6 @@
 import { changedJobInputs, isJobRunInvalidated } from '../../engine/checkpoint.ts';
-import { asset } from '../../engine/asset.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { secretDigest } from '../../resources/data/secret.ts';
-import { withKeystoneClient } from '../clients/keystone-client-script.ts';
 import {
   applicationCredentialSecretId,
   applicationCredentialName,
@@ -14,6 +12,8 @@ import { kollaVenvBinary, configFileMounts } from '../pods/service-container.ts'
 import { apiCABundleEnv } from '../tls/api-tls.ts';
 import type { RotatableCredential } from './credential.ts';
 import { dependencyImage } from '../pods/images.ts';
+import { pythonProgram } from '../../engine/asset.ts';
+import type { PythonProgram } from '../../engine/programs.ts';
 
 interface KeystoneCredentialOptions extends Pick<RotatableCredential<unknown>, 'id'> {
   /** Names the credential in messages. */
@@ -21,7 +21,7 @@ interface KeystoneCredentialOptions extends Pick<RotatableCredential<unknown>, '
   /** Returns the name of the current credential in Keystone. */
   readonly name: (scope: RenderContext<unknown>) => string;
   /** The Python program of the Jobs. Its arguments are the verb and `args`. */
-  readonly script: string;
+  readonly script: PythonProgram;
   readonly args?: readonly string[];
 }
 
@@ -56,7 +56,7 @@ export const keystoneCredential = ({
     image: dependencyImage(scope, 'identity', 'keystone'),
     user: keystoneUid,
     servers: [new URL(keystoneDependencyUrl(scope)).host],
-    command: [kollaVenvBinary('python3'), '-c', script, verb, ...args],
+    command: [kollaVenvBinary('python3'), script, verb, ...args],
     env: {
       AUTH_URL: `${keystoneDependencyUrl(scope)}/v3`,
       SERVICE_USER: scope.kind.toLowerCase(),
@@ -98,5 +98,5 @@ export const applicationCredential = keystoneCredential({
   id: applicationCredentialSecretId,
   noun: 'application credential',
   name: applicationCredentialName,
-  script: withKeystoneClient(asset(import.meta.url, 'scripts/application_credential.py')),
+  script: pythonProgram(import.meta.url, 'scripts/application_credential.py'),
 });

@@ -238,7 +238,7 @@ function rewrapJob<S extends Spec>(options: DataKeyOptions, container: BaseConta
       const base = container(scope, id, ['python3']);
       return {
         ...base,
-        command: [kollaVenvBinary('python3'), '-c', script, argument, ...base.command.slice(1)],
+        command: [kollaVenvBinary('python3'), script, argument, ...base.command.slice(1)],
         mounts: [...base.mounts, { path: keyDirectory, secret: managedResourceName(scope, options.id) }],
       };
     },

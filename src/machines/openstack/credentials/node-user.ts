@@ -1,13 +1,12 @@
 /** The Keystone user of the compute nodes, which has no `admin` role (ADR 21). */
 
-import { asset } from '../../engine/asset.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import type { IniSections } from '../config/secret-encodings.ts';
 import { keystonePasswordOptions } from '../clients/identity.ts';
-import { withKeystoneClient } from '../clients/keystone-client-script.ts';
 import { keystoneCredential } from './application-credential.ts';
-import { patchScript } from '../patches/load.ts';
 import { credentialTimestamp } from '../clients/credential-timestamp.ts';
+import { pythonProgram } from '../../engine/asset.ts';
+import type { StartupModule } from '../patches/load.ts';
 
 const id = 'node-user';
 
@@ -26,7 +25,7 @@ export const nodeUserCredential = keystoneCredential({
   id,
   noun: 'Keystone user of the compute nodes',
   name: userName,
-  script: withKeystoneClient(asset(import.meta.url, 'scripts/node_user.py')),
+  script: pythonProgram(import.meta.url, 'scripts/node_user.py'),
   args: nodeUserRoles,
 });
 
@@ -36,13 +35,13 @@ export function nodeAuthOptions<Spec>(scope: RenderContext<Spec>): IniSections[s
 }
 
 /**
- * Returns Python source for the `preload` of an API. It lets the compute nodes send these requests for every project.
+ * Returns a patch for the `preload` of an API. It lets the compute nodes send these requests for every project.
  * Prefer `nodeUserRule` if the database queries of the service return the rows of other projects.
  *
  * @param requests Regular expressions for the method and the path below the API version, such as `GET /volumes/ID`. `ID`
  * stands for a UUID. Only a GET request may have a query string.
  */
-export function allowNodeRequests(...requests: readonly string[]): string {
+export function allowNodeRequests(...requests: readonly string[]): StartupModule {
   const pattern = requests.join('|').replaceAll('ID', '[0-9a-f-]{36}');
-  return patchScript(['node-requests'], `allow_node_requests("${role}", ${JSON.stringify(pattern)})\n`);
+  return ['node-requests', role, pattern];
 }

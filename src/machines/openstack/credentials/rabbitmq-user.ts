@@ -1,4 +1,3 @@
-import { asset } from '../../engine/asset.ts';
 import { type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { jobResource } from '../../resources/jobs/job.ts';
@@ -18,6 +17,7 @@ import {
 } from '../clients/messaging.ts';
 import type { RotatableCredential } from './credential.ts';
 import { serviceAddress } from '../clients/server-addresses.ts';
+import { pythonProgram } from '../../engine/asset.ts';
 
 const id = brokerUserSecretId;
 const serviceRolePermissions = { permissions: { configure: '.*', write: '.*', read: '.*' } };
@@ -99,7 +99,7 @@ export function rabbitmqAdminContainer(
   return {
     user: 42439,
     servers: [address],
-    command: ['python3', '-c', rabbitmqAdminScript, verb],
+    command: ['python3', rabbitmqAdminScript, verb],
     env: { URL: `https://${address}/api` },
     mounts: [
       ...['username', 'password'].map((key) => mountBrokerSecretKey(rabbitmqCredentialsSecretName(broker), key)),
@@ -115,4 +115,4 @@ export const mountBrokerSecretKey = (secret: string, key: string) => ({
   file: key,
 });
 
-const rabbitmqAdminScript = asset(import.meta.url, 'scripts/rabbitmq_admin.py');
+const rabbitmqAdminScript = pythonProgram(import.meta.url, 'scripts/rabbitmq_admin.py');

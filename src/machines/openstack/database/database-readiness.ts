@@ -1,9 +1,10 @@
-import { asset } from '../../engine/asset.ts';
-import type { FileTemplates } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
 import { usesClusteredDependency } from '../config/availability.ts';
 import { databaseFailoverTimeoutSeconds } from '../clients/timeouts.ts';
+import { pythonProgram } from '../../engine/asset.ts';
+import type { PythonProgram } from '../../engine/programs.ts';
+import { encodeModules, type StartupModule } from '../patches/load.ts';
 
 /**
  * Settings for the small WSGI application that serves the readiness probe. The application checks the database
@@ -13,17 +14,17 @@ export interface ReadinessOptions {
   /** The configuration file that contains the database URL. */
   readonly conf: string;
   /** The section with the `connection` option. Defaults to `database`. */
-  readonly section?: string;
+  readonly section?: string | undefined;
   /**
-   * Python code that runs before the API process accepts requests. Use it to preload a policy that the service loads
+   * Modules that the API process imports before it accepts requests. Use one to preload a policy that the service loads
    * lazily and without a lock. A half-loaded policy could deny a concurrent request.
    */
-  readonly preload?: string | undefined;
+  readonly preload?: readonly StartupModule[];
   /**
-   * Python code that defines `find_data_error(connection, conf)`. The function returns a message if the configuration
+   * A module that defines `find_data_error(connection, conf)`. The function returns a message if the configuration
    * does not match the stored data. The API container then exits, and the status reports the message.
    */
-  readonly dataCheck?: string | undefined;
+  readonly dataCheck?: PythonProgram | undefined;
 }
 
 export const readinessPath = '/readyz';
@@ -40,16 +41,18 @@ export function databaseReadinessProbe({
   return { readiness: { ...readiness, httpGet, failureThreshold: 7 } };
 }
 
-const readinessScript = asset(import.meta.url, 'scripts/ready.py');
+const readinessScript = pythonProgram(import.meta.url, 'scripts/ready.py');
 
-/** Returns two files for the `-config` Secret: the readiness probe's WSGI application and its settings. */
-export function databaseReadinessFiles<Spec>(
+/** Returns the uWSGI arguments that serve the readiness probe in the service's interpreter, which shares its modules. */
+export function databaseReadinessArguments<Spec>(
   scope: RenderContext<Spec>,
-  { conf, section = 'database', preload, dataCheck }: ReadinessOptions,
-): FileTemplates {
+  { conf, section = 'database', preload = [], dataCheck }: ReadinessOptions,
+): string[] {
   const connectTimeoutSeconds = usesClusteredDependency(scope, 'database') ? databaseFailoverTimeoutSeconds : 3;
-  return {
-    'ready.py': [readinessScript],
-    'ready.json': [JSON.stringify({ conf, section, connectTimeoutSeconds, preload, dataCheck })],
-  };
+  return [
+    ['--env', `READINESS_SETTINGS=${JSON.stringify({ conf, section, connectTimeoutSeconds, dataCheck })}`],
+    ['--env', `PRELOADED_MODULES=${encodeModules(preload)}`],
+    ['--single-interpreter', '--mount', `${readinessPath}=${readinessScript}`],
+    ['--route', `^${readinessPath}$ setapp:${readinessPath}`],
+  ].flat();
 }

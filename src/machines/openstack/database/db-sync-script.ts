@@ -1,9 +1,9 @@
 import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
-import { asset } from '../../engine/asset.ts';
 import { kollaVenvBinary, withRelaxedPythonGc } from '../pods/service-container.ts';
 import type { ServiceDatabase } from './database.ts';
+import { pythonProgram } from '../../engine/asset.ts';
 
-const dbSyncScript = asset(import.meta.url, 'scripts/db_sync.py');
+const dbSyncScript = pythonProgram(import.meta.url, 'scripts/db_sync.py');
 
 /**
  * Wraps a db-sync container so that an interrupted initial migration can be retried. If `statusCommand` is not empty,
@@ -20,7 +20,6 @@ export function withInitialSyncRecovery(
     ...rest,
     command: [
       kollaVenvBinary('python3'),
-      '-c',
       dbSyncScript,
       `${host}:${port}`,
       user,

@@ -1,7 +1,6 @@
 /** The OpenStackInventory kind, which declares the OpenStack objects that an administrator provides (ADR 27). */
 
 import { Builtin } from '../../../kube/object.ts';
-import { asset } from '../../engine/asset.ts';
 import { unkeyedHash } from '../../engine/digest.ts';
 import { defineKind, type Dependency } from '../../engine/kind.ts';
 import { unneeded, type ManagedResource, type SecretGenerators } from '../../engine/managed-resource.ts';
@@ -36,12 +35,13 @@ import { inventoryRules, inventorySpec, type InventorySpec as Spec } from './spe
 import { sharedCABundle } from '../clients/site-cas.ts';
 import { inheritOverrides } from '../config/cloud-overrides.ts';
 import { waitingFor, withGates, observeResource } from '../../engine/gate.ts';
+import { pythonProgram } from '../../engine/asset.ts';
 
 type Scope = RenderContext<Spec>;
 
-const identityScript = asset(import.meta.url, 'scripts/apply_identity.py');
-const resourcesScript = asset(import.meta.url, 'scripts/apply_resources.py');
-const imagesScript = asset(import.meta.url, 'scripts/apply_images.py');
+const identityScript = pythonProgram(import.meta.url, 'scripts/apply_identity.py');
+const resourcesScript = pythonProgram(import.meta.url, 'scripts/apply_resources.py');
+const imagesScript = pythonProgram(import.meta.url, 'scripts/apply_images.py');
 
 const hasResources = (spec: Spec): boolean =>
   [spec.flavors, spec.networks, spec.aggregates, listQuotas(spec)].some(({ length }) => length > 0);

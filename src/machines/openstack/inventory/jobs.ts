@@ -2,7 +2,6 @@
 
 import * as z from 'zod';
 import { durationToSeconds } from '../../../kube/time.ts';
-import { asset, withPythonModules } from '../../engine/asset.ts';
 import { defineEntry, withEntries } from '../../engine/checkpoint-entry.ts';
 import { invalidateJobRun, parseJobInputs, serializeJobInputs, type JobInputs } from '../../engine/checkpoint.ts';
 import { unkeyedHash } from '../../engine/digest.ts';
@@ -17,13 +16,11 @@ import { adminContainer, cloudsDirectory, type KeystoneResource } from '../crede
 import { dependencyImage } from '../pods/images.ts';
 import { getRepairInput } from '../service/catalog.ts';
 import { rejectionExitCode } from '../service/check-job.ts';
-import { withKeystoneClient } from '../clients/keystone-client-script.ts';
 import type { InventorySpec } from './spec.ts';
 import { withoutAction, withGates, observeResource } from '../../engine/gate.ts';
+import type { PythonProgram } from '../../engine/programs.ts';
 
 type Scope = RenderContext<InventorySpec>;
-
-const entriesModule = asset(import.meta.url, 'scripts/entries.py');
 
 /** Maps the exit codes of `entries.py` to condition reasons. */
 const reasons: Readonly<Record<number, string>> = { [rejectionExitCode]: 'EntryRejected', 75: 'EntryFailed' };
@@ -33,12 +30,11 @@ export function getKeystone(scope: Scope): KeystoneResource | undefined {
 }
 
 /** Returns the container that runs `script` with the request `<id>.json` of the `-config` Secret. */
-export function inventoryContainer(scope: Scope, id: string, script: string): Omit<ContainerOptions, 'name'> {
+export function inventoryContainer(scope: Scope, id: string, script: PythonProgram): Omit<ContainerOptions, 'name'> {
   const keystone = getKeystone(scope)!;
   const { nodeSelector, tolerations, region = '' } = keystone.spec ?? {};
-  const program = withKeystoneClient(withPythonModules({ entries: entriesModule }, script));
   const image = dependencyImage(scope, 'identity', 'keystone');
-  const container = adminContainer(keystone, image, program, managedResourceName(scope, 'config'));
+  const container = adminContainer(keystone, image, script, managedResourceName(scope, 'config'));
   return {
     ...container,
     // The entries are in a file, because the kubelet would expand `$(NAME)` in a variable.

@@ -1,43 +1,37 @@
 /** Delivers the patches of `registry.ts` to Python processes. */
 
 import * as z from 'zod';
-import { asset } from '../../engine/asset.ts';
-import type { FileTemplates } from '../../engine/managed-resource.ts';
-import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
-import type { ContainerMount } from '../../resources/pods/pod-spec.ts';
-import type { KollaFile } from '../pods/kolla-pod.ts';
+import type { RenderContext } from '../../engine/render-context.ts';
 import { patchNames, runtimePatches, type PatchName } from './registry.ts';
+import { pythonProgram } from '../../engine/asset.ts';
+import { type PythonProgram, importableEnv } from '../../engine/programs.ts';
 
 type Env = Readonly<Record<string, string>>;
 
-export const loaderScript = asset(import.meta.url, '../../../pods/load_patch.py');
+/** A module that a process imports when it starts: a patch, a patch with the arguments of its `apply`, or a program. */
+export type StartupModule = PatchName | readonly [PatchName, ...string[]] | PythonProgram;
 
-/**
- * Returns Python source that checks, applies and logs these patches in order. It is the same for all releases, because
- * Pods of two releases share their configuration during an upgrade.
- *
- * @param call Python source to append to each patch. Use it to pass arguments.
- */
-export function patchScript(names: readonly PatchName[], call = ''): string {
-  const statements = names.map((name) => {
+const isPatchName = (name: string): name is PatchName => name in runtimePatches;
+
+/** Returns the JSON with which `pods.load_patch` imports these modules in order. It checks and logs the patches. */
+export function encodeModules(modules: readonly StartupModule[]): string {
+  const entries = modules.map((module) => {
+    const [name, ...args] = typeof module === 'string' ? [module] : module;
+    if (!isPatchName(name)) return { source: name };
+    // Omit all prose, so that editing it restarts no Pod.
     const { source, targets, onImport, neededIf, onFailure, offSwitch } = runtimePatches[name];
-    // Omit all prose, so that editing it restarts no Pod. JSON with only strings and lists is valid Python.
-    const patch = {
-      name,
-      targets,
-      onImport,
-      neededIf,
-      onFailure,
-      offSwitch: offSwitch && 'other',
-      source: source + call,
-    };
-    return `load_patch(${JSON.stringify(patch)})\n`;
+    const patch = { name, source, targets, onImport, neededIf, onFailure, offSwitch: offSwitch && 'other' };
+    return args.length === 0 ? patch : { ...patch, args };
   });
-  return loaderScript + statements.join('');
+  return JSON.stringify(entries);
 }
 
-/** Returns true if Python source contains the patch as a result of `patchScript`. */
-export const isPatchLoadedBy = (source: string, name: PatchName): boolean => source.includes(`{"name":"${name}",`);
+/** The modules that an API imports before it accepts requests. Use a function if they depend on the spec. */
+export type Preload<Spec> = readonly StartupModule[] | ((spec: Spec) => readonly StartupModule[]);
+
+export function listPreloaded<Spec>(preload: Preload<Spec> | undefined, spec: Spec): readonly StartupModule[] {
+  return typeof preload === 'function' ? preload(spec) : (preload ?? []);
+}
 
 /** Returns the field `spec.disabledPatches` of a kind. It accepts only the patches that the kind loads. */
 export function disabledPatchesField(kind: string) {
@@ -61,37 +55,22 @@ export function listDisabledPatches({ cr }: RenderContext<unknown>): readonly st
   return (cr.spec as PatchesSpec).disabledPatches ?? [];
 }
 
-/** Adds the variable for `spec.disabledPatches` to `env`. Returns `env` unchanged if no patch is disabled. */
-export function withDisabledPatches(scope: RenderContext<unknown>, env?: Env): Env | undefined {
+/** Returns the variable for `spec.disabledPatches`, or undefined if no patch is disabled. */
+export function disabledPatchesEnv(scope: RenderContext<unknown>): Env | undefined {
   const disabledPatches = listDisabledPatches(scope);
-  return disabledPatches.length === 0 ? env : { ...env, DISABLED_PATCHES: disabledPatches.toSorted().join(',') };
+  return disabledPatches.length === 0 ? undefined : { DISABLED_PATCHES: disabledPatches.toSorted().join(',') };
 }
 
 /** The patches that every API, worker and agent loads before it imports OpenStack. */
 export const serverPatches: readonly PatchName[] = ['openssl-error-queue', 'rpc-requeue', 'log-options', 'log-context'];
 
-/** Python imports this module from `PYTHONPATH` at every start, before a program can change `sys.path`. */
-export const siteModule = 'sitecustomize.py';
-
-/** The module of `sitePatches`, as a file for the configuration Secret. */
-export const sitePatchFiles = {
-  [siteModule]: [patchScript(serverPatches), asset(import.meta.url, 'scripts/load_cache_client.py')],
-} satisfies FileTemplates;
+/** The environment with which every Python interpreter of a container imports `sitecustomize.py` when it starts. */
+export const siteModuleEnv = importableEnv(pythonProgram(import.meta.url, 'scripts/sitecustomize.py'));
 
 /**
- * Returns the environment and files that load `serverPatches` into a worker or agent. Python imports `sitecustomize.py`
- * at every start, so they also apply to the processes that oslo.service starts in a new interpreter. Containers with
- * Kolla's entrypoint use `files` instead of `mounts`.
+ * Returns the environment that loads `serverPatches` and `others` into a worker or agent. They also apply to the
+ * processes that oslo.service starts in a new interpreter.
  */
-export function sitePatches<Spec>(
-  scope: RenderContext<Spec>,
-  service: string,
-): { readonly env: Env; readonly mounts: readonly ContainerMount[]; readonly files: readonly KollaFile[] } {
-  const directory = `/etc/${service}`;
-  const path = `${directory}/${siteModule}`;
-  return {
-    env: { PYTHONPATH: directory, ...withDisabledPatches(scope) },
-    mounts: [{ path, secret: managedResourceName(scope, 'config'), file: siteModule }],
-    files: [{ key: siteModule, dest: path, owner: service }],
-  };
+export function sitePatchEnv(scope: RenderContext<unknown>, ...others: readonly PatchName[]): Env {
+  return { ...siteModuleEnv, SITE_PATCHES: encodeModules([...serverPatches, ...others]), ...disabledPatchesEnv(scope) };
 }

@@ -3,8 +3,8 @@
  * docs/reference/runtime-patches.md. Add a patch only if no configuration option has the same effect.
  */
 
-import { asset, withPythonModules } from '../../engine/asset.ts';
-import { restoreLockModule, volumeLockModule } from './restore-lock.ts';
+import { pythonProgram } from '../../engine/asset.ts';
+import type { PythonProgram } from '../../engine/programs.ts';
 
 interface RuntimePatch {
   /** The kinds that load the patch. Defaults to all services. */
@@ -33,11 +33,8 @@ interface RuntimePatch {
   readonly dependsOnSpec?: true;
   /** A Python expression that is false if the image does not need the patch. It can call `has_target`. */
   readonly neededIf?: string;
-  readonly source: string;
+  readonly source: PythonProgram;
 }
-
-/** The Python module `ldap_probe`, for `withPythonModules`. */
-export const ldapProbeModule = { ldap_probe: asset(import.meta.url, '../../../pods/ldap_probe.py') };
 
 /** The newest release for which the patches were reviewed. A test fails until it is the newest supported release. */
 const reviewed = '2026.2';
@@ -65,7 +62,7 @@ const patches = {
     upstream: { reference: 'Reported as [CPython issue 148594](https://github.com/python/cpython/issues/148594).' },
     targets: ['read', 'write', 'send', 'do_handshake'].map((method) => `ssl:SSLSocket.${method}`),
     onFailure: 'skip',
-    source: asset(import.meta.url, 'scripts/clear_openssl_errors.py'),
+    source: pythonProgram(import.meta.url, 'scripts/clear_openssl_errors.py'),
   },
   'rpc-requeue': {
     releases: ['2025.1', reviewed],
@@ -76,7 +73,7 @@ const patches = {
     targets: [`${amqp}:RpcAMQPListener.__call__(self, message)`, `${amqp}:RpcAMQPListener.stop uses _shutoff`],
     onFailure: 'skip',
     onImport: amqp,
-    source: asset(import.meta.url, 'scripts/requeue_after_stop.py'),
+    source: pythonProgram(import.meta.url, 'scripts/requeue_after_stop.py'),
   },
   'log-options': {
     releases: ['2025.1', reviewed],
@@ -89,7 +86,7 @@ const patches = {
     onFailure: 'exit',
     offSwitch: 'The patch has an effect only if `log_options` is false.',
     onImport: 'oslo_config.cfg',
-    source: asset(import.meta.url, 'scripts/honor_log_options.py'),
+    source: pythonProgram(import.meta.url, 'scripts/honor_log_options.py'),
   },
   'log-context': {
     releases: ['2025.1', reviewed],
@@ -102,7 +99,7 @@ const patches = {
     onFailure: 'exit',
     offSwitch: 'The patch has an effect only on JSON logs.',
     onImport: 'oslo_context.context',
-    source: asset(import.meta.url, 'scripts/trim_log_context.py'),
+    source: pythonProgram(import.meta.url, 'scripts/trim_log_context.py'),
   },
   'uwsgi-signals': {
     releases: ['2025.1', reviewed],
@@ -110,7 +107,7 @@ const patches = {
     upstream: { none: 'It is not a defect of one project. uWSGI lets an application replace its handlers.' },
     targets: ['signal:signal'],
     onFailure: 'skip',
-    source: asset(import.meta.url, 'scripts/keep_shutdown_handlers.py'),
+    source: pythonProgram(import.meta.url, 'scripts/keep_shutdown_handlers.py'),
   },
   'memcached-tls': {
     releases: ['2025.1', reviewed],
@@ -128,7 +125,7 @@ const patches = {
     onImport: 'memcache',
     onFailure: 'exit',
     offSwitch: 'Memcached accepts only TLS connections.',
-    source: asset(import.meta.url, 'scripts/memcache_tls.py'),
+    source: pythonProgram(import.meta.url, 'scripts/memcache_tls.py'),
   },
   'glance-http-proxy': {
     kinds: ['Glance'],
@@ -146,7 +143,7 @@ const patches = {
     offSwitch: 'The patch is loaded only if `spec.httpProxy` is set.',
     onImport: glanceDownloads,
     neededIf: `has_target("${glanceDownloads}:_PinnedHTTPConnection")`,
-    source: asset(import.meta.url, 'scripts/download_through_proxy.py'),
+    source: pythonProgram(import.meta.url, 'scripts/download_through_proxy.py'),
   },
   'access-rules': {
     kinds: ['Glance', 'Keystone'],
@@ -160,7 +157,7 @@ const patches = {
     ],
     onFailure: 'exit',
     offSwitch: 'The patch only rejects requests that the access rules forbid.',
-    source: asset(import.meta.url, 'scripts/enforce_access_rules.py'),
+    source: pythonProgram(import.meta.url, 'scripts/enforce_access_rules.py'),
   },
   'node-requests': {
     kinds: ['Cinder'],
@@ -171,7 +168,7 @@ const patches = {
     upstream: { none: 'It is not a defect. Cinder expects that nova-compute has the role `admin`.' },
     targets: ['oslo_context.context:RequestContext.from_environ(cls, environ) uses roles HTTP_X_ROLES'],
     onFailure: 'exit',
-    source: asset(import.meta.url, 'scripts/node_requests.py'),
+    source: pythonProgram(import.meta.url, 'scripts/node_requests.py'),
   },
   'cinder-heartbeat': {
     kinds: ['Cinder'],
@@ -182,7 +179,7 @@ const patches = {
     targets: ['cinder.service:Service.report_state(self) uses is_working model_disconnected'],
     onFailure: 'exit',
     onImport: 'cinder.service',
-    source: asset(import.meta.url, 'scripts/cinder_heartbeat.py'),
+    source: pythonProgram(import.meta.url, 'scripts/cinder_heartbeat.py'),
   },
   'cinder-root-helper': {
     kinds: ['Cinder'],
@@ -192,7 +189,7 @@ const patches = {
     targets: ['cinder.utils:get_root_helper()'],
     onFailure: 'exit',
     onImport: 'cinder.utils',
-    source: asset(import.meta.url, 'scripts/run_without_sudo.py'),
+    source: pythonProgram(import.meta.url, 'scripts/run_without_sudo.py'),
   },
   'cinder-internal-keystone': {
     kinds: ['Cinder'],
@@ -205,7 +202,7 @@ const patches = {
     },
     targets: ['keystoneclient.client:Client', 'cinder.api.api_utils:_keystone_client uses client Client'],
     onFailure: 'skip',
-    source: asset(import.meta.url, 'scripts/use_internal_keystone.py'),
+    source: pythonProgram(import.meta.url, 'scripts/use_internal_keystone.py'),
   },
   'cinder-restored-volumes': {
     kinds: ['Cinder'],
@@ -235,10 +232,7 @@ const patches = {
       'cinder.compute.nova:novaclient(context, privileged_user, timeout, api_version)',
     ],
     onFailure: 'exit',
-    source: withPythonModules(
-      { ...restoreLockModule, ...volumeLockModule },
-      asset(import.meta.url, 'scripts/protect_restored_volumes.py'),
-    ),
+    source: pythonProgram(import.meta.url, 'scripts/protect_restored_volumes.py'),
   },
   'glance-stage-proxy': {
     kinds: ['Glance'],
@@ -249,7 +243,7 @@ const patches = {
     upstream: { reference: `The client comes from ${commit('glance', '782ff60cbf')}. No report is known.` },
     targets: ['glance.context:get_ksa_client(context)', 'glance.api.v2.images:glance_context.get_ksa_client'],
     onFailure: 'skip',
-    source: asset(import.meta.url, 'scripts/proxy_to_stage_host.py'),
+    source: pythonProgram(import.meta.url, 'scripts/proxy_to_stage_host.py'),
   },
   'glance-foreign-images': {
     kinds: ['Glance'],
@@ -260,7 +254,7 @@ const patches = {
     upstream: { none: 'It is not a defect. Glance supports locations in other pools and buckets.' },
     targets: ['glance_store._drivers.rbd:Store.delete', 'glance_store._drivers.s3:Store.delete'],
     onFailure: 'exit',
-    source: asset(import.meta.url, 'scripts/keep_foreign_images.py'),
+    source: pythonProgram(import.meta.url, 'scripts/keep_foreign_images.py'),
   },
   'alembic-database-url': {
     kinds: ['Designate', 'Keystone'],
@@ -270,7 +264,7 @@ const patches = {
     targets: ['alembic.config:Config.set_main_option(self, name, value)'],
     onFailure: 'exit',
     offSwitch: 'The patch has no effect unless Alembic rejects the database URL.',
-    source: asset(import.meta.url, 'scripts/escape_alembic_url.py'),
+    source: pythonProgram(import.meta.url, 'scripts/escape_alembic_url.py'),
   },
   'keystone-ldap-failover': {
     kinds: ['Keystone'],
@@ -280,7 +274,7 @@ const patches = {
     upstream: { none: 'It would be a new feature. Keystone leaves the choice of the server to libldap.' },
     targets: ['keystone.identity.backends.ldap.common:BaseLdap.get_connection uses use_pool LDAP_URL conn_timeout'],
     onFailure: 'skip',
-    source: withPythonModules(ldapProbeModule, asset(import.meta.url, 'scripts/ldap_failover.py')),
+    source: pythonProgram(import.meta.url, 'scripts/ldap_failover.py'),
   },
   'keystone-password-exemption': {
     kinds: ['Keystone'],
@@ -294,7 +288,7 @@ const patches = {
       'keystone.identity.core:Manager.update_user uses validators validate_password',
     ],
     onFailure: 'exit',
-    source: asset(import.meta.url, 'scripts/exempt_passwords.py'),
+    source: pythonProgram(import.meta.url, 'scripts/exempt_passwords.py'),
   },
   'keystone-revoke-chain': {
     kinds: ['Keystone'],
@@ -310,7 +304,7 @@ const patches = {
     onFailure: 'exit',
     offSwitch: 'The patch has an effect only when a client revokes a token.',
     neededIf: 'not has_target("keystone.token.provider:Manager.revoke_token uses TOKENS_REGION")',
-    source: asset(import.meta.url, 'scripts/revoke_token_chain.py'),
+    source: pythonProgram(import.meta.url, 'scripts/revoke_token_chain.py'),
   },
   'keystone-totp': {
     kinds: ['Keystone'],
@@ -322,7 +316,7 @@ const patches = {
     targets: ['keystone.auth.core:load_auth_methods() uses AUTH_PLUGINS_LOADED methods'],
     onFailure: 'exit',
     offSwitch: 'The patch is loaded only if `totpEnabled` is true.',
-    source: asset(import.meta.url, 'scripts/enable_totp.py'),
+    source: pythonProgram(import.meta.url, 'scripts/enable_totp.py'),
   },
   'manila-finish-requests': {
     kinds: ['Manila'],
@@ -335,7 +329,7 @@ const patches = {
     targets: ['manila.service:Service.stop(self) uses rpcserver', 'manila.service:Service.__init__ uses rpcserver'],
     onFailure: 'skip',
     onImport: 'manila.service',
-    source: asset(import.meta.url, 'scripts/finish_share_requests.py'),
+    source: pythonProgram(import.meta.url, 'scripts/finish_share_requests.py'),
   },
   'manila-scheduler-start': {
     kinds: ['Manila'],
@@ -351,7 +345,7 @@ const patches = {
     ],
     onFailure: 'skip',
     onImport: 'manila.service',
-    source: asset(import.meta.url, 'scripts/await_share_backend.py'),
+    source: pythonProgram(import.meta.url, 'scripts/await_share_backend.py'),
   },
   'neutron-hash-ring': {
     kinds: ['Neutron'],
@@ -362,7 +356,7 @@ const patches = {
     upstream: { reference: `The fix of ${bug(2155306)} removed the option that avoids the cache. No report is known.` },
     targets: ['neutron.common.ovn.hash_ring_manager:HashRingManager._load_hash_ring uses _wait_startup_before_caching'],
     onFailure: 'skip',
-    source: asset(import.meta.url, 'scripts/reload_hash_ring.py'),
+    source: pythonProgram(import.meta.url, 'scripts/reload_hash_ring.py'),
   },
   'neutron-metadata-checksums': {
     kinds: ['Neutron'],
@@ -375,7 +369,7 @@ const patches = {
     ],
     onFailure: 'skip',
     onImport: metadataAgent,
-    source: asset(import.meta.url, 'scripts/fill_ipv6_checksums.py'),
+    source: pythonProgram(import.meta.url, 'scripts/fill_ipv6_checksums.py'),
   },
   'neutron-migrated-port': {
     kinds: ['Neutron'],
@@ -385,7 +379,7 @@ const patches = {
     upstream: { reference: `The check comes from ${commit('neutron', 'ee20f78e72')}. No report is known.` },
     targets: [`${ovsdb}.ovsdb_monitor:PortBindingChassisUpdateEvent.match_fn(self, event, row, old) uses chassis`],
     onFailure: 'skip',
-    source: asset(import.meta.url, 'scripts/activate_migrated_port.py'),
+    source: pythonProgram(import.meta.url, 'scripts/activate_migrated_port.py'),
   },
   'neutron-ovn-sync': {
     kinds: ['Neutron'],
@@ -404,7 +398,7 @@ const patches = {
       `${ovsdb}.ovn_client:OVNClient.create_address_group`,
     ],
     onFailure: 'exit',
-    source: asset(import.meta.url, 'scripts/complete_ovn_sync.py'),
+    source: pythonProgram(import.meta.url, 'scripts/complete_ovn_sync.py'),
   },
   'neutron-ovsdb-reconnect': {
     kinds: ['Neutron', 'Octavia'],
@@ -416,7 +410,7 @@ const patches = {
     },
     targets: ['ovs.reconnect:Reconnect.Backoff.deadline(fsm, now) uses state_entered backoff'],
     onFailure: 'skip',
-    source: asset(import.meta.url, 'scripts/reconnect_quickly.py'),
+    source: pythonProgram(import.meta.url, 'scripts/reconnect_quickly.py'),
   },
   'nova-heartbeat': {
     kinds: ['Nova'],
@@ -432,7 +426,7 @@ const patches = {
     ],
     onFailure: 'exit',
     onImport: compute,
-    source: asset(import.meta.url, 'scripts/nova_heartbeat.py'),
+    source: pythonProgram(import.meta.url, 'scripts/nova_heartbeat.py'),
   },
   'nova-long-tasks': {
     kinds: ['Nova'],
@@ -444,7 +438,7 @@ const patches = {
     onFailure: 'skip',
     onImport: compute,
     neededIf: 'has_target("nova.utils:destroy_long_task_executor")',
-    source: asset(import.meta.url, 'scripts/finish_long_tasks.py'),
+    source: pythonProgram(import.meta.url, 'scripts/finish_long_tasks.py'),
   },
   'nova-queued-builds': {
     kinds: ['Nova'],
@@ -458,7 +452,7 @@ const patches = {
     ],
     onFailure: 'skip',
     onImport: compute,
-    source: asset(import.meta.url, 'scripts/keep_queued_builds.py'),
+    source: pythonProgram(import.meta.url, 'scripts/keep_queued_builds.py'),
   },
   'nova-node-identity': {
     kinds: ['Nova'],
@@ -474,7 +468,7 @@ const patches = {
     ],
     onFailure: 'skip',
     onImport: compute,
-    source: asset(import.meta.url, 'scripts/restore_node_identity.py'),
+    source: pythonProgram(import.meta.url, 'scripts/restore_node_identity.py'),
   },
   'nova-restored-instances': {
     kinds: ['Nova'],
@@ -497,7 +491,7 @@ const patches = {
     ],
     onFailure: 'exit',
     onImport: compute,
-    source: withPythonModules(restoreLockModule, asset(import.meta.url, 'scripts/protect_restored_instances.py')),
+    source: pythonProgram(import.meta.url, 'scripts/protect_restored_instances.py'),
   },
   'nova-scp-protocol': {
     kinds: ['Nova'],
@@ -511,7 +505,7 @@ const patches = {
     ],
     onFailure: 'skip',
     onImport: 'nova.virt.libvirt.volume.remotefs',
-    source: asset(import.meta.url, 'scripts/use_scp_protocol.py'),
+    source: pythonProgram(import.meta.url, 'scripts/use_scp_protocol.py'),
   },
   'octavia-finish-requests': {
     kinds: ['Octavia'],
@@ -528,7 +522,7 @@ const patches = {
       'uwsgi:atexit',
     ],
     onFailure: 'exit',
-    source: asset(import.meta.url, 'scripts/finish_provider_requests.py'),
+    source: pythonProgram(import.meta.url, 'scripts/finish_provider_requests.py'),
   },
 } satisfies Record<string, RuntimePatch>;
 

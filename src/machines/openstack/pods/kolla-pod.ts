@@ -8,6 +8,7 @@ import {
   type PodScheduling,
   type ResourceRequests,
 } from '../../resources/pods/pod-spec.ts';
+import { listProgramFiles } from '../../engine/programs.ts';
 
 /**
  * The ID of the Secret with the files of a service's node agents. A kubelet can read every key of a Secret that one of
@@ -23,7 +24,7 @@ export const defaultNodePriorityClass = 'system-node-critical';
  * owners and executes the command. Use it for node agents that need root. All other containers use `restrictedPodSpec`.
  */
 export interface KollaContainer {
-  /** The container name. The key `<name>.json` of the config Secret holds its Kolla `config.json`. */
+  /** The container name. The config Secret has a key for its Kolla `config.json`. */
   readonly name: string;
   readonly image: string;
   /**
@@ -174,10 +175,17 @@ export function kollaPodSpec<Spec>(scope: RenderContext<Spec>, pod: KollaPodOpti
 export function renderKollaConfigJsonFiles(containers: readonly KollaContainer[]): FileTemplates {
   return Object.fromEntries(
     containers.map((container) => [
-      `${container.name}.json`,
+      configKey(container),
       [`${JSON.stringify(buildKollaConfig(container), undefined, 2)}\n`],
     ]),
   );
+}
+
+const listPrograms = (words: readonly KollaEnvValue[]) => listProgramFiles(JSON.stringify(words));
+
+/** An outdated Pod without programs must not read a `config.json` that needs them, so such a file has its own key. */
+function configKey({ name, command, env = {} }: KollaContainer): string {
+  return listPrograms([...command, ...Object.values(env)]).length === 0 ? `${name}.json` : `${name}-python.json`;
 }
 
 const configDirectory = '/var/lib/kolla/config_files';
@@ -205,12 +213,14 @@ function buildKollaConfig({ command, files = [], directoryOwners = {} }: KollaCo
 }
 
 function buildContainer<Spec>(scope: RenderContext<Spec>, container: KollaContainer): V1Container {
+  // The container gets only the programs that its spec names, and the command is in a Secret.
+  const commandEnv = listPrograms(container.command).length > 0 && { CONFIGURED_COMMAND: container.command.join(' ') };
   return {
     name: container.name,
     image: container.image,
     // Unlike `command`, `args` keeps the init process that is the entry point of the image.
     args: launchCommand('direct', [...(container.wrapper ?? []), 'kolla_start']),
-    env: Object.entries({ KOLLA_CONFIG_STRATEGY: 'COPY_ALWAYS', ...container.env }).map(toEnvVar),
+    env: Object.entries({ KOLLA_CONFIG_STRATEGY: 'COPY_ALWAYS', ...commandEnv, ...container.env }).map(toEnvVar),
     ...containerResourcesFor(container),
     // Set no restrictive security context, because the `kolla_start` entry point uses sudo and writes to the root
     // filesystem.
@@ -262,7 +272,7 @@ function configName({ name }: KollaContainer): string {
 
 function configVolume(secretName: string, container: KollaContainer): V1Volume {
   const items = [
-    { key: `${container.name}.json`, path: 'config.json' },
+    { key: configKey(container), path: 'config.json' },
     ...(container.files ?? []).map(({ key, substituteKey = key }) => ({ key: substituteKey, path: key })),
   ];
   return {

@@ -1,7 +1,9 @@
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
-import { asset, shellCommand } from '../../engine/asset.ts';
+import { asset, shellCommand, pythonProgram } from '../../engine/asset.ts';
 import { caFilesByMountPath } from '../tls/server-tls.ts';
 import { infrequentReadiness, type ContainerMount, type ContainerOptions } from '../../resources/pods/pod-spec.ts';
+import { encodeModules } from '../patches/load.ts';
+import type { PatchName } from '../patches/registry.ts';
 
 /** The Python virtual environment that contains the OpenStack service in a Kolla image. */
 export const kollaVenvPath = '/var/lib/kolla/venv';
@@ -11,22 +13,19 @@ export function kollaVenvBinary(executable: string): string {
   return `${kollaVenvPath}/bin/${executable}`;
 }
 
-/** Python source that makes garbage collection less frequent. It must run before OpenStack is imported. */
-export const relaxedGcScript = `${asset(import.meta.url, '../../../pods/relaxed_gc.py')}\n`;
-
-const runProgramScript = asset(import.meta.url, '../service/scripts/run_program.py');
+const runProgramScript = pythonProgram(import.meta.url, '../service/scripts/run_program.py');
 
 /**
  * Wraps the command of an OpenStack program, such as `nova-manage`, so that Python's garbage collector runs less often.
  * OpenStack programs are recognized by the hyphen in their name. Other commands, such as `sh`, `python3` and `uwsgi`,
  * are returned unchanged.
  *
- * @param prelude Python source that runs before the program.
+ * @param patches The runtime patches to load before the program.
  */
-export function withRelaxedPythonGc(command: readonly string[], prelude = ''): readonly string[] {
+export function withRelaxedPythonGc(command: readonly string[], patches: readonly PatchName[] = []): readonly string[] {
   const [executable = ''] = command;
   if (!/-[a-z]+$/.test(executable)) return command;
-  return [kollaVenvBinary('python3'), '-c', relaxedGcScript + prelude + runProgramScript, ...command];
+  return [kollaVenvBinary('python3'), runProgramScript, encodeModules(patches), ...command];
 }
 
 /**

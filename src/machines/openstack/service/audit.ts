@@ -2,7 +2,6 @@
 
 import * as z from 'zod';
 import { parseDataAcceptance } from '../../engine/annotations.ts';
-import { asset, withPythonModules } from '../../engine/asset.ts';
 import type { Checkpoint } from '../../engine/checkpoint.ts';
 import type { ConditionInput } from '../../engine/kind.ts';
 import { type ManagedResource, type ResourceObservation, unneeded } from '../../engine/managed-resource.ts';
@@ -19,6 +18,7 @@ import { holdUntilSafe } from './background-job.ts';
 import { kollaVenvBinary } from '../pods/service-container.ts';
 import { addEntries, defineEntry } from '../../engine/checkpoint-entry.ts';
 import { observeResource } from '../../engine/gate.ts';
+import type { PythonProgram } from '../../engine/programs.ts';
 
 export const auditJobId = 'audit';
 const id = auditJobId;
@@ -31,11 +31,9 @@ const repeatIntervalMs = 15 * 60_000;
 /** The result of another service's audit does not trigger a reconcile. */
 const pollIntervalMs = 10_000;
 
-const auditModule = asset(import.meta.url, '../../../pods/audit.py');
-
 export interface AuditOptions<Spec> {
   /** A Python program that uses the module `audit`. */
-  readonly script: string;
+  readonly script: PythonProgram;
   /** Returns the program's `settings`. `config` is the path of the configuration file with the database URL. */
   readonly settings: (scope: RenderContext<Spec>) => { readonly config: string };
   readonly container: (scope: RenderContext<Spec>) => Omit<ContainerOptions, 'name' | 'command'>;
@@ -87,7 +85,6 @@ export function auditJob<Spec>(
   schemaJobs: readonly ManagedResource<Spec>[],
   api: string,
 ): ManagedResource<Spec> {
-  const program = withPythonModules({ audit: auditModule }, options.script);
   const job = jobResource<Spec>({
     id,
     mutex: databaseJobMutex,
@@ -104,7 +101,7 @@ export function auditJob<Spec>(
     container: (scope) => {
       const container = options.container(scope);
       const env = { ...container.env, HOME: '/tmp', AUDIT: JSON.stringify(options.settings(scope)) };
-      return { ...container, env, command: [kollaVenvBinary('python3'), '-c', program] };
+      return { ...container, env, command: [kollaVenvBinary('python3'), options.script] };
     },
   });
   const disabled = optionalResource(job, () => ({ ...unneeded, message: 'No audit is requested' }));

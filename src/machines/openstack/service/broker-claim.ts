@@ -1,4 +1,3 @@
-import { asset, withPythonModules } from '../../engine/asset.ts';
 import type { ManagedResource, ResourceObservation } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { secretDigest } from '../../resources/data/secret.ts';
@@ -9,15 +8,16 @@ import { brokerClaimId as id, isRunning, listExternalBrokers } from '../clients/
 import { notificationsQuery, type NotificationsSpec } from '../clients/notifications.ts';
 import { kollaVenvBinary } from '../pods/service-container.ts';
 import { defineStoreClaim } from './store-claim.ts';
-import { storeOwnerEnv, storeOwnerModule } from '../clients/store-owner.ts';
+import { storeOwnerEnv } from '../clients/store-owner.ts';
 import { externalBrokerTlsOptions } from '../clients/messaging.ts';
+import { pythonProgram } from '../../engine/asset.ts';
 
 type ClaimSpec = NotificationsSpec & { readonly extraConfig: readonly ExtraConfigEntry[] };
 
 const configKey = 'service.conf';
 const configPath = `/etc/${id}/${configKey}`;
 
-export const brokerClaimScript = withPythonModules(storeOwnerModule, asset(import.meta.url, 'scripts/claim_broker.py'));
+export const brokerClaimScript = pythonProgram(import.meta.url, 'scripts/claim_broker.py');
 
 /** Renders only the options of the connections. The other options can need Secrets that a held spec does not get. */
 function renderFiles(scope: RenderContext<ClaimSpec>, configFile: string) {
@@ -83,7 +83,7 @@ export function defineBrokerClaim<Spec extends ClaimSpec>(options: {
       return {
         image: options.image(scope),
         user: options.uid,
-        command: [kollaVenvBinary('python3'), '-c', brokerClaimScript, configPath, ...markers],
+        command: [kollaVenvBinary('python3'), brokerClaimScript, configPath, ...markers],
         servers: [],
         env: storeOwnerEnv(scope),
       };

@@ -1,5 +1,4 @@
 import { Builtin } from '../../../kube/object.ts';
-import { asset } from '../../engine/asset.ts';
 import type { ManagedResource, FileTemplates } from '../../engine/managed-resource.ts';
 import { invalidateForNewData, type CheckpointPatch, type JobInputs } from '../../engine/checkpoint.ts';
 import { cachedPerContext, managedResourceName, type RenderContext } from '../../engine/render-context.ts';
@@ -8,7 +7,6 @@ import { secretDigest } from '../../resources/data/secret.ts';
 import { jobResource, getLiveJob, type BlockedResult } from '../../resources/jobs/job.ts';
 import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
 import { kollaVenvBinary, configFileMounts } from '../pods/service-container.ts';
-import { withKeystoneClient } from '../clients/keystone-client-script.ts';
 import type { ApiEndpointSpec } from '../clients/api.ts';
 import { listCatalogApis, type Registration } from './registration.ts';
 import { apiCABundleEnv } from '../tls/api-tls.ts';
@@ -22,6 +20,7 @@ import {
 import { dependencyImage } from '../pods/images.ts';
 import { unkeyedHash } from '../../engine/digest.ts';
 import { Annotation } from '../operator.ts';
+import { pythonProgram } from '../../engine/asset.ts';
 
 /** Describes a service's registration in Keystone: its user and its catalog entry. */
 export interface CatalogEntry<Spec> extends Registration {
@@ -57,7 +56,7 @@ export function catalogJobFiles<Spec extends ApiEndpointSpec>(
     // would overwrite each other's changes forever.
     owner: `${scope.kind} ${scope.namespace}/${scope.name}`,
   };
-  return { 'catalog.py': [catalogScript], 'catalog.json': [JSON.stringify(desiredEntry)] };
+  return { 'catalog.json': [JSON.stringify(desiredEntry)] };
 }
 
 /**
@@ -176,16 +175,13 @@ function catalogContainer<Spec>(scope: RenderContext<Spec>, verb: 'create' | 're
     image: dependencyImage(scope, 'identity', 'keystone'),
     user: keystoneUid,
     servers: [new URL(keystoneDependencyUrl(scope)).host],
-    command: [kollaVenvBinary('python3'), '/etc/catalog/catalog.py', verb],
+    command: [kollaVenvBinary('python3'), catalogScript, verb],
     env: { ...apiCABundleEnv(scope) },
     mounts: [
-      ...configFileMounts(scope, {
-        '/etc/catalog/catalog.py': 'catalog.py',
-        '/etc/catalog/catalog.json': 'catalog.json',
-      }),
+      ...configFileMounts(scope, { '/etc/catalog/catalog.json': 'catalog.json' }),
       { path: '/etc/catalog/admin-password', secret: admin.secret, file: admin.key },
     ],
   };
 }
 
-export const catalogScript = withKeystoneClient(asset(import.meta.url, 'scripts/catalog.py'));
+export const catalogScript = pythonProgram(import.meta.url, 'scripts/catalog.py');

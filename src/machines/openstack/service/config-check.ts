@@ -5,7 +5,6 @@
 
 import { omitUndefined } from '../../../kube/object.ts';
 import { isSameInputValue } from '../../engine/checkpoint.ts';
-import { asset } from '../../engine/asset.ts';
 import { type ManagedResource, type ResourceObservation, unneeded } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { jobResource } from '../../resources/jobs/job.ts';
@@ -27,9 +26,10 @@ import {
   withSecretOptions,
 } from '../config/secret-options.ts';
 import { waitingFor, withGates, observeResource } from '../../engine/gate.ts';
+import { pythonProgram } from '../../engine/asset.ts';
 
 export const extraConfigConditionType = 'ExtraConfigRecognized';
-export const configCheckScript = asset(import.meta.url, 'scripts/check_config.py');
+export const configCheckScript = pythonProgram(import.meta.url, 'scripts/check_config.py');
 
 interface ExtraConfigSpec {
   readonly extraConfig: readonly ExtraConfigEntry[];
@@ -113,7 +113,6 @@ export function checkedConfigResources<Spec extends ExtraConfigSpec>(
         omitsDefaultSecrets: true,
         command: [
           kollaVenvBinary('python3'),
-          '-c',
           configCheckScript,
           options.service,
           `${directory}/${file}`,

@@ -14,11 +14,9 @@ import { checkpointPatchForAcceptedData, databaseDropJob } from '../database/dat
 import { getExternalServerPort } from '../clients/external-server.ts';
 import { openStackOperator } from '../operator.ts';
 import { patchConditions } from './patch-check.ts';
-import { withDisabledPatches } from '../patches/load.ts';
 import { dependencyServers } from '../clients/server-addresses.ts';
 import { certificateExpiryConditions } from '../tls/api-certificate.ts';
 import { advertisedUrl, apiEndpointColumn, apiStatusFields, buildApiStatus } from '../clients/api.ts';
-import { cacheClientEnv } from '../clients/cache.ts';
 import { catalogRemovalJob, onKeystoneDataReplaced } from './catalog.ts';
 import { withHttpProxy } from '../clients/http-proxy.ts';
 import { identityCatalogType } from '../clients/identity.ts';
@@ -32,6 +30,7 @@ import type { BaseServiceSpec, ServiceSpec } from './service-spec.ts';
 import { buildStandardSteps, withHoldsAndUpgrade } from './service-steps.ts';
 import { serviceContainer, serviceWorkloads } from './service-workloads.ts';
 import { getCABundle } from '../clients/site-cas.ts';
+import { disabledPatchesEnv } from '../patches/load.ts';
 
 /** The schemas of a service's own spec and status fields. */
 interface ServiceSchemas<Fields, Status> {
@@ -137,7 +136,7 @@ export function defineOpenStackService<Fields extends z.ZodRawShape = {}, Status
       version: 1,
       podDefaults: (scope) => ({
         ...servicePodDefaults(scope, options.database.section),
-        env: withHttpProxy(scope, withDisabledPatches(scope, cacheClientEnv)),
+        env: withHttpProxy(scope, disabledPatchesEnv(scope)),
         caBundle: getCABundle(scope),
         // A service starts without the broker for its notifications.
         servers: dependencyServers(scope, ...Object.keys(dependencies).filter((id) => id !== 'notifications')),

@@ -5,7 +5,6 @@
 
 import * as z from 'zod';
 import { toKubernetesTime, durationToSeconds } from '../../../kube/time.ts';
-import { asset } from '../../engine/asset.ts';
 import { type ManagedResource, type ResourceObservation, unneeded } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { dependencyNotReady, isServingWithHeldChange } from '../../engine/status/dependencies.ts';
@@ -20,6 +19,7 @@ import { upgradeWorkflowName } from '../upgrade/upgrade-workflow.ts';
 import { durationField } from '../../resources/field-validation.ts';
 import { defineEntry } from '../../engine/checkpoint-entry.ts';
 import { observeResource } from '../../engine/gate.ts';
+import { pythonProgram } from '../../engine/asset.ts';
 
 const id = 'housekeeping';
 export const housekeepingConditionType = 'HousekeepingSucceeded';
@@ -83,7 +83,7 @@ export interface HousekeepingOptions<Spec> {
 
 type Scope = RenderContext<HousekeepingSpec>;
 
-const runTasksScript = asset(import.meta.url, 'scripts/run_housekeeping.py');
+const runTasksScript = pythonProgram(import.meta.url, 'scripts/run_housekeeping.py');
 
 const retentionDays = ({ cr }: Scope): number =>
   durationToSeconds(cr.spec.housekeeping?.retention ?? defaultRetention) / 86_400;
@@ -112,7 +112,7 @@ export function housekeepingJob<Spec extends HousekeepingSpec>(
       const tasks = JSON.stringify(options.tasks(scope, { days: String(days), before }));
       return {
         ...options.container(scope),
-        command: [kollaVenvBinary('python3'), '-u', '-c', runTasksScript, tasks],
+        command: [kollaVenvBinary('python3'), '-u', runTasksScript, tasks],
       };
     },
   });

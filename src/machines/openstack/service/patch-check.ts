@@ -1,22 +1,19 @@
 /** Checks the targets of the patches in a new image, and reports the patches that a service runs without (ADR 22). */
 
-import { asset, shellCommand, withPythonModules } from '../../engine/asset.ts';
+import { shellCommand, pythonProgram } from '../../engine/asset.ts';
 import type { ConditionInput } from '../../engine/kind.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { listImageReports, type ImageInspection } from '../../resources/workloads/image-check.ts';
 import { relatedServiceImage } from '../pods/images.ts';
 import { rejectionExitCode } from '../service/check-job.ts';
-import { kollaVenvBinary, relaxedGcScript } from '../pods/service-container.ts';
+import { kollaVenvBinary } from '../pods/service-container.ts';
 import type { ImageSpec } from '../upgrade/releases.ts';
-import { isPatchLoadedBy, listDisabledPatches, loaderScript } from '../patches/load.ts';
+import { listDisabledPatches, listPreloaded, type Preload } from '../patches/load.ts';
 import { patchNames, runtimePatches, type PatchName } from '../patches/registry.ts';
 
 export const patchesConditionType = 'PatchesApplied';
 
-const checkScript = withPythonModules(
-  { load_patch: loaderScript },
-  asset(import.meta.url, '../patches/scripts/check_patches.py'),
-);
+const checkScript = pythonProgram(import.meta.url, '../patches/scripts/check_patches.py');
 
 /** Returns the `python3` arguments that run `check_patches.py`. */
 export function patchCheckArguments(names: readonly PatchName[]): string[] {
@@ -25,14 +22,14 @@ export function patchCheckArguments(names: readonly PatchName[]): string[] {
     // The module `uwsgi` exists only inside that server.
     return { name, targets: targets.filter((target) => !target.startsWith('uwsgi:')), onImport, neededIf, onFailure };
   });
-  return ['-c', relaxedGcScript + checkScript, JSON.stringify(patches)];
+  return [checkScript, JSON.stringify(patches)];
 }
 
 interface InspectedService<Spec> {
   readonly kind: string;
   /** The name of the API's Kolla image. */
   readonly image: string;
-  readonly api: { readonly preload?: string | ((spec: Spec) => string | undefined) };
+  readonly api: { readonly preload?: Preload<Spec> };
 }
 
 /** Returns the check of the patches that a service loads in each of its images. */
@@ -40,12 +37,12 @@ export function patchInspection<Spec extends ImageSpec>(service: InspectedServic
   const { kind, api } = service;
   return {
     command: (scope, image) => {
-      const preload = (typeof api.preload === 'function' ? api.preload(scope.cr.spec) : api.preload) ?? '';
+      const preload = listPreloaded(api.preload, scope.cr.spec);
       const names = patchNames.filter((name) => {
         const { kinds = [kind], images, dependsOnSpec } = runtimePatches[name];
         if (!kinds.includes(kind) || listDisabledPatches(scope).includes(name)) return false;
         if (images?.some((each) => relatedServiceImage(scope, service.image, each) === image) === false) return false;
-        return dependsOnSpec !== true || isPatchLoadedBy(preload, name);
+        return dependsOnSpec !== true || preload.includes(name);
       });
       // Some images of a service, such as libvirt, contain no OpenStack code.
       return shellCommand('[ ! -e "$1" ] || exec "$@"', kollaVenvBinary('python3'), ...patchCheckArguments(names));

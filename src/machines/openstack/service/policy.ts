@@ -4,7 +4,6 @@
  */
 
 import * as z from 'zod';
-import { asset } from '../../engine/asset.ts';
 import {
   expandInstances,
   type FileTemplates,
@@ -22,6 +21,7 @@ import { withRejection } from './check-job.ts';
 import { kollaVenvBinary } from '../pods/service-container.ts';
 import { isCheckSkipped } from '../../resources/workloads/change-checks.ts';
 import { withGates, waitingFor, observeResource } from '../../engine/gate.ts';
+import { pythonProgram } from '../../engine/asset.ts';
 
 const ruleNamePattern = /^[A-Za-z][\w.:*/-]*$/;
 
@@ -57,7 +57,7 @@ const policyCheckId = 'policy-check';
 const secretId = 'policy';
 const fileName = 'policy.yaml';
 
-const checkScript = asset(import.meta.url, 'scripts/check_policy.py');
+const checkScript = pythonProgram(import.meta.url, 'scripts/check_policy.py');
 
 /**
  * Returns the lines of `policy.yaml`. Characters outside printable ASCII are escaped. `$` is escaped too, because the
@@ -76,7 +76,7 @@ function renderPolicyLines({ policyOverrides = {} }: PolicySpec): string[] {
  * limits one argument to 128 KiB.
  */
 export function policyCheckArguments(service: string, spec: PolicySpec): string[] {
-  return ['-c', checkScript, service, ...renderPolicyLines(spec)];
+  return [checkScript, service, ...renderPolicyLines(spec)];
 }
 
 const hasOverrides = ({ cr }: Scope): boolean => Object.keys(cr.spec.policyOverrides ?? {}).length > 0;

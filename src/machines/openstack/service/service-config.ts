@@ -7,7 +7,6 @@ import { loggingOptions } from '../config/logging.ts';
 import { commonOsloSections } from '../config/oslo-config.ts';
 import { databaseConfigSection, getServiceDatabase } from '../database/database.ts';
 import type { IniSections } from '../config/secret-encodings.ts';
-import { sitePatchFiles } from '../patches/load.ts';
 import { cacheClientFiles } from '../clients/cache.ts';
 import { identityCatalogType, keystoneAuthtokenSection } from '../clients/identity.ts';
 import { messagingConfigSections, messagingTransportUrl, type MessagingSpec } from '../clients/messaging.ts';
@@ -41,7 +40,7 @@ export const uwsgiFileName = ({ internalApis }: AnyServiceOptions, id: string): 
 
 /** Returns the files of the `-config` Secret that the APIs and the workers mount. */
 export function renderConfigFiles(scope: ServiceScope, options: AnyServiceOptions): FileTemplates {
-  const { database, config, optionReaders = {} } = options;
+  const { config, optionReaders = {} } = options;
   const conf = mainConfigPath(options);
   const osloFiles = Object.entries(config).flatMap(([path, render]) => {
     const sections = path === conf ? withStandardSections(scope, options, render(scope)) : render(scope);
@@ -53,20 +52,17 @@ export function renderConfigFiles(scope: ServiceScope, options: AnyServiceOption
     const server = {
       module: api.wsgi,
       port: api.port,
-      conf,
-      section: database.section ?? 'database',
-      preload: typeof api.preload === 'function' ? api.preload(scope.cr.spec) : api.preload,
-      dataCheck: api.dataCheck,
       startTime: api.needsStartTime === true,
       handlesLargeTransfers: api.hasLongTransfers === true,
       isSingleThreaded: api.isSingleThreaded === true,
     };
     return Object.entries(uwsgiConfigFiles(scope, server, uwsgiFileName(options, id)));
   });
-  const [cache, uwsgi] = [cacheClientFiles(scope), Object.fromEntries(uwsgiFiles)];
-  const own = options.files?.(scope, { cache, uwsgi }) ?? {};
-  const standard = Object.entries({ ...cache, ...(options.workers && sitePatchFiles), ...uwsgi });
-  return { ...Object.fromEntries([...osloFiles, ...standard.filter(([key]) => !(key in own))]), ...own };
+  return {
+    ...Object.fromEntries([...osloFiles, ...uwsgiFiles]),
+    ...cacheClientFiles(scope),
+    ...options.files?.(scope),
+  };
 }
 
 /**

@@ -4,6 +4,7 @@ import type { RenderContext } from '../../engine/render-context.ts';
 import type { RestrictedOptions } from '../config/forbidden-options.ts';
 import type { RollbackSupport } from '../upgrade/releases.ts';
 import type { Registration } from './registration.ts';
+import type { PythonProgram } from '../../engine/programs.ts';
 
 /** Describes an OpenStack service for the control plane, the CLI and the generated documentation. */
 export interface ServiceDescriptor {
@@ -41,8 +42,8 @@ export interface ServiceDescriptor {
 
 /** The checks of a service that the monitor and `kubectl openstack verify` run. */
 export interface ServiceChecks {
-  /** The source of the Python module `<service>_checks`. `pods/cloud_checks.py` describes its functions. */
-  readonly script: string;
+  /** The Python module `<service>_checks`. `pods/cloud_checks.py` describes its functions. */
+  readonly script: PythonProgram;
   /** The only paths that the module may read as an administrator. `*` stands for one segment. */
   readonly adminPaths?: readonly string[];
 }

@@ -40,7 +40,7 @@ export function housekeepingOptions(options: AnyServiceOptions): HousekeepingOpt
       housekeeping(retention, scope).map((task) => {
         if ('command' in task) return task;
         return 'script' in task
-          ? { name: task.name, command: [kollaVenvBinary('python3'), '-c', task.script, ...task.args] }
+          ? { name: task.name, command: [kollaVenvBinary('python3'), task.script, ...task.args] }
           : { name: task.join(' '), command: serviceContainer(options, scope, 'housekeeping', task).command };
       }),
     container: (scope) => {

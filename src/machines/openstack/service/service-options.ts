@@ -32,6 +32,8 @@ import type {
 } from './service-descriptor.ts';
 import type { BaseServiceSpec } from './service-spec.ts';
 import type { StorageClient } from './storage-check.ts';
+import type { PythonProgram } from '../../engine/programs.ts';
+import type { Preload } from '../patches/load.ts';
 
 /** Returns the container options that replace the generated `defaults`. */
 export type ContainerOverrides<Spec> = (
@@ -45,7 +47,7 @@ export type ServiceCommand = readonly [executable: string, ...args: string[]];
 /** A Python program that runs in the service's image, for work that the service has no command for. */
 interface PythonTask {
   readonly name: string;
-  readonly script: string;
+  readonly script: PythonProgram;
   readonly args: readonly string[];
 }
 
@@ -73,8 +75,8 @@ export interface WorkloadContainerOptions<Spec> {
 /** A WSGI application that uWSGI serves in its own Deployment. */
 export interface ApiServerOptions<Spec>
   extends ApiEndpoint, WorkloadContainerOptions<Spec>, Pick<ReadinessOptions, 'dataCheck'> {
-  /** See `ReadinessOptions`. Use a function if the source depends on the spec. */
-  readonly preload?: string | ((spec: Spec) => string | undefined);
+  /** See `ReadinessOptions`. */
+  readonly preload?: Preload<Spec>;
   /** The WSGI application, such as `placement.wsgi.api:application`. */
   readonly wsgi: string;
   /** A path that responds without authentication, for the startup and liveness probes. */
@@ -277,14 +279,8 @@ export interface ServiceOptions<Spec> extends Pick<
   };
   /** Additional Secrets. They exist before the configuration is rendered. */
   readonly secrets?: readonly ManagedResource<Spec>[];
-  /**
-   * Returns additional files for the `-config` Secret. They follow the standard ones, unless the result repeats those.
-   * The order is part of the digest that restarts the Pods.
-   */
-  readonly files?: (
-    scope: RenderContext<Spec>,
-    standard: Readonly<Record<'cache' | 'uwsgi', FileTemplates>>,
-  ) => FileTemplates;
+  /** Returns additional files for the `-config` Secret. */
+  readonly files?: (scope: RenderContext<Spec>) => FileTemplates;
   /** Returns the files of the `-node-config` Secret, which every node with an agent of the service can read. */
   readonly nodeFiles?: (scope: RenderContext<Spec>) => FileTemplates;
   /** Returns the reason why the configuration cannot be rendered yet, or undefined if it can. */

@@ -12,7 +12,6 @@ import { podDisruptionBudget } from '../../resources/workloads/pdb.ts';
 import { deploymentResource } from '../../resources/workloads/workload.ts';
 import { configSourceDigest } from '../config/config-secret.ts';
 import { getServiceDatabase } from '../database/database.ts';
-import { sitePatches } from '../patches/load.ts';
 import { imageFor, relatedServiceImage } from '../pods/images.ts';
 import { apiService } from '../clients/api.ts';
 import { deploymentPerBackend } from './backend-workers.ts';
@@ -35,6 +34,7 @@ import type {
 } from './service-options.ts';
 import type { BaseServiceSpec } from './service-spec.ts';
 import { uwsgiContainerOptions } from './uwsgi.ts';
+import { listPreloaded, sitePatchEnv } from '../patches/load.ts';
 
 /** A workload of the service. `id` is the name suffix of its Deployment. */
 type Component = WorkloadContainerOptions<BaseServiceSpec> & { readonly id: string };
@@ -134,6 +134,12 @@ function apiResources(
         workers: api.workers,
         ini: uwsgiFileName(options, id),
         isEventlet: api.isEventlet?.(scope) === true,
+        database: {
+          conf: mainConfigPath(options),
+          section: options.database.section,
+          preload: listPreloaded(api.preload, scope.cr.spec),
+          dataCheck: api.dataCheck,
+        },
       });
       const claims = volume?.isEnabled(scope.cr.spec)
         ? [{ path: volume.path, claim: managedResourceName(scope, volume.id) }]
@@ -185,12 +191,10 @@ function workerResources(
           ...probes,
         };
         const container = { ...defaults, ...worker.container?.(scope, defaults) };
-        const patches = worker.loadsPatches ? undefined : sitePatches(scope, options.kind.toLowerCase());
         return {
           ...container,
           command: withRelaxedPythonGc(container.command),
-          env: { ...container.env, ...patches?.env, ...env },
-          mounts: [...container.mounts, ...(patches?.mounts ?? [])],
+          env: { ...container.env, ...(worker.loadsPatches ? {} : sitePatchEnv(scope)), ...env },
         };
       }),
     });

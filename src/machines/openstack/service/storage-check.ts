@@ -6,7 +6,6 @@ import { unkeyedHash } from '../../engine/digest.ts';
 import type { FileTemplates, ManagedResource, ResourceObservation, ActionGate } from '../../engine/managed-resource.ts';
 import { ownedObjectExists } from '../../engine/ownership.ts';
 import { cachedPerContext, managedResourceName, type RenderContext } from '../../engine/render-context.ts';
-import { asset, withPythonModules } from '../../engine/asset.ts';
 import type { SecretValueRef } from '../../engine/secret-template.ts';
 import type { UndeterminedState } from '../../resources/applied-resource.ts';
 import { secretDigest } from '../../resources/data/secret.ts';
@@ -25,8 +24,9 @@ import { deploymentResource } from '../../resources/workloads/workload.ts';
 import { liveEntryRef } from '../config/config-secret.ts';
 import { kollaVenvBinary } from '../pods/service-container.ts';
 import { defineStoreClaim } from './store-claim.ts';
-import { getInstallationID, storeOwnerEnv, storeOwnerModule, withStoreOwner } from '../clients/store-owner.ts';
+import { getInstallationID, storeOwnerEnv, withStoreOwner } from '../clients/store-owner.ts';
 import { waitingFor, withGates, observeResource } from '../../engine/gate.ts';
+import type { PythonProgram } from '../../engine/programs.ts';
 
 interface StorageCheckOptions<Spec> {
   /** The name suffix of the Deployment. */
@@ -44,8 +44,8 @@ interface StorageCheckOptions<Spec> {
   readonly configBlocker: (scope: RenderContext<Spec>) => UndeterminedState | undefined;
   readonly image: (scope: RenderContext<Spec>) => string;
   readonly uid: number;
-  /** A Python program from `withCheckLoop`. Before it writes, it must claim the object that `$OWNER_MARKER` names. */
-  readonly script: string;
+  /** A program that uses `pods.check_loop`. Before it writes, it must claim the object that `$OWNER_MARKER` names. */
+  readonly script: PythonProgram;
   readonly env: (scope: RenderContext<Spec>) => NonNullable<ContainerOptions['env']>;
   /** Maps each mount path to a key of `files`. */
   readonly mountedFiles: (scope: RenderContext<Spec>) => Readonly<Record<string, string>>;
@@ -102,12 +102,6 @@ interface StorageCheck<Spec> extends Pick<
 }
 
 const checkFileKey = (id: string, file: string): string => `${id}.${file}`;
-
-const checkLoopModule = asset(import.meta.url, '../../../pods/check_loop.py');
-
-/** Makes the modules `check_loop` and `store_owner` available to a Python script. */
-export const withCheckLoop = (script: string): string =>
-  withPythonModules({ check_loop: checkLoopModule, ...storeOwnerModule }, script);
 
 export function defineStorageCheck<Spec extends PodScheduling>(options: StorageCheckOptions<Spec>): StorageCheck<Spec> {
   const { id, isEnabled, digest } = options;
@@ -193,7 +187,7 @@ function checkContainer<Spec extends PodScheduling>(scope: RenderContext<Spec>, 
   return {
     image: options.image(scope),
     user: options.uid,
-    command: [kollaVenvBinary('python3'), '-c', options.script],
+    command: [kollaVenvBinary('python3'), options.script],
     servers: [],
     env: { ...options.env(scope), ...storeOwnerEnv(scope), OWNER_MARKER: `openstack-operator-owner-${scope.name}` },
     requests: minimalResourceRequests,

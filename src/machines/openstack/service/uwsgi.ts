@@ -1,4 +1,3 @@
-import { asset } from '../../engine/asset.ts';
 import { tlsPort } from '../../engine/ingress-rules.ts';
 import type { FileTemplates } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
@@ -10,26 +9,29 @@ import type { TlsSpec } from '../tls/tls-spec.ts';
 import { sizeApiWorkers, type ApiWorkersSpec, type WorkerProfile } from '../config/api-workers.ts';
 import { apiCpuRequest, type ApiCpuRequests } from '../config/availability.ts';
 import {
-  databaseReadinessFiles,
+  databaseReadinessArguments,
   databaseReadinessProbe,
-  readinessPath,
   type ReadinessOptions,
 } from '../database/database-readiness.ts';
-import { kollaVenvBinary, relaxedGcScript } from '../pods/service-container.ts';
+import { kollaVenvBinary } from '../pods/service-container.ts';
 import { iniTemplate, type IniSections } from '../config/secret-encodings.ts';
-import { patchScript, serverPatches } from '../patches/load.ts';
+import { serverPatches, encodeModules } from '../patches/load.ts';
 import { withEffectiveResources, type ContainerRef } from '../../resources/pods/overrides.ts';
 import { listenAddress, type IPFamilyScope } from '../../resources/network/ip-family.ts';
+import { pythonProgram } from '../../engine/asset.ts';
+import { programDirectory } from '../../engine/programs.ts';
 
-const startupModule = 'startup.py';
-const shutdownScript = asset(import.meta.url, 'scripts/uwsgi_shutdown.py');
+const startupScript = pythonProgram(import.meta.url, 'scripts/start_uwsgi.py');
+const shutdownScript = pythonProgram(import.meta.url, 'scripts/uwsgi_shutdown.py');
 
-/** The Python module that uWSGI imports before the application, as a file for the `-config` Secret. */
-export const uwsgiStartupFiles: FileTemplates = {
-  [startupModule]: [patchScript([...serverPatches, 'uwsgi-signals']), relaxedGcScript, shutdownScript],
-};
+/** The arguments with which uWSGI loads the patches and the shutdown hooks before the application. */
+export const uwsgiStartupArguments = [
+  ['--pythonpath', programDirectory],
+  ['--env', `STARTUP_MODULES=${encodeModules([...serverPatches, 'uwsgi-signals', shutdownScript])}`],
+  ['--import', startupScript],
+].flat();
 
-interface UwsgiServerOptions extends ReadinessOptions {
+interface UwsgiServerOptions {
   readonly module: string;
   readonly port: number;
   /** Passes the server's start time to the application, with the same value in every process. */
@@ -46,20 +48,13 @@ interface UwsgiServerOptions extends ReadinessOptions {
   readonly isSingleThreaded?: boolean;
 }
 
-/**
- * Returns the uWSGI configuration and the readiness application for the `-config` Secret. Pass `name` if the service
- * has several servers.
- */
+/** Returns the uWSGI configuration for the `-config` Secret. Pass `name` if the service has several servers. */
 export function uwsgiConfigFiles<Spec>(
   scope: RenderContext<Spec>,
   server: UwsgiServerOptions,
   name = 'uwsgi.ini',
 ): FileTemplates {
-  return {
-    [name]: renderUwsgiConfig(scope, server, scope.cr.spec as TlsSpec),
-    ...uwsgiStartupFiles,
-    ...databaseReadinessFiles(scope, server),
-  };
+  return { [name]: renderUwsgiConfig(scope, server, scope.cr.spec as TlsSpec) };
 }
 
 /** The HTTP paths of a service's own health checks. `livenessPath` defaults to `startupPath`. */
@@ -80,15 +75,14 @@ export function uwsgiContainerOptions<Spec>(
     readonly workers?: WorkerProfile | undefined;
     /** Set if the WSGI module monkey-patches with eventlet. `eventletWorkers` is then used instead of `workers`. */
     readonly isEventlet?: boolean;
-    /** Set to false if the service has no database. The readiness probe then uses `healthPaths.startupPath`. */
-    readonly hasDatabase?: boolean;
+    /** Omit it if the service has no database. The readiness probe then uses `healthPaths.startupPath`. */
+    readonly database?: ReadinessOptions;
   },
 ): Pick<ContainerOptions, 'command' | 'ports' | 'startup' | 'readiness' | 'liveness' | 'requests'> & {
   readonly mounts: readonly ContainerMount[];
 } {
-  const { directory, port, healthPaths, isEventlet, hasDatabase = true, ini: name = 'uwsgi.ini' } = options;
+  const { directory, port, healthPaths, isEventlet, database, ini: name = 'uwsgi.ini' } = options;
   const secret = managedResourceName(scope, 'config');
-  const file = (fileName: string): ContainerMount => ({ path: `${directory}/${fileName}`, secret, file: fileName });
   const tlsSpec = scope.cr.spec as TlsSpec;
   const servesPlainHttp = isPlainHttpServed(tlsSpec);
   const probes = httpProbes(
@@ -99,9 +93,6 @@ export function uwsgiContainerOptions<Spec>(
   );
   const sizing = withEffectiveResources(scope as RenderContext<ApiWorkersSpec>, options);
   const workers = sizeApiWorkers(sizing, isEventlet ? eventletWorkers : options.workers);
-  // Run the readiness application in the service's Python interpreter, so that shared modules load only once.
-  const readinessAppArguments = ['--single-interpreter', '--mount', `${readinessPath}=${directory}/ready.py`];
-  const readinessRoute = ['--route', `^${readinessPath}$ setapp:${readinessPath}`];
   return {
     command: [
       kollaVenvBinary('uwsgi'),
@@ -109,18 +100,17 @@ export function uwsgiContainerOptions<Spec>(
       `${directory}/${name}`,
       '--processes',
       String(workers.count),
-      '--import',
-      `${directory}/${startupModule}`,
+      ...uwsgiStartupArguments,
       ...exitWhileLoadingArguments,
       ...(isEventlet ? eventletArguments : []),
-      ...(hasDatabase ? [...readinessAppArguments, ...readinessRoute] : []),
+      ...(database ? databaseReadinessArguments(scope, database) : []),
     ],
     ports: apiPortsForTlsMode(tlsSpec, port),
     requests: { cpu: apiCpuRequest(scope, options.cpuRequests), memory: workers.memory },
     ...probes,
-    ...(hasDatabase && databaseReadinessProbe(probes)),
+    ...(database && databaseReadinessProbe(probes)),
     mounts: [
-      ...[name, startupModule, ...(hasDatabase ? ['ready.py', 'ready.json'] : [])].map(file),
+      { path: `${directory}/${name}`, secret, file: name },
       ...(tlsSpec.tls === undefined
         ? []
         : [{ path: apiCertificateDirectory, secret: apiCertificateSecretName(scope) }]),
@@ -187,7 +177,7 @@ function tlsListenerOptions(
 /** Returns the `uwsgi.ini` for one WSGI module. */
 export function renderUwsgiConfig(
   scope: IPFamilyScope,
-  options: Omit<UwsgiServerOptions, keyof ReadinessOptions>,
+  options: UwsgiServerOptions,
   tlsSpec: TlsSpec = {},
 ): SecretTemplate {
   return iniTemplate({

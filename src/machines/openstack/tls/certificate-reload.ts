@@ -1,10 +1,10 @@
-import { asset } from '../../engine/asset.ts';
+import { asset, pythonProgram } from '../../engine/asset.ts';
 import { quoteShellWord } from '../../resources/pods/launch.ts';
 import { reloadsCertificatesEnv } from '../../resources/pods/pod-certificates.ts';
 import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
 
 const watchScript = asset(import.meta.url, 'scripts/watch_certificates.sh');
-const reloadScript = asset(import.meta.url, 'scripts/reload_certificates.py');
+const reloadScript = pythonProgram(import.meta.url, 'scripts/reload_certificates.py');
 
 /** A port on which a server presents a certificate. */
 interface TlsListener {
@@ -37,6 +37,6 @@ export function withCertificateReload(options: ContainerOptions & CertificateRel
       TLS_LISTENERS: listeners.join(' '),
       POD_IPS: { fieldPath: 'status.podIPs' },
     },
-    prelude: `${watchScript}watch_certificates python3 -ISc ${args}\n`,
+    prelude: `${watchScript}watch_certificates python3 -IS ${args}\n`,
   };
 }

@@ -1,5 +1,5 @@
 import type { V1Probe } from '@kubernetes/client-node';
-import { asset, shellCommand } from '../../engine/asset.ts';
+import { asset, shellCommand, pythonProgram } from '../../engine/asset.ts';
 
 const launchScript = asset(import.meta.url, 'scripts/launch.sh');
 
@@ -25,8 +25,8 @@ export function quoteShellWord(word: string): string {
   return `'${word.replaceAll("'", String.raw`'\''`)}'`;
 }
 
-const readinessScript = asset(import.meta.url, 'scripts/serve_readiness.py');
-const startReadinessServer = `python3 -ISc ${quoteShellWord(readinessScript)} ${readinessPort} &\n`;
+const readinessScript = pythonProgram(import.meta.url, 'scripts/serve_readiness.py');
+const startReadinessServer = `python3 -IS ${readinessScript} ${readinessPort} &\n`;
 
 /**
  * Wraps the command of a container (ADR 22). The wrapper waits for `servers`, which are `host:port` addresses. It also

@@ -165,7 +165,13 @@ export type ContainerMount =
   /** A whole Secret as a directory. Changes to the Secret appear without a restart. */
   | { readonly path: string; readonly secret: string }
   /** One key of a Secret as a single file, so that the other files in the directory stay visible. */
-  | { readonly path: string; readonly secret: string; readonly file: string }
+  | {
+      readonly path: string;
+      readonly secret: string;
+      readonly file: string;
+      /** Variables that a container gets only together with the file. */
+      readonly env?: Readonly<Record<string, string>>;
+    }
   /** A whole ConfigMap as a directory. */
   | { readonly path: string; readonly configMap: string }
   /** A PersistentVolumeClaim that the operator manages. */
@@ -194,10 +200,11 @@ export function restrictedPodSpec(
   const mode = restartPolicy === 'Always' ? 'interruptible' : 'direct';
   const build = (container: AdditionalContainer, servesReadiness = false) => {
     const each = withCABundle(container, options.omitsDefaultSecrets ? undefined : caBundle);
+    const defaults = each.mounts.reduce((all, mount) => ('env' in mount ? { ...all, ...mount.env } : all), env);
     return buildContainer(
       {
         ...each,
-        ...(env && { env: { ...env, ...each.env } }),
+        ...(defaults && { env: { ...defaults, ...each.env } }),
         command: launchCommand(mode, each.command, each.servers ?? servers, servesReadiness, each.prelude),
       },
       declareVolumes(each.mounts, volumes, volumeNames, scratchVolumeSource(scope.cr?.spec)),

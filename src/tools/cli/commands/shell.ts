@@ -8,7 +8,9 @@ import { CommandError, parseDurationMs, type CommandContext, type CommandDefinit
 import { selectResourceOfKind } from '../resource-entries.ts';
 import { loadResources } from '../resources.ts';
 import { buildAdminJob, findStartBlocker, listJobPods, podStartGraceMs } from './verify/admin-job.ts';
+import { pythonProgram } from '../../../machines/engine/asset.ts';
 
+const waitScript = pythonProgram(import.meta.url, 'scripts/wait_for_signal.py');
 interface Flags {
   readonly cloud?: string;
   /** In milliseconds. */
@@ -51,7 +53,7 @@ async function runShell(context: CommandContext, { cloud, startTimeout }: Flags)
   const { namespace, name, owner } = keystone.summary;
   const manifest = await buildAdminJob(client, keystone, {
     name: containerName,
-    script: 'import signal; signal.pause()',
+    script: waitScript,
     env: {},
     timeoutMs: leaseMs,
     gracePeriodSeconds: 1,

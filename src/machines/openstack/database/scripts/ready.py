@@ -2,9 +2,8 @@
 
 The header `Database-Read-Only` reveals a read-only server to the monitor. The API stays ready, because reads still work.
 
-uWSGI loads it after the service's application, in the same interpreter. It reads {conf, section,
-connectTimeoutSeconds, preload, dataCheck} from ready.json in the same directory. `preload` and `dataCheck` are optional
-Python source. See `ReadinessOptions`.
+uWSGI loads it after the service's application, in the same interpreter. $READINESS_SETTINGS is
+{conf, section, connectTimeoutSeconds, dataCheck}, and $PRELOADED_MODULES is `preload`. See `ReadinessOptions`.
 """
 
 import contextlib
@@ -12,11 +11,12 @@ import gc
 import json
 import os
 import sys
-from pathlib import Path
 from typing import Any, Optional
 
 import sqlalchemy
 from oslo_config import cfg
+
+from pods.load_patch import import_file, load_modules
 
 try:
     import uwsgi
@@ -28,9 +28,9 @@ else:
     if service_module not in sys.modules:
         raise ImportError("The WSGI application failed to load. See the previous error.")
 
-settings = json.loads(Path(__file__).with_suffix(".json").read_text(encoding="utf-8"))
+settings = json.loads(os.environ["READINESS_SETTINGS"])
 if service_module:
-    exec(settings.get("preload", ""), {})
+    load_modules(os.environ["PRELOADED_MODULES"])
     if uwsgi.worker_id() == 0:
         # The master process forks the workers next. Their garbage collectors would otherwise copy every shared page.
         gc.freeze()
@@ -43,8 +43,7 @@ timeouts = {"connect_timeout": settings["connectTimeoutSeconds"], "read_timeout"
 engine = sqlalchemy.create_engine(url, poolclass=sqlalchemy.pool.NullPool, connect_args=timeouts)
 last_error: Optional[str] = None
 is_read_only = False
-data_check: dict[str, Any] = {"find_data_error": lambda *_: None}
-exec(settings.get("dataCheck", ""), data_check)
+data_check = import_file(settings["dataCheck"]) if "dataCheck" in settings else None
 
 
 def exit_with(message: str) -> None:
@@ -62,14 +61,14 @@ def find_database_error() -> Optional[str]:
         with engine.connect() as connection:
             # Since MariaDB 12, the value is a name instead of a number.
             is_read_only = connection.execute(sqlalchemy.text("SELECT @@read_only")).scalar() not in (0, "OFF")
-            if message := data_check["find_data_error"](connection, conf):
+            if data_check and (message := data_check.find_data_error(connection, conf)):
                 exit_with(message)
     except Exception as error:
         return str(getattr(error, "orig", None) or type(error).__name__)
     return None
 
 
-if "dataCheck" in settings:
+if data_check:
     find_database_error()
 
 

@@ -1,13 +1,13 @@
 /** Barbican, the Key Manager service. */
 
-import { asset } from '../../../engine/asset.ts';
 import { ownServiceUrl, resolvePublicUrl } from '../../clients/api.ts';
 import { defineOpenStackService } from '../../service/define-service.ts';
 import { castellanRestrictedOptions } from '../../config/forbidden-options.ts';
 import { kek, kekOption, projectKeysScript } from './kek.ts';
+import { pythonProgram } from '../../../engine/asset.ts';
 
 const port = 9311;
-const loadPolicyScript = asset(import.meta.url, 'scripts/load_barbican_policy.py');
+const loadPolicyScript = pythonProgram(import.meta.url, 'scripts/load_barbican_policy.py');
 
 /**
  * The Barbican kind. Barbican is the OpenStack Key Manager service, which stores users' secrets encrypted in its
@@ -25,7 +25,7 @@ export const barbican = defineOpenStackService({
     port,
     wsgi: 'barbican.api.app:get_api_wsgi_script()',
     healthPath: '/healthcheck',
-    preload: loadPolicyScript,
+    preload: [loadPolicyScript],
     dataCheck: projectKeysScript,
   },
   database: { sync: ['barbican-manage', 'db', 'upgrade'], rollback: 'unsupported' },
@@ -44,7 +44,7 @@ export const barbican = defineOpenStackService({
   encryptedValues: {
     [kek.secret.id]: 'SELECT plugin_meta FROM kek_data WHERE plugin_meta IS NOT NULL AND NOT deleted',
   },
-  checks: { script: asset(import.meta.url, 'scripts/barbican_checks.py') },
+  checks: { script: pythonProgram(import.meta.url, 'scripts/barbican_checks.py') },
   restrictedOptions: [
     {
       credential: 'kek login nss_password',

@@ -3,11 +3,11 @@
  * oldest), `retired-kek-2` and so on. No Pod loads them.
  */
 
-import { asset } from '../../../engine/asset.ts';
 import type { CachedSecret, RenderContext } from '../../../engine/render-context.ts';
 import type { IniSections } from '../../config/secret-encodings.ts';
 import { defineDataKey } from '../../credentials/data-key.ts';
 import type { BaseServiceSpec } from '../../service/service-spec.ts';
+import { pythonProgram } from '../../../engine/asset.ts';
 
 const keyDirectory = '/etc/barbican/keys';
 
@@ -15,7 +15,7 @@ const keyDirectory = '/etc/barbican/keys';
  * The script for Barbican's per-project keys, which the KEK encrypts. The API's readiness check uses it to verify that
  * they can be decrypted. The `kek-rewrap` Job uses it to re-encrypt them with a new KEK.
  */
-export const projectKeysScript = asset(import.meta.url, 'scripts/project_keys.py');
+export const projectKeysScript = pythonProgram(import.meta.url, 'scripts/project_keys.py');
 
 const listNumbers = ({ digests }: CachedSecret): number[] =>
   Object.keys(digests)

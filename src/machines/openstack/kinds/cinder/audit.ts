@@ -1,13 +1,12 @@
-import { asset, withPythonModules } from '../../../engine/asset.ts';
 import type { RenderContext } from '../../../engine/render-context.ts';
 import type { StoredResource } from '../../../engine/status/stored-status.ts';
-import { volumeLockModule } from '../../patches/restore-lock.ts';
 import { relatedServiceImage } from '../../pods/images.ts';
 import { readAuditOutput, type AuditOptions } from '../../service/audit.ts';
 import { configFileMounts } from '../../pods/service-container.ts';
 import { backendSection, cinderConfigPath } from './config.ts';
 import type { CinderSpec } from './spec.ts';
 import { cinderCeph, cinderUid } from './storage.ts';
+import { pythonProgram } from '../../../engine/asset.ts';
 
 type Scope = RenderContext<CinderSpec>;
 
@@ -35,7 +34,7 @@ function readNovaVolumes(scope: Scope): string {
 
 /** Compares the volumes with their RBD images. Only Nova's audit sees the volumes of a stopped instance. */
 export const cinderAudit: AuditOptions<CinderSpec> = {
-  script: withPythonModules(volumeLockModule, asset(import.meta.url, 'scripts/audit_volumes.py')),
+  script: pythonProgram(import.meta.url, 'scripts/audit_volumes.py'),
   after: listNovas,
   settings: (scope) => {
     const { backends, rbd } = scope.cr.spec;

@@ -1,7 +1,7 @@
 /** Cinder, the Block Storage service: its API, scheduler, volume service and backup service on Ceph RBD. */
 
 import { Builtin } from '../../../../kube/object.ts';
-import { asset, shellCommand } from '../../../engine/asset.ts';
+import { asset, shellCommand, pythonProgram } from '../../../engine/asset.ts';
 import type { RenderContext } from '../../../engine/render-context.ts';
 import { instanceUserStatus, instanceUserStatusFields } from '../../ceph/instance-users.ts';
 import { middlewareSections } from '../../config/component-config.ts';
@@ -17,18 +17,17 @@ import { cleanUpJob, volumeTypesJob } from './jobs.ts';
 import { cinderRestrictedOptions } from './restricted-options.ts';
 import { cinderFields, cinderValidationRules, type CinderSpec } from './spec.ts';
 import { cinderCeph as ceph, cinderUid as uid } from './storage.ts';
-import { patchScript } from '../../patches/load.ts';
+import type { PatchName } from '../../patches/registry.ts';
 
-const loadPolicyScript = asset(import.meta.url, 'scripts/load_cinder_policy.py');
-const apiPatches = patchScript(['cinder-internal-keystone', 'cinder-restored-volumes']);
-const workerPatches = patchScript(['cinder-heartbeat', 'cinder-root-helper']);
+const loadPolicyScript = pythonProgram(import.meta.url, 'scripts/load_cinder_policy.py');
+const workerPatches: PatchName[] = ['cinder-heartbeat', 'cinder-root-helper'];
 const hasHeartbeatsScript = asset(import.meta.url, 'scripts/has_heartbeats.sh');
 
 /**
  * The requests that nova-compute sends without the token of a user: when it confirms a resize, offloads a shelved
  * instance, or completes a deletion or a reboot in the background. Source: `nova/compute/manager.py`.
  */
-const nodeRequestsScript = allowNodeRequests(
+const nodeRequests = allowNodeRequests(
   '(GET|POST|PUT|DELETE) /attachments(/detail|/ID|/ID/action)?',
   'GET /volumes/ID(/encryption)?',
   'DELETE /volumes/ID',
@@ -81,7 +80,7 @@ export const cinder = defineOpenStackService({
     port: cinderApiPort,
     wsgi: 'cinder.wsgi.api:application',
     healthPath: '/healthcheck',
-    preload: [loadPolicyScript, nodeRequestsScript, apiPatches].join('\n'),
+    preload: [loadPolicyScript, nodeRequests, 'cinder-internal-keystone', 'cinder-restored-volumes'],
   },
   workers: {
     scheduler: {
@@ -125,7 +124,7 @@ export const cinder = defineOpenStackService({
   },
   files: ceph.files,
   checks: {
-    script: asset(import.meta.url, 'scripts/cinder_checks.py'),
+    script: pythonProgram(import.meta.url, 'scripts/cinder_checks.py'),
     adminPaths: ['/v3/os-services', '/v3/scheduler-stats/get_pools', '/v3/volumes'],
   },
   restrictedOptions: [cinderRestrictedOptions, castellanRestrictedOptions],

@@ -1,7 +1,6 @@
 /** The Jobs that keep Cinder's volume types and service records in line with the spec. */
 
 import { Label } from '../../../engine/annotations.ts';
-import { asset } from '../../../engine/asset.ts';
 import type { JobInputs } from '../../../engine/checkpoint.ts';
 import { expandInstances, type ManagedResource } from '../../../engine/managed-resource.ts';
 import type { RenderContext } from '../../../engine/render-context.ts';
@@ -16,12 +15,13 @@ import { isPodNodeDown } from '../../../resources/workloads/daemon-set.ts';
 import { backendSection, cinderConfigPath, cinderHost } from './config.ts';
 import type { CinderSpec } from './spec.ts';
 import { waitingFor, withGates } from '../../../engine/gate.ts';
+import { pythonProgram } from '../../../engine/asset.ts';
 
 type Scope = RenderContext<CinderSpec>;
 /** Returns a container with the image and the configuration of Cinder. */
 type BaseContainer = (scope: Scope, name: string) => ContainerOptions;
 
-const manageRecordsScript = asset(import.meta.url, 'scripts/manage_records.py');
+const manageRecordsScript = pythonProgram(import.meta.url, 'scripts/manage_records.py');
 
 function manageRecordsJob(options: {
   readonly id: string;
@@ -42,7 +42,7 @@ function manageRecordsJob(options: {
     },
     container: (scope) => ({
       ...options.container(scope, id),
-      command: [kollaVenvBinary('python3'), '-c', manageRecordsScript, verb, cinderConfigPath, ...names(scope)],
+      command: [kollaVenvBinary('python3'), manageRecordsScript, verb, cinderConfigPath, ...names(scope)],
     }),
   });
 }

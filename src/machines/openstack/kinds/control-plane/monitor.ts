@@ -1,6 +1,5 @@
 /** The monitor, which uses the cloud as a project member and writes its result to a ConfigMap (ADR 24). */
 
-import { lazy } from '../../../../kube/memoize.ts';
 import { Builtin, type ResourceType } from '../../../../kube/object.ts';
 import { durationToSeconds } from '../../../../kube/time.ts';
 import { isImageAllowed } from '../../../engine/images.ts';
@@ -9,10 +8,10 @@ import { buildManagedObject } from '../../../engine/ownership.ts';
 import { cachedPerContext, managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
 import { dependencyUnavailable } from '../../../engine/status/dependencies.ts';
 import { readStatusCheckpoint } from '../../../engine/status/stored-status.ts';
-import { cloudsDirectory, defineAccounts, listServers, type KeystoneResource } from '../../credentials/accounts.ts';
+import { defineAccounts, listServers, type KeystoneResource } from '../../credentials/accounts.ts';
 import { readinessPath } from '../../database/database-readiness.ts';
 import { findPausingRestore } from '../../restore-state.ts';
-import { buildMonitorProgram } from '../../monitor/program.ts';
+import { monitorArguments } from '../../monitor/program.ts';
 import {
   monitorAccountName as accountName,
   monitorFailureSeconds,
@@ -74,7 +73,6 @@ const getRepairInput = cachedPerContext((scope: Scope) => {
 /** Declares the objects of the monitor. None of them affects the health of the control plane, or delays a change. */
 export function monitorResources(kinds: readonly OpenStackServiceKind[]): ManagedResource<Spec>[] {
   const services = kinds.map(({ service }) => service);
-  const getProgram = lazy(() => ({ 'monitor.py': [buildMonitorProgram(services)] }));
   const accessRules = services.flatMap(({ catalogType: service = '', checks }) =>
     (checks?.adminPaths ?? []).map((path) => ({ service, method: 'GET', path })),
   );
@@ -87,7 +85,6 @@ export function monitorResources(kinds: readonly OpenStackServiceKind[]): Manage
     },
     identity: getIdentity,
     inputs: getRepairInput,
-    files: getProgram,
   });
   const prerequisites = [
     ingressNetworkPolicy<Spec>(monitorId),
@@ -109,7 +106,7 @@ export function monitorResources(kinds: readonly OpenStackServiceKind[]): Manage
     },
     image: (scope) => getIdentity(scope)?.image ?? '',
     config: accounts.digest,
-    pod: (scope) => buildPodSpec(scope, accounts.mount(scope)),
+    pod: (scope) => buildPodSpec(scope, accounts.mount(scope), monitorArguments(services)),
   });
   const gate = waitingFor<Spec>('monitor-inputs', ({ scope, action }) => {
     const awaited =
@@ -209,7 +206,7 @@ function describeService(scope: Scope, kind: OpenStackServiceKind) {
   return { name, type, usesMessaging, apis, roles: isKeystone ? undefined : registration.roles };
 }
 
-function buildPodSpec(scope: Scope, config: ContainerMount) {
+function buildPodSpec(scope: Scope, config: ContainerMount, args: readonly string[]) {
   const probe = (path: string) => ({ httpGet: { path, port: metricsPort, scheme: 'HTTP' }, timeoutSeconds: 5 });
   const [identity, result] = [getIdentity(scope), managedResourceName(scope, monitorResultId)];
   // Keystone has accepted these settings. A selector of the control plane may still be held.
@@ -219,7 +216,7 @@ function buildPodSpec(scope: Scope, config: ContainerMount) {
     image: identity?.image ?? '',
     user: keystoneUid,
     servers: identity ? listServers(identity.keystone) : [],
-    command: [kollaVenvBinary('python3'), '-u', '-Wignore', `${cloudsDirectory}/monitor.py`],
+    command: [kollaVenvBinary('python3'), '-u', '-Wignore', ...args],
     env: { RESULT_CONFIG_MAP: result, METRICS_PORT: String(metricsPort) },
     caBundle: identity && getCABundle(scope, identity.keystone),
     mounts: [config, { path: '/tmp', empty: true }],

@@ -4,7 +4,6 @@
  */
 
 import { Builtin } from '../../../../kube/object.ts';
-import { asset } from '../../../engine/asset.ts';
 import { type FileTemplates, type ManagedResource, unneeded } from '../../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
 import { relatedServiceImage } from '../../pods/images.ts';
@@ -20,6 +19,7 @@ import {
 } from '../../../resources/pods/pod-spec.ts';
 import type { DesignateSpec } from './spec.ts';
 import { usesIPv6 } from '../../../resources/network/ip-family.ts';
+import { pythonProgram } from '../../../engine/asset.ts';
 
 type Scope = RenderContext<DesignateSpec>;
 
@@ -33,8 +33,8 @@ const keyPath = `/etc/designate/${keyId}`;
 const bindConfigPath = '/etc/designate/named.conf';
 const bindDirectory = '/var/lib/named';
 
-const bindScript = asset(import.meta.url, 'scripts/run_bind.py');
-const relayScript = asset(import.meta.url, 'scripts/relay.py');
+const bindScript = pythonProgram(import.meta.url, 'scripts/run_bind.py');
+const relayScript = pythonProgram(import.meta.url, 'scripts/relay.py');
 
 /** The TSIG key with which the relay signs its requests. Any 44 letters and digits are valid base64. */
 export const dnsKeySecret = generatedSecret<DesignateSpec>({
@@ -112,7 +112,7 @@ export function udpListenerProbe(port: number) {
 
 /** Returns the BIND container. It has no credential of the database, the broker, Keystone or the HTTP proxy. */
 export function bindContainer(scope: Scope): AdditionalContainer {
-  const run = (...args: string[]) => [kollaVenvBinary('python3'), '-c', bindScript, catalogZone, ...args];
+  const run = (...args: string[]) => [kollaVenvBinary('python3'), bindScript, catalogZone, ...args];
   const accepted = scope.checkpoint.handledRequests['acceptedData'];
   const proxy = httpProxyOf(scope.cr);
   return {
@@ -148,7 +148,7 @@ export function relayContainer(scope: Scope, image: string): AdditionalContainer
   return {
     name: 'relay',
     image,
-    command: [kollaVenvBinary('python3'), '-c', relayScript, String(dnsPort), servers, String(dnsPort), keyPath],
+    command: [kollaVenvBinary('python3'), relayScript, String(dnsPort), servers, String(dnsPort), keyPath],
     servers: [],
     mounts: [{ path: keyPath, secret: managedResourceName(scope, 'config'), file: keyId }],
     readiness: udpListenerProbe(dnsPort),

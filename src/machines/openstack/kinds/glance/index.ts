@@ -1,12 +1,11 @@
 /** Glance, the Image service, which stores images on a volume, in Ceph or in S3. */
 
-import { asset } from '../../../engine/asset.ts';
 import { getServiceDatabase, databaseConfigSection } from '../../database/database.ts';
 import { defineOpenStackService } from '../../service/define-service.ts';
 import { castellanRestrictedOptions } from '../../config/forbidden-options.ts';
 import { barbicanClientSection } from '../../clients/key-manager.ts';
 import { desiredRelease } from '../../upgrade/releases.ts';
-import { kollaVenvBinary, relaxedGcScript } from '../../pods/service-container.ts';
+import { kollaVenvBinary } from '../../pods/service-container.ts';
 import { glanceRestrictedOptions } from './restricted-options.ts';
 import { importEnv, importPreload, importSections } from './image-import.ts';
 import { glanceS3, s3ApiEnv, s3Files, s3Policy } from './s3.ts';
@@ -19,13 +18,13 @@ import {
   storeMountedFiles,
   storeSections,
 } from './stores.ts';
-import { patchScript } from '../../patches/load.ts';
 import { glanceEgressPolicy } from './egress.ts';
 import { cacheConfigSection } from '../../clients/cache.ts';
+import { pythonProgram } from '../../../engine/asset.ts';
 
 const port = 9292;
 
-const glanceStatusScript = asset(import.meta.url, 'scripts/glance_status.py');
+const glanceStatusScript = pythonProgram(import.meta.url, 'scripts/glance_status.py');
 
 /**
  * Returns the command that runs `glance-status`.
@@ -35,10 +34,10 @@ const glanceStatusScript = asset(import.meta.url, 'scripts/glance_status.py');
  */
 function glanceStatusCommand(release: string): readonly string[] {
   if (release !== '2026.2') return [kollaVenvBinary('glance-status')];
-  return [kollaVenvBinary('python3'), '-c', glanceStatusScript];
+  return [kollaVenvBinary('python3'), glanceStatusScript];
 }
 
-const syncDatabaseScript = asset(import.meta.url, 'scripts/sync_database.py');
+const syncDatabaseScript = pythonProgram(import.meta.url, 'scripts/sync_database.py');
 
 /**
  * Wraps `glance-manage … db_sync` in a script that also loads Glance's metadata definitions (metadefs). Returns any
@@ -46,7 +45,7 @@ const syncDatabaseScript = asset(import.meta.url, 'scripts/sync_database.py');
  */
 function withMetadataDefinitions(command: readonly string[]): readonly string[] {
   if (command.at(-1) !== 'db_sync') return command;
-  return [kollaVenvBinary('python3'), '-c', relaxedGcScript + syncDatabaseScript, ...command];
+  return [kollaVenvBinary('python3'), syncDatabaseScript, ...command];
 }
 
 /** The Glance kind. Glance is the OpenStack Image service, which stores the disk images that instances boot from. */
@@ -66,13 +65,12 @@ export const glance = defineOpenStackService({
     wsgi: 'glance.wsgi.api:application',
     healthPath: '/healthcheck',
     hasLongTransfers: true,
-    preload: (spec) =>
-      [
-        patchScript(['access-rules']),
-        spec.httpProxy && patchScript(['glance-http-proxy']),
-        (spec.rbd ?? spec.s3) && patchScript(['glance-foreign-images']),
-        importPreload(spec),
-      ].join(''),
+    preload: (spec) => [
+      'access-rules',
+      ...(spec.httpProxy ? (['glance-http-proxy'] as const) : []),
+      ...((spec.rbd ?? spec.s3) ? (['glance-foreign-images'] as const) : []),
+      ...importPreload(spec),
+    ],
     mountedFiles: (scope) => ({ ...storeMountedFiles(scope), ...s3Policy.mountedFiles(scope.cr.spec) }),
     container: (scope, defaults) => {
       const env = { ...defaults.env, ...s3ApiEnv(scope), ...importEnv(scope, port) };
@@ -108,7 +106,7 @@ export const glance = defineOpenStackService({
       cache: cacheConfigSection(scope),
     }),
   },
-  checks: { script: asset(import.meta.url, 'scripts/glance_checks.py') },
+  checks: { script: pythonProgram(import.meta.url, 'scripts/glance_checks.py') },
   restrictedOptions: [glanceRestrictedOptions, castellanRestrictedOptions],
   steps: ({ SecretsReady, ...steps }) => ({
     SecretsReady: {

@@ -1,13 +1,12 @@
 /** The S3 store of Glance, and the Deployment that checks it (ADR 14). */
 
 import { parseQuantity } from '../../../../kube/quantity.ts';
-import { asset, withPythonModules } from '../../../engine/asset.ts';
 import type { FileTemplates } from '../../../engine/managed-resource.ts';
 import type { RenderContext } from '../../../engine/render-context.ts';
 import type { SecretValueRef } from '../../../engine/secret-template.ts';
 import type { IniSections } from '../../config/secret-encodings.ts';
 import { imageFor } from '../../pods/images.ts';
-import { defineStorageCheck, withCheckLoop } from '../../service/storage-check.ts';
+import { defineStorageCheck } from '../../service/storage-check.ts';
 import type { CheckFailure } from '../../../resources/workloads/check-failure.ts';
 import { desiredRelease } from '../../upgrade/releases.ts';
 import { secretDigest, userSecret } from '../../../resources/data/secret.ts';
@@ -16,6 +15,7 @@ import { checkStorageChange } from '../../ceph/storage-change.ts';
 import { imageLocations } from './locations.ts';
 import { glanceUid, type GlanceSpec } from './spec.ts';
 import { definePolicyDefaults } from '../../service/policy.ts';
+import { pythonProgram } from '../../../engine/asset.ts';
 
 type Scope = RenderContext<GlanceSpec>;
 type S3Spec = NonNullable<GlanceSpec['s3']>;
@@ -119,9 +119,6 @@ export function s3ApiEnv(scope: Scope): Record<string, string> | undefined {
   return scope.cr.spec.s3 && { ...checksumEnv, OS_S3__S3_STORE_LARGE_OBJECT_SIZE: threshold };
 }
 
-/** The Python module `s3_client`, for `withPythonModules`. It needs `s3ClientEnv` and `s3MountedFiles`. */
-export const s3ClientModule = { s3_client: asset(import.meta.url, 'scripts/s3_client.py') };
-
 export function s3ClientEnv(scope: Scope, caFiles = acceptedCAFiles(scope)): NonNullable<ContainerOptions['env']> {
   const { s3 } = scope.cr.spec;
   if (s3 === undefined) return {};
@@ -176,9 +173,7 @@ const causes: Readonly<Record<number, (s3: S3Spec) => CheckFailure>> = {
 
 const checkEnv = (scope: Scope) => s3ClientEnv(scope, requestedCAFiles(scope));
 
-export const s3CheckScript = withCheckLoop(
-  withPythonModules(s3ClientModule, asset(import.meta.url, 'scripts/check_s3.py')),
-);
+export const s3CheckScript = pythonProgram(import.meta.url, 'scripts/check_s3.py');
 
 /** The Secret of the S3 store, and the Deployment `-s3-check`. Glance's own health check does not contact S3. */
 export const glanceS3 = defineStorageCheck<GlanceSpec>({

@@ -1,6 +1,5 @@
 /** The stores that hold Glance's images: a PersistentVolumeClaim, a Ceph pool or an S3 bucket. */
 
-import { asset, withPythonModules } from '../../../engine/asset.ts';
 import { selectorLabels } from '../../../engine/ownership.ts';
 import { managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
 import type { AuditOptions } from '../../service/audit.ts';
@@ -11,8 +10,9 @@ import type { IniSections } from '../../config/secret-encodings.ts';
 import { parseQuantity } from '../../../../kube/quantity.ts';
 import { importMethods, isConvertedToRaw } from './image-import.ts';
 import { imageLocations } from './locations.ts';
-import { glanceS3, s3ClientEnv, s3ClientModule, s3MountedFiles, s3Sections } from './s3.ts';
+import { glanceS3, s3ClientEnv, s3MountedFiles, s3Sections } from './s3.ts';
 import { glanceUid, usesFileStore, type GlanceSpec as Spec } from './spec.ts';
+import { pythonProgram } from '../../../engine/asset.ts';
 
 export const glanceConfigPath = '/etc/glance/glance-api.conf';
 export const imageVolumePath = '/var/lib/glance';
@@ -31,7 +31,7 @@ export function storeMountedFiles(scope: RenderContext<Spec>): Readonly<Record<s
 }
 
 export const glanceAudit: AuditOptions<Spec> = {
-  script: withPythonModules(s3ClientModule, asset(import.meta.url, 'scripts/audit_images.py')),
+  script: pythonProgram(import.meta.url, 'scripts/audit_images.py'),
   settings: ({ cr: { spec } }) => ({
     config: glanceConfigPath,
     ...(spec.rbd && { rbd: { user: spec.rbd.user, pool: spec.rbd.pool } }),

@@ -1,10 +1,8 @@
 /** Heat, the Orchestration service: its API, which also serves the CloudFormation API, and its engine. */
 
-import { asset } from '../../../engine/asset.ts';
 import { managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
 import { domainPasswordSecretId } from '../../service/catalog.ts';
 import { describeExistingDatabase } from '../../database/database.ts';
-import { databaseScriptCommand } from '../../database/database-script.ts';
 import type { BaseServiceSpec } from '../../service/service-spec.ts';
 import { defineOpenStackService } from '../../service/define-service.ts';
 import { middlewareSections } from '../../config/component-config.ts';
@@ -12,13 +10,17 @@ import { getKeystoneRegion, keystoneAuthOptions, keystoneDependencyUrl } from '.
 import { imageTagRequiredRules } from '../../pods/images.ts';
 import { messagingProbePorts, type MessagingSpec } from '../../clients/messaging.ts';
 import { serviceEgressPolicy } from '../../service/egress.ts';
-import { tcpConnectedProbes, withRelaxedPythonGc } from '../../pods/service-container.ts';
+import { tcpConnectedProbes, withRelaxedPythonGc, kollaVenvBinary } from '../../pods/service-container.ts';
 import { generatedSecret, passwordGenerator } from '../../../resources/data/secret.ts';
 import { apiCAFileOption } from '../../tls/api-tls.ts';
 import { iniTemplate, type IniSections } from '../../config/secret-encodings.ts';
+import { pythonProgram } from '../../../engine/asset.ts';
 
-const loadPolicyScript = asset(import.meta.url, 'scripts/load_heat_policy.py');
-const purgeEngineRecords = databaseScriptCommand(asset(import.meta.url, 'scripts/purge_engine_records.py'));
+const loadPolicyScript = pythonProgram(import.meta.url, 'scripts/load_heat_policy.py');
+const purgeEngineRecords = [
+  kollaVenvBinary('python3'),
+  pythonProgram(import.meta.url, 'scripts/purge_engine_records.py'),
+];
 const configPath = '/etc/heat/heat.conf';
 
 /** Heat creates a project in this domain for each stack, and a user for each resource that receives signals. */
@@ -100,7 +102,7 @@ export const heat = defineOpenStackService({
     port: 8004,
     wsgi: 'heat.wsgi.api:application',
     healthPath: '/healthcheck',
-    preload: loadPolicyScript,
+    preload: [loadPolicyScript],
     mountedFiles: () => ({ [`/etc/heat/${pasteFile}`]: pasteFile }),
     // The query string of a signal URL is a credential, so it must not appear in the access log.
     container: (_, { command }) => ({ command: [...command, '--route', `^${cfnPath}/ donotlog:`] }),
@@ -139,7 +141,7 @@ export const heat = defineOpenStackService({
   config: { [configPath]: heatSections },
   optionReaders: { [middlewareSections]: ['api'] },
   files: () => ({ [pasteFile]: pasteConfig }),
-  checks: { script: asset(import.meta.url, 'scripts/heat_checks.py') },
+  checks: { script: pythonProgram(import.meta.url, 'scripts/heat_checks.py') },
   dashboard: {
     subject: 'orchestration',
     module: 'heat_dashboard',

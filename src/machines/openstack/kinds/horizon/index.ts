@@ -6,7 +6,6 @@
 import type { V1PodSpec } from '@kubernetes/client-node';
 import * as z from 'zod';
 import { Builtin } from '../../../../kube/object.ts';
-import { asset } from '../../../engine/asset.ts';
 import type { FileTemplates } from '../../../engine/managed-resource.ts';
 import { managedResourceName, secretContentDigest, type RenderContext } from '../../../engine/render-context.ts';
 import { apiEndpointColumn, apiService, apiStatusFields, buildApiStatus, ownServiceUrl } from '../../clients/api.ts';
@@ -18,7 +17,7 @@ import { configFileMounts, kollaVenvBinary } from '../../pods/service-container.
 import type { ServiceDescriptor } from '../../service/service-descriptor.ts';
 import { commonServiceDependencies, releaseMatchesImageRules } from '../../config/spec-fields.ts';
 import { servicePodDefaults } from '../../clients/timeouts.ts';
-import { renderUwsgiConfig, uwsgiContainerOptions, uwsgiStartupFiles } from '../../service/uwsgi.ts';
+import { renderUwsgiConfig, uwsgiContainerOptions } from '../../service/uwsgi.ts';
 import { drainTimeoutSeconds } from '../../../resources/pods/connection-draining.ts';
 import { ingressNetworkPolicy } from '../../../resources/network/network-policy.ts';
 import { podDisruptionBudget } from '../../../resources/workloads/pdb.ts';
@@ -32,10 +31,12 @@ import { horizonSpec, type HorizonSpec } from './spec.ts';
 import { openStackOperator } from '../../operator.ts';
 import { egressNetworkPolicy } from '../../../resources/network/egress-policy.ts';
 import { patchConditions } from '../../service/patch-check.ts';
-import { withDisabledPatches } from '../../patches/load.ts';
+import { disabledPatchesEnv } from '../../patches/load.ts';
 import { httpProxySecrets, withHttpProxy } from '../../clients/http-proxy.ts';
 import { caBundleSecrets, getCABundle } from '../../clients/site-cas.ts';
 import { defineKindWithOverrides } from '../../../resources/pods/override-check.ts';
+import { pythonProgram } from '../../../engine/asset.ts';
+import { importableEnv } from '../../../engine/programs.ts';
 
 type Scope = RenderContext<HorizonSpec>;
 
@@ -44,10 +45,9 @@ const workload = 'web';
 const secretKeysId = 'secret-keys';
 const configDirectory = '/etc/horizon';
 const wsgiModule = 'openstack_dashboard.wsgi';
-const localSettingsScript = asset(import.meta.url, 'scripts/local_settings.py');
-const signOutScript = asset(import.meta.url, 'scripts/sign_out.py');
-const preloadScript = asset(import.meta.url, 'scripts/preload.py');
-const buildStaticFilesScript = asset(import.meta.url, 'scripts/build_static_files.py');
+const localSettingsScript = pythonProgram(import.meta.url, 'scripts/local/local_settings.py');
+const preloadScript = pythonProgram(import.meta.url, 'scripts/local/preload.py');
+const buildStaticFilesScript = pythonProgram(import.meta.url, 'scripts/build_static_files.py');
 
 const service: ServiceDescriptor = {
   name: 'horizon',
@@ -58,7 +58,7 @@ const service: ServiceDescriptor = {
   usesApiVolume: () => false,
   hasAudit: () => false,
   rollback: 'supported',
-  checks: { script: asset(import.meta.url, 'scripts/horizon_checks.py') },
+  checks: { script: pythonProgram(import.meta.url, 'scripts/horizon_checks.py') },
   restrictedOptions: [],
   controlPlane: {
     readsPublicUrl: true,
@@ -73,11 +73,6 @@ function configFiles(scope: Scope): FileTemplates {
   const server = { module: `${wsgiModule}:application`, port, handlesLargeTransfers: true };
   return {
     'uwsgi.ini': renderUwsgiConfig(scope, server, scope.cr.spec),
-    ...uwsgiStartupFiles,
-    '__init__.py': ['pass\n'],
-    'local_settings.py': [localSettingsScript],
-    'preload.py': [preloadScript],
-    'sign_out.py': [signOutScript],
     'settings.json': [renderSettings(scope)],
   };
 }
@@ -99,20 +94,19 @@ function buildPodSpec(scope: Scope): V1PodSpec {
     directory: configDirectory,
     port,
     healthPaths: { startupPath: '/auth/login/' },
-    hasDatabase: false,
     workers: { memoryMiB: 256 },
   });
-  // These files form the Python package `local`. Horizon imports its settings from the first package with that name on
-  // the Python path.
-  const settingsFiles = ['__init__.py', 'local_settings.py', 'preload.py', 'sign_out.py', 'settings.json'];
+  const settingsPath = `${configDirectory}/settings.json`;
   const shared = {
     image: imageFor(scope, service.image),
-    env: { PYTHONPATH: configDirectory, HOME: '/tmp', ...withDisabledPatches(scope) },
+    env: {
+      ...importableEnv(localSettingsScript),
+      HORIZON_SETTINGS: settingsPath,
+      HOME: '/tmp',
+      ...disabledPatchesEnv(scope),
+    },
     mounts: [
-      ...configFileMounts(
-        scope,
-        Object.fromEntries(settingsFiles.map((file) => [`${configDirectory}/local/${file}`, file])),
-      ),
+      ...configFileMounts(scope, { [settingsPath]: 'settings.json' }),
       { path: keyDirectory, secret: managedResourceName(scope, secretKeysId) },
     ],
     requests: { ...server.requests },
@@ -123,10 +117,10 @@ function buildPodSpec(scope: Scope): V1PodSpec {
     ...shared,
     name: service.name,
     user: service.uid,
-    command: [...server.command, '--import', 'local.preload', '--static-map', `/static=${staticDirectory}`],
+    command: [...server.command, '--import', preloadScript, '--static-map', `/static=${staticDirectory}`],
     mounts: [...shared.mounts, ...server.mounts],
     initContainers: [
-      { ...shared, name: 'static-files', command: [kollaVenvBinary('python3'), '-c', buildStaticFilesScript] },
+      { ...shared, name: 'static-files', command: [kollaVenvBinary('python3'), buildStaticFilesScript] },
     ],
   });
 }

@@ -26,7 +26,7 @@ const passwordConfig = {
 const textFormatter = { format: '%(asctime)s %(process)d %(levelname)s %(name)s %(message)s' };
 const jsonFormatter = { '()': 'oslo_log.formatters.JSONFormatter' };
 
-/** Returns the content of `settings.json`, which `scripts/local_settings.py` reads. */
+/** Returns the content of `settings.json`, which `scripts/local/local_settings.py` reads. */
 export function renderSettings(scope: Scope): string {
   const { spec } = scope.cr;
   const cinder: ResolvedDependency<{ readonly backup?: object }> | undefined =

@@ -4,9 +4,9 @@ import * as z from 'zod';
 import { omitUndefined } from '../../../../kube/object.ts';
 import type { ExtraConfigEntry } from '../../config/oslo-config.ts';
 import type { IniSections } from '../../config/secret-encodings.ts';
-import { patchScript } from '../../patches/load.ts';
 import { durationField } from '../../../resources/field-validation.ts';
 import { durationToSeconds } from '../../../../kube/time.ts';
+import type { PatchName } from '../../patches/registry.ts';
 
 const integerField = (max: number) => z.int().min(1).max(max);
 
@@ -59,9 +59,6 @@ export type AccountSecuritySpec = z.output<z.ZodObject<typeof accountSecurityFie
   readonly extraConfig: readonly ExtraConfigEntry[];
 };
 
-const exemptPasswordsScript = patchScript(['keystone-password-exemption']);
-const enableTotpScript = patchScript(['keystone-totp']);
-
 /** Returns true if a field or `extraConfig` sets a policy from which the operator's accounts must be exempt. */
 export function hasAccountPolicy({ passwordPolicy, lockoutPolicy, extraConfig }: AccountSecuritySpec): boolean {
   return (
@@ -70,9 +67,10 @@ export function hasAccountPolicy({ passwordPolicy, lockoutPolicy, extraConfig }:
   );
 }
 
-/** Returns the Python source that the API runs for these fields before it accepts requests. */
-export function accountSecurityPreload(spec: AccountSecuritySpec): string {
-  return (hasAccountPolicy(spec) ? exemptPasswordsScript : '') + (spec.totpEnabled === true ? enableTotpScript : '');
+/** Returns the patches that the API loads for these fields before it accepts requests. */
+export function accountSecurityPreload(spec: AccountSecuritySpec): PatchName[] {
+  const patches: PatchName[] = hasAccountPolicy(spec) ? ['keystone-password-exemption'] : [];
+  return spec.totpEnabled === true ? [...patches, 'keystone-totp'] : patches;
 }
 
 /** Returns the sections of `keystone.conf` for these fields. */

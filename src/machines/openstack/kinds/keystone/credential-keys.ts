@@ -5,11 +5,11 @@
  * the retired keys therefore have negative numbers.
  */
 
-import { asset } from '../../../engine/asset.ts';
 import type { FileTemplates } from '../../../engine/managed-resource.ts';
 import { managedResourceName, type CachedSecret, type RenderContext } from '../../../engine/render-context.ts';
 import { defineDataKey } from '../../credentials/data-key.ts';
 import type { BaseServiceSpec } from '../../service/service-spec.ts';
+import { pythonProgram } from '../../../engine/asset.ts';
 
 type Scope = RenderContext<BaseServiceSpec>;
 
@@ -42,7 +42,7 @@ export const credentialKeys = defineDataKey({
   retire: (live) => ({ [Math.min(oldEntry, ...listNumbers(live)) - 1]: String(oldEntry) }),
   job: {
     id: 'key-rewrap',
-    script: asset(import.meta.url, 'scripts/rewrap_credentials.py'),
+    script: pythonProgram(import.meta.url, 'scripts/rewrap_credentials.py'),
     argument: `${credentialKeyDirectory}/${oldEntry}`,
     keyDirectory: credentialKeyDirectory,
   },

@@ -4,7 +4,6 @@
  * affects Ready, because local users and the other services work without the external servers.
  */
 
-import { asset, withPythonModules } from '../../../engine/asset.ts';
 import type { ConditionInput } from '../../../engine/kind.ts';
 import type { FileTemplates, ManagedResource, ResourceObservation } from '../../../engine/managed-resource.ts';
 import { cachedPerContext, type RenderContext } from '../../../engine/render-context.ts';
@@ -15,7 +14,6 @@ import { getDatabaseInstanceID } from '../../database/database.ts';
 import type { BaseServiceSpec } from '../../service/service-spec.ts';
 import { keystoneAdminPasswordRef, keystoneApiPort, keystoneUid, type KeystoneSpec } from '../../clients/identity.ts';
 import { imageFor } from '../../pods/images.ts';
-import { withKeystoneClient } from '../../clients/keystone-client-script.ts';
 import { configFileMounts, kollaVenvBinary } from '../../pods/service-container.ts';
 import { findUnsettled } from '../../../resources/unsettled.ts';
 import { optionalWorkload } from '../../../resources/optional-resource.ts';
@@ -24,8 +22,8 @@ import { isPodTerminating, listComponentPods } from '../../../resources/pods/pod
 import { secretDigest } from '../../../resources/data/secret.ts';
 import { deploymentResource } from '../../../resources/workloads/workload.ts';
 import { apiCABundleEnv } from '../../tls/api-tls.ts';
-import { ldapProbeModule } from '../../patches/registry.ts';
 import { waitingFor, withGates, observeResource } from '../../../engine/gate.ts';
+import { pythonProgram } from '../../../engine/asset.ts';
 
 /** Maps the tens digit of an exit code of `check_identity.py` to the cause of the failure. */
 const causes = { 1: 'unreachable', 2: 'rejected', 3: 'misconfigured', 4: 'mappingFailed', 5: 'degraded' } as const;
@@ -60,9 +58,7 @@ export interface IdentityCheck<Spec> {
 
 type CheckSpec = BaseServiceSpec & KeystoneSpec;
 
-export const checkScript = withKeystoneClient(
-  withPythonModules(ldapProbeModule, asset(import.meta.url, 'scripts/check_identity.py')),
-);
+export const checkScript = pythonProgram(import.meta.url, 'scripts/check_identity.py');
 const settingsPath = '/etc/keystone/check.json';
 
 /** Returns the JSON text of `settings` with the additional field `secret`. `settings` must not be empty. */
@@ -118,7 +114,7 @@ function defineCheck<Spec extends CheckSpec>(check: IdentityCheck<Spec>) {
         name: id,
         image: imageFor(scope, 'keystone'),
         user: keystoneUid,
-        command: [kollaVenvBinary('python3'), '-u', '-Wignore', '-c', checkScript, check.type, settingsPath],
+        command: [kollaVenvBinary('python3'), '-u', '-Wignore', checkScript, check.type, settingsPath],
         servers: [],
         env: {
           OS_AUTH_URL: `${ownServiceUrl(scope, 'api', keystoneApiPort)}/v3`,

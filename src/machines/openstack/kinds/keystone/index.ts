@@ -1,7 +1,6 @@
 /** Keystone, the Identity service, with its Fernet keys and the bootstrap Job. */
 
 import * as z from 'zod';
-import { asset } from '../../../engine/asset.ts';
 import { managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
 import type { StoredResource } from '../../../engine/status/stored-status.ts';
 import { resolvePublicUrl, type ApiEndpointSpec } from '../../clients/api.ts';
@@ -16,7 +15,6 @@ import { defineOpenStackService } from '../../service/define-service.ts';
 import { extraConfigRule } from '../../config/extra-config.ts';
 import { optionName } from '../../config/forbidden-options.ts';
 import { identityCatalogType, keystoneAdminPasswordRef, keystoneApiPort, keystoneUid } from '../../clients/identity.ts';
-import { withKeystoneClient } from '../../clients/keystone-client-script.ts';
 import { kollaVenvBinary, withRelaxedPythonGc } from '../../pods/service-container.ts';
 import { patternStringField, secretNameField } from '../../../resources/field-validation.ts';
 import { getRepairInput } from '../../service/catalog.ts';
@@ -58,8 +56,8 @@ import {
 } from './oidc.ts';
 import { keystoneRestrictedOptions } from './restricted-options.ts';
 import { withLogLevels } from './log-levels.ts';
-import { patchScript } from '../../patches/load.ts';
 import { cacheConfigSection } from '../../clients/cache.ts';
+import { pythonProgram } from '../../../engine/asset.ts';
 
 /**
  * Defaults for the `[token]` section: how long a token is valid, and how long services can still fetch it after it
@@ -106,10 +104,8 @@ type Spec = ServiceSpec<typeof fields>;
 
 const checks = identityChecks<Spec>([ldapCheck, oidcCheck, objectStoreCheck]);
 
-const bootstrapScript = withKeystoneClient(asset(import.meta.url, 'scripts/bootstrap.py'));
-const loadPolicyScript = asset(import.meta.url, 'scripts/load_keystone_policy.py');
-const tokenPatchesScript = patchScript(['access-rules', 'keystone-revoke-chain']);
-const escapeAlembicUrlScript = patchScript(['alembic-database-url']);
+const bootstrapScript = pythonProgram(import.meta.url, 'scripts/bootstrap.py');
+const loadPolicyScript = pythonProgram(import.meta.url, 'scripts/load_keystone_policy.py');
 
 /**
  * The Keystone kind. Keystone is the OpenStack Identity service, which authenticates the callers of all other services
@@ -151,7 +147,13 @@ export const keystone = defineOpenStackService({
     // Keystone is not thread-safe, and must never run with more than one thread per process.
     isSingleThreaded: true,
     workers: { minimum: 4, memoryMiB: 96 },
-    preload: (spec) => loadPolicyScript + tokenPatchesScript + accountSecurityPreload(spec) + ldapPreload(spec),
+    preload: (spec) => [
+      loadPolicyScript,
+      'access-rules',
+      'keystone-revoke-chain',
+      ...accountSecurityPreload(spec),
+      ...ldapPreload(spec),
+    ],
     mountedFiles: ({ cr }) => ({
       ...keyRotationMountedFiles,
       ...ldapMountedFiles(cr.spec),
@@ -176,7 +178,7 @@ export const keystone = defineOpenStackService({
     container: (scope, base) => ({
       // Mount the Fernet keys, because `keystone-status` loads the token provider, which exits without them.
       ...withKeyMounts(scope, base),
-      command: withRelaxedPythonGc(base.command, escapeAlembicUrlScript),
+      command: withRelaxedPythonGc(base.command, ['alembic-database-url']),
     }),
   },
   housekeeping: ({ before }) => {
@@ -225,7 +227,6 @@ export const keystone = defineOpenStackService({
     }),
   },
   files: (scope) => ({
-    'bootstrap.py': [bootstrapScript],
     ...keyRotationFiles(scope),
     ...ldapFiles(scope.cr.spec),
     ...oidcFiles(scope),
@@ -235,7 +236,7 @@ export const keystone = defineOpenStackService({
   }),
   encryptedValues: { [credentialKeys.secret.id]: 'SELECT encrypted_blob FROM credential' },
   checks: {
-    script: asset(import.meta.url, 'scripts/keystone_checks.py'),
+    script: pythonProgram(import.meta.url, 'scripts/keystone_checks.py'),
     adminPaths: ['/v3/services', '/v3/endpoints', '/v3/users', '/v3/projects', '/v3/role_assignments'],
   },
   restrictedOptions: [keystoneRestrictedOptions],
@@ -277,7 +278,7 @@ export const keystone = defineOpenStackService({
             const base = container(scope, 'bootstrap', ['keystone-manage']);
             return {
               ...base,
-              command: [kollaVenvBinary('python3'), '/etc/keystone/bootstrap.py', ...withRelaxedPythonGc(base.command)],
+              command: [kollaVenvBinary('python3'), bootstrapScript, ...withRelaxedPythonGc(base.command)],
               env: {
                 OS_BOOTSTRAP_PASSWORD: adminPasswordRef(scope),
                 OS_BOOTSTRAP_REGION_ID: scope.cr.spec.region,
@@ -285,15 +286,7 @@ export const keystone = defineOpenStackService({
                 OS_BOOTSTRAP_PUBLIC_URL: resolvePublicUrl(scope.cr.spec, url(scope)),
                 ...apiCABundleEnv(scope),
               },
-              mounts: [
-                ...base.mounts,
-                {
-                  path: '/etc/keystone/bootstrap.py',
-                  secret: managedResourceName(scope, 'config'),
-                  file: 'bootstrap.py',
-                },
-                ...keyMounts(scope),
-              ],
+              mounts: [...base.mounts, ...keyMounts(scope)],
             };
           },
         }),

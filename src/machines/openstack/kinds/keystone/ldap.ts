@@ -8,8 +8,8 @@ import { jsonWithSecret, type IdentityCheck } from './identity-check.ts';
 import { isEncryptionUndecided, type LdapDomain } from './ldap-spec.ts';
 import { iniTemplate, type IniSections } from '../../config/secret-encodings.ts';
 import { passwordsUnencrypted } from '../../config/security-risks.ts';
-import { patchScript } from '../../patches/load.ts';
 import { withReport } from '../../../resources/refinement.ts';
+import type { PatchName } from '../../patches/registry.ts';
 
 export interface LdapSpec {
   readonly ldap?: readonly LdapDomain[] | undefined;
@@ -22,8 +22,6 @@ const caFile = { key: 'ldap-ca.pem', path: '/etc/keystone/ldap-ca.pem' };
  * Keep the LDAP timeouts short. A waiting request blocks one of the few API processes, which also serve local users.
  */
 const timeoutSeconds = { connect: 5, request: 10 };
-
-const failoverScript = patchScript(['keystone-ldap-failover']);
 
 const listDomains = ({ ldap = [] }: LdapSpec) => ldap;
 const configFileName = ({ domain }: LdapDomain): string => `keystone.${domain}.conf`;
@@ -170,9 +168,9 @@ export function withLdapTimeout(spec: LdapSpec, api: ContainerOptions): Containe
   return { ...api, env: { ...api.env, LDAPTIMEOUT: String(timeoutSeconds.request) } };
 }
 
-/** Returns the Python source that the API runs for the LDAP domains before it accepts requests. */
-export function ldapPreload(spec: LdapSpec): string {
-  return listDomains(spec).length > 0 ? failoverScript : '';
+/** Returns the patches that the API loads for the LDAP domains before it accepts requests. */
+export function ldapPreload(spec: LdapSpec): PatchName[] {
+  return listDomains(spec).length > 0 ? ['keystone-ldap-failover'] : [];
 }
 
 /** The check behind the `LDAPAvailable` condition. */

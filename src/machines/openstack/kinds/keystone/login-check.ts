@@ -1,16 +1,15 @@
 /** The init container of the API Pods that prepares the database for LDAP domains and account policies. */
 
 import { omitUndefined } from '../../../../kube/object.ts';
-import { asset } from '../../../engine/asset.ts';
 import type { RenderContext } from '../../../engine/render-context.ts';
 import { getDatabaseInstanceID } from '../../database/database.ts';
-import { withKeystoneClient } from '../../clients/keystone-client-script.ts';
 import { kollaVenvBinary } from '../../pods/service-container.ts';
 import type { ContainerOptions, PodScheduling } from '../../../resources/pods/pod-spec.ts';
 import { hasAccountPolicy, type AccountSecuritySpec } from './account-security.ts';
 import type { LdapSpec } from './ldap.ts';
+import { pythonProgram } from '../../../engine/asset.ts';
 
-const loginCheckScript = withKeystoneClient(asset(import.meta.url, 'scripts/check_login.py'));
+const loginCheckScript = pythonProgram(import.meta.url, 'scripts/check_login.py');
 
 /**
  * Adds an init container that exempts the operator's existing accounts from the policies before the Pod enforces them.
@@ -27,7 +26,7 @@ export function withLoginCheck(
   const loginCheck = {
     name: 'login-check',
     image: api.image,
-    command: [kollaVenvBinary('python3'), '-Wignore', '-c', loginCheckScript, ...domains],
+    command: [kollaVenvBinary('python3'), '-Wignore', loginCheckScript, ...domains],
     // The script does not read DATABASE_ID. Its value changes after a database restore, which restarts the Pods, so
     // that the script recreates any domain or exemption that the restored database lacks.
     env: { ...api.env, DATABASE_ID: getDatabaseInstanceID(scope) ?? '' },

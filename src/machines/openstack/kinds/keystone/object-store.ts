@@ -71,7 +71,7 @@ export function objectStoreFiles(scope: Scope): FileTemplates {
     ...(objectStore && endpointsOf(objectStore)),
     owner: `${scope.kind} ${scope.namespace}/${scope.name}`,
   };
-  return { 'catalog.py': [catalogScript], 'catalog.json': [JSON.stringify(entry)] };
+  return { 'catalog.json': [JSON.stringify(entry)] };
 }
 
 const passwordSecret = userSecret<Spec>({
@@ -103,13 +103,10 @@ const job = jobResource<Spec>({
       image: imageFor(scope, 'keystone'),
       user: keystoneUid,
       servers: [new URL(ownServiceUrl(scope, 'api', keystoneApiPort)).host],
-      command: [kollaVenvBinary('python3'), '/etc/catalog/catalog.py', objectStore ? 'create' : 'remove'],
+      command: [kollaVenvBinary('python3'), catalogScript, objectStore ? 'create' : 'remove'],
       env: { ...apiCABundleEnv(scope) },
       mounts: [
-        ...configFileMounts(scope, {
-          '/etc/catalog/catalog.py': 'catalog.py',
-          '/etc/catalog/catalog.json': 'catalog.json',
-        }),
+        ...configFileMounts(scope, { '/etc/catalog/catalog.json': 'catalog.json' }),
         ...Object.entries(passwords).map(([name, { secret, key }]) => ({
           path: `/etc/catalog/${name}`,
           secret,

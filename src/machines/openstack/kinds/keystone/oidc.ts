@@ -5,7 +5,7 @@
  * mod_auth_openidc, which authenticates the request and sends it back with the claims (ADR 23).
  */
 
-import { asset, shellCommand } from '../../../engine/asset.ts';
+import { asset, shellCommand, pythonProgram } from '../../../engine/asset.ts';
 import type { CelValidationRule } from '../../../engine/kind.ts';
 import type { FileTemplates } from '../../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
@@ -31,7 +31,6 @@ interface Spec extends ApiEndpointSpec, ImageSpec {
 const proxyConfigFile = { key: 'oidc-proxy.conf', path: '/etc/keystone/oidc-proxy.conf' };
 const caFile = { key: 'oidc-ca.pem', path: '/etc/keystone/oidc-ca.pem' };
 const callbackPageFile = { key: 'sso-callback.html', path: '/etc/keystone/sso-callback.html' };
-const relayFile = { key: 'oidc_callback.py', path: '/etc/keystone/oidc_callback.py' };
 
 const proxyAddress = '127.0.0.1:5080';
 const relayAddress = '127.0.0.1:5081';
@@ -48,7 +47,7 @@ const redirectPath = `${browserPathPrefix}/callback`;
 const signInPath = `${browserPathPrefix}/${federationPath}/websso`;
 const bearerPath = `/v3/OS-FEDERATION/${federationPath}/auth`;
 
-const relayScript = asset(import.meta.url, 'scripts/oidc_callback.py');
+const relayScript = pythonProgram(import.meta.url, 'scripts/oidc_callback.py');
 const startProxyScript = asset(import.meta.url, 'scripts/start_oidc_proxy.sh');
 
 /** The page that hands the token to the dashboard. Keystone substitutes `$host` and `$token`. */
@@ -126,7 +125,6 @@ export function oidcFiles(scope: RenderContext<Spec>): FileTemplates {
   return {
     [proxyConfigFile.key]: renderProxyConfig(scope, spec.oidc),
     [callbackPageFile.key]: [callbackPage],
-    [relayFile.key]: [relayScript],
     ...caFiles(spec),
   };
 }
@@ -140,8 +138,7 @@ function caFiles({ oidc }: Spec): FileTemplates {
 
 /** Maps the mount path of each file from `oidcFiles` to its key in the `-config` Secret. */
 export function oidcMountedFiles({ oidc }: Spec): Record<string, string> {
-  const files =
-    oidc === undefined ? [] : [proxyConfigFile, callbackPageFile, relayFile, ...(oidc.caSecretName ? [caFile] : [])];
+  const files = oidc === undefined ? [] : [proxyConfigFile, callbackPageFile, ...(oidc.caSecretName ? [caFile] : [])];
   return Object.fromEntries(files.map(({ path, key }) => [path, key]));
 }
 
@@ -225,7 +222,7 @@ function renderProxyConfig(scope: RenderContext<Spec>, oidc: OidcSpec): SecretTe
 export function withOidcProxy(scope: RenderContext<Spec>, api: ContainerOptions): ContainerOptions {
   if (scope.cr.spec.oidc === undefined) return api;
   const host = publicOrigin(scope).split('/')[2];
-  const relay = [kollaVenvBinary('python3'), relayFile.path, relayAddress, proxyAddress, signInPath];
+  const relay = [kollaVenvBinary('python3'), relayScript, relayAddress, proxyAddress, signInPath];
   const routing = [
     ['--attach-daemon', `exec ${relay.join(' ')}`],
     ['--socket', claimsSocket],

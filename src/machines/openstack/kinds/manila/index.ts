@@ -1,7 +1,6 @@
 /** Manila, the Shared File Systems service: its API, scheduler and share service on native CephFS. */
 
 import * as z from 'zod';
-import { asset } from '../../../engine/asset.ts';
 import type { RenderContext } from '../../../engine/render-context.ts';
 import { jobResource } from '../../../resources/jobs/job.ts';
 import type { ContainerOptions } from '../../../resources/pods/pod-spec.ts';
@@ -11,7 +10,6 @@ import { middlewareSections } from '../../config/component-config.ts';
 import { castellanRestrictedOptions } from '../../config/forbidden-options.ts';
 import type { IniSections } from '../../config/secret-encodings.ts';
 import { databaseJobMutex, verifyDatabaseDataID } from '../../database/database.ts';
-import { patchScript } from '../../patches/load.ts';
 import { imageTagRequiredRules, relatedServiceImage } from '../../pods/images.ts';
 import type { ServiceSpec } from '../../service/service-spec.ts';
 import { defineOpenStackService } from '../../service/define-service.ts';
@@ -24,14 +22,16 @@ import {
   withRelaxedPythonGc,
 } from '../../pods/service-container.ts';
 import { manilaRestrictedOptions } from './restricted-options.ts';
+import { pythonProgram } from '../../../engine/asset.ts';
+import type { PatchName } from '../../patches/registry.ts';
 
 const uid = 42429;
 const configPath = '/etc/manila/manila.conf';
 const backend = 'cephfs';
 const defaultShareType = 'default';
 
-const workerPatches = patchScript(['manila-finish-requests', 'manila-scheduler-start']);
-const createShareTypeScript = asset(import.meta.url, 'scripts/create_share_type.py');
+const workerPatches: PatchName[] = ['manila-finish-requests', 'manila-scheduler-start'];
+const createShareTypeScript = pythonProgram(import.meta.url, 'scripts/create_share_type.py');
 
 const fields = {
   ceph: cephClusterField,
@@ -114,7 +114,7 @@ export const manila = defineOpenStackService({
   notificationExchange: 'openstack',
   storage: [ceph],
   audit: {
-    script: asset(import.meta.url, 'scripts/audit_shares.py'),
+    script: pythonProgram(import.meta.url, 'scripts/audit_shares.py'),
     settings: ({ cr: { spec } }) => ({
       config: configPath,
       user: spec.cephfs.user,
@@ -130,7 +130,7 @@ export const manila = defineOpenStackService({
     port: 8786,
     wsgi: 'manila.wsgi.api:application',
     healthPath: '/healthcheck',
-    preload: asset(import.meta.url, 'scripts/load_manila_policy.py'),
+    preload: [pythonProgram(import.meta.url, 'scripts/load_manila_policy.py')],
     mountedFiles: ({ cr }) => policy.mountedFiles(cr.spec),
   },
   workers: {
@@ -159,7 +159,7 @@ export const manila = defineOpenStackService({
   },
   files: (scope) => ({ ...ceph.files(scope), ...policy.files(scope.cr.spec) }),
   checks: {
-    script: asset(import.meta.url, 'scripts/manila_checks.py'),
+    script: pythonProgram(import.meta.url, 'scripts/manila_checks.py'),
     adminPaths: ['/v2/services', '/v2/scheduler-stats/pools'],
   },
   dashboard: {
@@ -191,7 +191,7 @@ export const manila = defineOpenStackService({
       },
       container: (scope) => ({
         ...container(scope, 'share-type', ['python3']),
-        command: [kollaVenvBinary('python3'), '-c', createShareTypeScript, configPath],
+        command: [kollaVenvBinary('python3'), createShareTypeScript, configPath],
       }),
     });
     return {

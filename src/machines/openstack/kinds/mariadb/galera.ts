@@ -24,14 +24,14 @@ import type { ImageSpec } from '../../upgrade/releases.ts';
 import { diskSpaceProbeScript } from '../../../resources/pods/disk-space-probe.ts';
 import { transportSecretName, clusterCertificate } from '../../tls/transport-certificate.ts';
 import { auxiliaryImage } from '../../pods/images.ts';
-import { asset, shellCommand } from '../../../engine/asset.ts';
+import { asset, shellCommand, pythonProgram } from '../../../engine/asset.ts';
 import { clusterMemberMounts, type ServerContainer } from '../../clustering/clusterable-server.ts';
 import type { IniSections } from '../../config/secret-encodings.ts';
 import { Annotation } from '../../operator.ts';
 import { listenAddress, usesIPv6 } from '../../../resources/network/ip-family.ts';
 import { withReport, withVariant } from '../../../resources/refinement.ts';
 
-const agentScript = asset(import.meta.url, 'scripts/galera_agent.py');
+const agentScript = pythonProgram(import.meta.url, 'scripts/galera_agent.py');
 const startMemberScript = asset(import.meta.url, 'scripts/start_galera.sh');
 const statusProbeScript = asset(import.meta.url, 'scripts/galera_status_probe.sh');
 const livenessProbeScript = asset(import.meta.url, 'scripts/galera_liveness_probe.sh');
@@ -249,12 +249,6 @@ export function galeraConfigSections(
   };
 }
 
-/** The programs of a Galera member, as files for the configuration Secret. */
-export const galeraAgentFiles: FileTemplates = {
-  'start_galera.sh': [startMemberScript],
-  'galera_agent.py': [agentScript],
-};
-
 /** Returns the container of a Galera member, in which the agent starts and supervises MariaDB. */
 export function galeraMemberContainer(standalone: ServerContainer, scope: GaleraScope): ServerContainer {
   const [status, liveness] = [shellCommand(statusProbeScript), shellCommand(livenessProbeScript)];
@@ -264,7 +258,7 @@ export function galeraMemberContainer(standalone: ServerContainer, scope: Galera
   const timeoutSeconds = 600;
   return {
     ...standalone,
-    command: ['bash', '/etc/mariadb/start_galera.sh'],
+    command: ['bash', '-c', startMemberScript, 'start_galera.sh', agentScript],
     env: { MEMBERS: managedResourceName(scope, 'members'), ...(usesIPv6(scope) && { IP_FAMILY: 'IPv6' }) },
     ports: { mysql: 3306, galera: 4567, state: agentPort },
     tlsListeners: [

@@ -19,7 +19,6 @@ import {
   galeraSecrets,
   isGaleraEnabled,
   galeraMemberContainer,
-  galeraAgentFiles,
   selectMariadbServiceTarget,
   mariadbStatefulSetOptions,
 } from './galera.ts';
@@ -313,6 +312,6 @@ function renderConfigFiles(scope: RenderContext<Spec>): FileTemplates {
     ...serverCAFile(scope),
     'check_version.sh': [checkVersionScript],
     'upgrade.sh': [upgradeScript],
-    ...(galera === undefined ? { 'start.sh': [startScript] } : galeraAgentFiles),
+    ...(galera === undefined && { 'start.sh': [startScript] }),
   };
 }

@@ -1,11 +1,9 @@
 /** Neutron, the Networking service: its API and workers, the metadata agent, and the synchronization with OVN. */
 
 import * as z from 'zod';
-import { asset } from '../../../engine/asset.ts';
 import { managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
 import { middlewareSections } from '../../config/component-config.ts';
-import { databaseScriptCommand } from '../../database/database-script.ts';
-import { withRelaxedPythonGc } from '../../pods/service-container.ts';
+import { withRelaxedPythonGc, kollaVenvBinary } from '../../pods/service-container.ts';
 import type { ServiceSpec } from '../../service/service-spec.ts';
 import { defineOpenStackService } from '../../service/define-service.ts';
 import { keystoneAuthOptions } from '../../clients/identity.ts';
@@ -36,13 +34,13 @@ import { ovnDatabaseSyncJob, ovnSyncConditions, resyncOvnOnDataAccepted } from '
 import { neutronRestrictedOptions } from './restricted-options.ts';
 import type { IniSections } from '../../config/secret-encodings.ts';
 import { nodesStatusField } from '../../nodes/nodes-status-field.ts';
-import { patchScript } from '../../patches/load.ts';
 import { withEffectiveResources } from '../../../resources/pods/overrides.ts';
 import { usesIPv6 } from '../../../resources/network/ip-family.ts';
 import { cacheConfigSection } from '../../clients/cache.ts';
+import { pythonProgram } from '../../../engine/asset.ts';
 
-const loadPolicyScript = asset(import.meta.url, 'scripts/load_neutron_policy.py');
-const fillGeneveTable = databaseScriptCommand(asset(import.meta.url, 'scripts/fill_geneve_table.py'));
+const loadPolicyScript = pythonProgram(import.meta.url, 'scripts/load_neutron_policy.py');
+const fillGeneveTable = [kollaVenvBinary('python3'), pythonProgram(import.meta.url, 'scripts/fill_geneve_table.py')];
 const config = { '/etc/neutron/neutron.conf': neutronSections, '/etc/neutron/plugins/ml2/ml2_conf.ini': ml2Sections };
 
 const fields = {
@@ -125,10 +123,7 @@ export const neutron = defineOpenStackService({
     needsStartTime: true,
     workers: apiWorkerProfile,
     mountedFiles: ({ cr }) => nodePolicy.mountedFiles(cr.spec),
-    preload: [
-      loadPolicyScript,
-      patchScript(['neutron-ovsdb-reconnect', 'neutron-migrated-port', 'neutron-hash-ring']),
-    ].join('\n'),
+    preload: [loadPolicyScript, 'neutron-ovsdb-reconnect', 'neutron-migrated-port', 'neutron-hash-ring'],
     container: (scope, { liveness }) => ({
       ...ovnClientLivenessProbe(getOvnConnectionInfo(scope), ['nb', 'sb'], liveness),
       env: { OS_NEUTRON_CONFIG_DIR: '/etc/neutron' },
@@ -180,7 +175,7 @@ export const neutron = defineOpenStackService({
   files: (scope) => ({ ...ovnClientCertificateFiles(getOvnConnectionInfo(scope)), ...nodePolicy.files(scope.cr.spec) }),
   nodeFiles: metadataAgentConfigFiles,
   mountedFiles: (scope) => ovnClientCertificatePaths(getOvnConnectionInfo(scope)),
-  checks: { script: asset(import.meta.url, 'scripts/neutron_checks.py'), adminPaths: ['/v2.0/agents'] },
+  checks: { script: pythonProgram(import.meta.url, 'scripts/neutron_checks.py'), adminPaths: ['/v2.0/agents'] },
   restrictedOptions: [neutronRestrictedOptions],
   stepDescriptions: {
     SecretsReady: 'The Secrets that contain the passwords, the metadata proxy secret and the configuration exist.',

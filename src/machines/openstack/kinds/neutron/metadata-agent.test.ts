@@ -53,12 +53,11 @@ describe('Neutron metadata agent', () => {
     expect(text.match(/<.*?>/g)).toHaveLength(1);
     const files = renderPodSpec().volumes?.flatMap(({ secret }) => secret?.items ?? []);
     expect(files?.map(({ key }) => key)).toEqual([
-      'neutron-ovn-metadata-agent.json',
+      'neutron-ovn-metadata-agent-python.json',
       'neutron_ovn_metadata_agent.ini',
       'ovn-tls.key',
       'ovn-tls.crt',
       'ovn-ca.crt',
-      'sitecustomize.py',
     ]);
   });
 

@@ -3,7 +3,6 @@ import type { FileTemplates, ManagedResource } from '../../../engine/managed-res
 import type { RenderContext } from '../../../engine/render-context.ts';
 import { configSourceDigest } from '../../config/config-secret.ts';
 import { relatedServiceImage } from '../../pods/images.ts';
-import { patchScript, siteModule, sitePatches, sitePatchFiles } from '../../patches/load.ts';
 import { renderKollaConfigJsonFiles, kollaPodSpec, type KollaContainer } from '../../pods/kolla-pod.ts';
 import { nodeRoleLabel, privilegedNodeAgent } from '../../nodes/node-agent.ts';
 import {
@@ -23,6 +22,7 @@ import { openVSwitchAgent, openVSwitchDbAddresses, openVSwitchRunMount } from '.
 import { metadataProxySecret } from './client.ts';
 import { iniTemplate } from '../../config/secret-encodings.ts';
 import { loggingOptions } from '../../config/logging.ts';
+import { sitePatchEnv } from '../../patches/load.ts';
 
 /** The fields of the Neutron spec that the metadata agent depends on. */
 export interface MetadataAgentSpec extends ImageSpec, TlsSpec {
@@ -66,7 +66,6 @@ export function metadataAgentConfigFiles<Spec extends MetadataAgentSpec>(scope: 
       oslo_concurrency: { lock_path: '/tmp/locks' },
     }),
     ...ovnClientCertificateFiles(getOvnConnectionInfo(scope), 'chassis'),
-    [siteModule]: [...sitePatchFiles[siteModule], patchScript(['neutron-metadata-checksums'])],
   };
 }
 
@@ -110,13 +109,12 @@ function agentContainer<Spec extends MetadataAgentSpec>(scope: RenderContext<Spe
     ...ovnClientCertificatePaths(getOvnConnectionInfo(scope)),
     ...caFilesByMountPath(scope, 'apis'),
   };
-  const patches = sitePatches(scope, 'neutron');
   return {
     name: 'neutron-ovn-metadata-agent',
     image: agentImage(scope),
     command: ['neutron-ovn-metadata-agent', '--config-file', agentConfigPath],
-    files: [...Object.entries(keysByPath).map(([dest, key]) => ({ key, dest, owner: 'neutron' })), ...patches.files],
-    env: patches.env,
+    files: Object.entries(keysByPath).map(([dest, key]) => ({ key, dest, owner: 'neutron' })),
+    env: sitePatchEnv(scope, 'neutron-metadata-checksums'),
     directoryOwners: { '/var/lib/neutron': 'neutron:neutron' },
     // The agent creates network namespaces and starts processes in them.
     privileged: true,

@@ -21,7 +21,6 @@ import type { ConditionInput } from '../../../engine/kind.ts';
 import { jobOutputPatterns } from '../../job-outputs.ts';
 import { Annotation } from '../../operator.ts';
 import { auditConditionType } from '../../service/audit.ts';
-import { patchScript } from '../../patches/load.ts';
 import { defineEntry } from '../../../engine/checkpoint-entry.ts';
 import { skipWhile } from '../../../resources/refinement.ts';
 
@@ -31,7 +30,6 @@ const rebuildEntry = defineEntry('ovn-rebuild', 'data', z.literal(true));
 
 const repeatScript = asset(import.meta.url, 'scripts/repeat_ovn_sync.sh');
 const skippedMessage = 'No resynchronization of the OVN northbound database is pending';
-const syncPatch = patchScript(['neutron-ovn-sync']);
 
 /**
  * Returns the Job `-ovn-sync`, which repairs the OVN northbound database from Neutron's database. The Job runs when
@@ -51,7 +49,7 @@ export function ovnDatabaseSyncJob<Spec>(
     },
     container: (scope) => {
       const base = buildContainer(scope);
-      const command = withRelaxedPythonGc(base.command, syncPatch);
+      const command = withRelaxedPythonGc(base.command, ['neutron-ovn-sync']);
       return {
         ...base,
         command: ['bash', '-ec', repeatScript, 'bash', ...command],

@@ -1,23 +1,22 @@
-import { asset, withPythonModules } from '../../../engine/asset.ts';
 import { managedResourceName } from '../../../engine/render-context.ts';
 import { relatedServiceImage } from '../../pods/images.ts';
 import type { AuditOptions } from '../../service/audit.ts';
 import { configFileMounts } from '../../pods/service-container.ts';
 import { listComponentPods } from '../../../resources/pods/pods.ts';
 import { CertificateSecretID } from '../../tls/certificate-secrets.ts';
-import { restoreLockModule } from '../../patches/restore-lock.ts';
 import { novaConfigPath } from './config.ts';
 import { libvirtId } from './migration-credentials.ts';
 import { novaUid, type StorageSpec } from './storage.ts';
+import { pythonProgram } from '../../../engine/asset.ts';
 
 const pki = '/etc/libvirt-client';
 /** Maps the file names that libvirt expects to the keys of the certificate's Secret. */
 const pkiFiles = { 'cacert.pem': 'ca.crt', 'clientcert.pem': 'tls.crt', 'clientkey.pem': 'tls.key' };
-const script = asset(import.meta.url, 'scripts/audit_instances.py');
+const script = pythonProgram(import.meta.url, 'scripts/audit_instances.py');
 
 /** Compares the instances with the libvirt domains. The Job connects to each node as another compute node does. */
 export const novaAudit: AuditOptions<StorageSpec> = {
-  script: withPythonModules(restoreLockModule, script),
+  script,
   isEnabled: ({ virtType }) => virtType !== 'fake',
   settings: (scope) => {
     const pods = listComponentPods(scope, libvirtId);

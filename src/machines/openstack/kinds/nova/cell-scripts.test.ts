@@ -29,7 +29,7 @@ beforeEach(
 afterEach(() => shell.dispose());
 
 const run = (script: string, env: Record<string, string> = {}) =>
-  shell.run(script, { '/var/lib/kolla/venv/bin/python3': 'python3' }, env);
+  shell.run(`set -- manage_batch.py\n${script}`, { '/var/lib/kolla/venv/bin/python3': 'python3' }, env);
 
 describe('Nova schema script', () => {
   it('migrates all three databases, including cell0, which Nova silently skips unless it is mapped', () => {

@@ -4,16 +4,13 @@
  * database and has sent a service heartbeat.
  */
 
-import { asset } from '../../../engine/asset.ts';
-import type { FileTemplates } from '../../../engine/managed-resource.ts';
-import { kollaVenvBinary, relaxedGcScript } from '../../pods/service-container.ts';
-import { patchScript } from '../../patches/load.ts';
+import { kollaVenvBinary } from '../../pods/service-container.ts';
+import { pythonProgram } from '../../../engine/asset.ts';
+import { encodeModules } from '../../patches/load.ts';
 
-const key = 'run_compute.py';
-const path = `/etc/nova/${key}`;
 const heartbeatFile = '/tmp/heartbeat';
 
-const patches = patchScript([
+const patches = encodeModules([
   'nova-scp-protocol',
   'nova-queued-builds',
   'nova-node-identity',
@@ -21,19 +18,12 @@ const patches = patchScript([
   'nova-long-tasks',
   'nova-heartbeat',
 ]);
-const script = asset(import.meta.url, 'scripts/run_compute.py');
+const script = pythonProgram(import.meta.url, 'scripts/run_compute.py');
 
 export const computeLauncher = {
-  /** The key of `run_compute.py` in the `-config` Secret. */
-  key,
-  /** The path of `run_compute.py` in the container. */
-  path,
-  files: {
-    [key]: [patches, relaxedGcScript, script],
-  } satisfies FileTemplates,
   /** The command that runs the wrapper. Append the nova-compute command line to it. */
-  command: [kollaVenvBinary('python3'), path],
-  env: { HEARTBEAT_FILE: heartbeatFile },
+  command: [kollaVenvBinary('python3'), script],
+  env: { HEARTBEAT_FILE: heartbeatFile, COMPUTE_PATCHES: patches },
   /** Makes the wrapper derive `reserved_host_memory_mb` from the node's memory. A fake host does not use that memory. */
   hypervisorEnv: { RESERVE_HOST_MEMORY: 'true' },
   /** The probe command. It succeeds once the host can build instances. */

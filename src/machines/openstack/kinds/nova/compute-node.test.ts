@@ -125,13 +125,7 @@ describe('libvirt compute node', () => {
 
   it('mounts no file that contains a database password', () => {
     const keys = renderPodSpec({ virtType: 'kvm' }).volumes?.flatMap(({ secret }) => secret?.items ?? []);
-    expect(keys?.map(({ key }) => key)).toEqual([
-      'nova-compute.json',
-      'nova-compute.conf',
-      'run_compute.py',
-      'sitecustomize.py',
-      'ssh_config',
-    ]);
+    expect(keys?.map(({ key }) => key)).toEqual(['nova-compute-python.json', 'nova-compute.conf', 'ssh_config']);
   });
 
   it.each(['kvm', 'qemu'])('configures virtType %s, and accepts migrations only over TLS', (virtType) => {
@@ -217,7 +211,7 @@ describe('the libvirt Pod', () => {
   });
 
   it('lets QEMU open /dev/kvm if the group of the device is unknown in the image', () => {
-    const source = readFileSync(new URL('scripts/start_libvirt.sh', import.meta.url), 'utf8');
+    const source = readFileSync(new URL('scripts/run_libvirt.sh', import.meta.url), 'utf8');
     const script = source.match(/^grant_kvm_access(\(\) \{.*?^\})?$/gms)?.join('\n') ?? '';
     const shell = new ShellScriptRunner({ stat: 'echo 993', getent: 'exit 2', groupadd: '', usermod: '' });
     shell.write('kvm', '');

@@ -8,7 +8,6 @@ import { privilegedNodeAgent } from '../../nodes/node-agent.ts';
 import { relatedServiceImage } from '../../pods/images.ts';
 import { getNodeGroup, defaultGroupName, nodeGroupDaemonSets } from '../../nodes/node-groups.ts';
 import { withNodeNetworkDiagnosis } from '../../nodes/node-network-diagnosis.ts';
-import { sitePatches } from '../../patches/load.ts';
 import { policyMounts, withPolicyDigest, type PolicySpec } from '../../service/policy.ts';
 import { computeLauncher } from './compute-launcher.ts';
 import { computeGracePeriodSeconds, shutdownEnv } from './shutdown.ts';
@@ -22,6 +21,7 @@ import { withRestartByRestore } from '../../restore-state.ts';
 import { computeNodeId } from './compute-hosts.ts';
 import { mountCABundle } from '../../../resources/pods/ca-bundle.ts';
 import { getCABundle } from '../../clients/site-cas.ts';
+import { sitePatchEnv } from '../../patches/load.ts';
 
 /** The fields of the Nova spec that the compute nodes depend on. */
 export interface ComputeNodeSpec extends StorageSpec, VncConsoleSpec, ComputeGroupsSpec, PolicySpec, VendorDataSpec {}
@@ -98,7 +98,6 @@ function novaComputeContainer(
     ...novaCeph.mountedFiles(scope.cr.spec),
     ...vendorData.keysByPath,
   };
-  const patches = sitePatches(scope, 'nova');
   // An external broker is the only server outside the cloud to which nova-compute connects with TLS.
   const caBundle = scope.hasDependency('messaging') ? undefined : getCABundle(scope);
   const trust = caBundle && mountCABundle(caBundle);
@@ -110,8 +109,6 @@ function novaComputeContainer(
     files: [
       { key: 'nova-compute.conf', substituteKey: computeConfigKey(group), dest: '/etc/nova/nova.conf', owner: 'nova' },
       ...Object.entries(keysByPath).map(([dest, key]) => ({ key, dest, owner: 'nova' })),
-      { key: computeLauncher.key, dest: computeLauncher.path, owner: 'nova' },
-      ...patches.files,
       sshClientConfig.file,
       ...qemuVncCertificate(scope).kollaFileMappings,
     ],
@@ -124,7 +121,7 @@ function novaComputeContainer(
       ...computeLauncher.hypervisorEnv,
       // Migrations and resizes that involve this host can finish during the sleep.
       ...shutdownEnv(scope, 30),
-      ...patches.env,
+      ...sitePatchEnv(scope),
       ...vendorData.env,
       ...trust?.env,
     },

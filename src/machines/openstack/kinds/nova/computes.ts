@@ -13,7 +13,6 @@ import { configSourceDigest } from '../../config/config-secret.ts';
 import { withRestartByRestore } from '../../restore-state.ts';
 import { countReadyNodes } from '../../nodes/node-availability.ts';
 import { defineNodeRollout } from '../../nodes/rollout-workflow.ts';
-import { sitePatches } from '../../patches/load.ts';
 import { relatedServiceImage } from '../../pods/images.ts';
 import { dependencyServers } from '../../clients/server-addresses.ts';
 import { messagingProbePorts } from '../../clients/messaging.ts';
@@ -30,6 +29,7 @@ import type { NovaSpec } from './spec.ts';
 import { novaUid } from './storage.ts';
 import { observeResource } from '../../../engine/gate.ts';
 import { withVariant } from '../../../resources/refinement.ts';
+import { sitePatchEnv } from '../../patches/load.ts';
 
 const computeImage = (scope: RenderContext<NovaSpec>): string => relatedServiceImage(scope, 'nova-api', 'nova-compute');
 
@@ -44,22 +44,18 @@ const fakeComputeStatefulSet = statefulSetResource<NovaSpec>({
   pod: (scope) => {
     const baseContainer = { image: computeImage(scope), user: novaUid };
     const mounts = [
-      ...configFileMounts(scope, {
-        [novaConfigPath]: 'nova-compute.conf',
-        [computeLauncher.path]: computeLauncher.key,
-      }),
+      ...configFileMounts(scope, { [novaConfigPath]: 'nova-compute.conf' }),
       // nova-compute stores its node UUID in this directory, and that UUID must never change.
       { path: '/var/lib/nova', volume: 'data' },
       ...computePolicyMounts(scope),
     ];
-    const patches = sitePatches(scope, 'nova');
     const probes = tcpConnectedProbes(...messagingProbePorts(scope));
     const pod = restrictedPodSpec(scope, {
       ...baseContainer,
       ...probes,
       // The fake driver resizes or migrates an instance within a few seconds.
-      env: { ...computeLauncher.env, ...shutdownEnv(scope, 5), ...patches.env },
-      mounts: [...mounts, ...patches.mounts],
+      env: { ...computeLauncher.env, ...shutdownEnv(scope, 5), ...sitePatchEnv(scope) },
+      mounts,
       name: 'compute',
       servers: dependencyServers(scope, 'messaging'),
       command: [...computeLauncher.command, kollaVenvBinary('nova-compute'), '--config-file', novaConfigPath],

@@ -1,4 +1,3 @@
-import { asset } from '../../../engine/asset.ts';
 import type { FileTemplates } from '../../../engine/managed-resource.ts';
 import type { RenderContext } from '../../../engine/render-context.ts';
 import type { SecretTemplate } from '../../../engine/secret-template.ts';
@@ -11,9 +10,7 @@ import { messagingConfigSections, messagingTransportUrl, type MessagingSpec } fr
 import { defaultGroupName, getNodeGroup } from '../../nodes/node-groups.ts';
 import { cacheConfigSection } from '../../clients/cache.ts';
 import { commonOsloSections, renderOsloConfig, type ExtraConfigEntry } from '../../config/oslo-config.ts';
-import { relaxedGcScript } from '../../pods/service-container.ts';
 import { apiCallTimeoutOptions } from '../../clients/timeouts.ts';
-import { sitePatchFiles } from '../../patches/load.ts';
 import { loggingOptions } from '../../config/logging.ts';
 import type { IniSections } from '../../config/secret-encodings.ts';
 import { nodeAuthOptions } from '../../credentials/node-user.ts';
@@ -21,13 +18,10 @@ import { notificationsSection } from '../../clients/notifications.ts';
 import { apiCAFileOption } from '../../tls/api-tls.ts';
 import { metadataProxySecret, neutronApiUrl } from '../neutron/client.ts';
 import { novaBrokerAccess } from './broker-access.ts';
-import { computeLauncher } from './compute-launcher.ts';
 import { computeNodeConfigFiles, type ComputeNodeSpec } from './compute-node.ts';
 import { computeVncConfigSection, proxyVncConfigSection } from './consoles.ts';
 import { fakeChassisCertificateFiles } from './fake-chassis.ts';
-import { deregisterComputeHostsScript } from './host-jobs.ts';
 import { libvirtConfigFiles, libvirtConfigSections } from './libvirt.ts';
-import { nodeMaintenanceScript } from './maintenance.ts';
 import { computeConfigKey } from './node-groups.ts';
 import { novaOptionReaders } from './option-readers.ts';
 import { cinderSection } from './storage.ts';
@@ -45,16 +39,6 @@ export const novaConfigPath = '/etc/nova/nova.conf';
 export const novaApiPorts = { api: 8774, metadata: 8775 };
 const databases = { api: 'nova_api', cell0: 'nova_cell0', cell: 'nova' };
 export const novaDatabaseNames = [databases.api, databases.cell, databases.cell0];
-
-/** The programs of Nova's Jobs, by their key in the `-config` Secret. */
-const jobScripts: FileTemplates = {
-  'manage_batch.py': [relaxedGcScript, asset(import.meta.url, 'scripts/manage_batch.py')],
-  'migrate_schemas.sh': [asset(import.meta.url, 'scripts/migrate_schemas.sh')],
-  'create_cell.py': [relaxedGcScript, asset(import.meta.url, 'scripts/create_cell.py')],
-  'discover_hosts.sh': [asset(import.meta.url, 'scripts/discover_hosts.sh')],
-  'deregister_hosts.py': [deregisterComputeHostsScript],
-  'node_maintenance.py': [nodeMaintenanceScript],
-};
 
 /** Returns the name of the cell0 database on the database server. */
 export function cell0DatabaseName<Spec extends NovaConfigSpec>(scope: RenderContext<Spec>): string {
@@ -141,14 +125,6 @@ export function novaControlSections<Spec extends NovaConfigSpec>(scope: RenderCo
   };
 }
 
-/** Returns Nova's own files in the `-config` Secret. Fake compute hosts mount the node files from this Secret. */
-export function novaFiles(
-  scope: RenderContext<NovaConfigSpec>,
-  { uwsgi, cache }: Readonly<Record<'uwsgi' | 'cache', FileTemplates>>,
-): FileTemplates {
-  return { ...renderNovaNodeFiles(scope), ...uwsgi, ...cache, ...jobScripts };
-}
-
 /** Returns the files of nova-compute and libvirt. They must contain no credential of the control services. */
 export function renderNovaNodeFiles<Spec extends NovaConfigSpec>(scope: RenderContext<Spec>): FileTemplates {
   const { virtType } = scope.cr.spec;
@@ -172,9 +148,7 @@ export function renderNovaNodeFiles<Spec extends NovaConfigSpec>(scope: RenderCo
     ...(virtType === 'fake'
       ? fakeChassisCertificateFiles(scope)
       : { ...computeNodeConfigFiles(scope), ...libvirtConfigFiles(scope) }),
-    ...computeLauncher.files,
     ...vendorDataConfig(scope.cr.spec).files,
-    ...sitePatchFiles,
   };
 }
 

@@ -17,7 +17,7 @@ import { isDamagedPem, liveEntryRef } from '../../config/config-secret.ts';
 import type { IniSections } from '../../config/secret-encodings.ts';
 import { CertificateSecretID } from '../../tls/certificate-secrets.ts';
 import { libraryLogLevels } from '../../config/logging.ts';
-import { patchScript, serverPatches } from '../../patches/load.ts';
+import { serverPatches } from '../../patches/load.ts';
 import { wildcardAddress } from '../../../resources/network/ip-family.ts';
 
 /**
@@ -77,7 +77,6 @@ export const consoleProxyService: ManagedResource<VncConsoleSpec> = serviceResou
   targetPort: noVncProxyPort,
 });
 
-const proxyPatches = patchScript(serverPatches);
 /**
  * At the level INFO, the proxy logs the path of each request, which contains the console token. The variable takes
  * precedence over `extraConfig`. Source: `websockify/websockifyserver.py`.
@@ -100,7 +99,7 @@ export function consoleProxyContainer(
   return {
     command: withRelaxedPythonGc(
       [...command, ...tlsArguments, ...(isPlainHttpServed(spec) ? [] : ['--ssl_only'])],
-      proxyPatches,
+      serverPatches,
     ),
     env: proxyEnv,
     ports: { vnc: noVncProxyPort },

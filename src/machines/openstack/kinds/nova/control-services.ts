@@ -1,6 +1,5 @@
 /** Nova's control services, which are all its processes except nova-compute. */
 
-import { asset } from '../../../engine/asset.ts';
 import { managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
 import type { ContainerOptions } from '../../../resources/pods/pod-spec.ts';
 import { messagingProbePorts } from '../../clients/messaging.ts';
@@ -13,13 +12,14 @@ import { shutdownEnv } from './shutdown.ts';
 import type { NovaSpec } from './spec.ts';
 import { rpcPinEnv } from './upgrade.ts';
 import { vendorDataConfig } from './vendor-data.ts';
+import { pythonProgram } from '../../../engine/asset.ts';
 
 /** The releases whose WSGI modules apply eventlet's patches by default. Source: `nova/api/openstack/__init__.py`. */
 const eventletReleases = ['2025.1', '2025.2'];
 
 const server = {
   healthPath: '/',
-  preload: asset(import.meta.url, 'scripts/load_nova_policy.py'),
+  preload: [pythonProgram(import.meta.url, 'scripts/load_nova_policy.py')],
   isEventlet: (scope: RenderContext<NovaSpec>) => eventletReleases.includes(desiredRelease(scope)),
 };
 

@@ -1,6 +1,5 @@
 import type { V1PodSpec } from '@kubernetes/client-node';
 import type { FileTemplates } from '../../../engine/managed-resource.ts';
-import { asset } from '../../../engine/asset.ts';
 import { managedResourceName, type RenderContext, type ResolvedDependency } from '../../../engine/render-context.ts';
 import type { UndeterminedState } from '../../../resources/applied-resource.ts';
 import { restrictedPodSpec, minimalResourceRequests, type ContainerOptions } from '../../../resources/pods/pod-spec.ts';
@@ -14,6 +13,7 @@ import {
 } from '../../nodes/ovn-client.ts';
 import type { NetworksSpec } from '../neutron/client.ts';
 import { serviceAddress } from '../../clients/server-addresses.ts';
+import { pythonProgram } from '../../../engine/asset.ts';
 
 /**
  * The file that `fake_chassis.py` creates after it has registered the chassis in OVN. It is in `/dev/shm`, which is
@@ -21,7 +21,7 @@ import { serviceAddress } from '../../clients/server-addresses.ts';
  */
 const registeredMarkerPath = '/dev/shm/chassis-registered';
 
-const fakeChassisScript = asset(import.meta.url, 'scripts/fake_chassis.py');
+const fakeChassisScript = pythonProgram(import.meta.url, 'scripts/fake_chassis.py');
 
 /**
  * Returns the connection details of Neutron's OVNNetwork. Nova's fake-driver compute hosts register in that network.
@@ -80,7 +80,7 @@ export function withFakeChassisSidecar<Spec>(
     name: 'chassis',
     omitsDefaultSecrets: true,
     servers: [southbound],
-    command: [kollaVenvBinary('python3'), '-c', fakeChassisScript, ...certificatePaths.map(([path]) => path)],
+    command: [kollaVenvBinary('python3'), fakeChassisScript, ...certificatePaths.map(([path]) => path)],
     env: {
       SOUTHBOUND: southbound,
       READY_FILE: registeredMarkerPath,

@@ -1,5 +1,5 @@
 import { Builtin } from '../../../../kube/object.ts';
-import { asset } from '../../../engine/asset.ts';
+import { pythonProgram } from '../../../engine/asset.ts';
 import { jobOutputPatterns } from '../../job-outputs.ts';
 import { type ManagedResource, type ResourceObservation, unneeded } from '../../../engine/managed-resource.ts';
 import { isJobRunInvalidated, invalidateJobRun, parseJobInputs, type JobInputs } from '../../../engine/checkpoint.ts';
@@ -8,7 +8,6 @@ import { dependencyApiRef, internalApiUrl } from '../../clients/api.ts';
 import { databaseJobMutex } from '../../database/database.ts';
 import { buildDeleteAction } from '../../../resources/delete-action.ts';
 import { apiCABundleEnv } from '../../tls/api-tls.ts';
-import { withKeystoneClient } from '../../clients/keystone-client-script.ts';
 import { keystoneDependencyUrl } from '../../clients/identity.ts';
 import { optionalResource } from '../../../resources/optional-resource.ts';
 import { jobResource, getLiveJob } from '../../../resources/jobs/job.ts';
@@ -23,6 +22,8 @@ import { Annotation } from '../../operator.ts';
 import { listMemberHosts, listNodesWithComputePod, listReadyComputeHosts } from './compute-hosts.ts';
 import { isHashOfHosts, isHostListHash, joinHostList, splitHostList, toHostListInput } from './host-list.ts';
 import { observeResource } from '../../../engine/gate.ts';
+import type { PythonProgram } from '../../../engine/programs.ts';
+import { discoverHostsCommand } from './manage.ts';
 
 /** Options for the Jobs that map and deregister compute hosts. Hosts are identified by their Nova host names. */
 interface ComputeHostJobOptions<Spec> {
@@ -40,7 +41,7 @@ interface ComputeHostJobOptions<Spec> {
   readonly buildContainer: (
     scope: RenderContext<Spec>,
     name: string,
-    script: string,
+    command: readonly string[],
     env: Record<string, string>,
   ) => ContainerOptions;
   readonly apiUrl: (scope: RenderContext<Spec>) => string;
@@ -60,7 +61,7 @@ export function computeHostJobs<Spec>(
       after: options.computes,
       inputs: (scope) => discoveryJobInputs(scope, options.desiredHosts(scope)),
       container: (scope) =>
-        options.buildContainer(scope, 'discover-hosts', 'discover_hosts.sh', {
+        options.buildContainer(scope, 'discover-hosts', discoverHostsCommand, {
           CELL_UUID: getCellUuid(scope),
           HOSTS: options.desiredHosts(scope).join(' '),
         }),
@@ -228,7 +229,7 @@ function deregistrationJob<Spec>(
       pattern: jobOutputPatterns.hosts,
     },
     container: (scope) =>
-      novaApiClientContainer(scope, options, 'deregister-hosts', {
+      novaApiClientContainer(scope, options, 'deregister-hosts', deregisterComputeHostsScript, {
         HOSTS: removedHosts(scope).join(' '),
         WITHOUT_NETWORK: removedHosts(scope)
           .filter((host) => hasLeftNetwork(scope, host))
@@ -337,15 +338,16 @@ export function placementApiUrl<Spec>(scope: RenderContext<Spec>): string {
   return internalApiUrl(dependencyApiRef(scope, 'placement'), 'api', placementApiPort);
 }
 
-/** Returns a Job container that runs the script `<name>.py` of the `-config` Secret as Nova's Keystone user. */
+/** Returns a Job container that runs a program as Nova's Keystone user. */
 export function novaApiClientContainer<Spec>(
   scope: RenderContext<Spec>,
   options: Pick<ComputeHostJobOptions<Spec>, 'buildContainer' | 'apiUrl'>,
   name: string,
+  script: PythonProgram,
   env: Record<string, string>,
 ): ContainerOptions {
-  const script = `${name.replaceAll('-', '_')}.py`;
-  const container = options.buildContainer(scope, name, script, {
+  const command = [kollaVenvBinary('python3'), '-u', script];
+  const container = options.buildContainer(scope, name, command, {
     AUTH_URL: `${keystoneDependencyUrl(scope)}/v3`,
     NOVA_URL: options.apiUrl(scope),
     ...env,
@@ -354,13 +356,10 @@ export function novaApiClientContainer<Spec>(
   const secret = managedResourceName(scope, 'service-password');
   return {
     ...container,
-    command: [kollaVenvBinary('python3'), '-u', `/etc/nova/${script}`],
-    mounts: [
-      ...configFileMounts(scope, { [`/etc/nova/${script}`]: script }),
-      { path: '/etc/nova/service-password', secret, file: 'password' },
-    ],
+    command,
+    mounts: [...configFileMounts(scope, {}), { path: '/etc/nova/service-password', secret, file: 'password' }],
   };
 }
 
 /** The Python program of the Job that deregisters compute hosts. */
-export const deregisterComputeHostsScript = withKeystoneClient(asset(import.meta.url, 'scripts/deregister_hosts.py'));
+export const deregisterComputeHostsScript = pythonProgram(import.meta.url, 'scripts/deregister_hosts.py');

@@ -1,11 +1,11 @@
-import { asset } from '../../../engine/asset.ts';
 import { managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
 import type { HousekeepingTask, Retention } from '../../service/housekeeping.ts';
 import { kollaVenvBinary } from '../../pods/service-container.ts';
 import { withCellCheck } from './cell-check.ts';
 import { novaConfigPath, type NovaConfigSpec } from './config.ts';
+import { pythonProgram } from '../../../engine/asset.ts';
 
-const deleteStaleServicesScript = asset(import.meta.url, 'scripts/delete_stale_services.py');
+const deleteStaleServicesScript = pythonProgram(import.meta.url, 'scripts/delete_stale_services.py');
 
 /** Returns the tasks that delete old service records, move deleted rows to the shadow tables and purge those tables. */
 export function novaHousekeepingTasks({ before }: Retention, scope: RenderContext<NovaConfigSpec>): HousekeepingTask[] {
@@ -25,7 +25,7 @@ export function novaHousekeepingTasks({ before }: Retention, scope: RenderContex
   return [
     {
       name: 'the deletion of stale service records',
-      command: [kollaVenvBinary('python3'), '-c', deleteStaleServicesScript, novaConfigPath, ...currentHosts],
+      command: [kollaVenvBinary('python3'), deleteStaleServicesScript, novaConfigPath, ...currentHosts],
     },
     // Exit code 1 means either that rows were archived or that Python crashed, so run the command again to find out.
     // Purge in a separate task, because the flag `--purge` ignores `--before`.

@@ -1,4 +1,3 @@
-import { asset } from '../../../engine/asset.ts';
 import { tlsPort } from '../../../engine/ingress-rules.ts';
 import { instanceUserStatus, instanceUserStatusFields } from '../../ceph/instance-users.ts';
 import { castellanRestrictedOptions } from '../../config/forbidden-options.ts';
@@ -16,7 +15,6 @@ import {
   novaDatabaseNames,
   renderNovaNodeFiles,
   novaControlSections,
-  novaFiles,
 } from './config.ts';
 import { consoleCertificate, noVncProxyPort } from './consoles.ts';
 import {
@@ -32,7 +30,7 @@ import { southboundAddressBlocker } from './fake-chassis.ts';
 import { novaHousekeepingTasks } from './housekeeping.ts';
 import { libvirtSecrets } from './libvirt-secrets.ts';
 import { nodeMaintenance } from './maintenance.ts';
-import { withManageScript, novaStatusCommand, novaImage } from './manage.ts';
+import { withManageCommand, novaStatusCommand, novaImage, migrateSchemasCommand } from './manage.ts';
 import { migrationCARollovers, migrationSecrets } from './migration-credentials.ts';
 import { novaOptionReaders } from './option-readers.ts';
 import { novaRestrictedOptions } from './restricted-options.ts';
@@ -41,6 +39,7 @@ import { novaFields, novaStatusFields, novaValidationRules } from './spec.ts';
 import { novaSteps, cellSetupJobId } from './steps.ts';
 import { novaCeph, novaUid } from './storage.ts';
 import { checkPreviousUpgradeFinished, hasRunLaterRelease, novaUpgradeOrder } from './upgrade.ts';
+import { pythonProgram } from '../../../engine/asset.ts';
 
 /** The Nova kind. Nova is the OpenStack Compute service, which schedules instances and runs them on compute nodes. */
 export const nova = defineOpenStackService({
@@ -80,18 +79,19 @@ export const nova = defineOpenStackService({
   workflows: [consoleCertificate.caRollover, ...migrationCARollovers, nodeMaintenance, nodeRollout],
   config: { [novaConfigPath]: novaControlSections },
   optionReaders: novaOptionReaders,
-  files: novaFiles,
+  // Fake compute hosts mount the node files from the `-config` Secret.
+  files: renderNovaNodeFiles,
   nodeFiles: renderNovaNodeFiles,
   configBlocker: (scope) => (usesFakeDriver(scope) ? southboundAddressBlocker(scope) : undefined),
   checks: {
-    script: asset(import.meta.url, 'scripts/nova_checks.py'),
+    script: pythonProgram(import.meta.url, 'scripts/nova_checks.py'),
     adminPaths: ['/v2.1/os-services', '/v2.1/servers'],
   },
   restrictedOptions: [novaRestrictedOptions, castellanRestrictedOptions],
   database: {
     baseNames: novaDatabaseNames,
     sync: (scope, container) =>
-      withManageScript(scope, container, 'migrate_schemas.sh', { CELL0_DATABASE: cell0DatabaseName(scope) }),
+      withManageCommand(scope, container, migrateSchemasCommand, { CELL0_DATABASE: cell0DatabaseName(scope) }),
     statusCommand: novaStatusCommand,
     rollback: 'until-first-pod',
     upgradeBlocker: checkPreviousUpgradeFinished,

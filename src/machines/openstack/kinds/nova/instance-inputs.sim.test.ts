@@ -326,7 +326,7 @@ it('keeps the console certificate on the nodes after consoles are disabled and i
   expect(get(Builtin.Secret, 'c-nova-transport')).toBeUndefined();
   const files = ['ca-cert.pem', 'server-cert.pem', 'server-key.pem'];
   expect(files.map((file) => readSecret('c-nova-node-config', file))).toEqual(certificate);
-  expect(readSecret('c-nova-node-config', 'nova-compute.json')).toContain('/run/libvirt/vnc-pki/server-key.pem');
+  expect(readSecret('c-nova-node-config', 'nova-compute-python.json')).toContain('/run/libvirt/vnc-pki/server-key.pem');
 });
 
 it('keeps the paths that running instances have opened', async () => {

@@ -8,7 +8,6 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { ShellScriptRunner } from '../../../../../test/support/shell.ts';
 import { asset } from '../../../engine/asset.ts';
 
-const guestShutdownScript = asset(import.meta.url, 'scripts/guest_shutdown.py');
 const reloadConsolesScript = asset(import.meta.url, 'scripts/reload_consoles.sh');
 
 function createNode(stubs: Record<string, string> = {}): ShellScriptRunner {
@@ -51,8 +50,10 @@ describe('a node shutdown', () => {
       paused: addGuest(node, 'paused', 'paused'),
     };
     const call = `shut_down_guests(Path("${node.folder}"), 0.1, lambda line: sys.stdout.write(line + "\\n"))`;
-    const program = `__name__ = "test"\n${guestShutdownScript}${call}`;
-    const { stdout } = await promisify(execFile)('python3', ['-ISc', program]);
+    const program = `from guest_shutdown import *\n${call}`;
+    const { stdout } = await promisify(execFile)('python3', ['-BSc', program], {
+      cwd: `${import.meta.dirname}/scripts`,
+    });
 
     expect(await exit).toEqual([null, 'SIGKILL']);
     const pressed = ['system_powerdown', 'quit'];

@@ -3,7 +3,7 @@
  * contains no Nova option and no credential, so a configuration change or a credential rotation does not restart it.
  */
 
-import { asset } from '../../../engine/asset.ts';
+import { asset, pythonProgram } from '../../../engine/asset.ts';
 import type { FileTemplates, ManagedResource } from '../../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
 import { relatedServiceImage } from '../../pods/images.ts';
@@ -92,8 +92,7 @@ export function libvirtConfigFiles(scope: RenderContext<LibvirtSpec>): FileTempl
     'qemu.conf': [qemuConf],
     sshd_config: [sshdConfig, `ForceCommand /bin/bash ${migrationCommandFile.dest}\n`],
     [migrationCommandFile.key]: [migrationCommandScript],
-    'start_libvirt.sh': [startLibvirtScript],
-    'migration_server.py': [migrationServerScript],
+    'run_libvirt.sh': [startLibvirtScript],
   };
 }
 
@@ -140,14 +139,14 @@ ServerAliveInterval 30
  */
 export const prepareNodeScript = asset(import.meta.url, 'scripts/prepare_node.sh');
 const waitForHypervisorScript = asset(import.meta.url, 'scripts/wait_for_hypervisor.sh');
+const guestShutdownScript = pythonProgram(import.meta.url, 'scripts/guest_shutdown.py');
 /**
- * The script embeds its helper programs. An outdated Pod reads the current Kolla `config.json` when its container
- * restarts, and would fail on a file that its volume does not list.
+ * The script embeds its helper. An outdated Pod reads the current Kolla `config.json` when its container restarts, and
+ * would fail on a file that its volume does not list.
  */
 const startLibvirtScript = [
-  `guest_shutdown_source=${quoteShellWord(asset(import.meta.url, 'scripts/guest_shutdown.py'))}\n`,
   `reload_consoles_source=${quoteShellWord(asset(import.meta.url, 'scripts/reload_consoles.sh'))}\n`,
-  asset(import.meta.url, 'scripts/start_libvirt.sh'),
+  asset(import.meta.url, 'scripts/run_libvirt.sh'),
 ].join('');
 const migrationCommandScript = asset(import.meta.url, 'scripts/migration_command.sh');
 const migrationCommandFile: KollaFile = {
@@ -155,7 +154,7 @@ const migrationCommandFile: KollaFile = {
   dest: '/etc/ssh/migration_command.sh',
   owner: 'nova',
 };
-const migrationServerScript = asset(import.meta.url, 'scripts/migration_server.py');
+const migrationServerScript = pythonProgram(import.meta.url, 'scripts/migration_server.py');
 
 /**
  * Returns the init containers of the nova-compute Pod. The first marks the node as belonging to this Nova deployment.
@@ -195,8 +194,8 @@ function libvirtContainer(scope: RenderContext<LibvirtSpec>): KollaContainer {
   return {
     name: 'nova-libvirt',
     image: novaImage(scope, 'nova-libvirt'),
-    command: ['bash', '/etc/libvirt/start_libvirt.sh'],
-    files: ['libvirtd.conf', 'qemu.conf', 'start_libvirt.sh'].map((key) => rootFile('/etc/libvirt', key)),
+    command: ['bash', '/etc/libvirt/run_libvirt.sh', guestShutdownScript],
+    files: ['libvirtd.conf', 'qemu.conf', 'run_libvirt.sh'].map((key) => rootFile('/etc/libvirt', key)),
     env: nodeAddressEnv,
     privileged: true,
     mounts: [
@@ -216,8 +215,8 @@ function migrationServerContainer(scope: RenderContext<LibvirtSpec>): KollaConta
   return {
     name: 'nova-ssh',
     image: novaImage(scope, 'nova-ssh'),
-    command: [kollaVenvBinary('python3'), '/etc/ssh/migration_server.py'],
-    files: [...['sshd_config', 'migration_server.py'].map((key) => rootFile('/etc/ssh', key)), migrationCommandFile],
+    command: [kollaVenvBinary('python3'), migrationServerScript],
+    files: [rootFile('/etc/ssh', 'sshd_config'), migrationCommandFile],
     env: { ...nodeAddressEnv, SECRETS_DIRECTORY: migrationSecretsDirectory, OUTPUT_DIRECTORY: migrationMount.path },
     // sshd needs these for each login. containerd grants them by default, but CRI-O does not.
     capabilities: ['AUDIT_WRITE', 'SYS_CHROOT'],

@@ -1,14 +1,12 @@
 /** The NodeMaintenance workflow, which reacts to `kubectl cordon`, `drain` and `uncordon` of compute nodes (ADR 21). */
 
 import * as z from 'zod';
-import { asset, withPythonModules } from '../../../engine/asset.ts';
 import { invalidateJobRun, isJobRunInvalidated, parseJobInputs } from '../../../engine/checkpoint.ts';
 import { jobOutputPatterns } from '../../job-outputs.ts';
 import { type ManagedResource, type ResourceObservation, unneeded } from '../../../engine/managed-resource.ts';
 import { cachedPerContext, hasPassed, type RenderContext } from '../../../engine/render-context.ts';
 import type { WorkflowProgress } from '../../../engine/status/workflow-status.ts';
 import { defineWorkflow } from '../../../engine/workflow.ts';
-import { withKeystoneClient } from '../../clients/keystone-client-script.ts';
 import { formatNodeList } from '../../../resources/workloads/daemon-set-rollout.ts';
 import { deleteJobForRerun } from '../../../resources/jobs/job-failure.ts';
 import { getLiveJob, jobResource } from '../../../resources/jobs/job.ts';
@@ -21,7 +19,6 @@ import {
   isGuardReleased,
   listUntoleratedTaints,
 } from './drain-guard.ts';
-import { restoreLockModule } from '../../patches/restore-lock.ts';
 import { auditJobId } from '../../service/audit.ts';
 import {
   describeBlockedInstances,
@@ -38,6 +35,8 @@ import type { LibvirtSpec } from './libvirt.ts';
 import { Annotation } from '../../operator.ts';
 import { listReadyComputeHosts } from './compute-hosts.ts';
 import { observeResource } from '../../../engine/gate.ts';
+import { pythonProgram } from '../../../engine/asset.ts';
+import type { PythonProgram } from '../../../engine/programs.ts';
 
 type Scope = RenderContext<LibvirtSpec>;
 
@@ -48,9 +47,7 @@ const recountTimeEntry = defineEntry('recount-time', 'resource', z.number());
 const recountIntervalMs = 900_000;
 
 /** The Python program of the maintenance Job. */
-export const nodeMaintenanceScript = withKeystoneClient(
-  withPythonModules(restoreLockModule, asset(import.meta.url, 'scripts/node_maintenance.py')),
-);
+export const nodeMaintenanceScript = pythonProgram(import.meta.url, 'scripts/node_maintenance.py');
 
 function listComputeHosts(scope: Scope): readonly string[] {
   return scope.cr.spec.virtType === 'fake' ? [] : listRegisteredHosts(scope);
@@ -193,8 +190,13 @@ function describeBlockedDrain(scope: Scope): string {
 /** Returns the maintenance Job, and the objects that make a drain wait until the Job reports an empty node. */
 export function nodeMaintenanceResources<Spec extends LibvirtSpec>(options: {
   readonly user: number;
-  /** Returns a container that runs a script of the `-config` Secret with credentials for the Nova API. */
-  readonly container: (scope: RenderContext<Spec>, name: string, env: Record<string, string>) => ContainerOptions;
+  /** Returns a container that runs a program with credentials for the Nova API. */
+  readonly container: (
+    scope: RenderContext<Spec>,
+    name: string,
+    script: PythonProgram,
+    env: Record<string, string>,
+  ) => ContainerOptions;
 }): ManagedResource<Spec>[] {
   const job = jobResource<Spec>({
     id: jobId,
@@ -206,7 +208,7 @@ export function nodeMaintenanceResources<Spec extends LibvirtSpec>(options: {
     container: (scope) => {
       const { lastRun, cordoned, draining, drained, reports } = readMaintenance(scope);
       const unfinished = jobInputs(scope).draining === '' ? [] : draining.filter((host) => !drained.includes(host));
-      return options.container(scope, jobId, {
+      return options.container(scope, jobId, nodeMaintenanceScript, {
         CORDONED: cordoned.join(','),
         DRAINING: unfinished.join(','),
         RECOUNT: jobInputs(scope).recount === lastRun?.['recount'] ? '' : drained.join(','),

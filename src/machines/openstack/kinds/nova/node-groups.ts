@@ -1,14 +1,12 @@
 /** Groups of compute nodes, and the Job that puts their hosts into availability zones. */
 
 import * as z from 'zod';
-import { asset } from '../../../engine/asset.ts';
 import { jobOutputPatterns } from '../../job-outputs.ts';
 import type { ManagedResource, Report } from '../../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
 import { extraConfigList } from '../../config/extra-config.ts';
 import { castellanRestrictedOptions } from '../../config/forbidden-options.ts';
 import { keystoneDependencyUrl } from '../../clients/identity.ts';
-import { withKeystoneClient } from '../../clients/keystone-client-script.ts';
 import {
   availabilityZoneField,
   getNodeGroup,
@@ -30,6 +28,7 @@ import { nodeGroupRestrictedOptions } from './restricted-options.ts';
 import { Annotation } from '../../operator.ts';
 import { computeNodeId } from './compute-hosts.ts';
 import { withReport, skipWhile } from '../../../resources/refinement.ts';
+import { pythonProgram } from '../../../engine/asset.ts';
 
 export const computeExtraConfigField = extraConfigList(['nova.conf'], 16, [
   nodeGroupRestrictedOptions,
@@ -66,7 +65,7 @@ export function computeConfigKey(group: string): string {
 const zonesJobId = 'availability-zones';
 
 /** The Python program of the Job that puts compute hosts into availability zones. */
-export const assignZonesScript = withKeystoneClient(asset(import.meta.url, 'scripts/assign_zones.py'));
+export const assignZonesScript = pythonProgram(import.meta.url, 'scripts/assign_zones.py');
 
 /** Returns `HOST=ZONE` for each compute host, separated by spaces. The zone is empty if the group sets none. */
 function zonesByHost(scope: RenderContext<ComputeGroupsSpec>): string {
@@ -125,7 +124,7 @@ export function availabilityZonesJob<Spec extends ComputeGroupsSpec>(options: {
     },
     container: (scope) => ({
       ...options.container(scope),
-      command: [kollaVenvBinary('python3'), '-c', assignZonesScript],
+      command: [kollaVenvBinary('python3'), assignZonesScript],
       env: {
         AUTH_URL: `${keystoneDependencyUrl(scope)}/v3`,
         NOVA_URL: options.apiUrl(scope),

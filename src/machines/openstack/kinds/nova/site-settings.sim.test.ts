@@ -79,7 +79,7 @@ describe('vendor data', () => {
     }
     expect(await listEffectsOf({ nova: { vendorData: null } })).toEqual(readers);
     const pod = cloud.podsOf('c-nova-compute')[0]?.['spec'] as V1PodSpec;
-    const kollaConfig = cloud.readSecret('c-nova-node-config', 'nova-compute.json');
+    const kollaConfig = cloud.readSecret('c-nova-node-config', 'nova-compute-python.json');
     expect(kollaConfig).not.toBe('');
     expect(JSON.stringify(pod) + kollaConfig).not.toContain('vendor');
   });

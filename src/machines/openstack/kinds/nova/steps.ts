@@ -9,7 +9,6 @@ import { databaseJobMutex, verifyDatabaseDataID } from '../../database/database.
 import { jobOutputPatterns } from '../../job-outputs.ts';
 import { kollaVenvBinary } from '../../pods/service-container.ts';
 import type { ServiceContext, ServiceOptions } from '../../service/service-options.ts';
-import { withCellCheck } from './cell-check.ts';
 import {
   activeComputes,
   computeWorkloads,
@@ -23,18 +22,21 @@ import { novaConfigPath } from './config.ts';
 import { rpcServerIds, frontendIds } from './control-services.ts';
 import { computeHostJobs, novaApiClientContainer } from './host-jobs.ts';
 import { nodeMaintenanceResources } from './maintenance.ts';
-import { withManageScript, novaImage } from './manage.ts';
+import { withManageCommand, novaImage } from './manage.ts';
 import { availabilityZonesJob } from './node-groups.ts';
 import type { NovaSpec } from './spec.ts';
 import { novaCeph, novaUid } from './storage.ts';
 import { computeVersionCheckJob, onlineDataMigrationResources, withReleaseRecorded } from './upgrade.ts';
+import { pythonProgram } from '../../../engine/asset.ts';
 
 export const cellSetupJobId = 'cell-setup';
+const createCellScript = pythonProgram(import.meta.url, 'scripts/create_cell.py');
+const createCellCommand = [kollaVenvBinary('python3'), createCellScript, '--config-file', novaConfigPath];
 
 type BuildContainer = (
   scope: RenderContext<NovaSpec>,
   name: string,
-  script: string,
+  command: readonly string[],
   env?: Record<string, string>,
 ) => ContainerOptions;
 
@@ -42,8 +44,8 @@ export const novaSteps: NonNullable<ServiceOptions<NovaSpec>['steps']> = (
   { Deployed, Bootstrapped, ...earlierSteps },
   { url, container, credentialRotation },
 ) => {
-  const buildContainer: BuildContainer = (scope, name, script, env) =>
-    withManageScript(scope, container(scope, name, ['sh']), script, env);
+  const buildContainer: BuildContainer = (scope, name, command, env) =>
+    withManageCommand(scope, container(scope, name, ['sh']), command, env);
   const upgradeOptions = {
     computes: activeComputes,
     container: (scope: RenderContext<NovaSpec>) => container(scope, 'upgrade', ['nova-manage']),
@@ -59,7 +61,8 @@ export const novaSteps: NonNullable<ServiceOptions<NovaSpec>['steps']> = (
         ...earlierSteps.SecretsReady.resources,
         ...nodeMaintenanceResources<NovaSpec>({
           user: novaUid,
-          container: (scope, name, env) => novaApiClientContainer(scope, { buildContainer, apiUrl: url }, name, env),
+          container: (scope, name, script, env) =>
+            novaApiClientContainer(scope, { buildContainer, apiUrl: url }, name, script, env),
         }),
       ],
     },
@@ -120,15 +123,7 @@ function cellSetupJob(buildContainer: BuildContainer): ManagedResource<NovaSpec>
       missingMessage: 'the cell-setup Job did not report the UUID of the Nova cell',
       pattern: jobOutputPatterns.uuid,
     },
-    container: (scope) => ({
-      ...buildContainer(scope, cellSetupJobId, 'create_cell.py', { CELL: scope.cr.spec.cellName }),
-      command: withCellCheck(scope, [
-        kollaVenvBinary('python3'),
-        '/etc/nova/create_cell.py',
-        '--config-file',
-        novaConfigPath,
-      ]),
-    }),
+    container: (scope) => buildContainer(scope, cellSetupJobId, createCellCommand, { CELL: scope.cr.spec.cellName }),
   });
 }
 

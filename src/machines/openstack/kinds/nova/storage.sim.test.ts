@@ -37,7 +37,9 @@ it('stores disks in RBD, and gives libvirt new Ceph keys without restarting it',
 
   const config = cluster.readSecret('c-nova-config', 'nova-compute.conf');
   expect(config).toContain('images_type = rbd\nimages_rbd_pool = vms\n');
-  expect(cluster.readSecret('c-nova-config', 'nova-compute.json')).toContain('/etc/ceph/ceph.client.nova.keyring');
+  expect(cluster.readSecret('c-nova-config', 'nova-compute-python.json')).toContain(
+    '/etc/ceph/ceph.client.nova.keyring',
+  );
   const secretUuids = [config, cluster.readSecret('c-cinder-config', 'cinder.conf')].map(
     (text) => /^rbd_secret_uuid = (.*)$/m.exec(text)?.[1],
   );

@@ -1,7 +1,6 @@
 import * as z from 'zod';
 import { Builtin } from '../../../../kube/object.ts';
 import type { ManagedResource } from '../../../engine/managed-resource.ts';
-import { asset } from '../../../engine/asset.ts';
 import { managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
 import { databaseJobMutex, type DatabaseSpec } from '../../database/database.ts';
 import { desiredRelease, schemaRelease, type ImageSpec } from '../../upgrade/releases.ts';
@@ -15,6 +14,7 @@ import { kollaVenvBinary, withRelaxedPythonGc } from '../../pods/service-contain
 import { novaConfigPath } from './config.ts';
 import { defineEntry } from '../../../engine/checkpoint-entry.ts';
 import { withReport, skipWhile } from '../../../resources/refinement.ts';
+import { pythonProgram } from '../../../engine/asset.ts';
 
 const versionsJobId = 'compute-versions';
 const migrationsJobId = 'online-migrations';
@@ -162,7 +162,7 @@ export function computeVersionCheckJob<Spec extends ImageSpec>({
     inputs: (scope) => ({ release: desiredRelease(scope) }),
     container: (scope) => ({
       ...container(scope),
-      command: [kollaVenvBinary('python3'), '-c', computeVersionCheckScript, '--config-file', novaConfigPath],
+      command: [kollaVenvBinary('python3'), computeVersionCheckScript, '--config-file', novaConfigPath],
       env: { WAIT_SECONDS: '60' },
     }),
   });
@@ -201,10 +201,10 @@ export function onlineDataMigrationResources<Spec extends ImageSpec & DatabaseSp
 }
 
 /** Python program that waits until every compute service has the service version of this release. */
-export const computeVersionCheckScript = asset(import.meta.url, 'scripts/check_compute_versions.py');
+export const computeVersionCheckScript = pythonProgram(import.meta.url, 'scripts/check_compute_versions.py');
 
 /**
  * Python program for the pre-upgrade check. It reports any compute hosts that are too old for the target release, and
  * runs `nova-status` if there are none.
  */
-export const novaUpgradeCheckScript = asset(import.meta.url, 'scripts/upgrade_check.py');
+export const novaUpgradeCheckScript = pythonProgram(import.meta.url, 'scripts/upgrade_check.py');

@@ -3,7 +3,6 @@
 import { asset, shellCommand } from '../../../engine/asset.ts';
 import type { RenderContext } from '../../../engine/render-context.ts';
 import { getOvnConnectionInfo, ovnClientLivenessProbe } from '../../nodes/ovn-client.ts';
-import { patchScript } from '../../patches/load.ts';
 import { relatedServiceImage } from '../../pods/images.ts';
 import { kollaVenvBinary, withRelaxedPythonGc } from '../../pods/service-container.ts';
 import type { ImageSpec } from '../../upgrade/releases.ts';
@@ -32,7 +31,7 @@ export function driverAgentContainer<Spec extends ImageSpec>(
     image: relatedServiceImage(scope, 'octavia-api', 'octavia-driver-agent'),
     command: withRelaxedPythonGc(
       [kollaVenvBinary('octavia-driver-agent')],
-      patchScript(['openssl-error-queue', 'log-options', 'log-context', 'neutron-ovsdb-reconnect']),
+      ['openssl-error-queue', 'log-options', 'log-context', 'neutron-ovsdb-reconnect'],
     ),
     env: ownConnectionsEnv,
     mounts,

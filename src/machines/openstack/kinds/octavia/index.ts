@@ -1,6 +1,5 @@
 /** Octavia, the Load Balancer service, with the OVN provider (ADR 23). */
 
-import { asset } from '../../../engine/asset.ts';
 import { managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
 import { castellanRestrictedOptions } from '../../config/forbidden-options.ts';
 import type { IniSections } from '../../config/secret-encodings.ts';
@@ -14,7 +13,6 @@ import {
   ovnClientLivenessProbe,
   ovnConfigSection,
 } from '../../nodes/ovn-client.ts';
-import { patchScript } from '../../patches/load.ts';
 import { imageTagRequiredRules } from '../../pods/images.ts';
 import type { ServiceSpec } from '../../service/service-spec.ts';
 import { defineOpenStackService } from '../../service/define-service.ts';
@@ -22,9 +20,10 @@ import { keystoneAuthOptions } from '../../clients/identity.ts';
 import { ovnSyncConditions } from '../neutron/ovn-sync.ts';
 import { driverAgentContainer, ownConnectionsEnv, socketMount } from './driver-agent.ts';
 import { checkSameOvnNetwork, loadBalancerSyncJob, repairPendingScript } from './ovn-sync.ts';
+import { pythonProgram } from '../../../engine/asset.ts';
 
-const prepareApiScript = asset(import.meta.url, 'scripts/prepare_api.py');
-const purgeScript = asset(import.meta.url, 'scripts/purge.py');
+const prepareApiScript = pythonProgram(import.meta.url, 'scripts/prepare_api.py');
+const purgeScript = pythonProgram(import.meta.url, 'scripts/purge.py');
 
 const fields = {
   neutronRef: dependencyRefField('Neutron', 'neutron'),
@@ -75,11 +74,7 @@ export const octavia = defineOpenStackService({
     // Octavia 2025.1 has no module `octavia.wsgi`.
     wsgi: 'octavia.api.app:setup_app()',
     healthPath: '/healthcheck',
-    preload: [
-      prepareApiScript,
-      patchScript(['neutron-ovsdb-reconnect', 'octavia-finish-requests']),
-      repairPendingScript,
-    ].join('\n'),
+    preload: [prepareApiScript, 'neutron-ovsdb-reconnect', 'octavia-finish-requests', repairPendingScript],
     container: (scope, { liveness, mounts }) => ({
       ...ovnClientLivenessProbe(getOvnConnectionInfo(scope), ['nb'], liveness),
       env: ownConnectionsEnv,
@@ -93,7 +88,7 @@ export const octavia = defineOpenStackService({
   configBlocker: (scope) => checkSameOvnNetwork(scope) ?? checkOvnAddresses(scope),
   files: (scope) => ovnClientCertificateFiles(getOvnConnectionInfo(scope)),
   mountedFiles: (scope) => ovnClientCertificatePaths(getOvnConnectionInfo(scope)),
-  checks: { script: asset(import.meta.url, 'scripts/octavia_checks.py') },
+  checks: { script: pythonProgram(import.meta.url, 'scripts/octavia_checks.py') },
   dashboard: {
     subject: 'load balancer',
     module: 'octavia_dashboard',

@@ -1,6 +1,5 @@
 /** Rebuilds load balancers in OVN after the loss of the northbound database or of an API process (ADR 23). */
 
-import { asset, withPythonModules } from '../../../engine/asset.ts';
 import type { ManagedResource } from '../../../engine/managed-resource.ts';
 import type { RenderContext, ResolvedDependency } from '../../../engine/render-context.ts';
 import { databaseJobMutex, verifyDatabaseDataID } from '../../database/database.ts';
@@ -12,15 +11,11 @@ import { jobResource } from '../../../resources/jobs/job.ts';
 import type { ContainerOptions } from '../../../resources/pods/pod-spec.ts';
 import { getCompletedOvnSync, ovnSyncJobId, ovnSyncResult } from '../neutron/ovn-sync.ts';
 import { socketMount } from './driver-agent.ts';
+import { pythonProgram } from '../../../engine/asset.ts';
 
-const loadBalancersModule = { load_balancers: asset(import.meta.url, 'scripts/load_balancers.py') };
-
-/** Python source for the API, which then finishes the changes that a killed API process has left pending. */
-export const repairPendingScript = withPythonModules(
-  loadBalancersModule,
-  asset(import.meta.url, 'scripts/repair_pending.py'),
-);
-const syncProgram = withPythonModules(loadBalancersModule, asset(import.meta.url, 'scripts/sync_ovn.py'));
+/** A module for the API, which then finishes the changes that a killed API process has left pending. */
+export const repairPendingScript = pythonProgram(import.meta.url, 'scripts/repair_pending.py');
+const syncProgram = pythonProgram(import.meta.url, 'scripts/sync_ovn.py');
 
 /** Rejects an OVNNetwork that does not hold the networks of Neutron. No load balancer could be created in it. */
 export function checkSameOvnNetwork(scope: RenderContext<OvnClientSpec>): UndeterminedState | undefined {
@@ -55,7 +50,7 @@ export function loadBalancerSyncJob<Spec extends OvnClientSpec>(
     },
     container: (scope) => {
       const base = buildContainer(scope);
-      const command = [kollaVenvBinary('python3'), '-c', syncProgram];
+      const command = [kollaVenvBinary('python3'), syncProgram];
       return { ...base, command, mounts: [...base.mounts, socketMount] };
     },
     checkpointOnSuccess: (scope) => ({ jobOutputs: ovnSyncResult(scope) }),

@@ -1,9 +1,9 @@
-import { asset } from '../../../engine/asset.ts';
 import { monitorAccountName } from '../../monitor/result.ts';
 import { defineOpenStackService } from '../../service/define-service.ts';
 import { definePolicyDefaults } from '../../service/policy.ts';
 import { cacheConfigSection } from '../../clients/cache.ts';
 import { placementApiPort } from './client.ts';
+import { pythonProgram } from '../../../engine/asset.ts';
 
 /** Traits are the only rows whose creation and deletion affect no instance. Placement keeps a trait that is in use. */
 const monitorRule = `rule:admin_or_service_api or role:${monitorAccountName}`;
@@ -33,7 +33,7 @@ export const placement = defineOpenStackService({
     '/etc/placement/placement.conf': (scope) => ({ DEFAULT: { state_path: '/tmp' }, cache: cacheConfigSection(scope) }),
   },
   checks: {
-    script: asset(import.meta.url, './scripts/placement_checks.py'),
+    script: pythonProgram(import.meta.url, './scripts/placement_checks.py'),
     adminPaths: ['/resource_providers', '/resource_providers/*/inventories', '/resource_providers/*/usages'],
   },
   restrictedOptions: [{ access: 'auth_strategy', code: 'pybasedir', wiring: 'tempdir state_path' }],

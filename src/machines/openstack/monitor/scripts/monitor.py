@@ -1,5 +1,7 @@
 """Checks the cloud as a project member, writes the result to $RESULT_CONFIG_MAP, and serves metrics on $METRICS_PORT.
 
+The arguments are the modules with the checks of the services.
+
 result.ts defines the result. The key `settings.json` of the same ConfigMap is a JSON object:
   interval        The seconds between two reads.
   failureSeconds  How long a check must fail to get the status Failed, and how long drift must last to be reported.
@@ -14,6 +16,7 @@ Each check runs in its own thread, so a hanging API delays neither the other che
 
 import calendar
 import contextlib
+import importlib
 import json
 import os
 import re
@@ -552,7 +555,13 @@ def serve_metrics(monitor: Monitor, port: int) -> None:
     threading.Thread(target=Server(("", port), Handler).serve_forever, args=(3600,), daemon=True).start()
 
 
+def load_checks() -> None:
+    for path in sys.argv[1:]:
+        importlib.import_module(Path(path).stem)
+
+
 def main() -> None:
+    load_checks()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(0))
     clouds = json.loads(Path("/etc/openstack/clouds.yaml").read_text(encoding="utf-8"))["clouds"]
     member, admin = Account(clouds["member"], v3.Password), Account(clouds["metrics"], v3.ApplicationCredential)

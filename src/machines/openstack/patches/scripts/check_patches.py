@@ -11,6 +11,8 @@ import sys
 from pathlib import Path
 from typing import Any, Optional
 
+import pods.relaxed_gc
+
 from pods.load_patch import check_targets
 
 REJECTED = 65

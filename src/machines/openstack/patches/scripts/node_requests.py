@@ -12,7 +12,7 @@ from urllib.parse import parse_qs
 from oslo_context.context import RequestContext
 
 
-def allow_node_requests(role: str, pattern: str) -> None:
+def apply(role: str, pattern: str) -> None:
     from_environ = RequestContext.from_environ.__func__
 
     def is_node(environ: dict[str, Any]) -> bool:

@@ -1,7 +1,15 @@
-"""Runs the Python program in the arguments in this interpreter, so that code prepended to this file applies to it."""
+"""Usage: run_program.py PATCHES PROGRAM [ARGUMENT...]
+
+Runs an OpenStack program in this interpreter, with runtime patches and less garbage collection.
+"""
 
 import runpy
 import sys
 
-del sys.argv[0]
+import pods.relaxed_gc
+
+from pods.load_patch import load_modules
+
+_, patches, *sys.argv = sys.argv
+load_modules(patches)
 runpy.run_path(sys.argv[0], run_name="__main__")

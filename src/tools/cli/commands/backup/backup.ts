@@ -39,6 +39,7 @@ import {
 } from './operations.ts';
 import { httpProxyOf } from '../../../../machines/resources/network/http-proxy.ts';
 import { UsageError } from '../../../../runtime/usage-error.ts';
+import { withPrograms } from '../../../../machines/resources/pods/program-volume.ts';
 
 interface Flags {
   readonly from?: string;
@@ -273,10 +274,10 @@ async function buildStorageJob(
       backoffLimit: 0,
       ttlSecondsAfterFinished: 600,
       activeDeadlineSeconds: Math.ceil(timeoutMs / 1000),
-      template: {
+      template: withPrograms({
         metadata: jobPodMetadata(container.scheduling, { labels }),
         spec: restrictedPodSpec(scope, container, 'Never'),
-      },
+      }),
     },
   } as const;
 }

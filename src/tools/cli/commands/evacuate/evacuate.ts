@@ -3,15 +3,13 @@ import { sleep } from '../../../../kube/clock.ts';
 import { isApiError } from '../../../../kube/errors.ts';
 import { Builtin, refOf, type KubeObject } from '../../../../kube/object.ts';
 import { sanitizeForTerminal } from '../../../../kube/sanitize.ts';
-import { asset, withPythonModules } from '../../../../machines/engine/asset.ts';
-import { restoreLockModule } from '../../../../machines/openstack/patches/restore-lock.ts';
-import { pagingModule } from '../../../../machines/openstack/clients/paging-script.ts';
 import type { StoredResource } from '../../../../machines/engine/status/stored-status.ts';
 import { nodeRoleLabel } from '../../../../machines/openstack/nodes/node-agent.ts';
 import { CommandError, ExitCode, timeoutOption, type CommandContext, type CommandDefinition } from '../../command.ts';
 import type { ResourceEntry } from '../../resource-entries.ts';
 import { loadResources } from '../../resources.ts';
 import { buildAdminJob, findStartBlocker, isJobRunning, podStartGraceMs, readJobLog } from '../verify/admin-job.ts';
+import { pythonProgram } from '../../../../machines/engine/asset.ts';
 
 interface Flags {
   readonly poweredOff?: boolean;
@@ -22,10 +20,7 @@ interface Flags {
 
 const computeLabel = 'openstack.k8s.io/compute';
 /** The program that evacuates the instances of the host in `$HOST`. */
-export const evacuateScript = withPythonModules(
-  { ...pagingModule, ...restoreLockModule },
-  asset(import.meta.url, 'scripts/evacuate.py'),
-);
+export const evacuateScript = pythonProgram(import.meta.url, 'scripts/evacuate.py');
 
 export const evacuateCommand: CommandDefinition<Flags> = {
   name: 'evacuate',

@@ -1,6 +1,6 @@
 /** Compares the facts about a node with the requirements of a cloud. This module performs no I/O. */
-import { asset } from '../../../../machines/engine/asset.ts';
 import { failed, orPassed, passed, warning, type CheckResult, type Finding } from './result.ts';
+import { pythonProgram } from '../../../../machines/engine/asset.ts';
 
 export interface NodeRequirements {
   /** Undefined if the node runs no instances. */
@@ -79,7 +79,7 @@ const listeners = [
   { agent: 'libvirt', port: '8022/tcp', purpose: 'cold migration', remedy: stopListener },
 ];
 
-const inspectScript = asset(import.meta.url, 'scripts/inspect_node.py');
+const inspectScript = pythonProgram(import.meta.url, 'scripts/inspect_node.py');
 
 /** Returns the command that writes the `NodeFacts` of a node to `outputFile`. */
 export function buildInspectCommand(node: NodeRequirements, hostIP: string, outputFile: string): string[] {
@@ -91,7 +91,7 @@ export function buildInspectCommand(node: NodeRequirements, hostIP: string, outp
     ports: listeners.flatMap(({ port }) => port ?? []),
     sockets: listeners.flatMap(({ socket }) => socket ?? []),
   };
-  return ['python3', '-c', inspectScript, outputFile, hostIP, JSON.stringify(request)];
+  return ['python3', inspectScript, outputFile, hostIP, JSON.stringify(request)];
 }
 
 type NodeCheck = (node: NodeRequirements, facts: NodeFacts) => readonly Finding[];

@@ -14,6 +14,7 @@ import { selectNodeTargets, type NodeTarget } from './node-requirements.ts';
 import { isNodeReady } from './objects.ts';
 import { unknown, warning, type CheckResult } from './result.ts';
 import { jobPodMetadata } from '../../../../machines/resources/pods/pod-spec.ts';
+import { withPrograms } from '../../../../machines/resources/pods/program-volume.ts';
 
 interface NodePodOptions {
   readonly namespace: string;
@@ -117,12 +118,8 @@ async function runPods(
       });
     for (const [index, target] of targets.entries()) {
       const metadata = { namespace, name: `${run}-${index}`, ...jobPodMetadata({}, { labels }) };
-      await client.create(Builtin.Pod, {
-        apiVersion: 'v1',
-        kind: 'Pod',
-        metadata,
-        spec: buildPodSpec(target, options),
-      });
+      const pod = withPrograms({ metadata, spec: buildPodSpec(target, options) });
+      await client.create(Builtin.Pod, { apiVersion: 'v1', kind: 'Pod', ...pod });
     }
     const deadline = cli.clock.now() + options.timeoutMs;
     for (;;) {

@@ -2,13 +2,13 @@ import { sleep } from '../../../../kube/clock.ts';
 import { ignoreApiError, isApiError } from '../../../../kube/errors.ts';
 import { Builtin, refOf } from '../../../../kube/object.ts';
 import { sanitizeForTerminal } from '../../../../kube/sanitize.ts';
-import { asset } from '../../../../machines/engine/asset.ts';
 import type { StoredResource } from '../../../../machines/engine/status/stored-status.ts';
 import type { CommandContext } from '../../command.ts';
 import type { ResourceEntry } from '../../resource-entries.ts';
 import { buildAdminJob, isJobRunning, readJobLog } from '../verify/admin-job.ts';
+import { pythonProgram } from '../../../../machines/engine/asset.ts';
 
-const listInstancesScript = asset(import.meta.url, 'scripts/list_instances.py');
+const listInstancesScript = pythonProgram(import.meta.url, 'scripts/list_instances.py');
 const timeoutMs = 60_000;
 
 /** Prints the instances of each Nova that has real compute nodes. A broken cloud must not prevent its teardown. */

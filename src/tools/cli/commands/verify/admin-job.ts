@@ -5,7 +5,7 @@ import { KubernetesLabel } from '../../../../machines/engine/annotations.ts';
 import { ignoreApiError } from '../../../../kube/errors.ts';
 import { listLogSources } from '../../../../kube/pod-log.ts';
 import type { KubeClient } from '../../../../kube/client.ts';
-import { Builtin, type KubeObject, type Pod } from '../../../../kube/object.ts';
+import { Builtin, type KubeObject, type Pod, omitUndefined } from '../../../../kube/object.ts';
 import type { CachedJob } from '../../../../machines/engine/render-context.ts';
 import type { StoredResource } from '../../../../machines/engine/status/stored-status.ts';
 import { keystoneAdminPasswordRef, type KeystoneSpec } from '../../../../machines/openstack/clients/identity.ts';
@@ -17,11 +17,13 @@ import { listEventsForObject } from '../../../../runtime/controller/list-events.
 import type { CommandContext } from '../../command.ts';
 import type { ResourceEntry } from '../../resource-entries.ts';
 import { adminClientPodSpec } from './admin-pod.ts';
+import type { PythonProgram } from '../../../../machines/engine/programs.ts';
+import { withPrograms } from '../../../../machines/resources/pods/program-volume.ts';
 
 interface AdminJobOptions {
   /** The name of the container. The Job is named `openstack-<name>-<random suffix>`. */
   readonly name: string;
-  readonly script: string;
+  readonly script: PythonProgram;
   readonly env: Record<string, string>;
   readonly timeoutMs: number;
   /** The time that the script needs to clean up after SIGTERM. */
@@ -51,7 +53,7 @@ export async function buildAdminJob(
       backoffLimit: 0,
       ttlSecondsAfterFinished: ttlSeconds,
       activeDeadlineSeconds: Math.ceil(timeoutMs / 1000),
-      template: {
+      template: withPrograms({
         metadata: jobPodMetadata(spec, { labels }),
         spec: {
           ...adminClientPodSpec(
@@ -65,17 +67,19 @@ export async function buildAdminJob(
             {
               name,
               image: containers?.[0]?.image ?? '',
-              command: [kollaVenvBinary('python3'), '-c', script],
+              command: [kollaVenvBinary('python3'), script],
               env: { ...env, PYTHONWARNINGS: 'ignore' },
               resources: { requests: { cpu: '50m', memory: '96Mi' } },
             },
           ),
-          imagePullSecrets,
-          nodeSelector,
-          tolerations,
-          terminationGracePeriodSeconds: gracePeriodSeconds,
+          ...omitUndefined({
+            imagePullSecrets,
+            nodeSelector,
+            tolerations,
+            terminationGracePeriodSeconds: gracePeriodSeconds,
+          }),
         },
-      },
+      }),
     },
   };
 }

@@ -1,11 +1,8 @@
 import { Argument, Option } from 'commander';
 import type { StoredResource } from '../../../../machines/engine/status/stored-status.ts';
-import { asset, withPythonModules } from '../../../../machines/engine/asset.ts';
 import { Builtin, type KubeObject } from '../../../../kube/object.ts';
 import { sanitizeForTerminal } from '../../../../kube/sanitize.ts';
 import { sleep } from '../../../../kube/clock.ts';
-import type { KindDefinition } from '../../../../machines/engine/kind.ts';
-import { withServiceChecks } from '../../../../machines/openstack/monitor/program.ts';
 import type { ObjectStoreSpec } from '../../../../machines/openstack/service/object-store-spec.ts';
 import { keystoneAdminPasswordRef, type KeystoneSpec } from '../../../../machines/openstack/clients/identity.ts';
 import { isOpenStackService } from '../../../../machines/openstack/service/service-descriptor.ts';
@@ -22,6 +19,7 @@ import {
 import { loadResources } from '../../resources.ts';
 import { buildAdminJob, findStartBlocker, isJobRunning, podStartGraceMs, readJobLog } from './admin-job.ts';
 import { describeFailedHop } from './hops.ts';
+import { pythonProgram } from '../../../../machines/engine/asset.ts';
 
 interface Flags {
   readonly output: 'text' | 'json';
@@ -75,15 +73,7 @@ const appName = 'openstack-verify';
 /** The name of the dashboard service. It has no catalog entry, so the smoke test cannot discover it. */
 const dashboardService = 'horizon';
 
-const smokeTestScript = asset(import.meta.url, 'scripts/smoke_test.py');
-const sshChecksModule = asset(import.meta.url, 'scripts/ssh_checks.py');
-
-/** Returns the smoke test, together with the checks that it shares with the monitor. */
-export const buildSmokeTest = (kinds: readonly KindDefinition[]): string =>
-  withServiceChecks(
-    kinds.filter(isOpenStackService).map(({ service }) => service),
-    withPythonModules({ ssh_checks: sshChecksModule }, smokeTestScript),
-  );
+export const smokeTestScript = pythonProgram(import.meta.url, 'scripts/smoke_test.py');
 
 /** The result of one smoke test step. The script prints each result as one line of JSON. */
 interface StepResult {
@@ -252,7 +242,7 @@ function buildVerifyJob(
   };
   return buildAdminJob(client, keystone, {
     name: 'verify',
-    script: buildSmokeTest(cli.kinds),
+    script: smokeTestScript,
     env: { VERIFY_INPUT: JSON.stringify(scriptInput) },
     timeoutMs,
     gracePeriodSeconds: 150,

@@ -7,6 +7,8 @@ seconds, so this script imports it once and forks one process per command.
 import os
 import sys
 
+import pods.relaxed_gc
+
 from glance.cmd.manage import main
 
 *glance_manage, sync_action = sys.argv[1:]

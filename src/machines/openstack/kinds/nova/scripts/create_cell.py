@@ -8,6 +8,8 @@ import sys
 from pathlib import Path
 from typing import Optional
 
+import pods.relaxed_gc
+
 from nova.cmd.manage import CellV2Commands
 
 # `nova.cmd` selects eventlet or native threads, so it must precede the other Nova imports.

@@ -1,8 +1,9 @@
 #!/bin/sh
 # Maps the compute hosts in $HOSTS (separated by spaces) to the cell $CELL_UUID. Waits for each host to register, and
-# fails if one does not.
+# fails if one does not. $1 is the path of manage_batch.py.
 set -eu
-manage() { /var/lib/kolla/venv/bin/python3 /etc/nova/manage_batch.py "$@"; }
+manage_batch=$1
+manage() { /var/lib/kolla/venv/bin/python3 "$manage_batch" "$@"; }
 
 attempts=0
 by_service=

@@ -7,6 +7,8 @@ import gc
 import os
 import sys
 
+import pods.relaxed_gc
+
 from nova.cmd.manage import main
 
 gc.freeze()

@@ -14,7 +14,7 @@ process_of() { cat "/proc/$(cat "$1" 2>/dev/null)/comm" 2>/dev/null || true; }
 # A connection would make systemd start the daemon, so read the list of listening sockets instead.
 is_listening() { grep -q " 00010000 .*/libvirt/$1\$" /proc/net/unix; }
 
-# Only start_libvirt.sh puts the PID file into this directory.
+# Only run_libvirt.sh puts the PID file into this directory.
 if is_listening virtqemud-sock || { is_listening libvirt-sock && [ "$(process_of "$run/libvirtd.pid")" != libvirtd ]; }; then
   refuse "Another libvirt daemon is running on this node. Move its guests, and then stop and disable it and its systemd sockets."
 fi

@@ -5,6 +5,10 @@ import os
 import sys
 from pathlib import Path
 
+import pods.relaxed_gc
+
+from pods.load_patch import load_modules
+
 
 def get_reserved_memory_mb() -> int:
     """Returns the memory to keep for the operating system, the kubelet, the Pods and the overhead of QEMU."""
@@ -12,6 +16,7 @@ def get_reserved_memory_mb() -> int:
     return max(total // 10, min(4096, total // 4), 512)
 
 
+load_modules(os.environ["COMPUTE_PATCHES"])
 heartbeat = Path(os.environ["HEARTBEAT_FILE"])
 # The file can outlive a restart of the container.
 heartbeat.unlink(missing_ok=True)

@@ -7,8 +7,9 @@
 # holds the pipes to which QEMU writes the console logs. So does the daemon of guest_shutdown.py.
 #
 # $NODE_IP is the address to listen on. migration_server.py writes the certificates to $pki. libvirt.ts prepends
-# $guest_shutdown_source and $reload_consoles_source.
+# $reload_consoles_source. $1 is the path of guest_shutdown.py.
 set -euo pipefail
+guest_shutdown=$1
 run=/run/libvirt
 pki=/run/nova-migration/current/libvirt
 
@@ -70,7 +71,7 @@ start_guest_shutdown() {
   local status=0
   (
     leave_pod_cgroups
-    exec python3 -IS - <<<"${guest_shutdown_source:?}"
+    exec python3 -IS "$guest_shutdown"
   ) || status=$?
   case $status in
     0) ;;

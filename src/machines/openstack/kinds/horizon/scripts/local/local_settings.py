@@ -1,18 +1,19 @@
 """The module `local.local_settings`, from which Horizon imports its configuration.
 
-It reads {settings, keyDirectory, keySuffix, plugins} from settings.json in the same directory. `settings` maps
+It reads {settings, keyDirectory, keySuffix, plugins} from the file $HORIZON_SETTINGS. `settings` maps
 the names of Django settings to their values. `plugins` lists the enabled entries of plugins.ts.
 """
 
 import importlib
 import json
+import os
 from pathlib import Path
 
 from openstack_dashboard import defaults
 from openstack_dashboard.local import enabled
 from openstack_dashboard.settings import HORIZON_CONFIG
 
-inputs = json.loads(Path(__file__).with_name("settings.json").read_text(encoding="utf-8"))
+inputs = json.loads(Path(os.environ["HORIZON_SETTINGS"]).read_text(encoding="utf-8"))
 HORIZON_CONFIG.update(inputs["settings"].pop("HORIZON_CONFIG", {}))
 LAUNCH_INSTANCE_DEFAULTS = defaults.LAUNCH_INSTANCE_DEFAULTS | inputs["settings"].pop("LAUNCH_INSTANCE_DEFAULTS", {})
 globals().update(inputs["settings"])

@@ -1,0 +1,1 @@
+"""Horizon imports its settings from the first package with this name on the Python path."""

@@ -1,0 +1,5 @@
+"""Keeps the Pod of `kubectl openstack shell` running."""
+
+import signal
+
+signal.pause()
