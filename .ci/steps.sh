@@ -54,11 +54,11 @@ lower_priority() {
   launcher=(setsid --wait bash -c '[ ! -w /proc/self/autogroup ] || echo 12 >/proc/self/autogroup; exec nice -n 12 "$@"' -)
 }
 
-# count_tests LOG EXIT_CODE: prints "PASSED FAILED" from Vitest's summary.
+# count_tests LOG EXIT_CODE: prints "PASSED FAILED" from the summary of Vitest or pytest.
 # A step without a summary counts as one test. A step that exits with an error has at least one failure.
 count_tests() {
   local summary passed=0 failed=0
-  summary=$(grep -E '^ *Tests +[0-9]' "$1" | tail -n 1)
+  summary=$(grep -E '^ *Tests +[0-9]|^[0-9]+ (passed|failed).* in [0-9.]+s' "$1" | tail -n 1)
   [[ $summary =~ ([0-9]+)\ passed ]] && passed=${BASH_REMATCH[1]}
   [[ $summary =~ ([0-9]+)\ failed ]] && failed=${BASH_REMATCH[1]}
   if [ "$2" != 0 ] && [ "$failed" = 0 ]; then failed=1; fi

@@ -32,7 +32,9 @@ export const subjects: readonly (readonly [sources: string, ...tests: string[]])
 
   // OpenStack
   [`${os}/**`, 'model/kinds.sim', 'scenarios/reference-cloud.sim', 'compatibility/deployments'],
-  [`${os}/**/*.{py,sh}`, 'programs/assets'],
+  [`${os}/**/*.sh`, 'programs/assets'],
+  ['src/**/*.py', 'programs/modules'],
+  ['src/pods/**', 'programs/{catalog,identity,paging,patched-services,runtime-patches,verify}', 'ceph-check/*'],
   [`${os}/backup/**`, 'e2e/{day2/backup,operations/operations,storage/restore}'],
   [`${os}/ceph/**`, 'ceph-check/*', 'e2e/{install/running-instance,storage/control-plane}'],
   [`${os}/clustering/**`, 'simulation/clusters.sim', 'e2e/ha/{nodes,scaling}'],

@@ -3,7 +3,7 @@
 /** The operator upgrade of the gate. `handover.test.ts` has the other cases. */
 import { createHash } from 'node:crypto';
 import { expect, it } from 'vitest';
-import { Builtin } from '../../src/kube/object.ts';
+import { Builtin, ofType } from '../../src/kube/object.ts';
 import { cephKeySecrets } from '../support/ceph.ts';
 import { buildBackupSecrets } from '../support/reference-cloud.ts';
 import type { UpgradeTestCluster } from './cluster.ts';
@@ -29,6 +29,18 @@ function hashKeys(cluster: UpgradeTestCluster): Record<string, string> {
   );
 }
 
+/** Returns the content of each file that is a program or starts one, by `SECRET/KEY`. Outdated Pods read these. */
+function readPrograms(cluster: UpgradeTestCluster): Record<string, string> {
+  const files = cluster
+    .contents(namespace)
+    .flatMap((object) =>
+      Object.entries(ofType(Builtin.Secret, object)?.data ?? {}).map(
+        ([key, value]) => [`${object.metadata.name}/${key}`, value] as const,
+      ),
+    );
+  return Object.fromEntries(files.filter(([key, value]) => /\.py\b|\/ready\.json/.test(`${key} ${atob(value)}`)));
+}
+
 it('an upgrade of a highly available cloud with all services repeats no Job and changes no key', () =>
   withUpgradeTestCluster(async (cluster) => {
     const loadControlPlane = (spec: object = {}) =>
@@ -46,6 +58,8 @@ it('an upgrade of a highly available cloud with all services repeats no Job and 
     await cluster.apply(namespace, { ...schedule!, kind: 'OpenStackBackup', spec: backup });
     await cluster.waitForSettled(old);
     const [keys, { eventCount }] = [hashKeys(cluster), cluster];
+    const programs = readPrograms(cluster);
+    expect(programs).toHaveProperty(['cloud-mariadb-config/galera_agent.py']);
     expect(Object.keys(keys)).toContainEqual(expect.stringMatching(/^cloud-barbican-kek\//));
     expect(listCreatedObjects('Job', cluster.eventsSince(0))).toContain('Job/cloud/cloud-nova-db-sync');
 
@@ -57,6 +71,13 @@ it('an upgrade of a highly available cloud with all services repeats no Job and 
     const events = cluster.eventsSince(eventCount);
     expect.soft(listCreatedObjects('Job', events), 'repeated Jobs').toEqual([]);
     expect.soft(hashKeys(cluster), 'keys').toMatchObject(keys);
+    const kept = readPrograms(cluster);
+    expect
+      .soft(
+        Object.keys(programs).filter((key) => kept[key] !== programs[key]),
+        'changed programs',
+      )
+      .toEqual([]);
     expect.soft(findUpgradeDisruptions(events, baseline, currentOperatorVersion)).toEqual([]);
     expect(next.errors).toEqual([]);
   }));

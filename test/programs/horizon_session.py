@@ -7,10 +7,11 @@ the session, before and after the sign-out.
 import json
 import sys
 
-import local.preload  # noqa: F401
 import requests
 from django.conf import settings
 from django.test import Client
+
+import local.preload  # noqa: F401
 
 inputs, browser = json.load(sys.stdin), Client()
 response = browser.post(inputs["path"], inputs["form"])

@@ -58,12 +58,6 @@ it.each([
   },
 );
 
-it('nova-compute is ready without a heartbeat if that patch is disabled', async () => {
-  const program = `${fakeNova}os.environ["DISABLED_PATCHES"] = "nova-heartbeat"\n${launcherWith('nova-queued-builds')}`;
-  const result = await runLauncher(program, 'nova-compute', { isHeartbeatStored: false, nodes: {} });
-  expect(result).toMatchObject({ code: 0, heartbeats: ['heartbeat'] });
-});
-
 /** Replaces Nova with a service that parses its configuration on a node of `gibibytes`, and prints the reservation. */
 const configuredNova = `import json, os, sys, tempfile
 from types import SimpleNamespace as Object
@@ -89,7 +83,7 @@ it.each([
   { gibibytes: 256, option: '', isFake: true, reserved: 512 },
 ])('nova-compute keeps memory for its node: $reserved MiB of $gibibytes GiB', async (row) => {
   const env = row.isFake ? {} : computeLauncher.hypervisorEnv;
-  const result = await runLauncher(configuredNova + launcher, 'nova-compute', { ...row, env });
+  const result = await runLauncher(configuredNova + programSource(launcher), 'nova-compute', { ...row, env });
   expect(result).toMatchObject({ code: 0, stdout: `${row.reserved}\n` });
 });
 

@@ -183,6 +183,18 @@ describe('cacheTransform bounds the size of oversized input', () => {
     for (const each of cached) expect(JSON.stringify(each).length).toBeLessThan(17_000);
   });
 
+  it('keeps the programs of a Pod template, so that their drift is detected, but limits the rest', () => {
+    const program = { 'python.operator/large.py': large.slice(0, 200_000) };
+    const cache = (annotations: object) =>
+      transform(Builtin.Deployment)(
+        buildObject(Builtin.Deployment, 'o', { spec: { template: { metadata: { annotations } } } }),
+      );
+    expect(cache({ ...program, team: 'a' })['spec']).toEqual({
+      template: { metadata: { annotations: { ...program, team: 'a' } } },
+    });
+    expect(cache({ ...program, team: large })).not.toHaveProperty('spec');
+  });
+
   it('keeps long request annotations distinct and preserves the rotation target', () => {
     const [one, other] = ['1', '2'].map((end) => {
       const annotations = { [Annotation.rotate]: `password=${large}${end}` };
