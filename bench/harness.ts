@@ -9,6 +9,7 @@ import type { OperatorProcess } from '../test/api-server/operator.ts';
 import { readCpuSeconds } from './cpu.ts';
 import { startRealCluster, type RealCluster } from '../test/support/real-cluster.ts';
 import { MANAGED_BY, ENABLED_LABEL } from '../src/machines/openstack/operator.ts';
+import { passWith } from '../src/tools/sandbox/nodes/behavior.ts';
 
 const timeoutMs = 180_000;
 
@@ -124,7 +125,7 @@ export async function createSimulatedNamespace(
     'sim/run-time': '0s',
     // Set the output of Nova's simulated cell-setup Job. Simulated Pods run no process, so this annotation supplies
     // their output.
-    'cell-setup.sim/message': '0c9d4f0e-6f0f-4a55-9d3c-5b2f3f6f1a77',
+    'cell-setup.sim/message': passWith({ uuid: '0c9d4f0e-6f0f-4a55-9d3c-5b2f3f6f1a77' }).terminationMessage,
     ...delays,
   };
   await client.create(Builtin.Namespace, {

@@ -23,6 +23,7 @@ import {
   withBenchCluster,
   type BenchHarness,
 } from './harness.ts';
+import { passWith } from '../src/tools/sandbox/nodes/behavior.ts';
 
 const { values, positionals } = parseScriptArgs({
   allowPositionals: true,
@@ -106,7 +107,9 @@ async function measureOperations(harness: BenchHarness, nodes: number): Promise<
   const drained = Array.from({ length: 10 }, (_, index) => nodeName(index));
   await measure(harness, `${nodes} nodes, drain ten`, async () => {
     // A simulated Pod runs no program, so an annotation supplies the report of the maintenance Job.
-    const report = drained.map((name) => `${name}=0/0`).join();
+    const report = passWith({
+      hosts: drained.map((host) => ({ host, remaining: 0, total: 0, blocked: [] })),
+    }).terminationMessage;
     cluster.runKubectl('annotate', 'namespace', namespace, `node-maintenance.sim/message=${report}`);
     cluster.runKubectl('drain', '--ignore-daemonsets', '--delete-emptydir-data', '--timeout=20m', ...drained);
     await settle(harness, nodes, nodes - drained.length);

@@ -32,6 +32,7 @@ export { deploymentResource } from './machines/resources/workloads/workload.ts';
 export { serviceResource } from './machines/resources/network/service.ts';
 export { optionalResource } from './machines/resources/optional-resource.ts';
 export { restrictedPodSpec } from './machines/resources/pods/pod-spec.ts';
+export { defineResult } from './machines/resources/pods/result.ts';
 export { listComponentPods } from './machines/resources/pods/pods.ts';
 
 export { buildCrd } from './tools/codegen/crd.ts';

@@ -11,7 +11,7 @@
 #   sim/exit-code: "3"       Exit code of a failed or crashed container. Defaults to 1.
 #   sim/log: "text"          Termination message of a failed or crashed container, as set by FallbackToLogsOnError.
 #   sim/message: "text"      Termination message of a successful Job Pod. For the component cell-setup, it defaults to
-#                            a UUID, because the real Job reports one.
+#                            a result with a UUID, because the real Job reports one.
 #
 # An image with the tag ":missing" causes ImagePullBackOff.
 # Selector keys are jq expressions. An error in one blocks all Pods, so each expression must be valid for any Pod.
@@ -158,7 +158,7 @@ spec:
       {{ $failed := eq ( or ( index $a "sim/fail" ) "" ) "true" }}
       {{ $code := "0" }}
       {{ $message := or ( index $a "sim/message" ) "" }}
-      {{ if and ( eq $message "" ) ( eq ( or ( index ( or .metadata.labels dict ) "app.kubernetes.io/component" ) "" ) "cell-setup" ) }}{{ $message = .metadata.uid }}{{ end }}
+      {{ if and ( eq $message "" ) ( eq ( or ( index ( or .metadata.labels dict ) "app.kubernetes.io/component" ) "" ) "cell-setup" ) }}{{ $message = printf "{%q:%q,%q:{%q:%q}}" "outcome" "passed" "params" "uuid" .metadata.uid }}{{ end }}
       {{ if $failed }}{{ $code = or ( index $a "sim/exit-code" ) "1" }}{{ $message = or ( index $a "sim/log" ) "" }}{{ end }}
       containerStatuses:
       {{ range .spec.containers }}

@@ -30,7 +30,7 @@ const imports: Readonly<Record<string, string>> = {
 
 /** The layers of `src/machines/openstack`, from the bottom. A folder may import only the rows before its own. */
 const openStackLayers = [
-  ['runbook', 'tls', 'upgrade', 'restore-state.ts', 'job-outputs.ts'],
+  ['runbook', 'tls', 'upgrade', 'restore-state.ts', 'legacy-results.ts'],
   ['pods'],
   ['config', 'patches'],
   ['operator.ts'],

@@ -7,6 +7,7 @@ import {
   sign,
   type KeyObject,
 } from 'node:crypto';
+import { gunzipSync } from 'node:zlib';
 import * as z from 'zod';
 import { TerminalError } from '../kube/errors.ts';
 
@@ -46,7 +47,9 @@ function decryptKeyFile(file: Buffer, privateKeyPem: string): z.output<typeof se
     if (header === null) return undefined;
     const { decipher, start } = openAgeFile(file, key, header);
     decipher.setAuthTag(file.subarray(-tagBytes));
-    const text = Buffer.concat([decipher.update(file.subarray(start, -tagBytes)), decipher.final()]).toString();
+    const payload = Buffer.concat([decipher.update(file.subarray(start, -tagBytes)), decipher.final()]);
+    // The Job compresses the keys. Version 0.3.0 did not.
+    const text = (payload.toString('hex', 0, 2) === '1f8b' ? gunzipSync(payload) : payload).toString();
     const content = JSON.parse(text) as { secrets?: unknown };
     return secretsSchema.parse(content.secrets);
   } catch {

@@ -9,11 +9,12 @@ import sys
 import time
 from collections import Counter
 from collections.abc import Callable, Iterable
-from pathlib import Path
 from typing import Any, NamedTuple
 
 import sqlalchemy
 from oslo_config import cfg
+
+from pods.result import report_success
 
 # A difference counts only if it is still present after this time. Others come from requests that are in progress.
 CONFIRMATION_SECONDS = 10
@@ -66,11 +67,11 @@ def list_rbd_images(
 
 def report(
     find_differences: Callable[[], Iterable[Difference]],
-    format_suffix: Callable[[list[Difference]], str] = lambda _: "",
+    list_volumes: Callable[[list[Difference]], object] = lambda _: [],
 ) -> None:
-    """Prints each difference as one line of JSON, and writes the counts to the termination message.
+    """Prints each difference as one line of JSON, and reports the counts.
 
-    `format_suffix` returns the rest of that message. It gets all differences of the last pass, also unconfirmed ones.
+    `list_volumes` returns the result's `volumes`. It gets all differences of the last pass, also unconfirmed ones.
     """
     try:
         differences = latest = sorted(find_differences())
@@ -84,7 +85,8 @@ def report(
         sys.exit(f"{type(error).__name__}: {error}")
     for each in differences:
         print(json.dumps(each._asdict()))
-    counts = Counter(f"{each.difference}:{each.type}{'!' if each.dangerous else ''}" for each in differences)
-    summary = ",".join(f"{name}={count}" for name, count in counts.items()) or "none"
-    message = f"audit {summary}{format_suffix(latest)}"
-    Path(os.environ.get("OUTPUT", "/dev/termination-log")).write_text(message, encoding="utf-8")
+    counts = Counter((each.difference, each.type, each.dangerous) for each in differences)
+    fields = ("difference", "type", "dangerous")
+    report_success(
+        differences=[dict(zip(fields, key), count=count) for key, count in counts.items()], volumes=list_volumes(latest)
+    )

@@ -4,15 +4,13 @@ import os
 from collections.abc import Callable
 from typing import Optional
 
-# Ten times this number is `storeInUseExitCode` in store-owner.ts.
-STORE_IN_USE = 9
+from pods.result import CheckError
 
 
-def claim_store(store: str, owner: Optional[str], write_owner: Callable[[str], object]) -> Optional[str]:
-    """`owner` is the current marker. Returns a message, and writes nothing, if it names another installation."""
+def claim_store(store: str, owner: Optional[str], write_owner: Callable[[str], object]) -> None:
+    """`owner` is the current marker. Raises CheckError, and writes nothing, if it names another installation."""
     if owner == os.environ["INSTALLATION"]:
-        return None
+        return
     if owner and owner not in os.getenv("TAKE_OVER_FROM", "").split(","):
-        return f"The {store} belongs to the installation {owner}"
+        raise CheckError("storeInUse", f"The {store} belongs to the installation {owner}", owner=owner[:64])
     write_owner(os.environ["INSTALLATION"])
-    return None

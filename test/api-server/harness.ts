@@ -11,6 +11,7 @@ import { byTier } from '../support/tier.ts';
 import { kubectl } from './kubectl.ts';
 import { isWriteRequest, OperatorProcess, testClusterEnv, readOperatorRequests } from './operator.ts';
 import { MANAGED_BY, ENABLED_LABEL } from '../../src/machines/openstack/operator.ts';
+import { passWith } from '../../src/tools/sandbox/nodes/behavior.ts';
 
 const sleepSeconds = (count: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, count * 1000));
 
@@ -61,8 +62,8 @@ export async function startApiServerHarness(
       // These annotations set the termination messages of the `cell-setup` and `deregister-hosts` Jobs. The simulated
       // nodes run no containers, so nothing else writes those messages.
       const annotations = {
-        'cell-setup.sim/message': '0c9d4f0e-6f0f-4a55-9d3c-5b2f3f6f1a77',
-        'deregister-hosts.sim/message': 'none',
+        'cell-setup.sim/message': passWith({ uuid: '0c9d4f0e-6f0f-4a55-9d3c-5b2f3f6f1a77' }).terminationMessage,
+        'deregister-hosts.sim/message': passWith({ hosts: {} }).terminationMessage,
       };
       await client.create(Builtin.Namespace, {
         apiVersion: 'v1',

@@ -9,10 +9,10 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { cephCheckScript as script } from '../../src/machines/openstack/ceph/check.ts';
 import { cephClusterField, listMonitorAddresses } from '../../src/machines/openstack/ceph/spec.ts';
-import { storeInUseExitCode } from '../../src/machines/openstack/clients/store-owner.ts';
-import { cephExitCodes } from '../../src/tools/sandbox/faults/service-faults.ts';
+import { cephFaultCodes } from '../../src/tools/sandbox/faults/service-faults.ts';
 import { RealCeph } from '../support/real-ceph.ts';
 import { hostProgram } from '../support/programs.ts';
+import { readResult } from '../support/results.ts';
 
 const [address, deadMonitor] = ['127.0.0.46', '127.0.0.47'];
 const wrongKey = 'AQAAAAAAAAAAABAAd3Jvbmcga2V5ICAgICAgIA==';
@@ -48,16 +48,23 @@ function createPod({ key, targets = [volumes], ...cluster }: CheckInput, overrid
     TMPDIR: directory,
     INSTALLATION: 'original',
     OWNER_MARKER: 'owner',
+    TERMINATION_LOG: join(directory, 'result'),
     ...overrides,
   };
   const isReady = (): boolean => existsSync(join(directory, 'passed'));
   const start = () => {
     const child = spawn('/usr/bin/python3', [hostProgram(script)], { env, stdio: ['ignore', 'inherit', 'inherit'] });
     onTestFinished(() => void child.kill('SIGKILL'));
-    const exitCode = once(child, 'exit').then(([code]) => code as number | null);
-    return { child, exitCode };
+    /** The code of the result, or the exit code if there is none. */
+    const outcome = once(child, 'exit').then(([code]) => readResult(env.TERMINATION_LOG)?.code ?? Number(code ?? NaN));
+    return { child, outcome };
   };
-  return { start, isReady, waitUntilReady: () => vi.waitUntil(isReady, waiting) };
+  return {
+    start,
+    readResult: () => readResult(env.TERMINATION_LOG),
+    isReady,
+    waitUntilReady: () => vi.waitUntil(isReady, waiting),
+  };
 }
 
 it('passes although one monitor is down, leaves no image behind and exits on SIGTERM', async () => {
@@ -65,10 +72,10 @@ it('passes although one monitor is down, leaves no image behind and exits on SIG
     monitors: [deadMonitor, `${address}:3300`],
     targets: [volumes, { user: 'glance', pool: 'images' }],
   });
-  const { child, exitCode } = pod.start();
+  const { child, outcome } = pod.start();
   await pod.waitUntilReady();
   child.kill('SIGTERM');
-  expect(await exitCode).toBe(0);
+  expect(await outcome).toBe(0);
   expect(ceph.run('rbd', 'ls', 'volumes') + ceph.run('rbd', 'trash', 'ls', 'volumes')).toBe('');
 });
 
@@ -77,8 +84,8 @@ it('passes with the monitor address that ceph mon dump prints', async () => {
   const pod = createPod({
     monitors: listMonitorAddresses(cephClusterField.parse({ ...ceph.spec, monitors: [printed] })),
   });
-  const { exitCode } = pod.start();
-  expect(await Promise.race([pod.waitUntilReady(), exitCode])).toBe(true);
+  const { outcome } = pod.start();
+  expect(await Promise.race([pod.waitUntilReady(), outcome])).toBe(true);
 });
 
 it.each([
@@ -104,53 +111,55 @@ it.each([
   { fault: 'read-only capabilities', input: { targets: [{ ...volumes, pool: 'images' }] }, cause: 'no-permission' },
 ])('reports $fault as $cause', async ({ input, cause }) => {
   const pod = createPod(input);
-  expect(await pod.start().exitCode).toBe(cephExitCodes[cause]);
+  expect(await pod.start().outcome).toBe(cephFaultCodes[cause]);
   expect(pod.isReady()).toBe(false);
 });
 
 it.each([
-  { subject: 'pool', input: { targets: [volumes, { ...volumes, pool: 'missing' }] }, code: 51 },
-  { subject: 'monitor', input: { monitors: [address, 'mon.invalid'] }, code: 21 },
-])('identifies the second $subject in the exit code', async ({ input, code }) => {
-  expect(await createPod(input).start().exitCode).toBe(code);
+  { subject: 'pool', input: { targets: [volumes, { ...volumes, pool: 'missing' }] }, code: 'notFound' },
+  { subject: 'monitor', input: { monitors: [address, 'mon.invalid'] }, code: 'unresolvable' },
+])('identifies the second $subject in the result', async ({ input, code }) => {
+  const pod = createPod(input);
+  await pod.start().outcome;
+  expect(pod.readResult()).toMatchObject({ code, params: { index: 1 } });
 });
 
 it('uses the file system of another installation only after a takeover', async () => {
   const run = (INSTALLATION: string, TAKE_OVER_FROM = '') =>
-    createPod({ targets: [shares] }, { INSTALLATION, TAKE_OVER_FROM, CHECK_ONCE: 'true' }).start().exitCode;
-  expect([await run('original'), await run('original'), await run('copy')]).toEqual([0, 0, storeInUseExitCode]);
-  expect([await run('copy', 'original'), await run('original')]).toEqual([0, storeInUseExitCode]);
+    createPod({ targets: [shares] }, { INSTALLATION, TAKE_OVER_FROM, CHECK_ONCE: 'true' }).start().outcome;
+  expect([await run('original'), await run('original'), await run('copy')]).toEqual([0, 0, 'storeInUse']);
+  expect([await run('copy', 'original'), await run('original')]).toEqual([0, 'storeInUse']);
 });
 
 it('reports a file system without an active MDS', async () => {
   ceph.run('ceph', 'fs', 'fail', 'cephfs');
   onTestFinished(() => void ceph.run('ceph', 'fs', 'set', 'cephfs', 'joinable', 'true'));
-  expect(await createPod({ targets: [shares] }).start().exitCode).toBe(80);
+  expect(await createPod({ targets: [shares] }).start().outcome).toBe('failing');
 });
 
 it('uses the pool of another installation only after a takeover', async () => {
   const marker = { OWNER_MARKER: 'contested' };
   const readOwner = () => ceph.run('rados', '-p', 'volumes', 'get', 'contested', '-');
   const original = createPod({}, marker);
-  const { exitCode } = original.start();
+  const { outcome } = original.start();
   await original.waitUntilReady();
   const targets = [{ user: 'glance', pool: 'images' }, volumes];
   const createCopy = (TAKE_OVER_FROM: string) =>
     createPod({ targets }, { ...marker, INSTALLATION: 'copy', TAKE_OVER_FROM });
-  expect([await createCopy('third').start().exitCode, readOwner()]).toEqual([storeInUseExitCode, 'original']);
+  expect([await createCopy('third').start().outcome, readOwner()]).toEqual(['storeInUse', 'original']);
   const successor = createCopy('third,original');
   successor.start();
   await successor.waitUntilReady();
-  expect([await exitCode, readOwner()]).toEqual([storeInUseExitCode, 'copy']);
+  expect([await outcome, readOwner()]).toEqual(['storeInUse', 'copy']);
 });
 
 it('detects a key that is revoked after the check has passed', async () => {
   ceph.setCapabilities('revoked', 'profile rbd pool=volumes');
   const pod = createPod({ targets: [{ ...volumes, user: 'revoked' }] });
-  const { exitCode } = pod.start();
+  const { outcome } = pod.start();
   await pod.waitUntilReady();
   ceph.run('ceph', 'auth', 'rm', 'client.revoked');
-  expect(await exitCode).toBe(cephExitCodes['wrong-key']);
+  expect(await outcome).toBe(cephFaultCodes['wrong-key']);
 });
 
 it('reports a full pool once, and then passes without another restart when the quota is removed', async () => {
@@ -158,7 +167,7 @@ it('reports a full pool once, and then passes without another restart when the q
   ceph.run('rbd', 'create', '--size=1M', 'vms/disk');
   ceph.setFull('vms', true);
   await vi.waitUntil(() => ceph.run('ceph', 'osd', 'dump').includes('full_quota'), { ...waiting, interval: 3000 });
-  expect(await pod.start().exitCode).toBe(cephExitCodes['pool-full']);
+  expect(await pod.start().outcome).toBe(cephFaultCodes['pool-full']);
   const { child } = pod.start();
   ceph.setFull('vms', false);
   await pod.waitUntilReady();
@@ -169,5 +178,5 @@ it('reports a full pool once, and then passes without another restart when the q
 it('reports an OSD that does not serve requests', async () => {
   ceph.run('ceph', 'osd', 'pause');
   onTestFinished(() => void ceph.run('ceph', 'osd', 'unpause'));
-  expect(await createPod({}).start().exitCode).toBe(cephExitCodes['osds-down']);
+  expect(await createPod({}).start().outcome).toBe(cephFaultCodes['osds-down']);
 });

@@ -3,10 +3,10 @@
 import type { KubeClient } from '../../src/kube/client.ts';
 import { refOf, type KubeObject } from '../../src/kube/object.ts';
 import { kinds } from '../../src/machines/index.ts';
-import { rejectionExitCode } from '../../src/machines/openstack/service/check-job.ts';
 import type { AsyncRepair, Fault, FaultControls, Repair } from '../../src/tools/sandbox/faults/fault.ts';
 import { podFaults } from '../../src/tools/sandbox/faults/pod-faults.ts';
 import { isRecord, recordAt, type JsonObject } from '../../src/tools/sandbox/json.ts';
+import { failWith } from '../../src/tools/sandbox/nodes/behavior.ts';
 
 /** A simulated cluster with a control plane. */
 interface Cloud {
@@ -45,9 +45,13 @@ async function editSpec({ admin, controlPlane }: Cloud, fields: JsonObject, sect
   return () => edit(invertPatch(fields, section === undefined ? spec : recordAt(spec, section)));
 }
 
-function failJobs(world: FaultControls, name: string, exitCode: number, terminationMessage: string): Repair {
+function failJobs(
+  world: FaultControls,
+  name: string,
+  details: { exitCode: number; terminationMessage: string },
+): Repair {
   const matches = ({ metadata }: KubeObject): boolean => metadata.name.includes(name);
-  return podFaults['job-fail'].inject(world, { matches, details: { exitCode, terminationMessage } });
+  return podFaults['job-fail'].inject(world, { matches, details });
 }
 
 export const controlPlaneFaults = {
@@ -66,7 +70,11 @@ export const controlPlaneFaults = {
     description: 'The configuration check of a service rejects an option of extraConfig',
     inject: async (cloud: Cloud, section: string) => {
       const message = "option '[DEFAULT] debug' is not a boolean";
-      const acceptOptions = failJobs(cloud.world, 'config-check', rejectionExitCode, message);
+      const acceptOptions = failJobs(
+        cloud.world,
+        'config-check',
+        failWith('badOption', { outcome: 'rejected', message }),
+      );
       const extraConfig = [{ file: `${section}.conf`, section: 'DEFAULT', key: 'debug', value: 'maybe' }];
       const revert = await editSpec(cloud, { extraConfig }, section);
       return () => revert().then(acceptOptions);
@@ -95,7 +103,10 @@ export const controlPlaneFaults = {
     appliesTo: 'node',
     description: 'The nova-compute service of a node cannot register a new release, so the check of the releases fails',
     inject: (world: FaultControls, node: string) =>
-      failJobs(world, 'compute-versions', 1, `nova-compute has not started with the new release on: ${node}`),
+      failJobs(world, 'compute-versions', {
+        exitCode: 1,
+        terminationMessage: `nova-compute has not started with the new release on: ${node}`,
+      }),
   },
 } satisfies Record<
   string,

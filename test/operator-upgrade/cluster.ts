@@ -1,4 +1,4 @@
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -13,11 +13,27 @@ import { startSimulatedCluster, type SimulatedCluster } from '../../src/tools/sa
 import { conditionStatusOf, isReadyAtCurrentGeneration, qualifiedNameOf, statusOf, resourceTypeOf } from './objects.ts';
 import { VersionedOperatorProcess } from './operator.ts';
 import { currentOperatorVersion, type OperatorVersion } from './version.ts';
+import type { PodBehavior } from '../../src/tools/sandbox/nodes/behavior.ts';
+import { behaviorFromAnnotations } from '../../src/tools/sandbox/nodes/annotations.ts';
+import { Label } from '../../src/machines/engine/annotations.ts';
 
 const operatorName = 'openstack-operator';
 
 /** A highly available control plane needs three nodes. */
 const nodes = ['a', 'b', 'c'].map((name) => ({ name }));
+
+/** Returns the result of a Job in the format of version 0.3.0. */
+function emulateTextResult({ metadata: { uid = '', labels } }: KubeObject): PodBehavior {
+  const texts: Record<string, string> = {
+    'cell-setup': uid,
+    audit: 'audit none',
+    'availability-zones': 'none',
+    'deregister-hosts': 'none',
+    'node-maintenance': 'none',
+  };
+  const terminationMessage = texts[labels?.[Label.component] ?? ''];
+  return terminationMessage === undefined ? {} : { terminationMessage };
+}
 
 /** A simulated cluster that is served on loopback. It keeps its state while operator processes are replaced. */
 export class UpgradeTestCluster {
@@ -31,8 +47,18 @@ export class UpgradeTestCluster {
   static async start(): Promise<UpgradeTestCluster> {
     // Parse the CRDs before an operator runs, because it would lose its Lease in the meantime.
     readCrds(currentOperatorVersion.folder);
-    const world = startSimulatedCluster({ clock: systemClock, random: systemRandom, delays: 'instant', nodes });
-    const cluster = new UpgradeTestCluster(world, await startSandboxHttpServer({ world }));
+    const behavior = (pod: KubeObject, annotations?: Readonly<Record<string, string>>): PodBehavior => ({
+      ...(cluster.#expectsText() && emulateTextResult(pod)),
+      ...behaviorFromAnnotations(pod, annotations),
+    });
+    const world = startSimulatedCluster({
+      clock: systemClock,
+      random: systemRandom,
+      delays: 'instant',
+      nodes,
+      behavior,
+    });
+    const cluster: UpgradeTestCluster = new UpgradeTestCluster(world, await startSandboxHttpServer({ world }));
     await cluster.createNamespace(operatorName);
     return cluster;
   }
@@ -45,6 +71,12 @@ export class UpgradeTestCluster {
     world.api.store.subscribe(undefined, (event) => {
       if (event.resource.kind !== 'Lease') this.#events.push(event);
     });
+  }
+
+  /** Returns true if the leader, and therefore the program in a new Pod, has a version without JSON results. */
+  #expectsText(): boolean {
+    const leader = this.#operators.findLast(({ leaseIdentityPart }) => this.leaseHolder.includes(leaseIdentityPart));
+    return leader !== undefined && existsSync(join(leader.version.folder, 'src/machines/openstack/job-outputs.ts'));
   }
 
   get kubeconfig(): string {

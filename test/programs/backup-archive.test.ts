@@ -19,8 +19,7 @@ import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest';
 import { decryptBackupKeys, deriveAuthenticationKey } from '../../src/effects/backup-keys.ts';
 import { asset } from '../../src/machines/engine/asset.ts';
-import { archiveScript } from '../../src/machines/openstack/backup/archive.ts';
-import { jobOutputPatterns } from '../../src/machines/openstack/job-outputs.ts';
+import { archiveScript, checkResult, verificationResult } from '../../src/machines/openstack/backup/archive.ts';
 import { keystone } from '../../src/machines/openstack/kinds/keystone/index.ts';
 import { commandsUnderHeadings } from '../e2e/support/docs-shell.ts';
 import { generateBackupKeyPair } from '../support/backup-keys.ts';
@@ -29,6 +28,7 @@ import { runSubprocess } from './subprocess.ts';
 import { maxRetiredKeys } from '../../src/machines/openstack/credentials/data-key.ts';
 import { kindsWithDatabase } from '../support/services.ts';
 import { hostProgram } from '../support/programs.ts';
+import { readParams } from '../support/results.ts';
 
 const scripts = new URL('../../src/machines/openstack/backup/scripts/', import.meta.url).href;
 const keyPair = generateBackupKeyPair();
@@ -75,7 +75,7 @@ function runArchive(command: string, backup: object = {}, work = mkdtempSync(pat
     SECRETS: path('secrets'),
     KEYS: path('mounted'),
     WORK: work,
-    OUTPUT: path('output'),
+    TERMINATION_LOG: path('output'),
   });
 }
 
@@ -131,12 +131,10 @@ function editManifest(id: string, fields: object = {}): void {
 }
 
 /** Checks and downloads a backup, and imports it. Returns the fields of the result of the check. */
-async function restore(id: string): Promise<string[]> {
+async function restore(id: string) {
   expect(await runArchive('check', { id })).toMatchObject(succeeded);
-  const output = readFileSync(path('output'), 'utf8');
-  expect(output).toMatch(jobOutputPatterns.backup);
-  const [fields, work] = [output.split(' ').slice(1), mkdtempSync(path('work-'))];
-  expect(await runArchive('download', { id, keys: fields[2] }, work)).toMatchObject(succeeded);
+  const [fields, work] = [readParams(checkResult, path('output')), mkdtempSync(path('work-'))];
+  expect(await runArchive('download', { id, keys: fields.keys }, work)).toMatchObject(succeeded);
   expect(await runShell('import.sh', work)).toMatchObject(succeeded);
   return fields;
 }
@@ -160,15 +158,15 @@ afterAll(() => server.stop());
 it('restores the rows and the keys of a backup, drops newer tables, and leaves a database without keys alone', async () => {
   const checksum = await server.query('CHECKSUM TABLE keystone.data');
   await createBackup('b');
-  expect(readFileSync(path('output'), 'utf8')).toMatch(jobOutputPatterns.verification);
+  expect(readParams(verificationResult, path('output')).sizeBytes).toBeGreaterThan(0);
   await server.query(
     'DELETE FROM keystone.data; CREATE TABLE keystone.later (id INT); INSERT INTO deleted__barbican.secrets VALUES (1)',
   );
 
-  const [id, releases, keys = '', , writer, sizes] = await restore('b');
+  const { id, releases, keys, writer, dumpBytes, dataBytes } = await restore('b');
   // The rows have 1.5 MB, and cannot be compressed.
-  expect(sizes).toMatch(/^bytes=1\d{6},[1-9]\d{4,6}$/);
-  expect([id, releases, writer]).toEqual(['b', 'keystone=2026.1', 'uid-1']);
+  expect(`${dumpBytes},${dataBytes}`).toMatch(/^1\d{6},[1-9]\d{4,6}$/);
+  expect([id, releases, writer]).toEqual(['b', { keystone: '2026.1' }, 'uid-1']);
   expect(decryptBackupKeys(keys, keyPair['private.pem'], 'barbican-kek')).toEqual({
     kek: 'current',
     'old-kek': 'previous',
@@ -198,7 +196,7 @@ it('lists only verified backups, and never selects one that is not named', async
 it('downloads only the backup that it has checked', async () => {
   await createBackup('b');
   await runArchive('check', { id: 'b' });
-  const [, , , keys] = readFileSync(path('output'), 'utf8').split(' ');
+  const { keys } = readParams(checkResult, path('output'));
   rmSync(path('storage/b'), { recursive: true });
   await createBackup('b', { cloud: 'cloud-2' });
   expect(await runArchive('download', { id: 'b', keys })).toMatchObject(failedWith(/replaced/));
@@ -321,11 +319,11 @@ it('backs up only the keys of a cloud with an external database, including all r
   for (const command of ['upload', 'verify', 'check'])
     expect(await runArchive(command, request)).toMatchObject(succeeded);
   const output = readFileSync(path('output'), 'utf8');
-  expect(output).toMatch(jobOutputPatterns.backup);
-  // The digest of a dump adds 108 characters.
-  expect(output.replace(/ bytes=.*/, '').length).toBeLessThanOrEqual(4096 - 108);
+  // The digest of a dump adds at most 108 characters, and its sizes add 30.
+  expect(output.length).toBeLessThanOrEqual(4096 - 138);
+  const { keys } = readParams(checkResult, path('output'));
   for (const [name, entries] of Object.entries(secrets))
-    expect(decryptBackupKeys(output.split(' ')[3] ?? '', largePair['private.pem'], name)).toEqual(entries);
+    expect(decryptBackupKeys(keys, largePair['private.pem'], name)).toEqual(entries);
   expect(await runArchive('check', { id: request.id })).toMatchObject(failedWith(/only keys/));
 });
 
@@ -452,9 +450,10 @@ it('reports a key that an etcd restore has reverted, and keeps the last backup t
     expect(await runShell('dump.sh', work, env)).toMatchObject({ code: 0 });
     for (const command of ['upload', 'verify', 'prune'])
       expect(await runArchive(command, { id, keep: 1 }, work)).toMatchObject(succeeded);
-    const output = readFileSync(path('output'), 'utf8');
-    expect(output).toMatch(jobOutputPatterns.verification);
-    return [output.split(' ')[3], readdirSync(path('storage')).toSorted()];
+    return [
+      readParams(verificationResult, path('output')).missingKeys.join() || undefined,
+      readdirSync(path('storage')).toSorted(),
+    ];
   };
 
   await encryptWith(first);
@@ -464,7 +463,7 @@ it('reports a key that an etcd restore has reverted, and keeps the last backup t
   expect(await backUp('b', { '0': first })).toEqual(['keys', ['a', 'b']]);
   expect(await backUp('c', { '0': first })).toEqual(['keys', ['a', 'c']]);
   expect(await listNeededForKey()).toEqual(['a']);
-  expect((await restore('c'))[5]).toBe('keys');
+  expect((await restore('c')).missingKeys).toEqual(['keys']);
   expect(await backUp('d', { '0': first, '-2': second })).toEqual([undefined, ['d']]);
   const failingCheck = { ...env, ENCRYPTED_VALUES: 'keys keystone SELECT other FROM credential' };
   expect(await runShell('dump.sh', mkdtempSync(path('work-')), failingCheck)).toMatchObject(failedWith(/ERROR 1054/));

@@ -38,7 +38,7 @@ function runPod(pod: KubeObject): PodBehavior {
   const output = join(work, 'output');
   const paths = {
     WORK: work,
-    OUTPUT: output,
+    TERMINATION_LOG: output,
     SECRETS: path('secrets'),
     STORAGE: JSON.stringify({ path: path('storage') }),
   };

@@ -1,19 +1,23 @@
 // @module-tag data-safety
 /** The Jobs that call Nova and Placement. Placement is real. Nova is a fake that never updates Placement. */
 import { randomUUID } from 'node:crypto';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { deregisterComputeHostsScript } from '../../src/machines/openstack/kinds/nova/host-jobs.ts';
+import {
+  deregisterComputeHostsScript,
+  retainedHostsResult,
+} from '../../src/machines/openstack/kinds/nova/host-jobs.ts';
 import { assignZonesScript } from '../../src/machines/openstack/kinds/nova/node-groups.ts';
 import { FakeKeystoneServer } from './fake-keystone.ts';
 import { startPlacement } from './placement-server.ts';
 import { runSubprocess, virtualTime } from './subprocess.ts';
 import type { PythonProgram } from '../../src/machines/engine/programs.ts';
 import { programSource } from '../support/programs.ts';
+import { readResult, validateParams } from '../support/results.ts';
 
 interface Service {
   readonly id: string;
@@ -99,7 +103,8 @@ async function runJob(program: PythonProgram, env: Record<string, string>) {
     PLACEMENT_URL: placement.url,
     ...env,
   });
-  return { ...result, terminationMessage: readFileSync(join(folder, 'termination-log'), 'utf8') };
+  const { params } = readResult(join(folder, 'termination-log')) ?? {};
+  return { ...result, retained: params && Object.entries(validateParams(retainedHostsResult, params).hosts) };
 }
 
 const runDeregisterJob = (...hosts: string[]) => runJob(deregisterComputeHostsScript, { HOSTS: hosts.join(' ') });
@@ -128,7 +133,7 @@ describe('the Job that deregisters Nova compute services', () => {
     expect(await runDeregisterJob('two', 'never-there')).toMatchObject({
       code: 0,
       stderr: '',
-      terminationMessage: 'none',
+      retained: [],
     });
     expect(remainingHosts()).toEqual(['one']);
   });
@@ -142,7 +147,10 @@ describe('the Job that deregisters Nova compute services', () => {
     expect(await runDeregisterJob('one', 'two.example', 'three')).toMatchObject({
       code: 0,
       stderr: '',
-      terminationMessage: 'one=servers,two.example=up',
+      retained: [
+        ['one', 'servers'],
+        ['two.example', 'up'],
+      ],
     });
     expect(remainingHosts()).toEqual(['one', 'two.example']);
   });
@@ -153,7 +161,7 @@ describe('the Job that deregisters Nova compute services', () => {
       { id: 1, uuid: randomUUID(), name: 'node-groups-a', hosts: ['one', 'two'] },
       { id: 2, uuid: randomUUID(), name: 'reserved', hosts: ['one'] },
     ];
-    expect(await runDeregisterJob('one', 'two')).toMatchObject({ code: 0, terminationMessage: 'one=aggregates' });
+    expect(await runDeregisterJob('one', 'two')).toMatchObject({ code: 0, retained: [['one', 'aggregates']] });
     expect(remainingHosts()).toEqual(['one']);
   });
 
@@ -168,7 +176,7 @@ describe('the Job that deregisters Nova compute services', () => {
   it('fails instead of omitting hosts with instances from a report that is too long', async () => {
     const hosts = Array.from({ length: 20 }, (_, index) => `${index}`.padStart(200, 'h'));
     services = hosts.map((host) => ({ id: host, host, states: ['down'], hasServers: true }));
-    expect(await runDeregisterJob(...hosts)).toMatchObject({ code: 1, terminationMessage: '' });
+    expect(await runDeregisterJob(...hosts)).toMatchObject({ code: 1, retained: undefined });
   });
 
   it('fails when the state of a service is unknown', async () => {
@@ -217,7 +225,7 @@ describe('the Job that assigns availability zones', () => {
     for (const _ of ['once', 'again'])
       expect(await runJob(assignZonesScript, { ZONES: 'one=a two=a outside=' })).toMatchObject({
         code: 0,
-        terminationMessage: 'none',
+        retained: [],
       });
     expect(await listProviderNames(`?member_of=${zone}`)).toEqual(['one.example', 'two.example']);
     expect(await listProviderNames(`?member_of=${other}`)).toHaveLength(3);

@@ -1,15 +1,14 @@
 /** Runs the `extraConfig` check with the real option definitions of each service. */
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { jobOutputPatterns } from '../../src/machines/openstack/job-outputs.ts';
-import { rejectionExitCode } from '../../src/machines/openstack/service/check-job.ts';
-import { configCheckScript } from '../../src/machines/openstack/service/config-check.ts';
+import { configCheckScript, unknownOptionsResult } from '../../src/machines/openstack/service/config-check.ts';
 import { supportedReleases } from '../../src/machines/openstack/upgrade/releases.ts';
 import { pythonPathForRelease } from './package-options.ts';
 import { runSubprocess } from './subprocess.ts';
 import { hostProgram } from '../support/programs.ts';
+import { readResult, validateParams } from '../support/results.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'config-check-'));
 afterAll(() => rmSync(directory, { recursive: true }));
@@ -46,7 +45,7 @@ describe.each(Object.keys(supportedReleases))('OpenStack %s', (release) => {
     writeFileSync(log, '');
     const command = [python, hostProgram(configCheckScript), service, input, 'current'];
     const { code, stdout, stderr } = await runSubprocess(command, '', { TERMINATION_LOG: log });
-    return { code, output: stdout + stderr, message: readFileSync(log, 'utf8') };
+    return { output: stdout + stderr, ...readResult(log), problem: readResult(log)?.code, code };
   }
 
   describe.each(Object.entries(typedOptions))('%s', (service, own) => {
@@ -54,16 +53,20 @@ describe.each(Object.keys(supportedReleases))('OpenStack %s', (release) => {
 
     it('accepts valid values, and finds the closest option to an unknown one', async () => {
       const unknown = parseEntries('DEFAULT/debgu=hunter2 default/use_syslog=true site/zzzz=hunter2');
-      const { code, output, message } = await check(service, [...unknown, ...valid]);
-      expect([code, message], output).toEqual([0, 'unknown 3 0=DEFAULT/debug 1=DEFAULT/use_syslog 2']);
-      expect(message).toMatch(jobOutputPatterns.unknownOptions);
+      const { code, output, params } = await check(service, [...unknown, ...valid]);
+      expect(code, output).toBe(0);
+      const closest = (key: string) => ({ section: 'DEFAULT', key });
+      expect(validateParams(unknownOptionsResult, params)).toEqual({
+        total: 3,
+        unknown: [{ index: 0, closest: closest('debug') }, { index: 1, closest: closest('use_syslog') }, { index: 2 }],
+      });
       expect(output).not.toContain('hunter2');
     });
 
     it('names every option with an invalid value, and no value', async () => {
       const invalid = valid.map((entry) => ({ ...entry, values: ['amqp=hunter2'] }));
-      const { code, output, message } = await check(service, invalid);
-      expect(code, output).toBe(rejectionExitCode);
+      const { code, output, outcome, problem, message } = await check(service, invalid);
+      expect([code, outcome, problem], output).toEqual([1, 'rejected', 'badOption']);
       expect(output.match(/(?<=^option ')\w+(?=.* must be )/gm)).toEqual(valid.map(({ key }) => key));
       expect(message).toMatch(/^option '.{100,780}$/);
       expect(output + message).not.toContain('hunter2');
@@ -72,14 +75,12 @@ describe.each(Object.keys(supportedReleases))('OpenStack %s', (release) => {
 
   it('limits the report of many unknown options', async () => {
     const entries = Array.from({ length: 127 }, (_, index) => parseEntries(`site/option_${index}=77`)).flat();
-    const { message } = await check('neutron', entries);
-    expect(message).toMatch(jobOutputPatterns.unknownOptions);
-    expect(message).toMatch(/^unknown 127 /);
+    expect(validateParams(unknownOptionsResult, (await check('neutron', entries)).params).total).toBe(127);
   });
 
   it('does not recognize an option of a backend that the spec lacks', async () => {
     const entries = [{ section: 'rbd-sdd', key: 'rbd_max_clone_depth', values: ['3'], lacksBackend: true }];
-    expect((await check('cinder', entries)).message).toMatch(/^unknown 1 0/);
+    expect((await check('cinder', entries)).params).toMatchObject({ total: 1, unknown: [{ index: 0 }] });
   });
 
   it('does not approve the entries of another edit', async () => {

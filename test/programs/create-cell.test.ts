@@ -1,4 +1,3 @@
-import { readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { everyNthInGate } from '../support/tier.ts';
@@ -7,6 +6,8 @@ import { oldestAndNewestRelease, pythonPathForRelease } from './package-options.
 import { runSubprocess } from './subprocess.ts';
 import { pythonProgram } from '../../src/machines/engine/asset.ts';
 import { hostProgram } from '../support/programs.ts';
+import { readParams } from '../support/results.ts';
+import { cellResult } from '../../src/machines/openstack/kinds/nova/host-jobs.ts';
 
 let server: MariaDBTestServer;
 beforeAll(async () => void (server = await MariaDBTestServer.start('root')));
@@ -38,7 +39,7 @@ it.each(everyNthInGate(2, oldestAndNewestRelease, 1))(
       ];
       const { code, stderr } = await runSubprocess(command, '', { CELL: 'cell1' });
       expect(code, stderr).toBe(0);
-      return readFileSync(message, 'utf8');
+      return readParams(cellResult, message).uuid;
     };
 
     const reported = [await runJob(), await runJob()];

@@ -7,12 +7,11 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import {
   checkCommand,
-  checkFailures,
+  describeServerFailure,
   externalServerFiles,
 } from '../../src/machines/openstack/kinds/mariadb/external.ts';
 import { databaseSqlFiles } from '../../src/machines/openstack/database/database.ts';
 import { externalServerCommand } from '../../src/machines/openstack/clients/external-server.ts';
-import { storeInUseExitCode } from '../../src/machines/openstack/clients/store-owner.ts';
 import { createTestCa } from '../support/certificates.ts';
 import { startMySQL, type MySQLServer } from '../support/mysql-server.ts';
 import { renderTemplate } from '../support/secret-template.ts';
@@ -20,6 +19,8 @@ import { byTier } from '../support/tier.ts';
 import { MariaDBTestServer } from './mariadb-server.ts';
 import { reservePort } from './reserve-port.ts';
 import { runSubprocess } from './subprocess.ts';
+import { readResult, validateParams } from '../support/results.ts';
+import { failureResult } from '../../src/machines/resources/pods/result.ts';
 
 const printableAscii = Array.from({ length: 95 }, (_, index) => String.fromCharCode(32 + index)).join('');
 
@@ -90,14 +91,16 @@ describe.each(byTier({ gate: [mariadb], nightly: [mariadb, mysql] }))('$product'
         join(folder, file),
         renderTemplate(template, ({ secret }) => values[secret] ?? ''),
       );
-    rmSync(join(folder, 'reported'), { force: true });
+    for (const file of ['reported', 'result']) rmSync(join(folder, file), { force: true });
     // The check ends when it has passed, instead of repeating forever.
     const local = command.map((part) =>
-      part.replaceAll(/\/etc\/database|\/tmp/g, folder).replace('sleep 10', '[ $code != 0 ] || break'),
+      part.replaceAll(/\/etc\/database|\/tmp/g, folder).replace('sleep 10', '[ -n "$problem" ] || break'),
     );
     // Without SHLVL, Bash reads ~/.bashrc because its standard input is a socket.
-    const result = await runSubprocess(local, '', { SHLVL: '1' });
-    return { ...result, failure: checkFailures(spec)[result.code ?? 0] };
+    const result = await runSubprocess(local, '', { SHLVL: '1', TERMINATION_LOG: join(folder, 'result') });
+    const { code = '', params = {} } = readResult(join(folder, 'result')) ?? {};
+    const failure = describeServerFailure(spec, { code, params: validateParams(failureResult, params) });
+    return { ...result, problem: { code, params }, failure };
   }
 
   const check = (login?: Login) => run(checkCommand('cloud-mariadb', 'a'), login);
@@ -198,7 +201,8 @@ describe.each(byTier({ gate: [mariadb], nightly: [mariadb, mysql] }))('$product'
     const command = externalServerCommand('create', copy, 'cloud_copy', 'cloud_copy_1', 'cloud_copy_2');
     const takeOver = (from: string) => run(['env', `TAKE_OVER_FROM=${from}`, ...command], {}, ['cloud_copy', 'second']);
     const ownedBy = (id: string) => ({
-      code: storeInUseExitCode,
+      code: 1,
+      problem: { code: 'storeInUse', params: { owner: id } },
       stderr: expect.stringContaining(`installation ${id}`),
     });
     await runJob('create', original, 'cloud_copy');

@@ -28,9 +28,12 @@ const rewrapScript = pythonProgram(
   import.meta.url,
   '../../src/machines/openstack/kinds/keystone/scripts/rewrap_credentials.py',
 );
+const printResult = (text: string) =>
+  text.replace(/Path\(os.environ.get\("TERMINATION_LOG".*/, 'print(result.decode())');
+const degradedResult = { code: 1, stdout: expect.stringContaining('"code":"degraded","params":{"index":2}') };
 const nodeUserScript = hostProgram(
   pythonProgram(import.meta.url, '../../src/machines/openstack/credentials/scripts/node_user.py'),
-  (text) => text.replace(/Path\("\/dev\/termination-log"\).write_text\(("[-a-z]+").*/, 'print($1)'),
+  printResult,
 );
 const option = (section: string, key: string, value: string) => ({ file: 'keystone.conf', section, key, value });
 const extraConfig = [option('cache', 'enabled', 'false'), option('identity', 'password_hash_rounds', '4')];
@@ -117,7 +120,7 @@ describe.each(oldestAndNewestRelease)('Keystone %s', (release) => {
     ];
     return {
       ...api,
-      command: [server.python, '-u', hostProgram(checkScript), type, settings[0]],
+      command: [server.python, '-u', hostProgram(checkScript, printResult), type, settings[0]],
       env: { OS_AUTH_URL: `${server.url}/v3`, OS_PASSWORD: 'secret' },
       files: () => [...api.files(), settings],
     };
@@ -262,14 +265,14 @@ describe.each(oldestAndNewestRelease)('Keystone %s', (release) => {
     await server.query(`INSERT INTO assignment (type, actor_id, target_id, role_id, inherited)
       SELECT 'UserProject', u.user_id, p.id, r.id, 0 FROM local_user u, project p, role r
       WHERE u.name = 'heat' AND p.name = 'service' AND r.name = 'admin'`);
-    expect(await runJob('grant', 'heat-node-1')).toContain('only-credential');
+    expect(await runJob('grant', 'heat-node-1')).toContain('isOnlyCredential');
     for (const attempt of ['wrong', 'wrong']) await logIn('heat-node-1', attempt);
     expect(await logIn('heat-node-1', 'weak')).toBe(201);
 
     // Keystone lists users in the order of their IDs, so these fill the first page.
     await server.query(`INSERT INTO user (id, domain_id, extra) SELECT LPAD(seq, 32, 0), 'default', '{}' FROM seq_1_to_1000;
       INSERT INTO local_user (user_id, domain_id, name) SELECT LPAD(seq, 32, 0), 'default', seq FROM seq_1_to_1000`);
-    expect(await runJob('grant', 'heat-node-2')).not.toContain('only-credential');
+    expect(await runJob('grant', 'heat-node-2')).not.toContain('isOnlyCredential');
     await runJob('revoke', 'heat-node-2');
     expect(await logIn('heat-node-1', 'weak')).toBe(401);
   });
@@ -352,7 +355,7 @@ describe.each(oldestAndNewestRelease)('Keystone %s', (release) => {
 
   it('names the silent LDAP server in its check', async () => {
     expect(await server.run(await renderCheck('ldap'))).toMatchObject({
-      code: 52,
+      ...degradedResult,
       stderr: expect.stringContaining(silentDirectory.startTlsUrl),
     });
   });
@@ -405,7 +408,7 @@ describe.each(oldestAndNewestRelease)('Keystone %s', (release) => {
     const spec = { ...hardened.spec, extraConfig: [...extraConfig, option('DEFAULT', limit, '2')] };
     await server.startPod({ ...hardened, spec });
     // The check exits because of the silent server, after it has applied the mappings.
-    expect(await server.run(await renderCheck('ldap'))).toMatchObject({ code: 52 });
+    expect(await server.run(await renderCheck('ldap'))).toMatchObject(degradedResult);
     expect((await call('HEAD', assignment)).status).toBe(404);
   });
 

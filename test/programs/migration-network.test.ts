@@ -105,5 +105,8 @@ it.each(['10.0.0.0/8', '203.0.113.0/24'])('rejects %s, in which no active interf
     await runOnNode(
       `select_address ${cidr} >/run/log; tail -n 1 /run/log; cat /run/termination-log; ls /run/nova-migration`,
     ),
-  ).toEqual(['exit 78', expect.stringMatching(`migrationCIDR ${cidr}.*: 192.0.2.10 198.51.100.10 2001:db8::10$`)]);
+  ).toEqual([
+    'exit 1',
+    expect.stringMatching(`"badNetwork".*migrationCIDR ${cidr}.*: 192.0.2.10 198.51.100.10 2001:db8::10"}$`),
+  ]);
 });

@@ -1,15 +1,16 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { jobOutputPatterns } from '../../src/machines/openstack/job-outputs.ts';
 import { nodeMaintenanceScript } from '../../src/machines/openstack/kinds/nova/maintenance.ts';
 import { FakeKeystoneServer } from './fake-keystone.ts';
 import { runSubprocess, virtualTime } from './subprocess.ts';
 import { programSource } from '../support/programs.ts';
+import { readParams } from '../support/results.ts';
+import { drainResult, type HostDrainReport } from '../../src/machines/openstack/kinds/nova/drain-report.ts';
 
 interface Instance {
   readonly id: string;
@@ -133,7 +134,10 @@ afterEach(async () => {
   rmSync(folder, { recursive: true });
 });
 
-/** Runs the Job's program, asserts that it succeeds, and returns its report. */
+/** The reports of earlier runs, by their summaries. */
+const reports = new Map<string, HostDrainReport[]>();
+
+/** Runs the Job's program, asserts that it succeeds, and returns a summary of its report. */
 async function runJob(cordoned: string, draining = '', previous = 'none', recount = ''): Promise<string> {
   const script = programSource(nodeMaintenanceScript, (text) =>
     text
@@ -147,13 +151,17 @@ async function runJob(cordoned: string, draining = '', previous = 'none', recoun
     CORDONED: cordoned,
     DRAINING: draining,
     RECOUNT: recount,
-    PREVIOUS_REPORT: previous,
+    PREVIOUS_HOSTS: JSON.stringify(reports.get(previous) ?? []),
     WAIT_SECONDS: '20',
   });
   expect(result).toMatchObject({ code: 0, stderr: '' });
-  const report = readFileSync(join(folder, 'report'), 'utf8');
-  expect(report).toMatch(jobOutputPatterns.drains);
-  return report;
+  const { hosts } = readParams(drainResult, join(folder, 'report'));
+  const entries = hosts.map(({ host, remaining, total, blocked }) =>
+    [`${host}=${remaining}/${total}`, ...blocked.map(({ instance, cause }) => `${instance}=${cause}`)].join(':'),
+  );
+  const summary = entries.join() || 'none';
+  reports.set(summary, hosts);
+  return summary;
 }
 
 describe('the node maintenance Job', () => {

@@ -1,5 +1,5 @@
 /** Checks the runtime patches against the real packages of each release. */
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
@@ -16,6 +16,7 @@ import { pythonPathForRelease } from './package-options.ts';
 import { runSubprocess } from './subprocess.ts';
 import { pythonProgram } from '../../src/machines/engine/asset.ts';
 import { hostCommand, programSource, loaderSource } from '../support/programs.ts';
+import { readResult } from '../support/results.ts';
 
 const relaxedGc = pythonProgram(import.meta.url, '../../src/pods/relaxed_gc.py');
 
@@ -107,7 +108,7 @@ describe.each(Object.keys(supportedReleases))('OpenStack %s', (release) => {
         env,
       );
       expect(resultsIn(stdout), stderr).toEqual(Object.fromEntries(names.map((name) => [name, 'checked'])));
-      expect([code, readFileSync(env.TERMINATION_LOG, 'utf8')]).toEqual([0, '']);
+      expect([code, readResult(env.TERMINATION_LOG)]).toEqual([0, undefined]);
     },
   );
 

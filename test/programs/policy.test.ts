@@ -1,15 +1,15 @@
 /** Runs the policy check with the real oslo.policy and the default rules of each service and release. */
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { rejectionExitCode } from '../../src/machines/openstack/service/check-job.ts';
 import { policyCheckArguments, policyOverridesField } from '../../src/machines/openstack/service/policy.ts';
 import { supportedReleases } from '../../src/machines/openstack/upgrade/releases.ts';
 import { kindByConfigFile } from '../support/options.ts';
 import { pythonPathForRelease } from './package-options.ts';
 import { runSubprocess } from './subprocess.ts';
 import { hostCommand } from '../support/programs.ts';
+import { readResult } from '../support/results.ts';
 
 type Rules = Readonly<Record<string, string>>;
 
@@ -78,14 +78,18 @@ describe.each(Object.keys(supportedReleases))('OpenStack %s', (release) => {
     it('names every mistake, an unknown name and a cycle', async () => {
       const overrides = { ...assign([...mistakes, 'rule:loop']), loop: 'not rule:loop', 'no:such:rule': '@' };
       const { code, rejected, stderr } = await check(service, overrides);
-      expect(code, stderr).toBe(rejectionExitCode);
+      expect(code, stderr).toBe(1);
       // The rule that refers to the cycle is valid.
       expect(rejected).toEqual(
         Object.keys(overrides)
           .filter((name) => overrides[name as 'loop'] !== 'rule:loop')
           .sort(),
       );
-      expect(readFileSync(terminationLog, 'utf8')).toMatch(/^rule '.{100,780}$/);
+      expect(readResult(terminationLog)).toMatchObject({
+        outcome: 'rejected',
+        code: 'badRule',
+        message: expect.stringMatching(/^rule '.{100,780}$/),
+      });
     });
   });
 

@@ -10,7 +10,6 @@ import { Builtin } from '../../src/kube/object.ts';
 import { heat } from '../../src/machines/openstack/kinds/heat/index.ts';
 import { rabbitmqTuningLines } from '../../src/machines/openstack/kinds/rabbitmq/tuning.ts';
 import { brokerClaimScript } from '../../src/machines/openstack/service/broker-claim.ts';
-import { storeInUseExitCode } from '../../src/machines/openstack/clients/store-owner.ts';
 import { defaultRelease } from '../../src/machines/openstack/upgrade/releases.ts';
 import { createTestCa, issueTestTlsSecretData } from '../support/certificates.ts';
 import { launchedCommand } from '../support/launched-command.ts';
@@ -22,6 +21,7 @@ import { renderConfigFiles } from './render.ts';
 import { reservePort } from './reserve-port.ts';
 import { runSubprocess } from './subprocess.ts';
 import { hostProgram } from '../support/programs.ts';
+import { readResult } from '../support/results.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'rabbitmq-'));
 const [amqp, amqps, management, distribution, epmd] = await Promise.all(Array.from({ length: 5 }, () => reservePort()));
@@ -115,9 +115,11 @@ it.each([
       runSubprocess([python, hostProgram(brokerClaimScript), config, `${purpose}=${marker}`], '', {
         INSTALLATION,
         TAKE_OVER_FROM,
-      });
+        TERMINATION_LOG: join(folder, 'result'),
+      }).then((run) => ({ ...run, result: readResult(join(folder, 'result')) }));
     const ownedBy = (id: string) => ({
-      code: storeInUseExitCode,
+      code: 1,
+      result: { code: 'storeInUse', params: { owner: id } },
       stderr: expect.stringContaining(`installation ${id}`),
     });
     const [original, copy] = [randomUUID(), randomUUID()];

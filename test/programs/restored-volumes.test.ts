@@ -6,7 +6,6 @@ import { dirname, join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { asset } from '../../src/machines/engine/asset.ts';
-import { jobOutputPatterns } from '../../src/machines/openstack/job-outputs.ts';
 import { cinderAudit } from '../../src/machines/openstack/kinds/cinder/audit.ts';
 import { novaAudit } from '../../src/machines/openstack/kinds/nova/audit.ts';
 import { cinder } from '../../src/machines/openstack/kinds/cinder/index.ts';
@@ -20,6 +19,8 @@ import { prepareServiceJobs, withMountedFiles } from './schema-job.ts';
 import { runSubprocess } from './subprocess.ts';
 import { programSource, findPreload } from '../support/programs.ts';
 import { renderCloud } from '../support/rendered-clouds.ts';
+import { validateParams } from '../support/results.ts';
+import { auditResult } from '../../src/machines/openstack/service/audit.ts';
 
 const importScript = asset(import.meta.url, '../../src/machines/openstack/backup/scripts/import.sh');
 const auditSettings = { config: '/etc/cinder/cinder.conf', user: 'cinder', pools: { 'rbd-ceph': 'volumes' } };
@@ -48,7 +49,7 @@ describe.each(byTier({ gate: releases.slice(-1), nightly: releases }))('Cinder %
     const { code, stdout, stderr } = await runSubprocess(
       withMountedFiles(server, { ...job, command: [...program, ...runImport] }),
       JSON.stringify({ lockReason: /^reason='(.*)'$/m.exec(importScript)?.[1] }),
-      { AUDIT: JSON.stringify(auditSettings), WORK: server.folder, OUTPUT: join(server.folder, 'output') },
+      { AUDIT: JSON.stringify(auditSettings), WORK: server.folder, TERMINATION_LOG: join(server.folder, 'output') },
     );
     expect(code, stderr.slice(-3000)).toBe(0);
     results = JSON.parse(stdout.trim().split('\n').at(-1) ?? '') as typeof results;
@@ -86,8 +87,8 @@ describe.each(byTier({ gate: releases.slice(-1), nightly: releases }))('Cinder %
 
   it('keeps a volume locked that was attached after the backup to an instance that is now stopped', () => {
     expect(results).toMatchObject({
-      withoutNode: [expect.stringMatching(/ volumes=unknown$/), true, 'locked'],
-      novaOutput: expect.stringMatching(jobOutputPatterns.audit),
+      withoutNode: [expect.objectContaining({ volumes: 'unknown' }), true, 'locked'],
+      novaOutput: validateParams(auditResult, results['novaOutput']),
       outdated: { stopped: 'locked' },
       repaired: { stopped: 'accepted' },
     });

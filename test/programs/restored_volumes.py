@@ -151,11 +151,13 @@ def audit_nova(is_reachable=True):
         contextlib.redirect_stdout(io.StringIO()),
     ):
         exec(nova_audit, {})
-    return Path(os.environ["OUTPUT"]).read_text(encoding="utf-8")
+    return json.loads(Path(os.environ["TERMINATION_LOG"]).read_bytes())["params"]
 
 
-def audit(nova_output=""):
-    os.environ["AUDIT"] = json.dumps({**audit_settings, "novaVolumes": nova_output.partition(" volumes=")[2]})
+def audit(nova_output=None):
+    listed = nova_output["volumes"] if nova_output else []
+    nova_volumes = listed if listed == "unknown" else ",".join(listed)
+    os.environ["AUDIT"] = json.dumps({**audit_settings, "novaVolumes": nova_volumes})
     names = {volume: name for name, volume in volumes.items()}
     with contextlib.redirect_stdout(io.StringIO()) as output, mock.patch("time.sleep"):
         try:

@@ -2,13 +2,13 @@ import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync }
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { jobOutputPatterns } from '../../src/machines/openstack/job-outputs.ts';
-import { patchCheckArguments } from '../../src/machines/openstack/service/patch-check.ts';
+import { patchCheckArguments, patchesResult } from '../../src/machines/openstack/service/patch-check.ts';
 import { disabledPatchesField } from '../../src/machines/openstack/patches/load.ts';
 import { patchNames, runtimePatches, type PatchName } from '../../src/machines/openstack/patches/registry.ts';
 import { supportedReleases } from '../../src/machines/openstack/upgrade/releases.ts';
 import { runSubprocess } from './subprocess.ts';
 import { hostCommand, loaderSource } from '../support/programs.ts';
+import { readResult, validateParams } from '../support/results.ts';
 
 const python = process.env['TEST_PYTHON'] ?? '';
 const folder = 'src/machines/openstack/patches';
@@ -68,7 +68,7 @@ describe('the registry', () => {
   });
 
   it('has only names that the check of an image can report', () => {
-    expect(patchNames.filter((name) => !jobOutputPatterns.skippedPatches.test(`skipped ${name}`))).toEqual([]);
+    for (const name of patchNames) expect(validateParams(patchesResult, { skipped: [name] }).skipped).toEqual([name]);
   });
 
   it('lets a service disable only its own patches, and none that protects credentials', () => {
@@ -135,11 +135,23 @@ describe('the check of an image', () => {
   const rejection = expect.stringMatching(/^does not match the runtime patch cinder-root-helper \(.*cinder.utils/);
 
   it.each([
-    { change: {}, code: 0, message: '' },
-    { change: { 'ovs/reconnect.py': '' }, code: 0, message: 'skipped neutron-ovsdb-reconnect' },
-    { change: { 'cinder/utils.py': 'def get_root_helper(added): pass' }, code: 65, message: rejection },
-    { change: { 'cinder/utils.py': undefined }, code: 65, message: rejection },
-  ])('exits with code $code after the change $change', async ({ change, code, message }) => {
+    { change: {}, code: 0, expected: undefined },
+    {
+      change: { 'ovs/reconnect.py': '' },
+      code: 0,
+      expected: { outcome: 'passed', params: { skipped: ['neutron-ovsdb-reconnect'] } },
+    },
+    {
+      change: { 'cinder/utils.py': 'def get_root_helper(added): pass' },
+      code: 1,
+      expected: { outcome: 'rejected', code: 'badImage', params: {}, message: rejection },
+    },
+    {
+      change: { 'cinder/utils.py': undefined },
+      code: 1,
+      expected: { outcome: 'rejected', code: 'badImage', params: {}, message: rejection },
+    },
+  ])('exits with code $code after the change $change', async ({ change, code, expected }) => {
     const root = mkdtempSync(join(tmpdir(), 'image-'));
     onTestFinished(() => rmSync(root, { recursive: true }));
     for (const name of ['cinder', 'ovs']) mkdirSync(join(root, name));
@@ -152,6 +164,6 @@ describe('the check of an image', () => {
       ...hostCommand(patchCheckArguments(['cinder-root-helper', 'neutron-ovsdb-reconnect'])),
     ];
     const result = await runSubprocess(command, '', env);
-    expect({ code: result.code, message: read(env.TERMINATION_LOG) }).toEqual({ code, message });
+    expect([result.code, readResult(env.TERMINATION_LOG)]).toEqual([code, expected]);
   });
 });

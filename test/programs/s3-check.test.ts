@@ -7,11 +7,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { s3CheckScript } from '../../src/machines/openstack/kinds/glance/s3.ts';
-import { storeInUseExitCode } from '../../src/machines/openstack/clients/store-owner.ts';
 import { defaultRelease } from '../../src/machines/openstack/upgrade/releases.ts';
 import { pythonPathForRelease } from './package-options.ts';
 import { runSubprocess } from './subprocess.ts';
 import { hostProgram, loaderSource } from '../support/programs.ts';
+import { readResult } from '../support/results.ts';
 
 const address = '127.0.0.48';
 const controlServer = (action: string) =>
@@ -31,6 +31,7 @@ function startCheck(overrides: Readonly<Record<string, string>>) {
     AWS_REQUEST_CHECKSUM_CALCULATION: 'when_required',
     INSTALLATION: 'original',
     OWNER_MARKER: 'owner',
+    TERMINATION_LOG: join(directory, 'result'),
     ...overrides,
   };
   const child = spawn(pythonPathForRelease(defaultRelease), [hostProgram(s3CheckScript)], { env, stdio: 'inherit' });
@@ -38,32 +39,33 @@ function startCheck(overrides: Readonly<Record<string, string>>) {
     child.kill('SIGKILL');
     rmSync(directory, { recursive: true });
   });
-  const exitCode = once(child, 'exit').then(([code]) => code as number | null);
-  return { child, exitCode, isReady: () => existsSync(join(directory, 'passed')) };
+  /** The code of the result, or the exit code if there is none. */
+  const outcome = once(child, 'exit').then(([code]) => readResult(env.TERMINATION_LOG)?.code ?? Number(code ?? NaN));
+  return { child, outcome, isReady: () => existsSync(join(directory, 'passed')) };
 }
 
 it('passes with the right settings, and exits on SIGTERM', async () => {
-  const { child, exitCode, isReady } = startCheck({});
+  const { child, outcome, isReady } = startCheck({});
   await vi.waitUntil(() => isReady() || child.exitCode !== null, { timeout: 600_000, interval: 200 });
   child.kill('SIGTERM');
-  expect(await exitCode).toBe(0);
+  expect(await outcome).toBe(0);
 });
 
 it('exits after one check in a Job, and reports the bucket of another installation', async () => {
   const claim = (INSTALLATION: string) =>
-    startCheck({ CHECK_ONCE: 'true', OWNER_MARKER: 'once', INSTALLATION }).exitCode;
-  expect([await claim('original'), await claim('copy')]).toEqual([0, storeInUseExitCode]);
+    startCheck({ CHECK_ONCE: 'true', OWNER_MARKER: 'once', INSTALLATION }).outcome;
+  expect([await claim('original'), await claim('copy')]).toEqual([0, 'storeInUse']);
 });
 
 it('uses the bucket of another installation only after a takeover', async () => {
   const check = async (INSTALLATION: string, TAKE_OVER_FROM = '') => {
-    const { child, exitCode, isReady } = startCheck({ OWNER_MARKER: 'contested', INSTALLATION, TAKE_OVER_FROM });
+    const { child, outcome, isReady } = startCheck({ OWNER_MARKER: 'contested', INSTALLATION, TAKE_OVER_FROM });
     await vi.waitUntil(() => isReady() || child.exitCode !== null, { timeout: 600_000, interval: 200 });
     child.kill('SIGTERM');
-    return exitCode;
+    return outcome;
   };
-  expect([await check('original'), await check('copy'), await check('original')]).toEqual([0, storeInUseExitCode, 0]);
-  expect([await check('copy', 'original'), await check('original')]).toEqual([0, storeInUseExitCode]);
+  expect([await check('original'), await check('copy'), await check('original')]).toEqual([0, 'storeInUse', 0]);
+  expect([await check('copy', 'original'), await check('original')]).toEqual([0, 'storeInUse']);
 });
 
 it('does not let a Glance with another bucket delete an image that its restored database lists', async () => {
@@ -93,16 +95,16 @@ for bucket in ("backups", "images"):
 });
 
 it.each([
-  { name: 'S3_ENDPOINT', value: `http://${address}:1`, code: 10 },
-  { name: 'S3_ENDPOINT', value: `http://${address}:9333`, code: 10 },
-  { name: 'S3_ENDPOINT', value: `https://${address}:8333`, code: 20 },
-  { name: 'AWS_ACCESS_KEY_ID', value: 'wrong', code: 30 },
-  { name: 'AWS_SECRET_ACCESS_KEY', value: 'wrong', code: 30 },
-  { name: 'AWS_SECRET_ACCESS_KEY', value: 'a@b', code: 40 },
-  { name: 'S3_BUCKET', value: 'misspelt', code: 50 },
-])('exits with $code if $name is $value', async ({ name, value, code }) => {
-  const { child, exitCode, isReady } = startCheck({ [name]: value });
+  { name: 'S3_ENDPOINT', value: `http://${address}:1`, code: 'unreachable' },
+  { name: 'S3_ENDPOINT', value: `http://${address}:9333`, code: 'unreachable' },
+  { name: 'S3_ENDPOINT', value: `https://${address}:8333`, code: 'untrusted' },
+  { name: 'AWS_ACCESS_KEY_ID', value: 'wrong', code: 'keyRejected' },
+  { name: 'AWS_SECRET_ACCESS_KEY', value: 'wrong', code: 'keyRejected' },
+  { name: 'AWS_SECRET_ACCESS_KEY', value: 'a@b', code: 'keyUnusable' },
+  { name: 'S3_BUCKET', value: 'misspelt', code: 'noBucket' },
+])('reports $code if $name is $value', async ({ name, value, code }) => {
+  const { child, outcome, isReady } = startCheck({ [name]: value });
   await vi.waitUntil(() => isReady() || child.exitCode !== null, { timeout: 600_000, interval: 200 });
   expect(isReady()).toBe(false);
-  expect(await exitCode).toBe(code);
+  expect(await outcome).toBe(code);
 });

@@ -4,7 +4,7 @@ import { Builtin, type ObjectRef, type ResourceType } from '../../src/kube/objec
 import { Label } from '../../src/machines/engine/annotations.ts';
 import { Annotation } from '../../src/machines/openstack/operator.ts';
 import { encryptKeyFile } from '../../src/tools/sandbox/nodes/backup-behavior.ts';
-import type { PodBehavior } from '../../src/tools/sandbox/nodes/behavior.ts';
+import { type PodBehavior, passWith } from '../../src/tools/sandbox/nodes/behavior.ts';
 import { generateBackupKeyPair } from './backup-keys.ts';
 import { createReadyCluster, namespace } from './test-cluster.ts';
 
@@ -78,11 +78,13 @@ export const keys = {
   'barbican-kek': { kek: `${'k'.repeat(43)}=` },
 };
 /** Returns the behavior of a `check` Pod that finds a backup of these services. */
-export const checkOutput = (release = '2025.2', names = services, writer = 'other') => {
+export const checkOutput = (release = '2025.2', names = services, writer = 'other', fields: object = {}) => {
   const file = encryptKeyFile(keys, keyPair['public.pem']);
-  const releases = names.map((name) => `${name}=${release}`).join();
-  return { terminationMessage: `backup b-1 ${releases} ${file} 2025-12-31T02:00:00.000Z ${writer}` };
+  const releases = Object.fromEntries(names.map((name) => [name, release]));
+  return passWith({ id: 'b-1', releases, keys: file, createdAt: '2025-12-31T02:00:00.000Z', writer, ...fields });
 };
+/** Like `checkOutput`, with additional fields of the result. */
+export const checkOutputWith = (fields: object) => checkOutput(undefined, undefined, undefined, fields);
 export const readKeys = ({ get }: Cloud) =>
   Object.fromEntries(
     Object.keys(keys).map((name) => {

@@ -1,8 +1,11 @@
+import * as z from 'zod';
 import { digest, buildLiveObject, now, buildComponentPod, createRenderContext } from './render-context.ts';
 import { Builtin, type KubeObject } from '../../src/kube/object.ts';
 import type { ResourceObservation } from '../../src/machines/engine/managed-resource.ts';
 import type { RenderContext } from '../../src/machines/engine/render-context.ts';
 import { jobResource } from '../../src/machines/resources/jobs/job.ts';
+import { defineResult } from '../../src/machines/resources/pods/result.ts';
+import { passWith } from '../../src/tools/sandbox/nodes/behavior.ts';
 
 export interface JobFixtureSpec {
   readonly image: string;
@@ -13,7 +16,11 @@ export const syncJobFixture = jobResource<JobFixtureSpec>({
   inputs: (scope) => ({ image: scope.cr.spec.image, password: scope.digest('password') }),
   container: (scope) => ({ name: 'sync', image: scope.cr.spec.image, user: 42425, command: ['sync'], mounts: [] }),
   checkpointOnSuccess: () => ({ release: '2025.1' }),
-  output: { missingMessage: 'the Job did not report a word', pattern: /^[a-z]+$/ },
+  result: {
+    missingMessage: 'the Job did not report a word',
+    type: defineResult({ word: z.string().regex(/^[a-z]+$/) }),
+  },
+  rejects: { badWord: ({ message }) => ({ reason: 'WordInvalid', message }) },
 });
 
 export type JobFixtureOverrides = Parameters<typeof createRenderContext<JobFixtureSpec>>[0];
@@ -57,8 +64,14 @@ export const imagePullBackOffPod = buildComponentPod('sync', {
 export const completedJobCheckpoint = { jobs: { sync: syncJobInputs('new') } };
 export const jobControllerUidLabel = 'batch.kubernetes.io/controller-uid';
 
+export const wordResult = (word = 'word'): string => passWith({ word }).terminationMessage;
+
 /** Builds a terminated Pod of the Job that `buildLiveSyncJob` returns. */
-export function terminatedJobPod(phase: 'Succeeded' | 'Failed', labels: object = {}, message = 'word'): KubeObject {
+export function terminatedJobPod(
+  phase: 'Succeeded' | 'Failed',
+  labels: object = {},
+  message = wordResult(),
+): KubeObject {
   const terminated = { exitCode: phase === 'Succeeded' ? 0 : 1, message };
   const base = buildComponentPod('sync', { phase, containerStatuses: [{ name: 'sync', state: { terminated } }] });
   const { metadata } = base;

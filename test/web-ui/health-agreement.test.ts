@@ -8,7 +8,7 @@ import { KubeCredentials } from '../../src/runtime/client/credentials.ts';
 import { systemClock } from '../../src/runtime/system.ts';
 import { startSimulatedCluster } from '../../src/tools/sandbox/cluster.ts';
 import type { FaultName } from '../../src/tools/sandbox/faults/fault-spec.ts';
-import { cephExitCodes } from '../../src/tools/sandbox/faults/service-faults.ts';
+import { cephFaultCodes } from '../../src/tools/sandbox/faults/service-faults.ts';
 import { startSandboxHttpServer } from '../../src/tools/sandbox/http/server.ts';
 import { loopbackAuthenticator } from '../../src/tools/web/access/access.ts';
 import { healthGlyphs, type ResourceHealth } from '../../src/tools/diagnosis/health.ts';
@@ -97,7 +97,7 @@ it('all views show the cause of each Ceph fault', async () => {
   await createCephKeySecrets(cloud.admin, namespace);
   await cloud.apply('OpenStackControlPlane', 'cloud', { ...spec, ceph: testCeph, cinder: {} });
   const cinder = () => cloud.cr('Cinder', 'cloud-cinder');
-  for (const cause of Object.keys(cephExitCodes)) {
+  for (const cause of Object.keys(cephFaultCodes)) {
     cloud.world.faults.clear();
     expect(await cloud.clock.advanceUntil(() => isReady(cinder())), `Ready before ${cause}`).toBe(true);
     cloud.world.faults.inject(`ceph-fail:${cause}`);

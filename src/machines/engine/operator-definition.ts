@@ -3,6 +3,7 @@ import type { KubeObject, ObjectRef, ResourceType } from '../../kube/object.ts';
 import { commonSecretEncodings, type SecretEncodings } from './secret-template.ts';
 import { commonRunbook } from './status/runbook.ts';
 import type { Runbook } from './status/runbook-entry.ts';
+import type { ResultConverter } from './termination.ts';
 
 /** The settings of one installation of an operator. They apply to every custom resource. */
 export interface OperatorConfig {
@@ -55,11 +56,8 @@ export interface OperatorDeclaration<Annotations> {
   readonly runbook?: Runbook;
   /** A runbook command that prints all logs of a resource. It is added to advice that reads the log of a container. */
   readonly resourceLogsCommand?: string;
-  /**
-   * The formats of the output of successful Jobs. The operator copies matching output into the status without
-   * redaction. A format must therefore never match a value in an operator-managed Secret.
-   */
-  readonly jobOutputs?: readonly RegExp[];
+  /** Reads the results of the programs of an earlier version, in their Pods and in the checkpoint. */
+  readonly convertResult?: ResultConverter;
   /** Shortens the redacted tail of a container's log before a status quotes it. */
   readonly condenseLog?: (log: string) => string;
   /** Additional ways to escape a Secret value in a configuration file. */

@@ -5,11 +5,11 @@ import { certificateSecrets } from './tls/certificate-secrets.ts';
 import { secretEncodings } from './config/secret-encodings.ts';
 import { listSecurityRisks } from './config/security-risks.ts';
 import { describeRestore, findPausingRestore, findRestoreOfData } from './restore-state.ts';
-import { jobOutputPatterns } from './job-outputs.ts';
 import { explainMissingPin } from './pods/image-tags.ts';
 import { runbook } from './runbook/runbook.ts';
 import { releaseInImageTag } from './upgrade/releases.ts';
 import { condenseJsonLog } from './config/logging.ts';
+import { convertLegacyResult } from './legacy-results.ts';
 
 export const API_GROUP = 'openstack.k8s.io';
 export const API_VERSION = 'v1alpha1';
@@ -89,7 +89,7 @@ export const openStackOperator = defineOperator({
   ],
   runbook,
   resourceLogsCommand: 'kubectl openstack logs -n $NS $RESOURCE',
-  jobOutputs: Object.values(jobOutputPatterns),
+  convertResult: convertLegacyResult,
   condenseLog: condenseJsonLog,
   secretEncodings,
   certificateSecrets,

@@ -34,6 +34,7 @@ import type { OperatorDefinition } from '../../machines/engine/operator-definiti
 import { maskIncompatibleStatus } from '../../machines/engine/state-version.ts';
 import { maxRevisionLength } from '../../machines/engine/status/accepted-revision.ts';
 import type { StoredResource } from '../../machines/engine/status/stored-status.ts';
+import { withResults } from '../../machines/engine/termination.ts';
 
 /**
  * Returns the pure function that trims objects of a type before they are cached. It replaces Secret data with digests,
@@ -389,6 +390,8 @@ function trimPod(operator: OperatorDefinition, pod: KubeObject & Pick<Pod, 'spec
     }).filter(([, value]) => value !== undefined),
   );
   const nodeAddress = hostNetworkAddress(pod);
+  const trimContainers = (statuses: readonly Wire<V1ContainerStatus>[], containers?: readonly Wire<V1Container>[]) =>
+    withSpecImages(statuses, containers).map((each) => withResults(operator, pod, each));
   const view: CachedPod = {
     apiVersion: 'v1',
     kind: 'Pod',
@@ -403,10 +406,10 @@ function trimPod(operator: OperatorDefinition, pod: KubeObject & Pick<Pod, 'spec
       conditions: (status.conditions ?? []).filter(({ type }) => type === 'PodScheduled' || type === 'Ready'),
       ...(status.initContainerStatuses === undefined
         ? {}
-        : { initContainerStatuses: withSpecImages(status.initContainerStatuses, spec?.initContainers) }),
+        : { initContainerStatuses: trimContainers(status.initContainerStatuses, spec?.initContainers) }),
       ...(status.containerStatuses === undefined
         ? {}
-        : { containerStatuses: withSpecImages(status.containerStatuses, spec?.containers) }),
+        : { containerStatuses: trimContainers(status.containerStatuses, spec?.containers) }),
     },
   };
   if (JSON.stringify(view).length <= maxPodBytes) return view;

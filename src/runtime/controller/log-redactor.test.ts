@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { KubeClient } from '../../kube/client.ts';
 import { ApiError } from '../../kube/errors.ts';
-import { Builtin, type KubeObject } from '../../kube/object.ts';
+import { Builtin, type KubeObject, ofType } from '../../kube/object.ts';
 import { VirtualClock } from '../../kube/virtual-clock.ts';
 import { createSandboxClient } from '../../tools/sandbox/api/client.ts';
 import { buildObject, buildSecret, createTestApi } from '../../tools/sandbox/test-fixtures.ts';
@@ -226,20 +226,18 @@ describe('PodLogRedactor', () => {
     expect(reads()).toBe(0);
   });
 
-  it('keeps the structured output of a successful Job without reading Secrets and blanks any other output', async () => {
+  it('keeps the result of a Job without reading Secrets, and blanks any other output', async () => {
     const { redactor, reads } = withSecrets({ one: { password: base64('hunter2!') } });
-    const terminatedPod = (exitCode: number, message: string): KubeObject => ({
-      ...pod('a', message),
-      status: { containerStatuses: [{ name: 'c', image, state: { terminated: { exitCode, message } } }] },
-    });
-    const uuid = '0b9d6e3a-1111-4222-8333-0123456789ab';
-    for (const output of [uuid, 'none', 'nova-compute-1=servers,node.example=up']) {
-      const [withOutput] = await redactor.redact([terminatedPod(0, output)], scopeWith('one'), signal);
-      expect([terminationMessage(withOutput), reads()]).toEqual([output, 0]);
-    }
-    const [withLog] = await redactor.redact([terminatedPod(0, 'it is hunter2!')], scopeWith('one'), signal);
-    expect([terminationMessage(withLog), reads()]).toEqual(['', 0]);
-    await redactor.redact([terminatedPod(1, uuid)], scopeWith('one'), signal);
-    expect(reads()).toBe(1);
+    const redact = async (terminated: object) => {
+      const status = { containerStatuses: [{ name: 'c', image, state: { terminated } }] };
+      const [redacted] = await redactor.redact([{ ...pod('a', ''), status } as KubeObject], scopeWith('one'), signal);
+      return ofType(Builtin.Pod, redacted!)?.status?.containerStatuses?.[0]?.state?.terminated;
+    };
+    const passed = { exitCode: 0, message: '', result: { outcome: 'passed', params: { count: 1 } } };
+    expect(await redact(passed)).toEqual(passed);
+    expect(await redact({ ...passed, message: 'it is hunter2!' })).toEqual({ ...passed, isWithheld: true });
+    expect(reads()).toBe(0);
+    const rejected = { exitCode: 1, message: 'it is hunter2!', result: { outcome: 'rejected', code: 'badOption' } };
+    expect(await redact(rejected)).toEqual({ ...rejected, message: 'it is ***' });
   });
 });

@@ -1,4 +1,4 @@
-import type { V1ContainerStatus, V1ContainerStateTerminated, V1ContainerState } from '@kubernetes/client-node';
+import type { V1ContainerStatus, V1ContainerState } from '@kubernetes/client-node';
 import type { CachedPod } from '../../machines/engine/render-context.ts';
 import type { KubeClient } from '../../kube/client.ts';
 import { isApiError } from '../../kube/errors.ts';
@@ -10,6 +10,7 @@ import { findPodFailure } from '../../machines/resources/pods/pods.ts';
 import { lastExternalDataWriteTime } from '../cache/transform.ts';
 import { secretSearchTerms, redactSecrets } from './redact-secrets.ts';
 import type { OperatorDefinition } from '../../machines/engine/operator-definition.ts';
+import type { Termination } from '../../machines/engine/termination.ts';
 
 /**
  * The maximum length of a log tail in a status. It leaves room for the rest of the message, so the last lines are not
@@ -69,8 +70,8 @@ export class PodLogRedactor {
   readonly #client: KubeClient | undefined;
   readonly #clock: Clock;
   readonly #isAllowed: (image: string) => boolean;
-  readonly #redacted = new Map<string, { readonly text: string; readonly changes: readonly SecretChange[] }>();
-  readonly #hasMessages = memoizeByIdentity((pod: CachedPod) => containerMessages(this.#operator, pod).length > 0);
+  readonly #redacted = new Map<string, { readonly text: Redaction; readonly changes: readonly SecretChange[] }>();
+  readonly #hasMessages = memoizeByIdentity((pod: CachedPod) => containerMessages(pod).length > 0);
 
   /** @param client Reads the Secrets. Without it, no message is searched for Secret values. */
   constructor(
@@ -90,7 +91,7 @@ export class PodLogRedactor {
     if (!pods.some(this.#hasMessages)) return pods;
     const isQuotable = (image: string | undefined): boolean => image === undefined || this.#isAllowed(image);
     const keyOf = (message: string): string => `${scope.key}\n${message.slice(-scannedLength)}`;
-    const quoted = quotedMessages(this.#operator, pods).filter(({ image }) => isQuotable(image));
+    const quoted = quotedMessages(pods).filter(({ image }) => isQuotable(image));
     const results = new Map(quoted.map(({ message }) => [message, this.#redacted.get(keyOf(message))]));
     const uncached = [...results.keys()].filter((message) => results.get(message) === undefined);
     const secrets = uncached.length === 0 ? undefined : await this.#readSecretValues(scope, signal);
@@ -98,8 +99,8 @@ export class PodLogRedactor {
     for (const message of uncached) {
       const text =
         secrets === undefined
-          ? secretsTooLargeMessage
-          : logTail(condenseLog(redactSecrets(message.slice(-scannedLength), secrets.values)));
+          ? withhold(secretsTooLargeMessage)
+          : { message: logTail(condenseLog(redactSecrets(message.slice(-scannedLength), secrets.values))) };
       const redacted = { text, changes: secrets?.changes ?? [] };
       results.set(message, redacted);
       if (this.#redacted.size > 1000) this.#redacted.clear();
@@ -107,18 +108,20 @@ export class PodLogRedactor {
       // Yield to the event loop between messages, because many components can fail at the same time.
       if (uncached.length > 1) await sleep(this.#clock, 0, signal);
     }
-    const redactMessage = (message: string, image?: string): string => {
-      if (!isQuotable(image)) return disallowedImageMessage;
-      const { text = '', changes = [] } = results.get(message) ?? {};
+    const redactMessage = (message: string, image?: string): Redaction => {
+      if (!isQuotable(image)) return withhold(disallowedImageMessage);
+      const { text = withhold(''), changes = [] } = results.get(message) ?? {};
       // Withhold the log if it may contain a previous Secret value, which cannot be redacted. The log is safe if a
       // container without access to that value printed the same text.
       const runs = quoted.filter((entry) => entry.message === message);
       const change = changes.find(({ at }) => runs.every((run) => mayHaveReadOldValue(at, run)));
       return change === undefined
         ? text
-        : `the Pod log is omitted because it may contain a previous value of Secret/${change.name}. The operator can redact only current values. Use kubectl logs to read the log`;
+        : withhold(
+            `the Pod log is omitted because it may contain a previous value of Secret/${change.name}. The operator can redact only current values. Use kubectl logs to read the log`,
+          );
     };
-    return pods.map((pod) => (this.#hasMessages(pod) ? replaceMessages(this.#operator, pod, redactMessage) : pod));
+    return pods.map((pod) => (this.#hasMessages(pod) ? replaceMessages(pod, redactMessage) : pod));
   }
 
   /**
@@ -193,21 +196,18 @@ const secretsTooLargeMessage =
   "the Pod log is omitted because it may contain Secret values. The Pod's Secrets are too large for the operator to redact. Use kubectl logs to read the log";
 
 /** Returns the messages that a status would quote. They come from at most one failed Pod per component. */
-function quotedMessages(operator: OperatorDefinition, pods: readonly CachedPod[]): ContainerMessage[] {
+function quotedMessages(pods: readonly CachedPod[]): ContainerMessage[] {
   const groups = Map.groupBy(pods, ({ metadata }) => metadata.labels?.[Label.component]);
   return [...groups.values()].flatMap((group) => {
     const failure = findPodFailure(group);
     const pod = group.find(({ metadata }) => metadata.name === failure?.involvedObject.name);
     return failure === undefined || pod === undefined
       ? []
-      : containerMessages(operator, pod)
+      : containerMessages(pod)
           .filter(({ message }) => message.trim() !== '' && failure.quotedMessages?.includes(message) === true)
           .map((entry) => ({ ...entry, podCreatedAt: pod.metadata.creationTimestamp }));
   });
 }
-
-/** The detail of a terminated or a waiting container. */
-type StateDetail = Partial<Wire<V1ContainerStateTerminated>>;
 
 interface ContainerMessage {
   readonly message: string;
@@ -220,38 +220,32 @@ interface ContainerMessage {
  * Returns the messages in a Pod's container statuses, with the image that produced each. Waiting messages come from the
  * kubelet and have no image.
  */
-function containerMessages(operator: OperatorDefinition, pod: CachedPod): ContainerMessage[] {
+function containerMessages(pod: CachedPod): ContainerMessage[] {
   const { containerStatuses = [], initContainerStatuses = [] } = pod.status ?? {};
   return [...initContainerStatuses, ...containerStatuses].flatMap(({ image, state, lastState }) => [
-    ...(isJobOutput(operator, state?.terminated) ? [] : messageOf(state?.terminated, image)),
+    ...messageOf(state?.terminated, image),
     ...messageOf(lastState?.terminated, image),
     ...messageOf(state?.waiting),
   ]);
 }
 
-function messageOf(detail: StateDetail | undefined, image?: string): ContainerMessage[] {
-  return detail?.message === undefined
+function messageOf(detail: Termination | undefined, image?: string): ContainerMessage[] {
+  return !detail?.message
     ? []
     : [{ message: detail.message, startedAt: detail.startedAt, ...(image === undefined ? {} : { image }) }];
 }
 
-/** Returns true if the message is the structured output of a successful Job rather than a log. */
-function isJobOutput({ jobOutputs = [] }: OperatorDefinition, detail: StateDetail | undefined): boolean {
-  return detail?.exitCode === 0 && jobOutputs.some((pattern) => pattern.test(detail.message?.trim() ?? ''));
-}
+/** The text that replaces a message. */
+type Redaction = Pick<Termination, 'isWithheld'> & { readonly message: string };
 
-function replaceMessages(
-  operator: OperatorDefinition,
-  pod: CachedPod,
-  redactMessage: (text: string, image?: string) => string,
-): CachedPod {
-  const redactDetail = <S extends StateDetail | undefined>(entry: S, image?: string): S =>
-    entry?.message === undefined ? entry : { ...entry, message: redactMessage(entry.message, image) };
+const withhold = (notice: string): Redaction => ({ message: notice, isWithheld: true });
+
+function replaceMessages(pod: CachedPod, redactMessage: (text: string, image?: string) => Redaction): CachedPod {
+  const redactDetail = <S extends Termination>(entry: S, image?: string): S =>
+    entry.message ? { ...entry, ...redactMessage(entry.message, image) } : entry;
   const redactState = (entry: Wire<V1ContainerState> | undefined, image = ''): Wire<V1ContainerState> => ({
     ...entry,
-    ...(entry?.terminated === undefined || isJobOutput(operator, entry.terminated)
-      ? {}
-      : { terminated: redactDetail(entry.terminated, image) }),
+    ...(entry?.terminated === undefined ? {} : { terminated: redactDetail(entry.terminated, image) }),
     ...(entry?.waiting === undefined ? {} : { waiting: redactDetail(entry.waiting) }),
   });
   const redactContainer = (entry: Wire<V1ContainerStatus>): Wire<V1ContainerStatus> => ({

@@ -15,7 +15,7 @@ import { userSecretKeys } from '../../machines/engine/render-context.ts';
 import type { StoredResource } from '../../machines/engine/status/stored-status.ts';
 import type { SandboxApi } from '../sandbox/api/api.ts';
 import { recordAt, recordsAt } from '../sandbox/json.ts';
-import type { PodBehavior } from '../sandbox/nodes/behavior.ts';
+import { type PodBehavior, passWith } from '../sandbox/nodes/behavior.ts';
 import { markNodeReady, matchesNodeSelection } from '../sandbox/nodes/nodes.ts';
 import type { StoreEvent } from '../sandbox/store/store.ts';
 import type { ClusterCopy } from './cluster-copy.ts';
@@ -204,7 +204,7 @@ function findFields(value: unknown, name: string): unknown[] {
 
 /** The simulation has no access to the backup storage. It assumes that a backup works, and stops at the check of a restore. */
 export function assumeStorageResult({ metadata: { labels = {} } }: KubeObject): PodBehavior {
-  if (labels[Label.name] === 'openstackbackup') return { terminationMessage: 'verified 1 assumed=0000.0' };
+  if (labels[Label.name] === 'openstackbackup') return passWith({ sizeBytes: 1, releases: { assumed: '0000.0' } });
   if (labels[Label.name] !== 'openstackrestore') return {};
   return { terminationMessage: '', hang: labels[Label.component] === 'check' };
 }

@@ -10,7 +10,7 @@ import { html, type Html } from '../markup/html.ts';
 import type { SimulatedCluster } from '../sandbox/cluster.ts';
 import { listComponentNames } from '../sandbox/faults/components.ts';
 import { faultDescriptions, faultTargetPlaceholder, type FaultName } from '../sandbox/faults/fault-spec.ts';
-import { cephExitCodes } from '../sandbox/faults/service-faults.ts';
+import { cephFaultCodes } from '../sandbox/faults/service-faults.ts';
 import { recordAt } from '../sandbox/json.ts';
 import { unfinishedPodsOnNode } from '../sandbox/nodes/node-faults.ts';
 import type { SkippableClock } from '../sandbox/skippable-clock.ts';
@@ -299,7 +299,7 @@ function renderFaultForm({ api }: SimulatedCluster, { view: { kinds } }: WebCont
       .filter((name) => name.startsWith(`${metadata.name}-`)),
     NODE: namesOf(api.store.list(Builtin.Node)),
     PVC: namesOf(api.store.list(Builtin.PersistentVolumeClaim, metadata.namespace)),
-    CAUSE: Object.keys(cephExitCodes),
+    CAUSE: Object.keys(cephFaultCodes),
     SERVICE: kinds.filter(({ plan }) => plan.api).map(({ type }) => type.kind.toLowerCase()),
   };
   return html`<details id="all-faults">

@@ -10,6 +10,7 @@ import { describeIgnoredObjects, findCopiedType, isOwnResource, isPlanInput, isS
 import { HttpProblemError } from './api/problem.ts';
 import type { ApiRequest } from './api/route.ts';
 import { abortOnDisconnect, planOnCopy } from './preview.ts';
+import { parseResultMessage } from '../../machines/engine/termination.ts';
 
 type Caller = Pick<ApiRequest, 'context' | 'authorizer' | 'params'>;
 
@@ -96,8 +97,10 @@ function withoutFailureLogs(object: KubeObject): KubeObject {
   const omitLog = (state: ContainerStatus['state'] = {}) => {
     const { waiting, terminated } = state;
     if (waiting?.message !== undefined) return { waiting: { ...waiting, message } };
-    const isResult = isJob && terminated?.exitCode === 0;
-    return terminated?.message === undefined || isResult ? state : { terminated: { ...terminated, message } };
+    if (terminated?.message === undefined) return state;
+    const result = parseResultMessage(terminated.message);
+    if (result !== undefined) return { terminated: { ...terminated, message: JSON.stringify({ ...result, message }) } };
+    return isJob && terminated.exitCode === 0 ? state : { terminated: { ...terminated, message } };
   };
   const omitLogs = (containers: readonly ContainerStatus[] = []) =>
     containers.map((each) => ({ ...each, state: omitLog(each.state), lastState: omitLog(each.lastState) }));

@@ -12,6 +12,7 @@ import { kubectl, waitFor } from '../support/kubectl.ts';
 import { controlPlaneName, controlPlaneNamespace as namespace } from '../support/minimal-control-plane.ts';
 import { referenceDomain } from '../support/reference-cloud.ts';
 import { bootGuest, createFloatingIP, createRoutedNetwork, vendorData, type Guest, type SiteCloud } from './cloud.ts';
+import { reportResultScript } from '../../../src/machines/resources/pods/result.ts';
 
 /** The address of the interface `tunnel0` from `cluster/physical-network.sh`, which this cloud uses for migration. */
 const migrationAddress = '10.91.0.1';
@@ -24,7 +25,7 @@ const runInCompute = (script: string) => exec('nova-compute', 'nova-compute', 's
 /** Runs the network script of the node against a second Open vSwitch, and returns the lines that `steps` prints. */
 async function runWithPrivateOpenVSwitch(steps: string): Promise<string[]> {
   const path = 'src/machines/openstack/kinds/ovn/scripts/configure_node_network.sh';
-  const script = readFileSync(path, 'utf8').replace('/dev/termination-log', 'message');
+  const script = (reportResultScript + readFileSync(path, 'utf8')).replace('/dev/termination-log', 'message');
   const harness = readFileSync(join(import.meta.dirname, 'existing-bridge.sh'), 'utf8');
   const command = ['unshare', '--net', '--pid', '--mount-proc', '--kill-child', 'sh', '-ec', harness, 'sh'];
   return (await exec('ovn-ovs', 'openvswitch-vswitchd', ...command, script, steps)).trim().split('\n');

@@ -124,7 +124,7 @@ describe('A new reference cloud', () => {
     const selector = 'app.kubernetes.io/component in (app-credential-grant, broker-user-grant, node-user-grant)';
     const format = 'jsonpath={range .items[*]}{.status.containerStatuses[0].state.terminated.message},{end}';
     expect(await kubectl(['get', 'pods', '-n', namespace, '-l', selector, '-o', format])).toMatch(
-      /^(only-credential,)+$/,
+      /^(\{"outcome":"passed","params":\{"isOnlyCredential":true\}\},)+$/,
     );
   });
 

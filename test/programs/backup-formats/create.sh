@@ -17,7 +17,7 @@ server=$!
 until mariadb "${login[@]}" --execute 'DO 1' 2>/dev/null; do kill -0 "$server"; sleep 0.2; done
 mariadb "${login[@]}" "--init-command=SET @backup_id = '$id'" <rows.sql
 
-export WORK KEYS=$WORK/mounted SECRETS=$WORK/secrets OUTPUT=$WORK/output
+export WORK KEYS=$WORK/mounted SECRETS=$WORK/secrets OUTPUT=$WORK/output TERMINATION_LOG=$WORK/output
 # Each key is derived from its name, so that the test can compute it.
 for key in keystone-credential-keys/{0,1} barbican-kek/kek heat-encryption-key/key; do
   mkdir -p "$KEYS/${key%/*}"

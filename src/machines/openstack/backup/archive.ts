@@ -1,5 +1,7 @@
 /** The container that runs `archive.py`, and the lists of releases in its output. */
 
+import * as z from 'zod';
+import { pythonProgram } from '../../engine/asset.ts';
 import type { StoredResource } from '../../engine/status/stored-status.ts';
 import type { ContainerOptions, PodScheduling } from '../../resources/pods/pod-spec.ts';
 import { mysqlUid } from '../database/database.ts';
@@ -7,7 +9,7 @@ import { kollaVenvBinary } from '../pods/service-container.ts';
 import type { BackupStorage } from './spec.ts';
 import { httpProxyEnv, type HttpProxy } from '../../resources/network/http-proxy.ts';
 import { sharedCABundle } from '../clients/site-cas.ts';
-import { pythonProgram } from '../../engine/asset.ts';
+import { defineResult } from '../../resources/pods/result.ts';
 
 export const archiveScript = pythonProgram(import.meta.url, 'scripts/archive.py');
 
@@ -49,7 +51,6 @@ export function archiveCommand(
       STORAGE: JSON.stringify(storage.s3 ?? { path: volumeDirectory }),
       SECRETS: secretsDirectory,
       WORK: workDirectory,
-      OUTPUT: '/dev/termination-log',
       ...(s3Proxy && httpProxyEnv(s3Proxy)),
     },
     caBundle: storage.s3 && sharedCABundle(keystone),
@@ -64,12 +65,33 @@ export function archiveCommand(
   };
 }
 
-/** Parses `keystone=2026.1,nova=2026.1` into a map from the ID of each service to the release of its schema. */
-export function parseReleases(text: string): Readonly<Record<string, string>> {
-  return Object.fromEntries(text.split(',').flatMap((entry) => (entry === '' ? [] : [entry.split('=')])));
-}
+const name = z.string().regex(/^[-a-z0-9.]{1,128}$/);
+const contentFields = {
+  /** Maps the ID of each service in the backup to the OpenStack release of its schema, as in `{ nova: '2026.1' }`. */
+  releases: z.record(name, z.string().regex(/^\d{4}\.\d$/)),
+  /** The Secrets whose keys cannot decrypt all of their data in the backup. */
+  missingKeys: z.array(name).max(64).default([]),
+};
 
-/** Returns the different releases in a map from `parseReleases`, oldest first. */
+export const verificationResult = defineResult({ sizeBytes: z.int(), ...contentFields });
+
+/** The result of the command `check`, which describes the backup to restore. */
+export const checkResult = defineResult({
+  id: name,
+  /** The contents of the services' key Secrets, such as Barbican's KEK, in base64. Only the private key decrypts them. */
+  keys: z.string().regex(/^[A-Za-z0-9+/]{344,}={0,2}$/),
+  /** A time shortly before the dump. */
+  createdAt: z.string().regex(/^[-+:.\dTZ]{20,32}$/),
+  /** The UID of the control plane that wrote the backup. */
+  writer: name,
+  /** The size of the compressed dump, or 0 if it is unknown. */
+  dumpBytes: z.int().default(0),
+  /** The space that the databases need on a volume, or 0 if it is unknown. */
+  dataBytes: z.int().default(0),
+  ...contentFields,
+});
+
+/** Returns the different releases of a backup, oldest first. */
 export const listReleases = (releases: Readonly<Record<string, string>>): string[] =>
   [...new Set(Object.values(releases))].toSorted();
 

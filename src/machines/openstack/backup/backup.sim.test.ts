@@ -13,6 +13,7 @@ import { listOutages } from '../../../../test/support/runs.ts';
 import { conditionOf, isReady, namespace } from '../../../../test/support/test-cluster.ts';
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import { Annotation } from '../../openstack/operator.ts';
+import { passWith } from '../../../tools/sandbox/nodes/behavior.ts';
 
 const [minute, hour] = [60_000, 3_600_000];
 const reasonOf = (resource: KubeObject | undefined) => conditionOf(resource, 'Ready')?.reason;
@@ -56,7 +57,10 @@ describe('OpenStackBackup', () => {
   it('is not BackedUp while the newest backup lacks a key for its data', async () => {
     const { admin, apply, clock, controlPlane, cr, job, override, restartOperator, typeOf, until } = await startCloud();
     const condition = () => conditionOf(controlPlane(), 'BackedUp');
-    const repair = override('verify', { terminationMessage: 'verified 1 keystone=2025.2 barbican-kek' });
+    const repair = override(
+      'verify',
+      passWith({ sizeBytes: 1, releases: { keystone: '2025.2' }, missingKeys: ['barbican-kek'] }),
+    );
     await apply('OpenStackBackup', 'a', backupSpec);
     await until(() => condition()?.status === 'False');
     expect(condition()).toMatchObject({ reason: 'KeysNotBackedUp', message: expect.stringContaining('barbican-kek') });

@@ -8,8 +8,7 @@ import { type ManagedResource, unneeded, type ActionGate } from '../../engine/ma
 import { getControllerRef } from '../../engine/ownership.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import type { StoredResource } from '../../engine/status/stored-status.ts';
-import { isReadingBackup, listReleases, parseReleases } from '../../openstack/backup/archive.ts';
-import { jobOutputPatterns } from '../../openstack/job-outputs.ts';
+import { isReadingBackup, listReleases, verificationResult } from '../../openstack/backup/archive.ts';
 import { qualifiedDatabaseName } from '../../openstack/database/database.ts';
 import { dbSyncJobId } from '../../openstack/database/db-sync.ts';
 import { schemaRelease, targetReleaseEntry } from '../../openstack/upgrade/releases.ts';
@@ -226,7 +225,7 @@ function archiveJob(id: 'verify' | 'prune'): ManagedResource<Spec> {
         restoredID: getOwningRestore(scope)?.status?.['backupID'],
       }),
     ...(id === 'verify' && {
-      output: { pattern: jobOutputPatterns.verification, missingMessage: 'it does not describe the backup' },
+      result: { type: verificationResult, missingMessage: 'it does not describe the backup' },
     }),
   });
 }
@@ -250,17 +249,16 @@ function findReasonNotToPrune(scope: Scope, kinds: DataKinds): DisabledReason | 
 
 function buildStatus(scope: Scope) {
   if (scope.checkpoint.jobs['verify'] === undefined) return {};
-  const [, size, releases = '', missingKeys] = scope.checkpoint.jobOutputs['verify']?.split(' ') ?? [];
-  const release = listReleases(parseReleases(releases)).join(', ');
+  const { sizeBytes, releases = {}, missingKeys = [] } = verificationResult.read(scope, 'verify') ?? {};
   const partlyMigrated = partlyMigratedEntry.read(scope.checkpoint) ?? [];
   const backupTime = startTimeEntry.read(scope.checkpoint);
   return {
     backupID: backupID(scope),
     ...(backupTime && { backupTime }),
     ...(keysOnlyEntry.read(scope.checkpoint) && { keysOnly: true }),
-    ...(size && { release, sizeBytes: Number(size) }),
+    ...(sizeBytes !== undefined && { release: listReleases(releases).join(', '), sizeBytes }),
     ...(partlyMigrated.length > 0 && { partlyMigrated }),
-    ...(missingKeys && { missingKeys: missingKeys.split(',') }),
+    ...(missingKeys.length > 0 && { missingKeys }),
   };
 }
 

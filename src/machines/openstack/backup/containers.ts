@@ -47,13 +47,8 @@ export function backupKeys<Spec extends { readonly publicKeySecretName: string }
 export function jobWithTimeout<Spec extends CommonSpec>(
   options: Parameters<typeof jobResource<Spec>>[0],
 ): ManagedResource<Spec> {
-  const job = jobResource({ ...options, maxAttempts: 10, ttlSecondsAfterFinished: 7 * 24 * 3600 });
-  const observe = (scope: RenderContext<Spec>) =>
-    job.observe({
-      ...scope,
-      settings: { ...scope.settings, jobDeadlineSeconds: durationToSeconds(scope.cr.spec.timeout) },
-    });
-  return { ...job, observe };
+  const deadlineSeconds = ({ timeout }: Spec) => durationToSeconds(timeout);
+  return jobResource({ ...options, deadlineSeconds, maxAttempts: 10, ttlSecondsAfterFinished: 7 * 24 * 3600 });
 }
 
 function imagesOf(scope: Scope) {

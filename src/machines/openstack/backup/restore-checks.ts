@@ -6,14 +6,13 @@ import { formatBytes } from '../../../kube/quantity.ts';
 import { toKubernetesTime } from '../../../kube/time.ts';
 import { Label } from '../../engine/annotations.ts';
 import type { KindDefinition } from '../../engine/kind.ts';
-import { type ManagedResource, type ResourceObservation, unneeded } from '../../engine/managed-resource.ts';
+import { type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
 import { buildManagedObject, getControllerRef } from '../../engine/ownership.ts';
 import { managedResourceName } from '../../engine/render-context.ts';
 import type { StoredResource } from '../../engine/status/stored-status.ts';
-import { listReleases } from '../../openstack/backup/archive.ts';
+import { checkResult, listReleases } from '../../openstack/backup/archive.ts';
 import { dbSyncJobId } from '../../openstack/database/db-sync.ts';
 import { describeRestore, findRestoreOfData } from '../restore-state.ts';
-import { jobOutputPatterns } from '../../openstack/job-outputs.ts';
 import { Annotation } from '../../openstack/operator.ts';
 import type { PatchName } from '../../openstack/patches/registry.ts';
 import { specRelease } from '../../openstack/upgrade/releases.ts';
@@ -43,11 +42,12 @@ import { archiveContainer, jobWithTimeout, s3Credentials } from './containers.ts
 import { checkServicesCanStop, dataPhaseEntry, isLockedByOtherRestore } from './service-pause.ts';
 import { getCheckedBackup, type RestoreScope as Scope, type RestoreSpec as Spec } from './restore-spec.ts';
 import { confirmationReason, undoUnavailableReason, type CommonSpec } from '../../openstack/backup/spec.ts';
-import { defineEntry, withEntries, type EntryUpdates } from '../../engine/checkpoint-entry.ts';
+import { defineEntry, type EntryUpdates } from '../../engine/checkpoint-entry.ts';
 import { checkServicesCanRestart, withRestartCheck } from './restart-check.ts';
 import { checkKeySecrets } from './restore-keys.ts';
 import { listDatabaseCapacities } from './storage-size.ts';
-import { waitingFor, observeResource } from '../../engine/gate.ts';
+import { waitingFor } from '../../engine/gate.ts';
+import { withReport } from '../../resources/refinement.ts';
 
 /** The UID of the matching control plane, and the IDs of the restored backup and of the two undo backups. */
 export const RestoreEntry = {
@@ -68,11 +68,9 @@ export function controlPlaneTask(id: string, done: string, next: (scope: Scope) 
 
 /** Saves checkpoint entries once the resource has completed. */
 export function recordOnCompletion(resource: ManagedResource<Spec>, entries: (scope: Scope) => EntryUpdates) {
-  const observe = (scope: Scope): ResourceObservation => {
-    const observation = observeResource(scope, resource);
-    return observation.completed ? withEntries(observation, entries(scope)) : observation;
-  };
-  return { ...resource, observe };
+  return withReport(resource, (scope, { completed }) =>
+    completed ? { checkpointPatch: { entries: entries(scope) } } : undefined,
+  );
 }
 
 /** Copies the ID and the storage from `spec.backupRef`, because a schedule can delete that resource at any time. */
@@ -127,7 +125,7 @@ const checkJob = jobWithTimeout<Spec>({
     const { allowUnauthenticated, privateKeySecretName } = scope.cr.spec;
     return archiveContainer(scope, 'check', { id, allowUnauthenticated }, privateKeySecretName);
   },
-  output: { pattern: jobOutputPatterns.backup, missingMessage: 'it does not describe a backup' },
+  result: { type: checkResult, missingMessage: 'it does not describe a backup' },
 });
 
 /**
@@ -223,7 +221,7 @@ function checkConfirmation(scope: Scope): TaskProgress {
   const message = [
     `Backup ${id} will replace the ${isKeysOnly(scope) ? 'encryption keys' : 'data'} of OpenStackControlPlane/${componentName(scope)}`,
     ...(isFromOtherInstallation(scope) ? ['Another installation wrote this backup'] : []),
-    ...(missingKeys ? [`Its keys ${missingKeys.join(' and ')} cannot decrypt all of their data`] : []),
+    ...(missingKeys.length > 0 ? [`Its keys ${missingKeys.join(' and ')} cannot decrypt all of their data`] : []),
     isKeysOnly(scope)
       ? 'Data in the external database that a later key has encrypted will be unreadable'
       : `All changes after ${Number.isNaN(time) ? 'the backup' : toKubernetesTime(time)} will be lost`,

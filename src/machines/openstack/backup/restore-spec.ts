@@ -3,7 +3,7 @@
 import * as z from 'zod';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { objectNameField, secretNameField } from '../../resources/field-validation.ts';
-import { parseReleases } from '../../openstack/backup/archive.ts';
+import { checkResult } from '../../openstack/backup/archive.ts';
 import { commonFields } from '../../openstack/backup/spec.ts';
 
 export const restoreSpec = z.strictObject({
@@ -45,38 +45,19 @@ export const restoreRules = [
 export type RestoreSpec = z.output<typeof restoreSpec>;
 export type RestoreScope = RenderContext<RestoreSpec>;
 
-/** The result of the `check` Job. */
-interface CheckedBackup {
-  readonly id: string;
-  /** Maps the ID of each service in the backup to the OpenStack release of its schema, as in `{ nova: '2026.1' }`. */
-  readonly releases: Readonly<Record<string, string>>;
-  /** The contents of the services' key Secrets, such as Barbican's KEK, encrypted and then encoded in base64. */
-  readonly keys: string;
-  /** A time shortly before the dump, in milliseconds since the epoch. NaN if it is unknown. */
-  readonly time: number;
-  /** The UID of the control plane that wrote the backup. */
-  readonly writer: string;
-  /** The Secrets whose keys cannot decrypt all of their data in the backup. */
-  readonly missingKeys: string[] | undefined;
-  /** The size of the compressed dump, or 0 if it is unknown. */
-  readonly dumpBytes: number;
-  /** The space that the databases need on a volume, or 0 if it is unknown. */
-  readonly dataBytes: number;
-}
+const uncheckedBackup = {
+  id: '',
+  keys: '',
+  createdAt: '',
+  writer: '',
+  dumpBytes: 0,
+  dataBytes: 0,
+  releases: {},
+  missingKeys: [],
+};
 
-/** Returns the result of the `check` Job. Its fields are empty until that Job has succeeded. */
-export function getCheckedBackup({ checkpoint }: RestoreScope): CheckedBackup {
-  const [fields, sizes = '0,0'] = checkpoint.jobOutputs['check']?.split(' bytes=') ?? [];
-  const [, id = '', releases = '', keys = '', time = '', writer = '', missingKeys] = fields?.split(' ') ?? [];
-  const [dumpBytes = 0, dataBytes = 0] = sizes.split(',').map(Number);
-  return {
-    id,
-    keys,
-    releases: parseReleases(releases),
-    time: Date.parse(time),
-    writer,
-    dumpBytes,
-    dataBytes,
-    missingKeys: missingKeys?.split(','),
-  };
+/** Returns the result of the `check` Job. Until that Job has succeeded, the fields are empty and `time` is NaN. */
+export function getCheckedBackup(scope: RestoreScope) {
+  const backup: NonNullable<ReturnType<typeof checkResult.read>> = checkResult.read(scope, 'check') ?? uncheckedBackup;
+  return { ...backup, time: Date.parse(backup.createdAt) };
 }

@@ -13,6 +13,7 @@ import {
   services,
   startCloud,
   type Cloud,
+  checkOutputWith,
 } from '../../../../test/support/backup-cloud.ts';
 import { startComputeCluster } from '../../../../test/support/compute-cluster.ts';
 import { kinds } from '../../index.ts';
@@ -25,6 +26,7 @@ import { Label } from '../../engine/annotations.ts';
 import { isResourceNotReady } from '../../engine/status/dependencies.ts';
 import { listRuns } from '../../engine/status/run.ts';
 import { Annotation } from '../../openstack/operator.ts';
+import { passWith } from '../../../tools/sandbox/nodes/behavior.ts';
 
 const [kind, minute] = ['OpenStackRestore', 60_000];
 
@@ -59,7 +61,7 @@ describe('the confirmation of a restore', () => {
   it('is required, and is not valid for a recreated restore', { tags: 'gate' }, async () => {
     const cloud = await startCloud();
     const { admin, apply, clock, cr, job, names, typeOf, until } = cloud;
-    cloud.override('check', { terminationMessage: `${checkOutput().terminationMessage} barbican-kek` });
+    cloud.override('check', checkOutputWith({ missingKeys: ['barbican-kek'] }));
     await apply(kind, 'r', restoreSpec);
     await until(() => cr(kind, 'r')?.status?.cause?.reason === 'ConfirmationRequired');
     expect(cr(kind, 'r')?.status).toMatchObject({
@@ -643,7 +645,7 @@ it('an incomplete OVN is reported until a retry has completed it', async () => {
   const cloud = await startCloud();
   const getCondition = () => conditionOf(cloud.controlPlane(), 'DataConsistent');
   await backUp(cloud);
-  const repair = cloud.override('ovn-sync', { terminationMessage: 'incomplete' });
+  const repair = cloud.override('ovn-sync', passWith({ isIncomplete: true }));
   await restore(cloud, 'r', { backupRef: 'b' });
   expect(getCondition()).toMatchObject({ status: 'False', reason: 'OVNIncomplete' });
   repair();
@@ -659,7 +661,11 @@ describe('the audit after a restore', () => {
     const { clock, override, until } = cloud;
     expect(getCondition(cloud)).toBeUndefined();
     await backUp(cloud);
-    const stopReporting = override('audit', { terminationMessage: 'audit missing:image!=2,orphaned:image=1' });
+    const orphan = { difference: 'orphaned', type: 'image', count: 1, dangerous: false };
+    const stopReporting = override(
+      'audit',
+      passWith({ differences: [{ difference: 'missing', type: 'image', count: 2, dangerous: true }, orphan] }),
+    );
     await restore(cloud, 'r', { backupRef: 'b' });
     const found = { status: 'False', message: expect.stringContaining('2 missing images, 1 orphaned image') };
     expect(getCondition(cloud)).toMatchObject(found);
@@ -669,7 +675,7 @@ describe('the audit after a restore', () => {
     await clock.advance(30 * minute);
     expect([getCondition(cloud), isReady(cloud.controlPlane())]).toMatchObject([found, true]);
     stopFailing();
-    override('audit', { terminationMessage: 'audit orphaned:image=1' });
+    override('audit', passWith({ differences: [orphan] }));
     await until(() => getCondition(cloud)?.status === 'True');
     const last = cloud.job('c-glance-audit')?.metadata.uid;
     await clock.advance(30 * minute);

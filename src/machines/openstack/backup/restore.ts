@@ -198,7 +198,7 @@ function buildStatus(scope: Scope) {
     ...(id && { backupID: id, release: listReleases(releases).join(', ') }),
     ...(!Number.isNaN(time) && { backupTime: toKubernetesTime(time) }),
     ...(isFromOtherInstallation(scope) && { isFromOtherInstallation: true }),
-    ...(missingKeys && { missingKeys }),
+    ...(missingKeys.length > 0 && { missingKeys }),
     ...(undoBackupID && { undoBackupID }),
   };
 }

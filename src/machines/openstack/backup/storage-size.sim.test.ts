@@ -1,8 +1,9 @@
 // @module-tag data-safety
 import { expect, it } from 'vitest';
-import { backupSpec, checkOutput, startCloud, type Cloud } from '../../../../test/support/backup-cloud.ts';
+import { backupSpec, startCloud, type Cloud, checkOutputWith } from '../../../../test/support/backup-cloud.ts';
 import { conditionOf, isReady, namespace } from '../../../../test/support/test-cluster.ts';
 import { Builtin } from '../../../kube/object.ts';
+import { passWith } from '../../../tools/sandbox/nodes/behavior.ts';
 
 const gibibyte = 2 ** 30;
 
@@ -24,7 +25,7 @@ it(
       await until(() => isReady(cr('OpenStackBackup', name)));
       return readSpace(cloud, `${name}-upload`);
     };
-    override('verify', { terminationMessage: `verified ${4 * gibibyte} keystone=2025.2` });
+    override('verify', passWith({ sizeBytes: 4 * gibibyte, releases: { keystone: '2025.2' } }));
     expect(await backUp('first')).toEqual(['21Gi', undefined]);
     expect(readSpace(cloud, 'first-verify')).toEqual(['20Gi', undefined]);
 
@@ -43,8 +44,7 @@ it(
 it('restores a backup of another installation only into a volume that is large enough', async () => {
   const cloud = await startCloud();
   const { clock, controlPlane, cr, job, override, patch, restore, until } = cloud;
-  const sizes = ` bytes=${4 * gibibyte},${30 * gibibyte}`;
-  override('check', { terminationMessage: checkOutput().terminationMessage + sizes });
+  override('check', checkOutputWith({ dumpBytes: 4 * gibibyte, dataBytes: 30 * gibibyte }));
   await restore('r', { backupCurrentState: false });
   await clock.advance(120_000);
   expect(conditionOf(cr('OpenStackRestore', 'r'), 'Stalled')).toMatchObject({

@@ -11,6 +11,7 @@ import {
 import { Builtin } from '../../../kube/object.ts';
 import { listSecretMounts } from '../../resources/pods/pod-spec.ts';
 import { Annotation } from '../operator.ts';
+import { failWith } from '../../../tools/sandbox/nodes/behavior.ts';
 
 const onCeph = { ceph: testCeph, rbd: {} };
 const newKey = 'AQAAAAAAAAAAABAAbmV3IGtleSAgICAgICAgIA==';
@@ -77,7 +78,7 @@ describe('the Ceph check', () => {
     const { cluster, apply, deploy, waitForReason, readFile } = await startGlanceFixture();
     await deploy(onCeph);
     const config = readFile('ceph.conf');
-    cluster.world.overridePodBehavior(({ metadata }) => metadata.name.includes('ceph-claim'), { exitCode: 10 });
+    cluster.world.overridePodBehavior(({ metadata }) => metadata.name.includes('ceph-claim'), failWith('unreachable'));
     await apply({ ...onCeph, ceph: { ...testCeph, monitors: ['192.0.2.1:9'] } });
     await waitForReason('CephUnreachable');
     expect(readFile('ceph.conf')).toBe(config);

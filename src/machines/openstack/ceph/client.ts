@@ -1,11 +1,11 @@
-import type { FileTemplates, ManagedResource } from '../../engine/managed-resource.ts';
+import type { FileTemplates, Report } from '../../engine/managed-resource.ts';
 import { cachedPerContext, type RenderContext } from '../../engine/render-context.ts';
 import type { SecretValueRef } from '../../engine/secret-template.ts';
 import { wrapWithInstances } from '../../resources/for-each.ts';
 import type { PodScheduling } from '../../resources/pods/pod-spec.ts';
 import { secretDigest, userSecret } from '../../resources/data/secret.ts';
 import { defineStorageCheck, type StorageClient } from '../service/storage-check.ts';
-import { cephCheckScript, describeCephExitCode, type CheckSettings } from './check.ts';
+import { cephCheckScript, cephProblems, type CheckSettings } from './check.ts';
 import {
   addInstanceUser,
   readInstanceUsers,
@@ -21,7 +21,8 @@ import {
   recordStorageLocations,
   type StorageLocations,
 } from './storage-change.ts';
-import { withGates, observeResource } from '../../engine/gate.ts';
+import { withGates } from '../../engine/gate.ts';
+import { withReport } from '../../resources/refinement.ts';
 
 /** A Ceph user of a service, and the pools or the file system that it writes to. */
 interface CephUser {
@@ -140,7 +141,7 @@ export function defineCephClient<Spec extends CephSpec & PodScheduling>(
       },
       mountedFiles: ({ cr }) => mountedFiles(cr.spec),
       digest,
-      describeExitCode: (spec, exitCode) => describeCephExitCode(settings(spec), exitCode),
+      problems: cephProblems(settings),
     });
   const files: CephClient<Spec>['files'] = (scope) => {
     const kept = listUsers(scope.cr.spec).flatMap(({ keyring }) => findKeptEntry(scope, keyring) ?? []);
@@ -160,20 +161,17 @@ export function defineCephClient<Spec extends CephSpec & PodScheduling>(
     // Instances can name a user that has passed the check with an earlier key.
     return user && isClaimed(scope) ? addInstanceUser(scope, user) : readInstanceUsers(scope.checkpoint);
   });
-  const observe: ManagedResource<Spec>['observe'] = (scope) => {
-    const observation = observeResource(scope, check);
-    const { checkpointPatch: patch } = observation;
+  const recordUsage = (scope: RenderContext<Spec>): Report => {
     const isUsable = [{ hasPassed }, ...(options.otherChecks ?? [])].every((each) => each.hasPassed(scope));
     const locations = recordStorageLocations(scope, options.locations, isUsable);
     const [user, users] = [getInstanceUser(scope), listInstanceUsers(scope)];
     const recorded = user && users.length > 0 && recordInstanceUsers(scope, users, user.uuid);
-    const entries = { ...patch?.entries, ...locations.entries, ...recorded };
-    return { ...observation, checkpointPatch: { ...patch, entries } };
+    return { checkpointPatch: { entries: { ...locations.entries, ...recorded } } };
   };
 
   return {
     secrets,
-    check: { ...check, observe },
+    check: withReport(check, recordUsage),
     checkFiles,
     claim,
     files,

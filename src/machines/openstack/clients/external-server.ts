@@ -7,6 +7,7 @@ import { unkeyedHash } from '../../engine/digest.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import type { StoredResource } from '../../engine/status/stored-status.ts';
 import { patternStringField, secretNameField } from '../../resources/field-validation.ts';
+import { reportResultScript } from '../../resources/pods/result.ts';
 
 export const mysqlPort = 3306;
 
@@ -79,7 +80,7 @@ export function getExternalServerPort<Spec>(scope: RenderContext<Spec>): number 
   return parseExternalDataID(scope.checkpoint.dataID)?.port ?? getExternalServer(scope)?.port;
 }
 
-const script = asset(import.meta.url, '../database/scripts/external_server.sh');
+const script = reportResultScript + asset(import.meta.url, '../database/scripts/external_server.sh');
 
 /** Returns the command that runs `external_server.sh`, which describes the arguments. */
 export function externalServerCommand(

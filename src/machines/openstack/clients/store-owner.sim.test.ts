@@ -16,7 +16,10 @@ import { isGate } from '../../../../test/support/tier.ts';
 import { Builtin, refOf, type KubeObject, type Pod, type Secret } from '../../../kube/object.ts';
 import { Label } from '../../engine/annotations.ts';
 import { Annotation, defaultOperatorConfig } from '../operator.ts';
-import { storeInUseExitCode as exitCode } from './store-owner.ts';
+import { failWith } from '../../../tools/sandbox/nodes/behavior.ts';
+
+const inUseBy = (owner?: string) =>
+  failWith('storeInUse', { params: { owner }, message: `The store belongs to the installation ${owner}` });
 
 const secretName = 'stores';
 const stringData = {
@@ -52,7 +55,7 @@ async function deploy([kind, name, spec]: ResourceManifest, settings = defaultOp
   const owner = (await cluster.apply(kind, name, spec)).metadata.uid;
   await untilReady();
 
-  const failure = { exitCode, log: `The store belongs to the installation ${owner}` };
+  const failure = inUseBy(owner);
   const componentOf = ({ metadata }: KubeObject) => metadata.labels?.[Label.component] ?? '';
   const isRejected = (pod: KubeObject) =>
     componentOf(pod) !== 'db-drop' && listClaims(pod).length > 0 && !listClaims(pod).includes(owner);
@@ -189,8 +192,7 @@ it.each([
     const isRejected = (pod: KubeObject) =>
       usesStore(pod) && listClaims(pod).length > 0 && !listClaims(pod).includes(otherID);
     const failure = {
-      exitCode,
-      log: `The store belongs to the installation ${otherID}`,
+      ...inUseBy(otherID),
       crash: true,
       neverReady: true,
     };
@@ -233,7 +235,7 @@ it.skipIf(isGate)(
     const cloud = await deploy([kind, name, { ...minimal, nova }], { ...defaultOperatorConfig, allowPrivileged: true });
     const readConfig = () => readFiles(cloud.get(Builtin.Secret, `${name}-nova-node-config`));
     cloud.world.overridePodBehavior(({ metadata }) => metadata.name.includes('broker-claim'), {
-      exitCode,
+      ...failWith('storeInUse'),
       crash: true,
     });
     await cloud.admin.mergePatch(Builtin.Secret, refOf(secret), { stringData: { transport_url: foreignUrl } });

@@ -10,11 +10,12 @@ import { listComponentPods } from '../../resources/pods/pods.ts';
 import { pollForOverride } from '../../resources/workloads/change-checks.ts';
 import { Annotation, installationIDsPattern } from '../operator.ts';
 import { withReport } from '../../resources/refinement.ts';
+import { defineResult } from '../../resources/pods/result.ts';
 
 type Scope = RenderContext<unknown>;
 
-/** The exit code of a program that has found the marker of another installation. */
-export const storeInUseExitCode = 90;
+/** The `params` of the code `storeInUse`. The message names the store and its owner. */
+export const conflictResult = defineResult({ owner: z.guid().optional().catch(undefined) });
 
 /** The installation ID, and the UIDs of the custom resource and of its checkpoint Secret. */
 const installationEntry = defineEntry('installation', 'data', z.object({ id: z.string(), uids: z.array(z.string()) }));
@@ -59,13 +60,14 @@ export function withStoreOwner<Spec>(resource: ManagedResource<Spec>): ManagedRe
 }
 
 function describeConflict(scope: Scope, id: string): Report | undefined {
-  for (const { metadata, status } of listComponentPods(scope, id)) {
-    const { ready, state, lastState } = status?.containerStatuses?.find(({ name }) => name === id) ?? {};
-    const exit = state?.terminated ?? lastState?.terminated;
-    if (ready === true || exit?.exitCode !== storeInUseExitCode) continue;
-    // The operator hides the message of a Pod that started before a Secret changed (ADR 5).
-    const fallback = `A store belongs to another installation, whose ID is in the log of Pod/${metadata.name}`;
-    const [cause = fallback, owner = 'ID'] = conflictPattern.exec(exit.message ?? '') ?? [];
+  for (const pod of listComponentPods(scope, id)) {
+    const [result, { metadata }] = [conflictResult.ofContainer(pod, id), pod];
+    if (result?.code !== 'storeInUse' || result.container.isReady) continue;
+    // A marker can have any content, and the operator hides the message of a Pod that started before a Secret changed.
+    const isShown = result.params.owner !== undefined && !result.isWithheld;
+    const [cause, owner] = isShown
+      ? [result.message, result.params.owner]
+      : [`A store belongs to another installation, whose ID is in the log of Pod/${metadata.name}`, 'ID'];
     const { kind, name } = getControllerRef(scope.cr) ?? scope;
     const message =
       `${cause}. If this cloud is a copy, give it its own store. If it replaces that installation, stop that installation, and then run: ` +
@@ -74,5 +76,3 @@ function describeConflict(scope: Scope, id: string): Report | undefined {
   }
   return undefined;
 }
-
-const conflictPattern = /The [\w .-]+ belongs to the installation ([0-9a-f-]{36})/;

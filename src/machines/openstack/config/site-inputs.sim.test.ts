@@ -11,7 +11,7 @@ import {
 } from '../../../../test/support/test-cluster.ts';
 import { asWorkload, Builtin, type KubeObject } from '../../../kube/object.ts';
 import { Label } from '../../engine/annotations.ts';
-import { rejectionExitCode } from '../service/check-job.ts';
+import { failWith } from '../../../tools/sandbox/nodes/behavior.ts';
 
 const [ca, otherCA] = await Promise.all([createTestCa(), createTestCa()]);
 const secret = (name: string, stringData: object) => ({
@@ -109,7 +109,7 @@ describe('a Secret in use', () => {
     const { setSecret, snapshot, expectRepairsDuring, world, waitFor, readSecret, keystone } = await startKeystone();
     const before = snapshot();
     const log = "option 'api_key' in section [plugin] must be a valid integer value";
-    const reset = world.overridePodBehavior(isCheck, { exitCode: rejectionExitCode, log });
+    const reset = world.overridePodBehavior(isCheck, failWith('badOption', { outcome: 'rejected', message: log }));
     await setSecret({ api_key: 'hunter3' });
     await expectRepairsDuring('ExtraConfigInvalid', before);
     reset();

@@ -1,3 +1,4 @@
+import * as z from 'zod';
 import { type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
 import type { JobInputs } from '../../engine/checkpoint.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
@@ -5,9 +6,11 @@ import { generatedSecret, passwordGenerator, secretDigest } from '../../resource
 import { optionalResource } from '../../resources/optional-resource.ts';
 import { isBlocked, jobResource, type BlockedResult } from '../../resources/jobs/job.ts';
 import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
-import { listComponentPods, terminationMessage } from '../../resources/pods/pods.ts';
-import { jobOutputPatterns } from '../job-outputs.ts';
 import { credentialTimestamp } from '../clients/credential-timestamp.ts';
+import { defineResult } from '../../resources/pods/result.ts';
+
+/** A grant Job reports this result if it has found no credential to revoke. */
+export const grantResult = defineResult({ isOnlyCredential: z.literal(true) });
 
 /**
  * A credential that a service uses to authenticate to Keystone or RabbitMQ. A rotation causes no downtime, because the
@@ -73,8 +76,7 @@ export function credentialJob<Spec>(
     // A first deployment needs no revoke Job if the grant Job has found no other credential. Later changes always run
     // it, because a plan cannot predict that result.
     checkpointOnSuccess: (scope, inputs) => {
-      const output = terminationMessage(listComponentPods(scope, jobId)) ?? '';
-      const isRevoked = scope.checkpoint.provisioned === undefined && jobOutputPatterns.onlyCredential.test(output);
+      const isRevoked = scope.checkpoint.provisioned === undefined && grantResult.ofJob(scope, jobId) !== undefined;
       return isRevoked ? { jobs: { [`${id}-revoke`]: inputs } } : {};
     },
   });

@@ -7,6 +7,7 @@ import { inventorySpec as spec } from '../../../../test/support/inventory.ts';
 import { conditionOf, createReadyCluster, isReady, namespace } from '../../../../test/support/test-cluster.ts';
 import { Builtin } from '../../../kube/object.ts';
 import { Annotation, defaultOperatorConfig } from '../operator.ts';
+import { failWith } from '../../../tools/sandbox/nodes/behavior.ts';
 
 const kind = 'OpenStackInventory';
 const [minute, hour] = [60_000, 3_600_000];
@@ -70,12 +71,12 @@ it('reruns only the Job whose entries have changed', async () => {
 });
 
 it.each([
-  [65, 'EntryRejected', 1],
-  [75, 'EntryFailed', 6],
-])('keeps naming an entry that failed with the code %i, and applies the others', async (exitCode, reason, attempts) => {
+  ['rejected', 'EntryRejected', 1],
+  ['failed', 'EntryFailed', 6],
+] as const)('keeps naming an entry with the outcome %s, and applies the others', async (outcome, reason, attempts) => {
   const cloud = await startInventory();
   const message = 'spec.images[linux]: no luck';
-  const repair = cloud.override('images', { exitCode, terminationMessage: message });
+  const repair = cloud.override('images', failWith('badEntry', { outcome, message }));
   await cloud.annotate(Annotation.repair, '1');
   await cloud.until(() => conditionOf(cloud.inventory(), 'Ready')?.reason === reason);
   await cloud.clock.advance(5000);
@@ -97,7 +98,10 @@ it.each([
 
 it('reports an entry that fails in a repetition, and recovers in the next one', async () => {
   const { override, clock, inventory } = await startInventory();
-  const repair = override('resources', { exitCode: 65, terminationMessage: 'spec.flavors[small]: changed' });
+  const repair = override(
+    'resources',
+    failWith('badEntry', { outcome: 'rejected', message: 'spec.flavors[small]: changed' }),
+  );
   await clock.advance(hour + 5 * minute);
   expect(conditionOf(inventory(), 'Stalled')).toMatchObject({ status: 'True', reason: 'EntryRejected' });
   repair();
@@ -127,7 +131,10 @@ it('applies the other entries while a volume quota lacks Cinder, and that quota 
 
 it('retries a rejected network as soon as the control plane has its provider network', async () => {
   const { override, edit, patch, clock, inventory } = await startInventory();
-  const repair = override('resources', { exitCode: 65, terminationMessage: 'spec.networks[public]: unknown' });
+  const repair = override(
+    'resources',
+    failWith('badEntry', { outcome: 'rejected', message: 'spec.networks[public]: unknown' }),
+  );
   await edit({ networks: [{ name: 'public', providerNetwork: 'wan' }] });
   await clock.advance(minute);
   expect(conditionOf(inventory(), 'Ready')?.reason).toBe('EntryRejected');
@@ -311,7 +318,7 @@ it.each([
 
 it('revokes its accounts on deletion even if an entry has always failed, and the Job no longer exists', async () => {
   const { admin, typeOf, apply, patch, override, clock, until, cr, job, takeRuns } = await startInventory();
-  override('identity', { exitCode: 65, terminationMessage: 'spec.projects[team]: no such user' });
+  override('identity', failWith('badEntry', { outcome: 'rejected', message: 'spec.projects[team]: no such user' }));
   await apply(kind, 'b', { controlPlaneRef: 'c', deletionPolicy: 'Delete', projects: spec.projects });
   await until(() => conditionOf(cr(kind, 'b'), 'Ready')?.reason === 'EntryRejected');
   await patch(kind, 'b', { metadata: { annotations: { [Annotation.paused]: 'true' } } });

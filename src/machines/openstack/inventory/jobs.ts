@@ -11,19 +11,16 @@ import { dependencyUnavailable, findUnreadyDependency } from '../../engine/statu
 import { readStatusCheckpoint } from '../../engine/status/stored-status.ts';
 import { jobResource } from '../../resources/jobs/job.ts';
 import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
-import { listComponentPods } from '../../resources/pods/pods.ts';
 import { adminContainer, cloudsDirectory, type KeystoneResource } from '../credentials/accounts.ts';
 import { dependencyImage } from '../pods/images.ts';
 import { getRepairInput } from '../service/catalog.ts';
-import { rejectionExitCode } from '../service/check-job.ts';
 import type { InventorySpec } from './spec.ts';
-import { withoutAction, withGates, observeResource } from '../../engine/gate.ts';
+import { withGates, observeResource } from '../../engine/gate.ts';
 import type { PythonProgram } from '../../engine/programs.ts';
 
 type Scope = RenderContext<InventorySpec>;
 
-/** Maps the exit codes of `entries.py` to condition reasons. */
-const reasons: Readonly<Record<number, string>> = { [rejectionExitCode]: 'EntryRejected', 75: 'EntryFailed' };
+const [rejectedReason, failedReason] = ['EntryRejected', 'EntryFailed'];
 
 export function getKeystone(scope: Scope): KeystoneResource | undefined {
   return scope.dependency('identity').object as KeystoneResource | undefined;
@@ -69,7 +66,6 @@ const runSchema = z.object({
     .optional(),
 });
 type Run = z.output<typeof runSchema>;
-type Problem = NonNullable<Run['result']>['problem'];
 
 /**
  * Declares a Job that runs when its request changes, after a restore, and at each interval. During a repetition or a
@@ -93,6 +89,9 @@ export function inventoryJob(options: InventoryJobOptions): ManagedResource<Inve
   const job = withGates(
     jobResource<InventorySpec>({
       id,
+      // An early retry would fail in the same way, and could download a large file again.
+      rejects: { badEntry: ({ message }) => ({ reason: rejectedReason, message }) },
+      failures: { badEntry: ({ message, isWithheld }) => (isWithheld ? undefined : { reason: failedReason, message }) },
       container: (scope) => {
         const [base, { result }] = [container(scope), readRun(scope)];
         const isRoutine = result?.inputs === hashInputs(getInputs(scope)!) && result.problem === undefined;
@@ -114,7 +113,7 @@ export function inventoryJob(options: InventoryJobOptions): ManagedResource<Inve
   const observe = cachedPerContext((scope: Scope): ResourceObservation => {
     const [observation, inputs] = [observeResource(scope, job), getInputs(scope)];
     if (inputs === undefined) return observation;
-    const run = updateRun(scope, readRun(scope), hashInputs(inputs), observation, id);
+    const run = updateRun(scope, readRun(scope), hashInputs(inputs), observation);
     const reported = recordPartialRun(scope, id, reportResult(scope, observation, run.result));
     if (run.result?.repetition !== run.repetition) return withEntries(reported, entry.write(run));
     const dueAt = run.result.time + durationToSeconds(scope.cr.spec.interval) * 1000;
@@ -157,26 +156,15 @@ function updateRun(
   scope: Scope,
   run: Run,
   inputs: string,
-  { completed, health }: ResourceObservation,
-  id: string,
+  { completed, health, reason, message }: ResourceObservation,
 ): Run {
   const { repetition } = run;
   const previous = run.result?.inputs === inputs ? run.result : undefined;
   if (!completed && health !== 'failed') return { repetition, result: previous };
-  const problem = completed ? undefined : readProblem(scope, id);
+  const problem = reason === rejectedReason || reason === failedReason ? { reason, message } : undefined;
   if (!completed && problem === undefined) return { repetition };
   const time = previous?.repetition === repetition ? previous.time : scope.now;
   return { repetition, result: { inputs, repetition, time, problem } };
-}
-
-function readProblem(scope: Scope, id: string): Problem {
-  const { exitCode = 0, message = '' } =
-    listComponentPods(scope, id)
-      .flatMap(({ status }) => status?.containerStatuses ?? [])
-      .find(({ name }) => name === id)?.state?.terminated ?? {};
-  const reason = reasons[exitCode];
-  // The operator hides the message of a Pod that started before a Secret changed (ADR 5). A retry then replaces it.
-  return reason !== undefined && message.includes('spec.') ? { reason, message: message.trim() } : undefined;
 }
 
 function reportResult(scope: Scope, observation: ResourceObservation, result: Run['result']): ResourceObservation {
@@ -186,10 +174,5 @@ function reportResult(scope: Scope, observation: ResourceObservation, result: Ru
     const isRoutine = observation.warning !== true && observation.stalled !== true;
     return isRoutine ? { ...observation, nonBlocking: true } : observation;
   }
-  const failed: ResourceObservation = { ...observation, ...problem, health: 'failed' };
-  if (problem.reason === 'EntryFailed') return failed;
-  // An early retry would fail in the same way, and could download a large file again.
-  const isRetryHeld = observation.health === 'failed' && scope.pendingRequest('retry') === undefined;
-  const { requeueAt: _, ...withoutRetry } = withoutAction(failed);
-  return { ...(isRetryHeld ? withoutRetry : failed), stalled: true };
+  return { ...observation, ...problem, health: 'failed', ...(problem.reason === rejectedReason && { stalled: true }) };
 }

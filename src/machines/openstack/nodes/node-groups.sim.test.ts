@@ -7,6 +7,7 @@ import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import { recordAt } from '../../../tools/sandbox/json.ts';
 import { Label } from '../../engine/annotations.ts';
 import { Annotation } from '../operator.ts';
+import { passWith } from '../../../tools/sandbox/nodes/behavior.ts';
 
 let cloud: ComputeCluster;
 afterEach(() => cloud.stop());
@@ -145,7 +146,7 @@ it('stays Ready and names a host whose instances block its zone, until a retry s
   cloud = await startComputeCluster();
   const release = cloud.world.overridePodBehavior(
     ({ metadata }) => metadata.labels?.[Label.component] === 'availability-zones',
-    { terminationMessage: 'n2=servers' },
+    passWith({ hosts: { n2: 'servers' } }),
   );
   await cloud.change({ nodeGroups: [{ name: 'rack', selector: onNodes('n2'), availabilityZone: 'zone-b' }] });
   await cloud.waitFor(() => condition('ZonesAssigned') !== undefined && condition('Ready')?.status === 'True');

@@ -1,48 +1,49 @@
 /** Reports the nodes that reject the network settings of their node group, or cannot forward traffic. */
 
+import * as z from 'zod';
 import type { ManagedResource } from '../../engine/managed-resource.ts';
 import type { CachedPod, RenderContext } from '../../engine/render-context.ts';
 import { isPodTerminating, listComponentPods } from '../../resources/pods/pods.ts';
 import { formatNodeList } from '../../resources/workloads/daemon-set-rollout.ts';
 import { isPodNodeDown, nodeNamesOf } from '../../resources/workloads/daemon-set.ts';
-import { jobOutputPatterns } from '../job-outputs.ts';
 import type { UnusableNodes } from './node-availability.ts';
 import { nodeGroupOf } from './node-groups.ts';
 import { withReport } from '../../resources/refinement.ts';
+import { defineResult, failureResult } from '../../resources/pods/result.ts';
 
 /** The name of the container or init container with which a node agent applies its network settings. */
 export const nodeNetworkContainerName = 'node-network';
 
-/** The exit code of that container for invalid settings (`EX_CONFIG` in sysexits.h). Its message is the cause. */
-const rejectedExitCode = 78;
-
 /** The name of the container that is unready while a link of the node has a fault. It exits with 0 to report the cause. */
 export const linkStatusContainerName = 'link-status';
 
-/** A problem that an unready container reports in its termination message. */
+/** The fault of a link. The network is `-` for the tunnel interface. Without the MTUs, the interface has no carrier. */
+export const linkFaultResult = defineResult({
+  interface: z.string().regex(/^[-\w.]{1,15}$/),
+  network: z.string().regex(/^[-\w]{1,32}$/),
+  mtu: z.int().optional(),
+  requiredMtu: z.int().optional(),
+});
+
+/** A problem that an unready container reports. */
 interface NodeProblem {
-  readonly container: string;
-  readonly exitCode: number;
+  readonly findCause: (pod: CachedPod) => string | undefined;
   readonly reason: string;
   /** Returns the words between the name of the node and the cause. */
   readonly describe: (group: string) => string;
-  /** Converts the termination message to the cause. Defaults to the message itself. */
-  readonly toCause?: (message: string) => string | undefined;
   /** The words before the names of the other affected nodes. */
   readonly others: string;
 }
 
-function causeOf({ status }: CachedPod, { container, exitCode, toCause = String }: NodeProblem): string | undefined {
-  const containers = [...(status?.initContainerStatuses ?? []), ...(status?.containerStatuses ?? [])];
-  const { ready, state, lastState } = containers.find(({ name }) => name === container) ?? {};
-  const exit = state?.terminated ?? lastState?.terminated;
-  if (ready === true || exit?.exitCode !== exitCode || exit.message === undefined) return undefined;
-  return toCause(exit.message.trim());
+function findRejectedSetting(pod: CachedPod): string | undefined {
+  const result = failureResult.ofContainer(pod, nodeNetworkContainerName);
+  return result?.code === 'badNetwork' && !result.container.isReady ? result.message : undefined;
 }
 
-function describeLinkFault(output: string): string | undefined {
-  const [, name, network, mtu, required] = jobOutputPatterns.linkFault.exec(output) ?? [];
-  if (name === undefined) return undefined;
+function findLinkFault(pod: CachedPod): string | undefined {
+  const result = linkFaultResult.ofContainer(pod, linkStatusContainerName);
+  if (result === undefined || result.container.isReady) return undefined;
+  const { interface: name, network, mtu, requiredMtu: required } = result.params;
   const link =
     network === '-'
       ? `the tunnel interface ${name}`
@@ -58,20 +59,19 @@ const findNodesWith =
   (problem: NodeProblem) =>
   <Spec>(scope: RenderContext<Spec>, component: string, group?: string): UnusableNodes | undefined => {
     const pods = listComponentPods(scope, component)
-      .filter((pod) => causeOf(pod, problem) !== undefined && !isPodTerminating(pod) && !isPodNodeDown(scope, pod))
+      .filter((pod) => problem.findCause(pod) !== undefined && !isPodTerminating(pod) && !isPodNodeDown(scope, pod))
       .filter((pod) => group === undefined || nodeGroupOf(pod) === group);
     const nodes = nodeNamesOf(pods);
     const first = pods.find(({ nodeName }) => nodeName === nodes[0]);
     if (first === undefined) return undefined;
     const others = nodes.length === 1 ? '' : `. ${problem.others} ${formatNodeList(nodes.slice(1))}`;
-    const message = `Node/${nodes[0]} ${problem.describe(nodeGroupOf(first))}, because ${causeOf(first, problem)}${others}`;
+    const message = `Node/${nodes[0]} ${problem.describe(nodeGroupOf(first))}, because ${problem.findCause(first)}${others}`;
     return { nodes, reason: problem.reason, message };
   };
 
 /** Returns the nodes that could not apply their network settings, or undefined if there are none. */
 export const findMisconfiguredNodes = findNodesWith({
-  container: nodeNetworkContainerName,
-  exitCode: rejectedExitCode,
+  findCause: findRejectedSetting,
   reason: 'NodeNetworkInvalid',
   describe: (group) => `cannot apply the network settings of the node group '${group}'`,
   others: 'The settings also failed on',
@@ -79,11 +79,9 @@ export const findMisconfiguredNodes = findNodesWith({
 
 /** Returns the nodes on which an interface has no carrier or too small an MTU, or undefined if there are none. */
 export const findNodesWithLinkFault = findNodesWith({
-  container: linkStatusContainerName,
-  exitCode: 0,
+  findCause: findLinkFault,
   reason: 'NodeLinkFault',
   describe: () => 'cannot forward traffic',
-  toCause: describeLinkFault,
   others: 'A link also has a fault on',
 });
 

@@ -12,6 +12,7 @@ import { forbiddenError } from '../../../tools/sandbox/status-errors.ts';
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import { isSettled } from '../../engine/status/dependencies.ts';
 import { recordAt } from '../../../tools/sandbox/json.ts';
+import { failWith } from '../../../tools/sandbox/nodes/behavior.ts';
 
 let cloud: ComputeCluster;
 afterEach(() => cloud.stop());
@@ -250,7 +251,7 @@ describe('a rollout with maxUnavailable 100%', () => {
     });
 
     /** Keeps the matching ovn-controller Pods unready, and returns a function that reports `cause` for them. */
-    function breakLinks(hasFault: (pod: KubeObject) => boolean, cause: string) {
+    function breakLinks(hasFault: (pod: KubeObject) => boolean, cause: object) {
       const isAffected = (pod: KubeObject) => pod.metadata.name.startsWith('c-ovn-controller') && hasFault(pod);
       cloud.world.overridePodBehavior(isAffected, { neverReady: true });
       return async () => {
@@ -258,7 +259,9 @@ describe('a rollout with maxUnavailable 100%', () => {
         const container = {
           name: 'link-status',
           ready: false,
-          lastState: { terminated: { exitCode: 0, message: cause } },
+          lastState: {
+            terminated: { exitCode: 0, message: failWith('linkFault', { params: cause }).terminationMessage },
+          },
         };
         const patch = { status: { containerStatuses: [container] } };
         for (const {
@@ -275,7 +278,12 @@ describe('a rollout with maxUnavailable 100%', () => {
       const setMtu = (mtu: number) =>
         cloud.change({ neutron: { providerNetworks: [{ name: 'east', mtu }, { name: 'west' }] } });
       const cause = 'eth1 .*east .*1500.*9000';
-      const report = breakLinks((pod) => mentions(pod, 'east:9000'), 'link-fault eth1 east 1500 9000');
+      const report = breakLinks((pod) => mentions(pod, 'east:9000'), {
+        interface: 'eth1',
+        network: 'east',
+        mtu: 1500,
+        requiredMtu: 9000,
+      });
       await setMtu(9000);
       await passSafely(600_000);
       const [canary, ...others] = await report();
@@ -293,7 +301,10 @@ describe('a rollout with maxUnavailable 100%', () => {
       { name: 'one gateway', broken: ['n2'] },
       { name: 'all gateways', broken: [...groups.east, ...groups.west] },
     ])('rolls out another uplink after $name lost the carrier', async ({ broken }) => {
-      breakLinks((pod) => broken.includes(nodeOf(pod)) && mentions(pod, ':br-ex:eth1'), 'link-fault eth1 east');
+      breakLinks((pod) => broken.includes(nodeOf(pod)) && mentions(pod, ':br-ex:eth1'), {
+        interface: 'eth1',
+        network: 'east',
+      });
       await cloud.clock.advance(30_000);
       expect(isReady(cloud.controlPlane())).toBe(false);
       const corrected = nodeGroups.map((group) => ({

@@ -12,13 +12,13 @@ import { optionalResource } from '../../resources/optional-resource.ts';
 import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
 import { isPodReady, listComponentPods } from '../../resources/pods/pods.ts';
 import { databaseJobMutex, verifyDatabaseDataID } from '../database/database.ts';
-import { jobOutputPatterns } from '../job-outputs.ts';
 import { Annotation } from '../operator.ts';
 import { holdUntilSafe } from './background-job.ts';
 import { kollaVenvBinary } from '../pods/service-container.ts';
 import { addEntries, defineEntry } from '../../engine/checkpoint-entry.ts';
 import { observeResource } from '../../engine/gate.ts';
 import type { PythonProgram } from '../../engine/programs.ts';
+import { defineResult } from '../../resources/pods/result.ts';
 
 export const auditJobId = 'audit';
 const id = auditJobId;
@@ -39,9 +39,16 @@ export interface AuditOptions<Spec> {
   readonly container: (scope: RenderContext<Spec>) => Omit<ContainerOptions, 'name' | 'command'>;
   /** Returns false if the service has no real objects to compare. Defaults to true. */
   readonly isEnabled?: (spec: Spec) => boolean;
-  /** Returns the services whose audits must end first, because `settings` reads them with `readAuditOutput`. */
+  /** Returns the services whose audits must end first, because `settings` reads them with `readAuditResult`. */
   readonly after?: (scope: RenderContext<Spec>) => readonly StoredResource[];
 }
+
+const word = z.string().regex(/^[a-z]{1,20}$/);
+/** The counts of an audit. Nova adds the ID prefixes of the volumes that differ, or `unknown` if it cannot list them all. */
+export const auditResult = defineResult({
+  differences: z.array(z.object({ difference: word, type: word, count: z.int(), dangerous: z.boolean() })),
+  volumes: z.union([z.literal('unknown'), z.array(z.string().regex(/^[0-9a-f]{8}$/))]).default([]),
+});
 
 /** The time at which the last repetition of an audit became due, in milliseconds since the epoch. */
 const repetitionEntry = defineEntry('audit-repetition', 'data', z.number());
@@ -57,20 +64,20 @@ function isAuditRequested(service: Pick<StoredResource, 'metadata'>, checkpoint:
 
 /**
  * Returns the result of the audit of another service on the same database server. Returns undefined if that result is
- * older than the data that `checkpoint` has accepted, or than the last request.
+ * older than the data that this resource has accepted, or than the last request.
  */
-export function readAuditOutput(service: StoredResource, checkpoint: Checkpoint): string | undefined {
+export function readAuditResult(scope: RenderContext<unknown>, service: StoredResource) {
   const other = readStatusCheckpoint(service);
   const inputs = other?.jobs[id];
   const isCurrent =
-    inputs?.['data'] === getAcceptedData(checkpoint) && inputs['request'] === (getRequest(service) ?? '');
-  return isCurrent ? other?.jobOutputs[id] : undefined;
+    inputs?.['data'] === getAcceptedData(scope.checkpoint) && inputs['request'] === (getRequest(service) ?? '');
+  return isCurrent ? auditResult.read(scope, id, other) : undefined;
 }
 
 /** A failed audit does not count, because it may never succeed. */
-function isAuditExpected(service: StoredResource, checkpoint: Checkpoint): boolean {
+function isAuditExpected(scope: RenderContext<unknown>, service: StoredResource): boolean {
   const hasFailed = service.status?.conditions?.some(({ reason }) => reason === auditFailedReason) === true;
-  return isAuditRequested(service, checkpoint) && readAuditOutput(service, checkpoint) === undefined && !hasFailed;
+  return isAuditRequested(service, scope.checkpoint) && readAuditResult(scope, service) === undefined && !hasFailed;
 }
 
 /**
@@ -97,7 +104,7 @@ export function auditJob<Spec>(
         repetition: String(repetitionEntry.read(scope.checkpoint) ?? ''),
       };
     },
-    output: { pattern: jobOutputPatterns.audit, missingMessage: 'it does not contain the result of the audit' },
+    result: { type: auditResult, missingMessage: 'it does not contain the result of the audit' },
     container: (scope) => {
       const container = options.container(scope);
       const env = { ...container.env, HOME: '/tmp', AUDIT: JSON.stringify(options.settings(scope)) };
@@ -110,7 +117,7 @@ export function auditJob<Spec>(
     if (options.isEnabled?.(cr.spec) === false || !isAuditRequested(cr, checkpoint))
       return observeResource(scope, disabled);
     const { stalled: _, ...current } = observeResource(scope, job);
-    const awaited = options.after?.(scope).find((service) => isAuditExpected(service, checkpoint));
+    const awaited = options.after?.(scope).find((service) => isAuditExpected(scope, service));
     const precondition = listComponentPods(scope, api).some(isPodReady)
       ? awaited && `the audit of ${awaited.kind}/${awaited.metadata.name} has finished`
       : 'the API is available';
@@ -131,12 +138,16 @@ function describeAudit<Spec>(scope: RenderContext<Spec>, observation: ResourceOb
   const { checkpoint, attempts, kind, name, namespace } = scope;
   const [type, service] = [auditConditionType, `${kind}/${name}`];
   const isCurrent = checkpoint.jobs[id]?.['data'] === getAcceptedData(checkpoint);
-  const output = observation.checkpointPatch?.jobOutputs?.[id] ?? (isCurrent ? checkpoint.jobOutputs[id] : undefined);
-  const counts = Array.from(output?.matchAll(/[ ,]([a-z]+):([a-z]+)!?=(\d+)/g) ?? [], ([, difference, noun, count]) =>
-    [count, difference, count === '1' ? noun : `${noun}s`].join(' '),
+  const { differences } =
+    auditResult.read(scope, id, observation.checkpointPatch ?? {}) ??
+    (isCurrent ? auditResult.read(scope, id) : undefined) ??
+    {};
+  const counts = (differences ?? []).map(
+    ({ count, difference, type }) => `${count} ${difference} ${type}${count === 1 ? '' : 's'}`,
   );
   const found = `The audit of ${service} found ${counts.join(', ')}. To list them with their remedies, run: kubectl openstack audit -n ${namespace}`;
-  if (output?.includes('!') === true) return { type, status: 'False', reason: 'DifferencesFound', message: found };
+  if (differences?.some(({ dangerous }) => dangerous))
+    return { type, status: 'False', reason: 'DifferencesFound', message: found };
   const { health, warning, jobInputs, message } = observation;
   if (
     health === 'failed' ||
@@ -149,7 +160,7 @@ function describeAudit<Spec>(scope: RenderContext<Spec>, observation: ResourceOb
       reason: auditFailedReason,
       message: `The audit of ${service} has failed. ${message}`,
     };
-  if (output === undefined)
+  if (differences === undefined)
     return { type, status: 'Unknown', reason: auditPendingReason, message: `The audit of ${service} has not finished` };
   return counts.length > 0
     ? { type, status: 'True', reason: 'OrphansFound', message: found }

@@ -1,4 +1,4 @@
-import type { ManagedResource, ResourceObservation } from '../../engine/managed-resource.ts';
+import type { ManagedResource, ResourceObservation, Report } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { secretDigest } from '../../resources/data/secret.ts';
 import { entriesForComponent } from '../config/component-config.ts';
@@ -42,12 +42,11 @@ const hasUsableUrls = (scope: RenderContext<unknown>): boolean =>
   listExternalBrokers(scope).every(({ usable }) => usable !== undefined);
 
 /** No other work of a running service waits for the Job while the service has its previous URLs. */
-function assess(scope: RenderContext<unknown>, observation: ResourceObservation): ResourceObservation {
-  if (!isRunning(scope)) return observation;
-  if (hasUsableUrls(scope))
-    return observation.completed ? observation : { ...observation, completed: true, isTolerated: true };
+function assess(scope: RenderContext<unknown>, { completed }: ResourceObservation): Report | undefined {
+  if (!isRunning(scope)) return undefined;
+  if (hasUsableUrls(scope)) return completed ? undefined : { impact: { completed: true, isTolerated: true } };
   // The configuration changes only after the checkpoint has the result.
-  return observation.completed ? { ...observation, completed: false, requeueAt: scope.now + 1000 } : observation;
+  return completed ? { impact: { completed: false }, requeueAt: scope.now + 1000 } : undefined;
 }
 
 /**

@@ -10,8 +10,8 @@ import {
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import { Label } from '../../engine/annotations.ts';
 import { isResourceNotReady } from '../../engine/status/dependencies.ts';
-import { rejectionExitCode } from './check-job.ts';
 import { extraConfigConditionType } from './config-check.ts';
+import { failWith, passWith } from '../../../tools/sandbox/nodes/behavior.ts';
 
 const isCheck = ({ metadata }: KubeObject) => metadata.labels?.[Label.component] === 'config-check';
 const option = (key: string, value: string) => ({
@@ -49,7 +49,7 @@ it.each([
   const before = snapshot();
   expect(checks()).toEqual([]);
   const log = "option 'debug' in section [DEFAULT] must be true or false";
-  world.overridePodBehavior(isCheck, { exitCode: rejectionExitCode, log });
+  world.overridePodBehavior(isCheck, failWith('badOption', { outcome: 'rejected', message: log }));
   await change(spec);
   await waitFor(() => conditionOf(controlPlane(), 'Stalled')?.message.includes(log) === true);
   const uid = checks()[0]?.metadata.uid;
@@ -68,7 +68,10 @@ it.each([
 it('applies an unknown option, and warns until its name is corrected', async () => {
   const { world, controlPlane, rollOut, readSecret } = await startCloud();
   const warning = () => conditionOf(controlPlane(), extraConfigConditionType);
-  const reset = world.overridePodBehavior(isCheck, { terminationMessage: 'unknown 1 0=DEFAULT/cpu_allocation_ratio' });
+  const reset = world.overridePodBehavior(
+    isCheck,
+    passWith({ total: 1, unknown: [{ index: 0, closest: { section: 'DEFAULT', key: 'cpu_allocation_ratio' } }] }),
+  );
   await rollOut({ nova: option('cpu_alocation_ratio', '4') });
   expect(readSecret('c-nova-config', 'nova.conf')).toContain('cpu_alocation_ratio = 4');
   expect(warning()?.message).toMatch(/c-nova.*cpu_alocation_ratio.*cpu_allocation_ratio/);

@@ -3,19 +3,22 @@
  * configuration files only after that Job has succeeded.
  */
 
+import * as z from 'zod';
 import { omitUndefined } from '../../../kube/object.ts';
 import { isSameInputValue } from '../../engine/checkpoint.ts';
-import { type ManagedResource, type ResourceObservation, unneeded } from '../../engine/managed-resource.ts';
+import {
+  type ManagedResource,
+  type ResourceObservation,
+  unneeded,
+  type Report,
+} from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { jobResource } from '../../resources/jobs/job.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
-import { listComponentPods, terminationMessage } from '../../resources/pods/pods.ts';
 import { configSecret } from '../config/config-secret.ts';
 import type { ExtraConfigEntry } from '../config/oslo-config.ts';
-import { jobOutputPatterns } from '../job-outputs.ts';
-import { withRejection } from './check-job.ts';
 import { kollaVenvBinary } from '../pods/service-container.ts';
-import { isCheckSkipped } from '../../resources/workloads/change-checks.ts';
+import { isCheckSkipped, rejectField } from '../../resources/workloads/change-checks.ts';
 import {
   candidateFiles,
   candidatesDigest,
@@ -27,6 +30,8 @@ import {
 } from '../config/secret-options.ts';
 import { waitingFor, withGates, observeResource } from '../../engine/gate.ts';
 import { pythonProgram } from '../../engine/asset.ts';
+import { defineResult } from '../../resources/pods/result.ts';
+import { withReport } from '../../resources/refinement.ts';
 
 export const extraConfigConditionType = 'ExtraConfigRecognized';
 export const configCheckScript = pythonProgram(import.meta.url, 'scripts/check_config.py');
@@ -39,6 +44,24 @@ interface ExtraConfigSpec {
 }
 
 type Scope = RenderContext<ExtraConfigSpec>;
+
+/** The number of unknown options, and the first of them. `index` is the position in the list of checked entries. */
+export const unknownOptionsResult = defineResult({
+  total: z.int(),
+  unknown: z
+    .array(
+      z.object({
+        index: z.int(),
+        closest: z
+          .object({
+            section: z.string().regex(/^(DEFAULT|[-a-z0-9_.:]{1,64})$/),
+            key: z.string().regex(/^[a-z0-9_]{1,64}$/),
+          })
+          .optional(),
+      }),
+    )
+    .max(4),
+});
 
 const file = 'extra-config.json';
 const directory = `/etc/${id}`;
@@ -73,15 +96,15 @@ const entriesDigest = (scope: Scope): string => scope.digest(JSON.stringify(list
 const requestDigest = (scope: Scope): string => entriesDigest(scope) + (candidatesDigest(scope) ?? '');
 
 /** No other work waits for the Job if only a value in a Secret has changed, because the previous value stays in use. */
-function tolerateNewValue(scope: Scope, observation: ResourceObservation): ResourceObservation {
-  if (observation.completed || !hasAllCopies(scope)) return observation;
+function tolerateNewValue(scope: Scope, { completed }: ResourceObservation): Report | undefined {
+  if (completed || !hasAllCopies(scope)) return undefined;
   const isTolerated = isSameInputValue(scope.checkpoint.jobs[id]?.['extraConfig'], entriesDigest(scope));
-  return isTolerated ? { ...observation, completed: true, isTolerated } : observation;
+  return isTolerated ? { impact: { completed: true, isTolerated } } : undefined;
 }
 
 /**
  * Returns the Secret `-extra-config`, the Job `-config-check` that reads it, the Secrets of the entries, and `configs`
- * with a hold. Put them in the first step, so that the migration and the workloads also wait for the check.
+ * with a gate. Put them in the first step, so that the migration and the workloads also wait for the check.
  */
 export function checkedConfigResources<Spec extends ExtraConfigSpec>(
   configs: readonly ManagedResource<Spec>[],
@@ -98,48 +121,45 @@ export function checkedConfigResources<Spec extends ExtraConfigSpec>(
       omitsTrustedCAs: true,
     }),
   );
-  const job = withRejection(
-    jobResource<Spec>({
-      id,
-      after: input,
-      inputs: (scope) => ({
-        image: options.image(scope),
-        extraConfig: entriesDigest(scope),
-        ...omitUndefined({ secretValues: candidatesDigest(scope) }),
-      }),
-      container: (scope) => ({
-        image: options.image(scope),
-        user: options.uid,
-        omitsDefaultSecrets: true,
-        command: [
-          kollaVenvBinary('python3'),
-          configCheckScript,
-          options.service,
-          `${directory}/${file}`,
-          requestDigest(scope),
-        ],
-        mounts: [
-          { path: directory, secret: input.name(scope) },
-          { path: '/tmp', empty: true },
-        ],
-      }),
-      checkpointOnSuccess: (scope) => {
-        const output = terminationMessage(listComponentPods(scope, id))?.trim() ?? '';
-        return { jobOutputs: { [id]: jobOutputPatterns.unknownOptions.test(output) ? output : undefined } };
-      },
+  const job = jobResource<Spec>({
+    id,
+    after: input,
+    inputs: (scope) => ({
+      image: options.image(scope),
+      extraConfig: entriesDigest(scope),
+      ...omitUndefined({ secretValues: candidatesDigest(scope) }),
     }),
-    { field: 'extraConfig', reason: 'ExtraConfigInvalid', prefix: "option '" },
-  );
+    container: (scope) => ({
+      image: options.image(scope),
+      user: options.uid,
+      omitsDefaultSecrets: true,
+      command: [
+        kollaVenvBinary('python3'),
+        configCheckScript,
+        options.service,
+        `${directory}/${file}`,
+        requestDigest(scope),
+      ],
+      mounts: [
+        { path: directory, secret: input.name(scope) },
+        { path: '/tmp', empty: true },
+      ],
+    }),
+    result: { type: unknownOptionsResult },
+    rejects: { badOption: rejectField('extraConfig', 'ExtraConfigInvalid') },
+  });
   const whileConfigured = (resource: ManagedResource<Spec>) =>
     optionalResource(resource, (scope) =>
       listEntries(scope).length > 0 && !isCheckSkipped(scope, 'config')
         ? undefined
         : { ...unneeded, message: 'extraConfig needs no check' },
     );
-  const check = whileConfigured({
-    ...job,
-    observe: (scope) => tolerateNewValue(scope, warnAboutUnknownOptions(scope, observeResource(scope, job))),
-  });
+  const check = whileConfigured(
+    withReport(
+      job,
+      (scope, observation) => warnAboutUnknownOptions(scope, observation) ?? tolerateNewValue(scope, observation),
+    ),
+  );
   // A missing Secret has no previous configuration to protect.
   const untilChecked = waitingFor<Spec>('config-check', ({ scope, action }) =>
     action.verb === 'create' || scope.isSpecChecked === true || observeResource(scope, check).completed
@@ -151,27 +171,24 @@ export function checkedConfigResources<Spec extends ExtraConfigSpec>(
 }
 
 /** Adds a condition if the check has found unknown options, and an Event when that result is new. */
-function warnAboutUnknownOptions(scope: Scope, observation: ResourceObservation): ResourceObservation {
+function warnAboutUnknownOptions(scope: Scope, observation: ResourceObservation): Report | undefined {
   const newOutputs = observation.checkpointPatch?.jobOutputs;
-  const output = (newOutputs ?? scope.checkpoint.jobOutputs)[id];
-  if (!observation.completed || output === undefined) return observation;
-  const [, total, ...reported] = output.split(' ');
+  const result = unknownOptionsResult.read(scope, id, newOutputs && { jobOutputs: newOutputs });
+  if (!observation.completed || result === undefined) return undefined;
   const entries = listEntries(scope);
-  const names = reported.map((item) => {
-    const [index, section, key] = item.split(/[=/]/);
-    const entry = entries[Number(index)];
-    const closest = key === undefined ? '' : ` (the closest option is [${section}] ${key})`;
-    const hint = entry?.lacksBackend ? ' (spec.backends has no such backend)' : closest;
+  const names = result.unknown.map(({ index, closest }) => {
+    const entry = entries[index];
+    const suggestion = closest === undefined ? '' : ` (the closest option is [${closest.section}] ${closest.key})`;
+    const hint = entry?.lacksBackend ? ' (spec.backends has no such backend)' : suggestion;
     return `[${entry?.section}] ${entry?.key}${hint}`;
   });
-  const omitted = Number(total) - names.length;
+  const omitted = result.total - names.length;
   const more = omitted > 0 ? `, and ${omitted} more in the log of Job/${observation.involvedObject.name}` : '';
   const warning = {
     reason: 'UnknownOptions',
     message: `The extraConfig of ${scope.kind}/${scope.name} has unknown options, which may have no effect: ${names.join(', ')}${more}`,
   };
   return {
-    ...observation,
     condition: { type: extraConfigConditionType, status: 'False', ...warning },
     ...(newOutputs && { events: [{ type: 'Warning', ...warning }] }),
   };

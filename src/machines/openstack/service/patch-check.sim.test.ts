@@ -2,8 +2,8 @@ import { expect, it, onTestFinished } from 'vitest';
 import { startComputeCluster } from '../../../../test/support/compute-cluster.ts';
 import { conditionOf, isReady } from '../../../../test/support/test-cluster.ts';
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
-import { rejectionExitCode } from '../service/check-job.ts';
 import { patchesConditionType } from './patch-check.ts';
+import { failWith, passWith } from '../../../tools/sandbox/nodes/behavior.ts';
 
 const repository = 'quay.io/openstack.kolla';
 const checksPatch = (name: string) => (pod: KubeObject) =>
@@ -29,11 +29,11 @@ it('holds an image that does not match a required patch, until the patch is disa
     await startCloud();
   const uidOf = (job: string) => get(Builtin.Job, `c-nova-${job}`)?.metadata.uid;
   const before = [imageOf('c-nova-api'), uidOf('db-sync')];
-  const terminationMessage = 'does not match the runtime patch nova-heartbeat (LookupError)';
-  world.overridePodBehavior(checksPatch('nova-heartbeat'), { exitCode: rejectionExitCode, terminationMessage });
+  const message = 'does not match the runtime patch nova-heartbeat (LookupError)';
+  world.overridePodBehavior(checksPatch('nova-heartbeat'), failWith('badImage', { outcome: 'rejected', message }));
   const image = `${repository}/nova-api:2026.1-rebuilt`;
   await change({ nova: { image } });
-  await waitFor(() => conditionOf(controlPlane(), 'Stalled')?.message.includes(terminationMessage) === true);
+  await waitFor(() => conditionOf(controlPlane(), 'Stalled')?.message.includes(message) === true);
   const check = uidOf('image-check');
   const { initContainers = [], containers = [] } = get(Builtin.Job, 'c-nova-image-check')?.spec?.template.spec ?? {};
   const checking = [...initContainers, ...containers].filter(({ command }) =>
@@ -61,7 +61,7 @@ it('holds an image that does not match a required patch, until the patch is disa
 it('rolls out an image that does not match an optional patch, and lists the patch while that image runs', async () => {
   const { world, rollOut, condition, get, withOperatorStopped, clock } = await startCloud();
   expect(condition()).toBeUndefined();
-  const reset = world.overridePodBehavior(checksPatch('rpc-requeue'), { terminationMessage: 'skipped rpc-requeue' });
+  const reset = world.overridePodBehavior(checksPatch('rpc-requeue'), passWith({ skipped: ['rpc-requeue'] }));
   await rollOut({ placement: { image: `${repository}/placement-api:2026.1-rebuilt` } });
   await withOperatorStopped(() => clock.advance(1000));
   await clock.advance(60_000);
@@ -78,8 +78,8 @@ it('rolls out an image that does not match an optional patch, and lists the patc
 
 it('checks a patch that depends on the spec only if the service loads it', async () => {
   const { world, rollOut, change, waitFor, cr } = await startCloud();
-  const terminationMessage = 'does not match the runtime patch keystone-totp (LookupError)';
-  world.overridePodBehavior(checksPatch('keystone-totp'), { exitCode: rejectionExitCode, terminationMessage });
+  const message = 'does not match the runtime patch keystone-totp (LookupError)';
+  world.overridePodBehavior(checksPatch('keystone-totp'), failWith('badImage', { outcome: 'rejected', message }));
   await rollOut({ keystone: { image: `${repository}/keystone:2026.1-a` } });
   await change({ keystone: { image: `${repository}/keystone:2026.1-b`, totpEnabled: true } });
   await waitFor(() => conditionOf(cr('Keystone', 'c-keystone'), 'Stalled')?.reason === 'ChangeHeld');

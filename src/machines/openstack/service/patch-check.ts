@@ -1,19 +1,25 @@
 /** Checks the targets of the patches in a new image, and reports the patches that a service runs without (ADR 22). */
 
 import { shellCommand, pythonProgram } from '../../engine/asset.ts';
+import * as z from 'zod';
 import type { ConditionInput } from '../../engine/kind.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { listImageReports, type ImageInspection } from '../../resources/workloads/image-check.ts';
 import { relatedServiceImage } from '../pods/images.ts';
-import { rejectionExitCode } from '../service/check-job.ts';
 import { kollaVenvBinary } from '../pods/service-container.ts';
 import type { ImageSpec } from '../upgrade/releases.ts';
 import { listDisabledPatches, listPreloaded, type Preload } from '../patches/load.ts';
 import { patchNames, runtimePatches, type PatchName } from '../patches/registry.ts';
+import { defineResult } from '../../resources/pods/result.ts';
 
 export const patchesConditionType = 'PatchesApplied';
 
 const checkScript = pythonProgram(import.meta.url, '../patches/scripts/check_patches.py');
+
+/** The optional patches whose targets an image lacks. A stored name can belong to another operator version. */
+export const patchesResult = defineResult({
+  skipped: z.array(z.string().regex(/^[a-z]{1,20}(-[a-z]{1,20}){1,3}$/)).max(32),
+});
 
 /** Returns the `python3` arguments that run `check_patches.py`. */
 export function patchCheckArguments(names: readonly PatchName[]): string[] {
@@ -47,14 +53,14 @@ export function patchInspection<Spec extends ImageSpec>(service: InspectedServic
       // Some images of a service, such as libvirt, contain no OpenStack code.
       return shellCommand('[ ! -e "$1" ] || exec "$@"', kollaVenvBinary('python3'), ...patchCheckArguments(names));
     },
-    rejection: { exitCode: rejectionExitCode, prefix: 'does not match the runtime patch ' },
+    result: patchesResult,
   };
 }
 
 /** Returns the condition `PatchesApplied=False` if a patch is disabled or known to be skipped, and otherwise none. */
 export function patchConditions(scope: RenderContext<unknown>): ConditionInput[] {
   const disabled = listDisabledPatches(scope);
-  const reported = listImageReports(scope.checkpoint).flatMap((report) => report.split(' '));
+  const reported = listImageReports(scope, patchesResult).flatMap((report) => report.skipped);
   const skipped = patchNames.filter((patch) => reported.includes(patch) && !disabled.includes(patch));
   const parts = [
     ...(skipped.length > 0 ? [`its image does not match ${skipped.join(', ')}`] : []),

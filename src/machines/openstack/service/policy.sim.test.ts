@@ -10,8 +10,8 @@ import {
 } from '../../../../test/support/test-cluster.ts';
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import { Label } from '../../engine/annotations.ts';
-import { rejectionExitCode } from './check-job.ts';
 import { Annotation } from '../operator.ts';
+import { failWith, type PodBehavior } from '../../../tools/sandbox/nodes/behavior.ts';
 
 const problem = "rule 'identity:list_users' does not parse";
 const isCheckPod = ({ metadata }: KubeObject) => metadata.labels?.[Label.component] === 'policy-check';
@@ -42,11 +42,8 @@ async function startKeystone() {
     job: (id = 'policy-check') => cluster.get(Builtin.Job, `keystone-${id}`),
     template: () => cluster.get(Builtin.Deployment, 'keystone-api')?.spec?.template,
     policyFile: () => cluster.readSecret('keystone-policy', 'policy.yaml'),
-    failChecks: (exitCode = rejectionExitCode) =>
-      cluster.world.overridePodBehavior(isCheckPod, {
-        exitCode,
-        log: problem,
-      }),
+    failChecks: (behavior: PodBehavior = failWith('badRule', { outcome: 'rejected', message: problem })) =>
+      cluster.world.overridePodBehavior(isCheckPod, behavior),
   };
 }
 
@@ -98,7 +95,7 @@ describe('policy overrides', () => {
 
   it('are checked again after a failure that is not a rejection', async () => {
     const { change, failChecks, waitFor, keystone } = await startKeystone();
-    const repair = failChecks(1);
+    const repair = failChecks({ exitCode: 1, log: problem });
     await change(override('role:a'), 'JobFailed');
     repair();
     await waitFor(() => isReady(keystone()));
@@ -177,7 +174,10 @@ it('restarts only the components that read a changed option or rule', async () =
   expect(mountedConfig('c-neutron-server')).not.toContain('debug = 1');
 
   // While a rejected rule postpones the update of the worker, its Pod must be able to restart.
-  const repair = cloud.world.overridePodBehavior(isCheckPod, { exitCode: rejectionExitCode, log: problem });
+  const repair = cloud.world.overridePodBehavior(
+    isCheckPod,
+    failWith('badRule', { outcome: 'rejected', message: problem }),
+  );
   await cloud.change({ neutron: { extraConfig: [], policyOverrides: { get_port: 'or' } } });
   await cloud.waitFor(() => conditionOf(cloud.controlPlane(), 'Ready')?.message.includes(problem) === true);
   expect(mountedConfig('c-neutron-periodic-workers')).toContain('[database]');

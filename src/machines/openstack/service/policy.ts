@@ -17,9 +17,8 @@ import { findUnsettled } from '../../resources/unsettled.ts';
 import { jobResource } from '../../resources/jobs/job.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
 import { configSecret } from '../config/config-secret.ts';
-import { withRejection } from './check-job.ts';
 import { kollaVenvBinary } from '../pods/service-container.ts';
-import { isCheckSkipped } from '../../resources/workloads/change-checks.ts';
+import { isCheckSkipped, rejectField } from '../../resources/workloads/change-checks.ts';
 import { withGates, waitingFor, observeResource } from '../../engine/gate.ts';
 import { pythonProgram } from '../../engine/asset.ts';
 
@@ -132,6 +131,7 @@ export function policyResources<Spec extends PolicySpec>(options: {
 }): ManagedResource<Spec>[] {
   const job = jobResource<Spec>({
     id: policyCheckId,
+    rejects: { badRule: rejectField('spec.policyOverrides', 'PolicyInvalid') },
     inputs: (scope) => ({ image: options.image(scope), policy: scope.digest(renderPolicy(scope)) }),
     container: (scope) => ({
       image: options.image(scope),
@@ -141,7 +141,6 @@ export function policyResources<Spec extends PolicySpec>(options: {
       mounts: [{ path: '/tmp', empty: true }],
     }),
   });
-  const check = withRejection(job, { field: 'spec.policyOverrides', reason: 'PolicyInvalid', prefix: "rule '" });
   const secret = withGates(
     configSecret<Spec>({ id: secretId, files: policyFiles }),
     waitingFor('policy-check', ({ scope }) =>
@@ -154,7 +153,7 @@ export function policyResources<Spec extends PolicySpec>(options: {
     optionalResource(resource, (scope) =>
       hasOverrides(scope) ? undefined : { ...unneeded, message: 'spec.policyOverrides has no rules' },
     );
-  const skippable = optionalResource(check, (scope) =>
+  const skippable = optionalResource(job, (scope) =>
     isCheckSkipped(scope, 'config')
       ? { ...unneeded, message: 'The check of spec.policyOverrides is skipped' }
       : undefined,

@@ -3,7 +3,7 @@
 import { Builtin } from '../../../kube/object.ts';
 import { isProvisioned, isSameInputValue } from '../../engine/checkpoint.ts';
 import { unkeyedHash } from '../../engine/digest.ts';
-import type { FileTemplates, ManagedResource, ResourceObservation, ActionGate } from '../../engine/managed-resource.ts';
+import type { FileTemplates, ManagedResource, ActionGate } from '../../engine/managed-resource.ts';
 import { ownedObjectExists } from '../../engine/ownership.ts';
 import { cachedPerContext, managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import type { SecretValueRef } from '../../engine/secret-template.ts';
@@ -18,8 +18,7 @@ import {
   type ContainerOptions,
   type PodScheduling,
 } from '../../resources/pods/pod-spec.ts';
-import { listComponentPods } from '../../resources/pods/pods.ts';
-import { diagnoseExitCode, type CheckFailure } from '../../resources/workloads/check-failure.ts';
+import { diagnoseCheck, type CheckFailure } from '../../resources/workloads/check-failure.ts';
 import { deploymentResource } from '../../resources/workloads/workload.ts';
 import { liveEntryRef } from '../config/config-secret.ts';
 import { kollaVenvBinary } from '../pods/service-container.ts';
@@ -27,6 +26,8 @@ import { defineStoreClaim } from './store-claim.ts';
 import { getInstallationID, storeOwnerEnv, withStoreOwner } from '../clients/store-owner.ts';
 import { waitingFor, withGates, observeResource } from '../../engine/gate.ts';
 import type { PythonProgram } from '../../engine/programs.ts';
+import { selectByCode, type Failure } from '../../resources/pods/result.ts';
+import { withReport } from '../../resources/refinement.ts';
 
 interface StorageCheckOptions<Spec> {
   /** The name suffix of the Deployment. */
@@ -51,8 +52,8 @@ interface StorageCheckOptions<Spec> {
   readonly mountedFiles: (scope: RenderContext<Spec>) => Readonly<Record<string, string>>;
   /** Returns a digest of the settings and keys. A change of the digest restarts the check Pod. */
   readonly digest: (scope: RenderContext<Spec>) => string;
-  /** Returns the problem that an exit code of the script stands for, or undefined if the code is unknown. */
-  readonly describeExitCode: (spec: Spec, exitCode: number) => CheckFailure | undefined;
+  /** Describes each problem that the script reports, by its code. `index` is that of the result. */
+  readonly problems: Readonly<Record<string, (spec: Spec, index: number) => CheckFailure | undefined>>;
 }
 
 /** The objects with which a service verifies its access to external storage. */
@@ -106,7 +107,7 @@ const checkFileKey = (id: string, file: string): string => `${id}.${file}`;
 export function defineStorageCheck<Spec extends PodScheduling>(options: StorageCheckOptions<Spec>): StorageCheck<Spec> {
   const { id, isEnabled, digest } = options;
   const deployment = optionalWorkload(checkDeployment(options), isEnabled);
-  const observeDeployment = cachedPerContext(deployment.observe);
+  const observeDeployment = cachedPerContext((scope: RenderContext<Spec>) => observeResource(scope, deployment));
   // This is not part of the digest, because digests count as equal in a copy that has another digest key.
   const ownerKey = `${id}/@installation`;
   const isRecorded = (scope: RenderContext<Spec>): boolean =>
@@ -126,15 +127,12 @@ export function defineStorageCheck<Spec extends PodScheduling>(options: StorageC
       hasClients(scope) &&
       !isPassing(scope),
   );
-  const observe = (scope: RenderContext<Spec>): ResourceObservation => {
-    const observation = observeDeployment(scope);
-    if (!hasPassed(scope)) return observation;
-    const { checkpointPatch: patch } = observation;
+  const check = withReport(deployment, (scope) => {
+    if (!hasPassed(scope)) return undefined;
     const [passed, owner] = isEnabled(scope.cr.spec) ? [digest(scope), getInstallationID(scope)] : [];
     const address = isPassing(scope) && { [addressKey]: passed && hashAddress(scope, options) };
-    const digests = { ...patch?.digests, [id]: passed, [ownerKey]: owner, ...address };
-    return { ...observation, checkpointPatch: { ...patch, digests } };
-  };
+    return { checkpointPatch: { digests: { [id]: passed, [ownerKey]: owner, ...address } } };
+  });
   const isClaimed = (scope: RenderContext<Spec>): boolean =>
     scope.checkpoint.digests[ownerKey] === getInstallationID(scope) &&
     scope.checkpoint.digests[addressKey] === hashAddress(scope, options);
@@ -156,7 +154,7 @@ export function defineStorageCheck<Spec extends PodScheduling>(options: StorageC
   };
   return {
     secrets: options.secrets,
-    check: { ...deployment, observe },
+    check,
     checkFiles: (scope) =>
       Object.fromEntries(Object.entries(options.files(scope)).map(([file, text]) => [checkFileKey(id, file), text])),
     claim: defineStorageClaim(options, needsClaim),
@@ -215,13 +213,21 @@ function defineStorageClaim<Spec extends PodScheduling>(
       const container = checkContainer(scope, options);
       return { ...container, env: { ...container.env, CHECK_ONCE: 'true' } };
     },
-    assess: (scope, observation) => {
-      if (observation.reason !== 'JobFailed') return observation;
-      const statuses = listComponentPods(scope, id).flatMap(({ status }) => status?.containerStatuses ?? []);
-      const exitCode = statuses.find(({ name }) => name === id)?.state?.terminated?.exitCode ?? 0;
-      const { isTransient, ...failure } = options.describeExitCode(scope.cr.spec, exitCode) ?? {};
-      return { ...observation, ...failure, ...('reason' in failure && isTransient !== true && { stalled: true }) };
-    },
+    failures: Object.fromEntries(
+      Object.entries(options.problems).map(([code, describe]) => [
+        code,
+        ({ params }: Failure, { cr }: RenderContext<Spec>) => {
+          const problem = describe(cr.spec, params.index);
+          return (
+            problem && {
+              reason: problem.reason,
+              message: problem.message,
+              ...(!problem.isTransient && { stalled: true }),
+            }
+          );
+        },
+      ]),
+    ),
   });
   const isWaiting = (scope: RenderContext<Spec>) =>
     scope.isSpecChecked !== true && !observeResource(scope, job).completed;
@@ -250,13 +256,9 @@ function checkDeployment<Spec extends PodScheduling>(options: StorageCheckOption
       });
     },
   });
-  return withStoreOwner({
-    ...deployment,
-    observe: (scope) => {
-      const observation = observeResource(scope, deployment);
-      const describe = (exitCode: number) => options.describeExitCode(scope.cr.spec, exitCode);
-      const failure = observation.health === 'progressing' ? diagnoseExitCode(scope, options.id, describe) : undefined;
-      return { ...observation, ...failure };
-    },
+  const diagnosed = withReport(deployment, (scope, { health }) => {
+    const describe = ({ code, params }: Failure) => selectByCode(options.problems, code)?.(scope.cr.spec, params.index);
+    return health === 'progressing' ? diagnoseCheck(scope, options.id, describe) : undefined;
   });
+  return withStoreOwner(diagnosed);
 }

@@ -5,6 +5,7 @@ import {
   type ManagedResource,
   type ResourceObservation,
   unneeded,
+  type Report,
 } from '../../engine/managed-resource.ts';
 import type { JobInputs } from '../../engine/checkpoint.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
@@ -18,8 +19,10 @@ import { proxyCredentials, proxyFiles, withHttpProxy } from '../clients/http-pro
 import { withStoreOwner } from '../clients/store-owner.ts';
 import { caBundleFiles, caBundleSource, hasCABundle } from '../clients/site-cas.ts';
 import { waitingFor, withGates, observeResource } from '../../engine/gate.ts';
+import type { FailurePolicy } from '../../resources/jobs/job-failure.ts';
+import { withReport, withVariant } from '../../resources/refinement.ts';
 
-interface StoreClaimOptions<Spec> {
+interface StoreClaimOptions<Spec> extends Pick<FailurePolicy<Spec>, 'failures'> {
   /** The name suffix of the Job. An egress policy exempts the Pods that `storeClaimIds` lists. */
   readonly id: string;
   readonly isNeeded: (scope: RenderContext<Spec>) => boolean;
@@ -30,8 +33,8 @@ interface StoreClaimOptions<Spec> {
   readonly mountedFiles: (scope: RenderContext<Spec>) => Readonly<Record<string, string>>;
   readonly inputs: (scope: RenderContext<Spec>) => JobInputs | BlockedResult;
   readonly container: (scope: RenderContext<Spec>) => Omit<ContainerOptions, 'name' | 'mounts'>;
-  /** Adjusts the observation of the Job. */
-  readonly assess: (scope: RenderContext<Spec>, observation: ResourceObservation) => ResourceObservation;
+  /** Reports how the Job affects other work. */
+  readonly assess?: (scope: RenderContext<Spec>, observation: ResourceObservation) => Report | undefined;
 }
 
 /**
@@ -39,26 +42,23 @@ interface StoreClaimOptions<Spec> {
  * accepted revision until the Job has completed. The Secret belongs in the first step.
  */
 export function defineStoreClaim<Spec>(options: StoreClaimOptions<Spec>) {
-  const { id } = options;
+  const { id, assess = () => undefined } = options;
   const secrets = [...options.secrets, ...proxyCredentials, caBundleSource];
   const rendered = configSecret<Spec>({
     id: `${id}-config`,
     files: (scope) => ({ ...options.files(scope), ...proxyFiles(scope), ...caBundleFiles(scope) }),
     omitsTrustedCAs: true,
   });
-  const input: ManagedResource<Spec> = {
-    ...rendered,
-    // The accepted revision neither watches nor reports the Secrets that only the newest spec names.
-    observe: (scope) => ({
-      ...(secrets.map((each) => observeResource(scope, each)).find(({ completed }) => !completed) ??
-        observeResource(scope, rendered)),
-      watches: secrets.flatMap((each) => each.watches?.(scope) ?? []),
-    }),
-  };
+  // The accepted revision neither watches nor reports the Secrets that only the newest spec names.
+  const input = withReport(
+    withVariant(rendered, (scope) => secrets.find((each) => !observeResource(scope, each).completed)),
+    (scope) => ({ watches: secrets.flatMap((each) => each.watches?.(scope) ?? []) }),
+  );
   const run = withGates(
     jobResource<Spec>({
       id,
       inputs: options.inputs,
+      failures: options.failures ?? {},
       container: (scope) => {
         const secret = input.name(scope);
         const files = Object.entries(options.mountedFiles(scope)).map(([path, file]) => ({ path, secret, file }));
@@ -79,18 +79,14 @@ export function defineStoreClaim<Spec>(options: StoreClaimOptions<Spec>) {
     ),
     checksSpec: true,
   });
-  const job = whileNeeded(
-    withStoreOwner({ ...run, observe: (scope) => options.assess(scope, observeResource(scope, run)) }),
+  const owned = withStoreOwner(withReport(run, assess));
+  // Another installation can take the store over before the spec names it again.
+  const job = withReport(whileNeeded(owned), ({ checkpoint }, { isUnneeded }) =>
+    isUnneeded === true && id in checkpoint.jobs ? { checkpointPatch: { jobs: { [id]: undefined } } } : undefined,
   );
-  const observe = (scope: RenderContext<Spec>): ResourceObservation => {
-    const observation = observeResource(scope, job);
-    // Another installation can take the store over before the spec names it again.
-    const isObsolete = observation.isUnneeded === true && id in scope.checkpoint.jobs;
-    return isObsolete ? { ...observation, checkpointPatch: { jobs: { [id]: undefined } } } : observation;
-  };
   return {
     input: whileNeeded(input),
-    job: { ...job, observe },
+    job,
     /** Keeps the configuration if the service has no accepted revision, or if the spec is not the cause. */
     blocker: (scope: RenderContext<Spec>): UndeterminedState => {
       const involvedObject = { kind: 'Job', name: run.name(scope) };

@@ -4,6 +4,8 @@ import type { RenderContext, CachedPod, CachedJob } from '../../engine/render-co
 import { readStoredStatus } from '../../engine/status/stored-status.ts';
 import { buildDeleteAction } from '../delete-action.ts';
 import { findPodFailure } from '../pods/pods.ts';
+import { failureResult, selectByCode, type Failure } from '../pods/result.ts';
+import type { Observation } from '../../engine/observation.ts';
 
 /** Returns the action that deletes a Job and its Pods. A later reconcile recreates the Job. */
 export function deleteJobForRerun(live: CachedJob, why: string): { action: Action } {
@@ -20,13 +22,52 @@ export function jobRetryDelayMs(attempt: number): number {
 /** After this many failed attempts, the resource reports `Stalled`. The retries continue. */
 const stalledAfterAttempts = 3;
 
-/** Reports a failed Job. The Job is deleted for a retry when its back-off has elapsed or a user requests a retry. */
+/** Returns the status for a problem that a program has reported, or undefined to report an ordinary failure. */
+type DescribeProblem<Spec> = (
+  failure: Failure,
+  scope: RenderContext<Spec>,
+) => (Pick<Observation, 'reason' | 'message'> & Partial<Observation>) | undefined;
+
+/** What the failures of a Job mean. */
+export interface FailurePolicy<Spec> {
+  readonly id: string;
+  /** Describes the outcome `rejected`, by its code. The Job runs again only with other inputs, or on request. */
+  readonly rejects?: Readonly<Record<string, DescribeProblem<Spec>>>;
+  /** Describes the outcome `failed`, by its code. The Job is retried. */
+  readonly failures?: Readonly<Record<string, DescribeProblem<Spec>>>;
+  /** For a run-once operation: the number of failed runs after which the operation fails. Defaults to no limit. */
+  readonly maxAttempts?: number;
+  /** Returns the time limit of one run. Defaults to that of the operator. */
+  readonly deadlineSeconds?: (spec: Spec) => number;
+}
+
+export function getDeadlineSeconds<Spec>({ cr, settings }: RenderContext<Spec>, policy: FailurePolicy<Spec>): number {
+  return policy.deadlineSeconds?.(cr.spec) ?? settings.jobDeadlineSeconds;
+}
+
+/** A rejection whose text is withheld (ADR 5) is an ordinary failure, because a retry produces a text to show. */
+function findReportedProblem<Spec>(
+  scope: RenderContext<Spec>,
+  pods: readonly CachedPod[],
+  policy: FailurePolicy<Spec>,
+) {
+  const failure = pods.flatMap(failureResult.list).find(({ outcome }) => outcome !== 'passed');
+  const isRejected = failure?.outcome === 'rejected';
+  if (failure === undefined || (isRejected && failure.isWithheld)) return {};
+  const problem = selectByCode(isRejected ? policy.rejects : policy.failures, failure.code)?.(failure, scope);
+  return { problem, isRejected: isRejected && problem !== undefined };
+}
+
+/**
+ * Reports a failed Job. The Job is deleted for a retry when a user requests it, or when its back-off has elapsed and its
+ * program has not rejected the inputs.
+ */
 export function observeFailedJob<Spec>(
   scope: RenderContext<Spec>,
   live: CachedJob,
   failed: { reason?: string; message?: string; lastTransitionTime?: string },
   pods: readonly CachedPod[],
-  maxAttempts = Infinity,
+  policy: FailurePolicy<Spec>,
 ): ResourceObservation {
   const attempt = attemptOf(scope, live);
   const failedAt = Date.parse(failed.lastTransitionTime ?? '');
@@ -34,9 +75,10 @@ export function observeFailedJob<Spec>(
   const podFailure = findPodFailure(pods);
   const cause = podFailure?.message ?? failed.message ?? failed.reason ?? 'no reason reported';
   const timeoutNote =
-    failed.reason === 'DeadlineExceeded' ? `, deadline of ${scope.settings.jobDeadlineSeconds} s exceeded` : '';
+    failed.reason === 'DeadlineExceeded' ? `, deadline of ${getDeadlineSeconds(scope, policy)} s exceeded` : '';
   const retryTime = new Date(retryAt).toISOString();
   const message = `Job/${live.metadata.name} failed (attempt ${attempt}${timeoutNote}): ${cause}`;
+  const { problem, isRejected } = failed.reason === 'DeadlineExceeded' ? {} : findReportedProblem(scope, pods, policy);
   const base: ResourceObservation = {
     health: 'failed',
     completed: false,
@@ -44,9 +86,11 @@ export function observeFailedJob<Spec>(
     message: `${message}; the operator retries the Job at ${retryTime}`,
     involvedObject: { kind: 'Job', name: live.metadata.name },
     failures: attempt,
-    ...(attempt >= stalledAfterAttempts ? { stalled: true } : {}),
+    ...(attempt >= stalledAfterAttempts || isRejected ? { stalled: true } : {}),
+    ...problem,
   };
-  if (attempt >= maxAttempts) return { ...base, reason: 'BackoffLimitExceeded', message, isFinal: true };
+  if (attempt >= (policy.maxAttempts ?? Infinity))
+    return { ...base, reason: 'BackoffLimitExceeded', message, isFinal: true };
   const retryNonce = scope.pendingRequest('retry');
   if (retryNonce !== undefined && live.metadata.annotations?.[scope.operator.annotations.retriedFor] !== retryNonce) {
     return {
@@ -57,6 +101,7 @@ export function observeFailedJob<Spec>(
       ),
     };
   }
+  if (isRejected) return base;
   const nextAttempt = attempt + 1;
   return scope.now >= retryAt
     ? { ...base, ...deleteJobForRerun(live, `deleting the failed Job to run it again (attempt ${nextAttempt})`) }

@@ -16,6 +16,7 @@ export function describeRunningJob<Spec>(
   live: CachedJob,
   pods: readonly CachedPod[],
   isMigration: boolean,
+  deadlineSeconds: number,
 ): Pick<ResourceObservation, 'reason' | 'message' | 'since' | 'requeueAt' | 'stalled'> {
   const name = `Job/${live.metadata.name}`;
   const running = { reason: 'JobRunning', message: `${name} is running` };
@@ -23,7 +24,7 @@ export function describeRunningJob<Spec>(
   if (Number.isNaN(since)) return running;
   if (scope.now < since + slowJobThresholdMs) return { ...running, since, requeueAt: since + slowJobThresholdMs };
 
-  const deadline = since + scope.settings.jobDeadlineSeconds * 1000;
+  const deadline = since + deadlineSeconds * 1000;
   const node = pods.map((pod) => pod['nodeName']).find((nodeName) => typeof nodeName === 'string');
   const job = node === undefined ? name : `${name} on Node/${node}`;
   const startTime = formatTime(since);

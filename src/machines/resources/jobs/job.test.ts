@@ -20,6 +20,7 @@ import {
   completedJobCheckpoint,
   jobControllerUidLabel,
   terminatedJobPod,
+  wordResult,
 } from '../../../../test/support/job-fixture.ts';
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import type { ResourceObservation } from '../../engine/managed-resource.ts';
@@ -170,7 +171,7 @@ describe('a Job whose Pod has injected sidecars', () => {
   });
 
   it('succeeds when its main container succeeds, although the sidecars keep running', () => {
-    const pods = [podWithSidecar({ terminated: { exitCode: 0, message: 'word' } })];
+    const pods = [podWithSidecar({ terminated: { exitCode: 0, message: wordResult() } })];
     expect(observeSyncJob({ objects: [buildLiveSyncJob('new'), ...pods] })).toMatchObject({
       health: 'ready',
       completed: true,
@@ -199,14 +200,18 @@ describe('a Job whose Pod has injected sidecars', () => {
 describe('a Job that succeeded', () => {
   it('records its inputs and its output in the checkpoint, and is completed', () => {
     const podWithOutput = buildComponentPod('sync', {
-      containerStatuses: [{ name: 'sync', state: { terminated: { exitCode: 0, message: 'word\n' } } }],
+      containerStatuses: [{ name: 'sync', state: { terminated: { exitCode: 0, message: `${wordResult()}\n` } } }],
     });
     expect(
       observeSyncJob({ objects: [buildLiveSyncJob('new', finishedJobStatus('Complete')), podWithOutput] }),
     ).toMatchObject({
       health: 'ready',
       completed: true,
-      checkpointPatch: { jobs: { sync: syncJobInputs('new') }, release: '2025.1', jobOutputs: { sync: 'word' } },
+      checkpointPatch: {
+        jobs: { sync: syncJobInputs('new') },
+        release: '2025.1',
+        jobOutputs: { sync: '{"word":"word"}' },
+      },
     });
   });
 
@@ -230,7 +235,10 @@ describe('a Job that succeeded', () => {
 
   it('counts as failed and is retried if its output is invalid', () => {
     const observation = observeSyncJob({
-      objects: [buildLiveSyncJob('new', finishedJobStatus('Complete')), terminatedJobPod('Succeeded', {}, 'NO WORD')],
+      objects: [
+        buildLiveSyncJob('new', finishedJobStatus('Complete')),
+        terminatedJobPod('Succeeded', {}, wordResult('NO WORD')),
+      ],
     });
     expect(observation).toMatchObject({
       health: 'failed',

@@ -3,6 +3,7 @@ import { memoizeByIdentity } from '../../../kube/memoize.ts';
 import { Builtin, type KubeObject, type Wire } from '../../../kube/object.ts';
 import { KubernetesLabel, Label } from '../../engine/annotations.ts';
 import { hasPassed, type RenderContext, type CachedPod } from '../../engine/render-context.ts';
+import type { Termination } from '../../engine/termination.ts';
 
 /** A problem with a Pod, as a condition reason and message. */
 export interface PodFailure {
@@ -448,14 +449,10 @@ export function isPodOwnedByJob(pod: CachedPod, job: KubeObject): boolean {
   return pod.metadata.labels?.[KubernetesLabel.job] === job.metadata.uid;
 }
 
-/** Returns the termination message of the first Pod whose main container exited successfully. */
-export function terminationMessage(pods: readonly CachedPod[]): string | undefined {
-  for (const pod of pods) {
-    const { exitCode, message } = mainContainerStatus(pod)?.state?.terminated ?? {};
-    if (exitCode === 0 && message !== undefined) return message;
-  }
-  return undefined;
-}
+const resultOf = ({ state }: Wire<V1ContainerStatus>) => {
+  const { result, message }: Termination = state?.terminated ?? {};
+  return result && [result, message];
+};
 
 /**
  * Serializes everything that reconciliation reads from a Pod. A Pod update that leaves this value unchanged needs no
@@ -471,7 +468,7 @@ export function podFingerprint(pod: CachedPod): string {
     pod.status?.hostIP,
     pod.isDetached,
     // An init container can report a fact about its node.
-    pod.status?.initContainerStatuses?.flatMap(({ state }) => state?.terminated?.message ?? []) ?? [],
+    pod.status?.initContainerStatuses?.flatMap((container) => resultOf(container) ?? []) ?? [],
   ]);
 }
 
@@ -481,7 +478,8 @@ export function podFingerprint(pod: CachedPod): string {
  */
 export function podOutcomeFingerprint(pod: CachedPod): readonly unknown[] {
   const isBeingDeleted = pod.metadata.deletionTimestamp !== undefined;
-  const results = [diagnosePod(pod), findMainContainerFailure(pod), terminationMessage([pod])].filter(
+  const main = mainContainerStatus(pod);
+  const results = [diagnosePod(pod), findMainContainerFailure(pod), main && resultOf(main)].filter(
     (result) => result !== undefined,
   );
   const hasOutcome = isBeingDeleted || hasPodFinished(pod) || results.length > 0;

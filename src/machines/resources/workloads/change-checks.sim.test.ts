@@ -16,7 +16,7 @@ import { ApiError } from '../../../kube/errors.ts';
 import { Builtin } from '../../../kube/object.ts';
 import { Annotation, MANAGED_BY, openStackOperator } from '../../openstack/operator.ts';
 import { podTemplateImages } from '../../engine/images.ts';
-import { rejectionExitCode } from '../../openstack/service/check-job.ts';
+import { failWith } from '../../../tools/sandbox/nodes/behavior.ts';
 
 const [kind, name] = minimalControlPlane;
 const hugeDatabase = { mariadb: { resources: { requests: { cpu: '500' } } } };
@@ -239,7 +239,10 @@ it('rotates the password of RabbitMQ while a change of a client is held', async 
 
 it('applies a rejected option if the config check is skipped', async () => {
   const { world, patch, until, untilReady, message, get } = await startCloud();
-  const rejection = { exitCode: rejectionExitCode, terminationMessage: "option '[DEFAULT] debug' is not a boolean" };
+  const rejection = failWith('badOption', {
+    outcome: 'rejected',
+    message: "option '[DEFAULT] debug' is not a boolean",
+  });
   world.overridePodBehavior(({ metadata }) => metadata.name.includes('config-check'), rejection);
   const extraConfig = [{ file: 'keystone.conf', section: 'DEFAULT', key: 'debug', value: 'maybe' }];
   await patch({ keystone: { extraConfig } });

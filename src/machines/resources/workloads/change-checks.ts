@@ -24,6 +24,7 @@ import { unkeyedHash } from '../../engine/digest.ts';
 import { truncateMessage } from '../../engine/status/truncate.ts';
 import type { PodReplacement, ReplacementVerdict } from '../../engine/pod-replacement.ts';
 import type { Observation } from '../../engine/observation.ts';
+import type { Failure } from '../pods/result.ts';
 
 type Scope = RenderContext<unknown>;
 type Check = (typeof skippableChecks)[number];
@@ -44,7 +45,7 @@ export function isCheckSkipped(scope: Scope, check: Check, resource: KubeObject 
 }
 
 /** Returns the status of a change to `spec.<field>` that has failed a check. */
-export function reportHeldChange(scope: Scope, check: Check, field: string, cause: string): Wait {
+export function reportHeldChange(scope: Scope, check: Check, field: string, cause: string) {
   const { kind, name } = getControllerRef(scope.cr) ?? scope;
   const advice = `Correct or revert the change in ${kind}/${name}`;
   const overrides = check === 'scheduling' && scope.podDefaults().overrides ? ' or spec.overrides' : '';
@@ -62,8 +63,17 @@ export function pollForOverride(scope: Scope): Pick<Observation, 'requeueAt'> {
   return getControllerRef(scope.cr) === undefined ? {} : { requeueAt: scope.now + 15_000 };
 }
 
-function reportHold(scope: Scope, message: string): Wait {
-  return { health: 'blocked', stalled: true, reason: 'ChangeHeld', message, ...pollForOverride(scope) };
+/** Returns the status for a check Job that has rejected a field of the spec. */
+export function rejectField(field: string, reason: string) {
+  return ({ message }: Failure, scope: Scope) => ({
+    reason,
+    message: `${field} is invalid, so the operator does not update the Pods: ${message}`,
+    ...pollForOverride(scope),
+  });
+}
+
+function reportHold(scope: Scope, message: string) {
+  return { health: 'blocked', stalled: true, reason: 'ChangeHeld', message, ...pollForOverride(scope) } as const;
 }
 
 /**

@@ -5,7 +5,7 @@
 
 import * as z from 'zod';
 import { Builtin, type Workload } from '../../../kube/object.ts';
-import { isProvisioned, type Checkpoint } from '../../engine/checkpoint.ts';
+import { isProvisioned } from '../../engine/checkpoint.ts';
 import { unkeyedHash } from '../../engine/digest.ts';
 import { podTemplateImages } from '../../engine/images.ts';
 import type { ReconcilePlan } from '../../engine/kind.ts';
@@ -15,8 +15,9 @@ import {
   type ManagedResource,
   type ResourceObservation,
   type ActionGate,
+  type Report,
 } from '../../engine/managed-resource.ts';
-import { cachedPerContext, type CachedPod, type RenderContext } from '../../engine/render-context.ts';
+import { cachedPerContext, type RenderContext } from '../../engine/render-context.ts';
 import { wrapWithInstances } from '../for-each.ts';
 import { jobResource } from '../jobs/job.ts';
 import { optionalResource } from '../optional-resource.ts';
@@ -24,19 +25,22 @@ import { minimalResourceRequests, type PodScheduling } from '../pods/pod-spec.ts
 import { findStuckTerminatingPod, hasPodFinished, hasPodSucceeded, listComponentPods } from '../pods/pods.ts';
 import { isCheckSkipped, reportHeldChange } from './change-checks.ts';
 import { hasImage, specReplicas, workloadImage } from './rollout.ts';
-import { defineEntry, withEntries, type EntryUpdates } from '../../engine/checkpoint-entry.ts';
-import { withGates, observeResource, findHeldChange, withoutAction } from '../../engine/gate.ts';
+import { defineEntry, type EntryUpdates } from '../../engine/checkpoint-entry.ts';
+import { withGates, observeResource, findHeldChange } from '../../engine/gate.ts';
+import type { ResultType } from '../pods/result.ts';
+import { withReport } from '../refinement.ts';
 
 const id = 'image-check';
 /** The hash of the Job inputs whose images could not be pulled, or were rejected. */
 const failedPullEntry = defineEntry('failed-pull', 'resource', z.string());
-/** The termination messages of passed inspections, for the running images and those of the last check. */
+/** The results of passed inspections as JSON, for the running images and those of the last check. */
 const reportsEntry = defineEntry(
   'image-reports',
   'resource',
   z.array(z.object({ image: z.string(), report: z.string(), isRunning: z.boolean() })),
 );
 const pullFailures = new Set(['ErrImagePull', 'ImagePullBackOff', 'InvalidImageName']);
+const rejectedReason = 'ChangeHeld';
 const cordonToleration = { key: 'node.kubernetes.io/unschedulable', operator: 'Exists', effect: 'NoSchedule' } as const;
 const nobodyUid = 65_534;
 
@@ -48,16 +52,20 @@ interface Migration<Spec> {
   readonly isRejected: (scope: RenderContext<Spec>) => boolean;
 }
 
-/** A program that the Job runs in each image, as `nobody` and without Secrets. */
+/**
+ * A program that the Job runs in each image, as `nobody` and without Secrets. It rejects an image with the code
+ * `badImage`, and a message that continues the phrase "the image NAME".
+ */
 export interface ImageInspection<Spec> {
   readonly command: (scope: RenderContext<Spec>, image: string) => readonly string[];
-  /** How the program rejects an image. Its termination message must continue the phrase "the image NAME". */
-  readonly rejection: { readonly exitCode: number; readonly prefix: string };
+  /** What the program can report about an image that passes. */
+  readonly result: ResultType<unknown>;
 }
 
-/** Returns the termination messages with which the images of the running workloads have passed their inspection. */
-export function listImageReports(checkpoint: Checkpoint): string[] {
-  return reportsEntry.read(checkpoint)?.flatMap(({ report, isRunning }) => (isRunning ? [report] : [])) ?? [];
+/** Returns the results with which the images of the running workloads have passed their inspection. */
+export function listImageReports<Params>(scope: RenderContext<unknown>, result: ResultType<Params>): Params[] {
+  const reports = reportsEntry.read(scope.checkpoint)?.filter(({ isRunning }) => isRunning) ?? [];
+  return reports.flatMap(({ report }) => result.read(scope, id, { jobOutputs: { [id]: report } }) ?? []);
 }
 
 /**
@@ -113,15 +121,10 @@ function defineImageCheck<Spec extends CheckedSpec>(
     return [...new Set(needed.flatMap(({ resource, image }) => resource.podImages?.(scope) ?? image))].sort();
   });
   const job = imageCheckJob(listImages, inspection);
-  /** Returns the cause if an image cannot be pulled, or if the inspection has rejected it. */
-  const findFailure = (scope: RenderContext<Spec>, { reason, message }: ResourceObservation): string | undefined => {
-    if (pullFailures.has(reason)) return message;
-    return reason === 'JobFailed' && inspection ? findRejection(scope, inspection) : undefined;
-  };
   // The checkpoint remembers a failed pull, because no Pod shows it while the Job is being replaced.
   const hasFailed = (scope: RenderContext<Spec>): boolean => {
     const observation = job.observe(scope);
-    if (findFailure(scope, observation) !== undefined) return true;
+    if (observation.reason === rejectedReason || pullFailures.has(observation.reason)) return true;
     return failedPullEntry.read(scope.checkpoint) === unkeyedHash(observation.jobInputs ?? '');
   };
   const listWaiting = cachedPerContext((scope: RenderContext<Spec>) =>
@@ -141,78 +144,65 @@ function defineImageCheck<Spec extends CheckedSpec>(
     );
     if (action.type !== managed.type || !isWaiting) return undefined;
     const observation = job.observe(scope);
-    const { completed, message, involvedObject } = observation;
+    const { completed, reason, message, involvedObject } = observation;
     if (completed) return undefined;
     if (hasFailed(scope))
-      return { ...reportFailure(scope, findFailure(scope, observation) ?? message), involvedObject };
+      return { ...reportFailure(scope, message), ...(reason === rejectedReason && { message }), involvedObject };
     const waiting = `${managed.type.kind}/${managed.name(scope)} is waiting for Job/${job.name(scope)} to check the new images`;
     return { health: 'progressing', reason: 'Waiting', message: waiting, requeueAt: scope.now + 15_000 };
   };
   const noChange = { ...unneeded, message: 'No new image needs to be checked' };
   const optional = optionalResource(job, (scope) => (listWaiting(scope).length > 0 ? undefined : noChange));
-  const observe = (scope: RenderContext<Spec>) => {
-    const observation = waitForCanceledPod(scope, optional.observe(scope));
-    const failure = !observation.completed && hasFailed(scope) ? unkeyedHash(observation.jobInputs ?? '') : undefined;
-    const reports = inspection && updateReports(scope, declared);
-    return withEntries(withReportedHold(scope, observation, findFailure(scope, observation)), {
-      ...failedPullEntry.write(failure),
-      ...reports,
-    });
-  };
-  return { gate: { name: 'image-check', until }, job: { ...optional, observe, checksSpec: true as const } };
-}
-
-/** The Job also reports the hold, because the waiting workload can be in a later step. */
-function withReportedHold(
-  scope: RenderContext<CheckedSpec>,
-  observation: ResourceObservation,
-  cause: string | undefined,
-) {
-  if (cause === undefined) return observation;
-  if (observation.reason !== 'JobFailed') return { ...observation, ...reportFailure(scope, cause) };
-  // Another inspection of a rejected image would have the same result, so the Job runs again only on request.
-  if (scope.pendingRequest('retry') !== undefined && observation.action !== undefined) return observation;
-  const { requeueAt: _, ...rejected } = observation;
-  return withoutAction(rejected, reportFailure(scope, cause));
-}
-
-function listExits(pods: readonly CachedPod[]) {
-  return pods
-    .flatMap(({ status }) => [...(status?.initContainerStatuses ?? []), ...(status?.containerStatuses ?? [])])
-    .map(({ image, state }) => {
-      const { exitCode, message = '' } = state?.terminated ?? {};
-      return { image, exitCode, report: message.trim() };
-    });
-}
-
-function findRejection<Spec>(scope: RenderContext<Spec>, { rejection }: ImageInspection<Spec>): string | undefined {
-  const exit = listExits(listComponentPods(scope, id)).find(
-    ({ exitCode, report }) => exitCode === rejection.exitCode && report.startsWith(rejection.prefix),
+  const reported = withReport(
+    withReport(optional, waitForCanceledPod),
+    (scope, { completed, jobInputs, reason, message }) => {
+      const failure = !completed && hasFailed(scope) ? unkeyedHash(jobInputs ?? '') : undefined;
+      const entries = {
+        ...failedPullEntry.write(failure),
+        ...(inspection && updateReports(scope, declared, inspection)),
+      };
+      // The Job also reports the hold, because the waiting workload can be in a later step.
+      return { checkpointPatch: { entries }, ...(pullFailures.has(reason) && reportFailure(scope, message)) };
+    },
   );
-  return exit && `the image ${exit.image} ${exit.report}`;
+  return { gate: { name: 'image-check', until }, job: { ...reported, checksSpec: true as const } };
 }
 
 /** Records the reports of a successful Job. They replace the earlier ones, except for those of running images. */
-function updateReports<Spec>(scope: RenderContext<Spec>, declared: readonly ManagedResource<Spec>[]): EntryUpdates {
-  const exits = listExits(listComponentPods(scope, id).filter(hasPodSucceeded));
-  const earlier = reportsEntry.read(scope.checkpoint)?.filter(({ isRunning }) => isRunning || exits.length === 0) ?? [];
-  const reports = [...new Map([...earlier, ...exits].map(({ image, report }) => [image, report]))].filter(
-    ([, report]) => report !== '',
+function updateReports<Spec>(
+  scope: RenderContext<Spec>,
+  declared: readonly ManagedResource<Spec>[],
+  { result }: ImageInspection<Spec>,
+): EntryUpdates {
+  const pods = listComponentPods(scope, id).filter(hasPodSucceeded);
+  const inspected = pods
+    .flatMap(({ status }) => [...(status?.initContainerStatuses ?? []), ...(status?.containerStatuses ?? [])])
+    .map(({ image }) => image);
+  const earlier = (reportsEntry.read(scope.checkpoint) ?? []).filter(
+    ({ image, isRunning }) => pods.length === 0 || (isRunning && !inspected.includes(image)),
   );
+  const reports = [
+    ...earlier,
+    ...pods
+      .flatMap(result.list)
+      .map(({ container, params }) => ({ image: container.image, report: JSON.stringify(params) })),
+  ];
   if (reports.length === 0) return reportsEntry.write(undefined);
   const running = listWorkloadsWithPods(scope, declared).flatMap(({ live }) => podTemplateImages(live));
-  return reportsEntry.write(reports.map(([image, report]) => ({ image, report, isRunning: running.includes(image) })));
+  return reportsEntry.write(
+    reports.map(({ image, report }) => ({ image, report, isRunning: running.includes(image) })),
+  );
 }
 
 /** Keeps the resource from being Ready while the Pod of a canceled check is terminating, unless that Pod is stuck. */
-function waitForCanceledPod(scope: RenderContext<unknown>, observation: ResourceObservation): ResourceObservation {
+function waitForCanceledPod(scope: RenderContext<unknown>, observation: ResourceObservation): Report | undefined {
   const pods =
     observation.isUnneeded === true ? listComponentPods(scope, id).filter((pod) => !hasPodFinished(pod)) : [];
-  if (pods.length === 0) return observation;
+  if (pods.length === 0) return undefined;
   const stuckAt = findStuckTerminatingPod(pods, scope.now);
-  if (typeof stuckAt === 'object') return observation;
+  if (typeof stuckAt === 'object') return undefined;
   const message = `Job/${observation.involvedObject.name} is canceled, and its Pod is terminating`;
-  return { ...observation, health: 'progressing', reason: 'Waiting', message, requeueAt: stuckAt ?? scope.now + 1000 };
+  return { health: 'progressing', reason: 'Waiting', message, requeueAt: stuckAt ?? scope.now + 1000 };
 }
 
 function reportFailure(scope: RenderContext<CheckedSpec>, cause: string) {
@@ -271,6 +261,9 @@ function imageCheckJob<Spec extends CheckedSpec>(
       : { image, command: ['sleep', '0'], servers: [], mounts: [], requests: minimalResourceRequests };
   return jobResource<Spec>({
     id,
+    rejects: {
+      badImage: ({ container, message }, scope) => reportFailure(scope, `the image ${container.image} ${message}`),
+    },
     inputs: (scope) => {
       const commands = inspection && listImages(scope).flatMap((image) => inspection.command(scope, image));
       return {

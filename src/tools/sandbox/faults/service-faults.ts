@@ -4,17 +4,18 @@ import type { MonitoredFault } from '../nodes/monitor.ts';
 import { badRequestError } from '../status-errors.ts';
 import { matchComponents } from './components.ts';
 import { formatNames, type Fault, type FaultControls, type Repair } from './fault.ts';
+import { failWith } from '../nodes/behavior.ts';
 
-/** Maps each simulated Ceph failure to the exit code with which `check_ceph.py` reports it for the first pool. */
-export const cephExitCodes: Readonly<Record<string, number>> = {
-  unreachable: 10,
-  'wrong-key': 30,
-  'key-type': 100,
-  'wrong-fsid': 40,
-  'no-pool': 50,
-  'no-permission': 60,
-  'pool-full': 70,
-  'osds-down': 80,
+/** Maps each simulated Ceph failure to the code with which `check_ceph.py` reports it. */
+export const cephFaultCodes: Readonly<Record<string, string>> = {
+  unreachable: 'unreachable',
+  'wrong-key': 'keyRejected',
+  'key-type': 'keyTypeUnsupported',
+  'wrong-fsid': 'wrongCluster',
+  'no-pool': 'notFound',
+  'no-permission': 'noPermission',
+  'pool-full': 'poolFull',
+  'osds-down': 'failing',
 };
 
 const isApiCheckOf =
@@ -25,7 +26,7 @@ const isApiCheckOf =
 export const serviceFaults = {
   'ceph-fail': {
     appliesTo: 'Ceph',
-    description: `The Ceph checks of all services fail. The causes are ${Object.keys(cephExitCodes).join(', ')}`,
+    description: `The Ceph checks of all services fail. The causes are ${Object.keys(cephFaultCodes).join(', ')}`,
     inject: failCephChecks,
   },
   'database-read-only': {
@@ -79,9 +80,13 @@ export const serviceFaults = {
 } satisfies Record<string, Fault<'Ceph' | 'cluster' | 'service', FaultControls, string>>;
 
 function failCephChecks({ overridePodBehavior }: FaultControls, cause: string): Repair {
-  const [, exitCode] = Object.entries(cephExitCodes).find(([name]) => name === cause) ?? [];
-  if (exitCode === undefined)
-    throw badRequestError(`Unknown cause '${cause}'. Valid causes: ${formatNames(Object.keys(cephExitCodes))}`);
-  const behavior = { crash: true, neverReady: true, exitCode, log: 'Simulated failure (sandbox fault ceph-fail)' };
+  const [, code] = Object.entries(cephFaultCodes).find(([name]) => name === cause) ?? [];
+  if (code === undefined)
+    throw badRequestError(`Unknown cause '${cause}'. Valid causes: ${formatNames(Object.keys(cephFaultCodes))}`);
+  const behavior = {
+    crash: true,
+    neverReady: true,
+    ...failWith(code, { message: 'Simulated failure (sandbox fault ceph-fail)' }),
+  };
   return overridePodBehavior(matchComponents(['ceph-check', 'ceph-claim']), behavior);
 }

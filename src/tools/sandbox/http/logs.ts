@@ -1,6 +1,7 @@
 import type { KubeObject } from '../../../kube/object.ts';
 import { recordsAt, type JsonObject } from '../json.ts';
 import { badRequestError } from '../status-errors.ts';
+import { parseResultMessage } from '../../../machines/engine/termination.ts';
 
 /**
  * Returns the response for `pods/log`. The sandbox runs no containers, so the log is the container's termination
@@ -22,9 +23,11 @@ export function simulatedContainerLog(pod: KubeObject, query: URLSearchParams): 
   const format = (text: string, time: unknown): string =>
     `${query.get('timestamps') === 'true' ? text.replaceAll(/^/gm, `${String(time)} `) : text}\n`;
   const notice = 'The sandbox does not run containers, so there are no logs.';
+  const text = terminated?.['message'];
+  const result = parseResultMessage(String(text));
   if (terminated !== undefined)
     return format(
-      String(terminated['message'] ?? `${notice} This simulated container has exited.`),
+      String((result ? result.message : text) ?? `${notice} This simulated container has exited.`),
       terminated['finishedAt'],
     );
   if (running !== undefined) return format(notice, running['startedAt']);

@@ -3,7 +3,7 @@
 import { createCipheriv, createPublicKey, hkdfSync, publicEncrypt, randomBytes } from 'node:crypto';
 import type { KubeObject } from '../../../kube/object.ts';
 import { recordAt, recordsAt } from '../json.ts';
-import type { PodBehavior } from './behavior.ts';
+import { type PodBehavior, passWith } from './behavior.ts';
 
 /** The value of `$BACKUP`. */
 interface BackupRequest {
@@ -38,10 +38,6 @@ const dumpBytes = 250_000;
 const fail = (log: string): PodBehavior => ({ exitCode: 1, log });
 const listVerified = ({ backups, request }: Call): StoredBackup[] =>
   [...backups.values()].filter((each) => each.isVerified && each.manifest.controlPlane === request.controlPlane);
-const formatReleases = ({ manifest }: StoredBackup): string =>
-  Object.entries(manifest.releases)
-    .map((entry) => entry.join('='))
-    .join();
 
 const commands: Readonly<Record<string, (call: Call) => PodBehavior>> = {
   upload: ({ request, backups, readSecrets }) => {
@@ -61,7 +57,7 @@ const commands: Readonly<Record<string, (call: Call) => PodBehavior>> = {
     const backup = backups.get(request.id);
     if (backup === undefined) return fail(`The backup is incomplete, because ${request.id} is missing.`);
     backup.isVerified = true;
-    return { terminationMessage: `verified ${dumpBytes} ${formatReleases(backup)}` };
+    return passWith({ sizeBytes: dumpBytes, releases: backup.manifest.releases });
   },
   prune: (call) => {
     const own = call.backups.get(call.request.id)?.manifest;
@@ -90,8 +86,8 @@ const commands: Readonly<Record<string, (call: Call) => PodBehavior>> = {
       return fail(`The storage has no verified backup ${id} of a control plane named ${controlPlane}.`);
     if (toPublicKey(call.readSecrets('/etc/backup/')['encryption']?.['private.pem']) !== backup.publicKey)
       return fail(`Backup ${id} was encrypted for another key. Store the matching key as private.pem.`);
-    const { createdAt, writer } = backup.manifest;
-    return { terminationMessage: `backup ${id} ${formatReleases(backup)} ${backup.keys} ${createdAt} ${writer}` };
+    const { createdAt, writer, releases } = backup.manifest;
+    return passWith({ id, releases, keys: backup.keys, createdAt, writer });
   },
 };
 

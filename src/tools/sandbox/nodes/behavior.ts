@@ -1,5 +1,6 @@
 import type { KubeObject } from '../../../kube/object.ts';
 import { recordAt, recordsAt } from '../json.ts';
+import type { ResultMessage } from '../../../machines/engine/termination.ts';
 
 /**
  * The simulated behavior of a Pod's containers. Times are in milliseconds. Omitted times default to the cluster's
@@ -30,6 +31,14 @@ export interface PodBehavior {
   hang?: boolean;
   /** Image pulls fail because the image does not exist. */
   imageMissing?: boolean;
+}
+
+/** Returns the behavior of a program that passes with a result. */
+export const passWith = (params: object) => ({ terminationMessage: JSON.stringify({ outcome: 'passed', params }) });
+
+/** Returns the behavior of a program that reports a problem. */
+export function failWith(code: string, details: Partial<ResultMessage> = {}) {
+  return { exitCode: 1, terminationMessage: JSON.stringify({ outcome: 'failed', code, ...details }) };
 }
 
 export function hasReadinessOrStartupProbe(pod: KubeObject): boolean {

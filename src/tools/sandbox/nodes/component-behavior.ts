@@ -1,17 +1,14 @@
 import type { KubeObject } from '../../../kube/object.ts';
 import { recordAt } from '../json.ts';
-import type { PodBehavior } from './behavior.ts';
+import { type PodBehavior, passWith } from './behavior.ts';
 import { emulateNodeMaintenance } from './drain-behavior.ts';
 
-/**
- * The termination message of a successful container, keyed by the Pod's component label. The sandbox does not run
- * images, so it emulates their output.
- */
-const terminationMessages: Readonly<Record<string, (pod: KubeObject) => string>> = {
-  audit: () => 'audit none',
-  'availability-zones': () => 'none',
-  'cell-setup': ({ metadata: { uid = '' } }) => uid,
-  'deregister-hosts': () => 'none',
+/** The `params` of a successful container, by the Pod's component label. The sandbox emulates them, because it runs no images. */
+const results: Readonly<Record<string, (pod: KubeObject) => object>> = {
+  audit: () => ({ differences: [] }),
+  'availability-zones': () => ({ hosts: {} }),
+  'cell-setup': ({ metadata: { uid } }) => ({ uuid: uid }),
+  'deregister-hosts': () => ({ hosts: {} }),
 };
 
 /**
@@ -44,8 +41,6 @@ export function emulateComponentBehavior(
   if (count !== undefined && Number(ordinal) >= Number(atob(String(count)))) return { neverReady: true };
   const component = pod.metadata.labels?.['app.kubernetes.io/component'] ?? '';
   if (component === 'node-maintenance') return emulateNodeMaintenance(pod, getNode);
-  const terminationMessage = Object.hasOwn(terminationMessages, component)
-    ? terminationMessages[component]?.(pod)
-    : undefined;
-  return terminationMessage === undefined ? {} : { terminationMessage };
+  const params = Object.hasOwn(results, component) ? results[component]?.(pod) : undefined;
+  return params === undefined ? {} : passWith(params);
 }

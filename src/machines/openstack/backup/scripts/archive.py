@@ -3,12 +3,13 @@
 Usage: archive.py upload|verify|prune|delete|list|check|download
 
 $BACKUP is the JSON description of the backup. $STORAGE is the JSON form of `spec.storage.s3`, or `{"path": ...}`.
-$SECRETS has the directories `encryption` and `s3`. $WORK holds the plain dump. `verify` and `check` write their result
-to $OUTPUT. A backup with `keysOnly` has no dump, and reads the mounted Secrets in $KEYS.
+$SECRETS has the directories `encryption` and `s3`. $WORK holds the plain dump. `verify` and `check` report a result.
+A backup with `keysOnly` has no dump, and reads the mounted Secrets in $KEYS.
 """
 
 import base64
 import errno
+import gzip
 import hashlib
 import hmac
 import io
@@ -32,14 +33,13 @@ from cryptography.hazmat.primitives.ciphers.aead import ChaCha20Poly1305
 from cryptography.hazmat.primitives.kdf.hkdf import HKDF
 
 from old_formats import OLD_FORMATS
+from pods.result import is_too_large, report_success
 
 FORMAT = 2
 DUMP_FILE, KEY_FILE = "databases.sql.gz.age", "keys.json.age"
 # The manifest has the second name until the backup is verified.
 MANIFEST, UNVERIFIED = "manifest.json", "unverified.json"
 CHUNK_BYTES, AGE_CHUNK_BYTES, TAG_BYTES = 1 << 20, 1 << 16, 16
-# `check` returns the key file in a termination message.
-MAX_OUTPUT_BYTES = 4096
 # The signature of this text is the authentication key (ADR 13).
 AUTHENTICATION_TEXT = b"backup manifest authentication v1"
 # The undo backups of this many restores are kept, and so are all younger ones.
@@ -200,7 +200,8 @@ def decrypt(source: Any, private_key: Any, backup_format: Any) -> Iterator[bytes
 
 
 def decrypt_keys(key_file: bytes, private_key: Any, backup_format: Any) -> Any:
-    return json.loads(b"".join(decrypt(io.BytesIO(key_file), private_key, backup_format)))
+    content = b"".join(decrypt(io.BytesIO(key_file), private_key, backup_format))
+    return json.loads(gzip.decompress(content) if content.startswith(b"\x1f\x8b") else content)
 
 
 def fingerprint(public_key: Any) -> str:
@@ -281,13 +282,8 @@ def verify_checksums(manifest: Any, names: set[str]) -> int:
     return total
 
 
-def format_releases(manifest: Any) -> str:
-    return ",".join(f"{service}={release}" for service, release in manifest["releases"].items())
-
-
-def format_missing_keys(manifest: Any) -> str:
-    """Returns the optional last field of a result."""
-    return f" {','.join(sorted(manifest['missingKeys']))}" if manifest.get("missingKeys") else ""
+def describe_content(manifest: Any) -> dict[str, Any]:
+    return {"releases": manifest["releases"], "missingKeys": sorted(manifest.get("missingKeys", ()))}
 
 
 def write_encrypted(file: str, source: Any, public_key: Any) -> tuple[str, int]:
@@ -297,10 +293,13 @@ def write_encrypted(file: str, source: Any, public_key: Any) -> tuple[str, int]:
         return checksum(encrypted)
 
 
-def format_check_result(manifest: Any, key_file: bytes) -> str:
-    keys = base64.b64encode(key_file).decode()
-    origin = f"{manifest['createdAt']} {manifest['writer']}"
-    return f"backup {manifest['id']} {format_releases(manifest)} {keys} {origin}{format_missing_keys(manifest)}"
+def build_check_result(manifest: Any, keys: Any, public_key: Any) -> dict[str, Any]:
+    """The keys can fill a termination message, so they are compressed. The operator reads only the current format."""
+    key_file = b"".join(encrypt(io.BytesIO(gzip.compress(serialize_without(keys))), public_key))
+    fields = {
+        name: manifest[name] for name in ("id", "createdAt", "writer", "dumpBytes", "dataBytes") if name in manifest
+    }
+    return {**fields, **describe_content(manifest), "keys": base64.b64encode(key_file).decode()}
 
 
 def read_upload_keys() -> tuple[Any, bytes]:
@@ -380,7 +379,7 @@ def upload() -> None:
         keys["dumpSHA256"] = encrypt_dump(manifest, public_key)
     keys["manifestSHA256"] = manifest_digest(manifest)
     manifest["sha256"][KEY_FILE], _ = write_encrypted(KEY_FILE, io.BytesIO(serialize_without(keys)), public_key)
-    if len(format_check_result(manifest, (work / KEY_FILE).read_bytes())) > MAX_OUTPUT_BYTES:
+    if is_too_large(**build_check_result(manifest, keys, public_key)):
         sys.exit(
             "The encryption keys are too large to restore. Save and remove the oldest retired keys, "
             "or move some services to another MariaDB."
@@ -418,8 +417,7 @@ def verify() -> None:
     size = verify_checksums(manifest, names)
     if unverified in names:
         storage.rename(unverified, f"{backup['id']}/{MANIFEST}")
-    result = f"verified {size} {format_releases(manifest)}{format_missing_keys(manifest)}"
-    Path(os.environ["OUTPUT"]).write_text(result)
+    report_success(sizeBytes=size, **describe_content(manifest))
 
 
 def delete_backup(backup_id: str) -> None:
@@ -612,11 +610,7 @@ def check() -> None:
     private_key = read_private_key()
     with open(os.devnull, "wb") as output:
         manifest, keys = read_backup(private_key, output)
-    # The keys are encrypted again, so that the operator needs only the reader of the current format.
-    key_file = b"".join(encrypt(io.BytesIO(serialize_without(keys)), private_key.public_key()))
-    result, sizes = format_check_result(manifest, key_file), " bytes={dumpBytes},{dataBytes}".format(**manifest)
-    # The keys can fill the termination message.
-    Path(os.environ["OUTPUT"]).write_text(result + sizes if len(result + sizes) <= MAX_OUTPUT_BYTES else result)
+    report_success(**build_check_result(manifest, keys, private_key.public_key()))
 
 
 def download() -> None:

@@ -3,7 +3,7 @@
 $CEPH_CHECK is a JSON object: {fsid, monitors: [address], targets: [{user, pool} or {user, fileSystem}]}. The
 configuration and the keyrings are in Ceph's default paths.
 
-The index in the exit code identifies the target, or the monitor for UNRESOLVABLE. STORE_IN_USE has no index.
+`causes` in check.ts describes each code. `index` identifies the target, or the monitor that does not resolve.
 """
 
 import base64
@@ -21,12 +21,10 @@ from typing import Any, Optional
 import rados
 import rbd
 
-from pods.check_loop import CheckError, run_checks
-from pods.store_owner import STORE_IN_USE, claim_store
+from pods.check_loop import run_checks
+from pods.result import CheckError
+from pods.store_owner import claim_store
 
-# These numbers must match `causes` in check.ts.
-UNREACHABLE, UNRESOLVABLE, KEY_REJECTED, WRONG_CLUSTER, NOT_FOUND, NO_PERMISSION, POOL_FULL, FAILING = range(1, 9)
-KEY_TYPE_UNSUPPORTED = 10
 TIMEOUT_SECONDS = 10
 
 settings = json.loads(os.environ["CEPH_CHECK"])
@@ -42,7 +40,7 @@ def resolve_monitors() -> None:
         try:
             socket.getaddrinfo(host, None)
         except (OSError, UnicodeError) as error:
-            raise CheckError(UNRESOLVABLE, f"Cannot resolve {host}: {error}", index) from error
+            raise CheckError("unresolvable", f"Cannot resolve {host}: {error}", index=index) from error
 
 
 def has_aes256k_key(cluster: rados.Rados, user: str) -> bool:
@@ -70,12 +68,12 @@ def connect(user: str) -> rados.Rados:
             cluster.shutdown()
             if error.errno in (errno.EACCES, errno.EPERM, errno.EIO):
                 raise CheckError(
-                    KEY_TYPE_UNSUPPORTED if is_unsupported else KEY_REJECTED, f"client.{user}: {error}"
+                    "keyTypeUnsupported" if is_unsupported else "keyRejected", f"client.{user}: {error}"
                 ) from error
             errors.append(f"{monitor}: {error}")
         else:
             return cluster
-    raise CheckError(UNREACHABLE, "; ".join(errors))
+    raise CheckError("unreachable", "; ".join(errors))
 
 
 def is_full(cluster: rados.Rados, pool: str) -> bool:
@@ -89,13 +87,12 @@ def claim_pool(ioctx: rados.Ioctx, pool: str) -> None:
     marker, owner = os.environ["OWNER_MARKER"], None
     with suppress(rados.ObjectNotFound):
         owner = ioctx.read(marker).decode()
-    if conflict := claim_store(f"Ceph pool {pool}", owner, lambda own: ioctx.write_full(marker, own.encode())):
-        raise CheckError(STORE_IN_USE, conflict)
+    claim_store(f"Ceph pool {pool}", owner, lambda own: ioctx.write_full(marker, own.encode()))
 
 
 def check_pool(cluster: rados.Rados, pool: str) -> None:
     if is_full(cluster, pool):
-        raise CheckError(POOL_FULL, f"The pool {pool} has the flag 'full'")
+        raise CheckError("poolFull", f"The pool {pool} has the flag 'full'")
     try:
         with cluster.open_ioctx(pool) as ioctx:
             claim_pool(ioctx, pool)
@@ -103,17 +100,17 @@ def check_pool(cluster: rados.Rados, pool: str) -> None:
                 rbd.RBD().create(ioctx, image_name, 4096, old_format=False)
             rbd.RBD().remove(ioctx, image_name)
     except rados.ObjectNotFound as error:
-        raise CheckError(NOT_FOUND, error) from error
+        raise CheckError("notFound", error) from error
     except (rados.PermissionError, rados.PermissionDeniedError, rbd.PermissionError) as error:
-        raise CheckError(NO_PERMISSION, f"{pool}: {error}") from error
+        raise CheckError("noPermission", f"{pool}: {error}") from error
     except (rados.Error, rbd.Error) as error:
-        raise CheckError(FAILING, f"{pool}: {error}") from error
+        raise CheckError("failing", f"{pool}: {error}") from error
 
 
 def run_command(send: Any, prefix: str, **arguments: str) -> Any:
     code, output, message = send(json.dumps({"prefix": prefix, "format": "json", **arguments}), b"")
     if code != 0:
-        cause = NO_PERMISSION if -code in (errno.EACCES, errno.EPERM) else FAILING
+        cause = "noPermission" if -code in (errno.EACCES, errno.EPERM) else "failing"
         raise CheckError(cause, f"ceph {prefix}: {message or os.strerror(-code)}")
     return json.loads(output) if output else None
 
@@ -124,10 +121,10 @@ def check_file_system(cluster: rados.Rados, name: str) -> None:
         each["mdsmap"]["fs_name"]: each["mdsmap"] for each in run_command(cluster.mon_command, "fs dump")["filesystems"]
     }
     if name not in maps:
-        raise CheckError(NOT_FOUND, f"The file systems are {sorted(maps)}")
+        raise CheckError("notFound", f"The file systems are {sorted(maps)}")
     # Without an MDS, each command would block the manager until the MDS returns.
     if not any(mds["state"] == "up:active" and "laggy_since" not in mds for mds in maps[name]["info"].values()):
-        raise CheckError(FAILING, f"The file system {name} has no active MDS")
+        raise CheckError("failing", f"The file system {name} has no active MDS")
 
     def run(prefix: str, **arguments: str) -> Any:
         group = os.environ["OWNER_MARKER"]
@@ -136,8 +133,7 @@ def check_file_system(cluster: rados.Rados, name: str) -> None:
     run("subvolumegroup create")
     own = os.environ["INSTALLATION"]
     for owner in {each["name"] for each in run("subvolume ls")} - {own}:
-        if conflict := claim_store(f"CephFS file system {name}", owner, lambda _: None):
-            raise CheckError(STORE_IN_USE, conflict)
+        claim_store(f"CephFS file system {name}", owner, lambda _: None)
         run("subvolume rm", sub_name=owner)
     # For an existing subvolume, this command writes its attributes again.
     run("subvolume create", sub_name=own)
@@ -148,7 +144,7 @@ def check_target(index: int, target: dict[str, str]) -> None:
         cluster = connect(target["user"])
         try:
             if (fsid := cluster.get_fsid()) != settings["fsid"]:
-                raise CheckError(WRONG_CLUSTER, f"The monitors report the FSID {fsid}")
+                raise CheckError("wrongCluster", f"The monitors report the FSID {fsid}")
             if "pool" in target:
                 check_pool(cluster, target["pool"])
             else:
@@ -156,7 +152,7 @@ def check_target(index: int, target: dict[str, str]) -> None:
         finally:
             cluster.shutdown()
     except CheckError as error:
-        error.index = 0 if error.cause == STORE_IN_USE else index
+        error.params["index"] = index
         raise
 
 

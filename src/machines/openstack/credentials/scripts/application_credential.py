@@ -7,9 +7,9 @@ Usage: application_credential.py grant|revoke
 
 import os
 import sys
-from pathlib import Path
 
 from pods.keystone_client import Keystone, read_file
+from pods.result import report_success
 
 url, name = os.environ["AUTH_URL"], os.environ["CREDENTIAL"]
 keystone = Keystone(url, read_file("/etc/catalog/service-password"), os.environ["SERVICE_USER"], "service")
@@ -20,7 +20,8 @@ ids = {each["name"]: each["id"] for each in keystone.list_all(path)}
 others = [other for other in ids if other != name and other.startswith("openstack-operator-")]
 if sys.argv[1] == "grant":
     keystone.ensure_application_credential(name, read_file("/etc/catalog/secret"))
-    Path("/dev/termination-log").write_text("" if others else "only-credential", encoding="ascii")
+    if not others:
+        report_success(isOnlyCredential=True)
 elif sys.argv[1] == "revoke":
     for other in others:
         keystone.request("DELETE", f"{path}/{ids[other]}")

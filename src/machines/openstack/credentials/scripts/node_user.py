@@ -7,7 +7,6 @@ Usage: node_user.py grant|revoke ROLE...
 
 import os
 import sys
-from pathlib import Path
 
 from keystoneauth1 import exceptions
 
@@ -19,6 +18,7 @@ from pods.keystone_client import (
     create_session,
     read_file,
 )
+from pods.result import report_success
 
 url, service, name = os.environ["AUTH_URL"], os.environ["SERVICE_USER"], os.environ["CREDENTIAL"]
 keystone = Keystone(url, read_file("/etc/catalog/service-password"), service, "service")
@@ -49,7 +49,7 @@ def grant() -> None:
 if sys.argv[1] == "grant":
     grant()
     if not keystone.list_node_users(service, keep=name):
-        Path("/dev/termination-log").write_text("only-credential", encoding="ascii")
+        report_success(isOnlyCredential=True)
 elif sys.argv[1] == "revoke":
     keystone.delete_node_users(service, keep=name)
 else:

@@ -18,8 +18,9 @@ import sys
 import urllib.error
 import urllib.parse
 import urllib.request
-from pathlib import Path
 from typing import Any
+
+from pods.result import report_success
 
 # oslo.messaging uses the same time for its reply and fanout queues.
 QUEUE_EXPIRY_MS = 1_800_000
@@ -88,7 +89,7 @@ if verb in ("grant", "configure"):
             call_api("PUT", endpoint, vhost, user["name"], **permissions)
         print("Configured RabbitMQ user", user["name"])
 if verb == "grant" and not list_other_users():
-    Path("/dev/termination-log").write_text("only-credential", encoding="ascii")
+    report_success(isOnlyCredential=True)
 if verb in ("revoke", "remove", "configure"):
     for other_name in list_other_users():
         call_api("DELETE", "users", other_name)

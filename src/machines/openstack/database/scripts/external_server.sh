@@ -2,7 +2,7 @@
 # Works on an external MariaDB or MySQL server, as the administrative account (ADR 14).
 #
 # Usage: external_server.sh check OWNER USER DATABASE SETTING...
-#          Checks the server repeatedly, and exits with the code of the first problem. Each SETTING must be OFF. USER and
+#          Checks the server repeatedly, and exits to report a new problem. Each SETTING must be OFF. USER and
 #          DATABASE are created and dropped to test the privileges.
 #        external_server.sh create|update OWNER USER DATABASE...
 #          Creates the user and the databases of a service, and sets the password. `update` fails if a database is missing.
@@ -24,7 +24,7 @@ run() {
     --skip-column-names --loose-skip-print-query-on-error "--init-command=SET sql_mode = ''"
 }
 query() { run "$directory/admin.cnf" <<<"$1"; }
-fail() { echo "$2" >&2; exit "$1"; }
+fail() { echo "$1" >&2; exit 1; }
 
 # An underscore in the database name of a grant is a wildcard, unless MySQL's partial_revokes is ON.
 grant() {
@@ -41,25 +41,25 @@ read_marker() {
 }
 mark() { echo "CREATE TABLE \`$1\`.openstack_operator (id INT PRIMARY KEY) COMMENT '$2 by $owner'"; }
 
-# Prints the problem and returns its code. `checkFailures` in kinds/mariadb/external.ts has the meaning of each code.
+# Prints the code of the first problem, and writes its details to $errors. See `describeServerFailure` for the codes.
 check_settings() {
-  local variables version code=20
+  local variables version index=0
   if ! variables=$(query 'SHOW GLOBAL VARIABLES' 2>"$errors"); then
-    cat "$errors" >&2
     case $(grep -aoE -m 1 '^ERROR [0-9]+' "$errors") in
-      *2026) return 11 ;;
+      *2026) echo untrusted ;;
       # Access denied, host not allowed, password expired, account locked, or an unsupported authentication plugin.
-      *1045 | *1698 | *1130 | *1820 | *1862 | *3118 | *4151 | *2059) return 12 ;;
-      *) return 10 ;;
+      *1045 | *1698 | *1130 | *1820 | *1862 | *3118 | *4151 | *2059) echo loginRejected ;;
+      *) echo unreachable ;;
     esac
+    return 1
   fi
   version=$(sed -n 's/^version\t//p' <<<"$variables")
   printf '%s\n' "$([[ $version == *MariaDB* ]] && echo 10.11 || echo 8.4)" "$version" | sort --version-sort --check=quiet ||
-    { echo "The server has version $version." >&2; return 13; }
+    { echo "The server has version $version." >"$errors"; echo tooOld; return 1; }
   for setting; do
     # MariaDB 12 has further values for read_only.
-    if grep -P "^$setting\t(?!OFF$)" <<<"$variables" >&2; then return $code; fi
-    code=$((code + 1))
+    if grep -P "^$setting\t(?!OFF$)" <<<"$variables" >"$errors"; then echo "forbiddenSetting $index"; return 1; fi
+    index=$((index + 1))
   done
 }
 
@@ -70,26 +70,31 @@ check_privileges() {
   query "$cleanup; CREATE USER $account IDENTIFIED BY '$(head -c 24 /dev/urandom | base64)aA1!' REQUIRE SSL;
     CREATE DATABASE \`$1\` CHARACTER SET utf8mb3; $(mark "$1" created)" && grant "$1" && query "$cleanup" && return
   query "$cleanup" 2>/dev/null || true
-  return 14
+  echo noPermission
+  return 1
 }
 
 # The operator reads only the Pod's status, so a new problem is reported by an exit. After the restart, the check keeps
 # running while the problem is unchanged. It therefore notices a repair without waiting for the kubelet's back-off.
 check() {
-  local database=$1 code previous=0 reported
+  local database=$1 problem previous='' reported code index
   shift
-  reported=$(cat /tmp/reported 2>/dev/null || echo 0)
+  reported=$(cat /tmp/reported 2>/dev/null || true)
   rm -f /tmp/passed /tmp/reported
   while true; do
-    check_settings "$@" && { [ -e /tmp/passed ] || check_privileges "$database"; } && code=0 || code=$?
-    if [ $code = 0 ]; then
-      reported=0
+    if problem=$(check_settings "$@" && { [ -e /tmp/passed ] || check_privileges "$database" 2>"$errors"; }); then
+      reported=
       touch /tmp/passed
-    elif [[ $code == "$previous" && $code != "$reported" ]]; then # A single failure can be a failover of the server.
-      echo $code >/tmp/reported
-      exit $code
+    else
+      cat "$errors" >&2
+      if [[ $problem == "$previous" && $problem != "$reported" ]]; then # A single failure can be a failover of the server.
+        echo "$problem" >/tmp/reported
+        read -r code index <<<"$problem"
+        report_result failed "$code" "{\"index\":${index:-0}}" "$(<"$errors")"
+        exit 1
+      fi
     fi
-    previous=$code
+    previous=$problem
     sleep 10
   done
 }
@@ -119,21 +124,24 @@ discard_previous_password() {
 }
 
 create() {
-  local database marker missing=() taken=() identified_by
+  local database marker conflict missing=() taken=() identified_by
   for database; do
     marker=$(read_marker "$database")
     case $marker in
       "created by $owner" | "adopted by $owner") ;;
       missing) missing+=("$database") ;;
       *ed\ by\ ????????-????-????-????-????????????)
-        [[ ,${TAKE_OVER_FROM:-}, == *",${marker##* },"* ]] ||
-          fail 90 "The database $database belongs to the installation ${marker##* }"
+        if [[ ,${TAKE_OVER_FROM:-}, != *",${marker##* },"* ]]; then
+          conflict="The database $database belongs to the installation ${marker##* }"
+          report_result failed storeInUse "{\"owner\":\"${marker##* }\"}" "$conflict"
+          fail "$conflict"
+        fi
         taken+=("$database") ;;
-      *) fail 1 "The database $database already exists on the server of spec.external and was not created for this cloud, so it is left unchanged. Use another server, or another name for the control plane. If operator version 0.2.0 used it, follow docs/installation/upgrade-operator.md first. If the database holds the data of this cloud, run: DROP TABLE IF EXISTS \`$database\`.openstack_operator; $(mark "$database" adopted);" ;;
+      *) fail "The database $database already exists on the server of spec.external and was not created for this cloud, so it is left unchanged. Use another server, or another name for the control plane. If operator version 0.2.0 used it, follow docs/installation/upgrade-operator.md first. If the database holds the data of this cloud, run: DROP TABLE IF EXISTS \`$database\`.openstack_operator; $(mark "$database" adopted);" ;;
     esac
   done
   [[ $action == create || ${#missing[@]} == 0 ]] ||
-    fail 1 "The database ${missing[0]} no longer exists on the server of spec.external. Restore it. To start with an empty database instead, set the annotation openstack.k8s.io/accept-data on the MariaDB to its status.dataID, followed by =empty"
+    fail "The database ${missing[0]} no longer exists on the server of spec.external. Restore it. To start with an empty database instead, set the annotation openstack.k8s.io/accept-data on the MariaDB to its status.dataID, followed by =empty"
   for database in "${taken[@]}"; do query "ALTER TABLE \`$database\`.openstack_operator COMMENT 'adopted by $owner'"; done
 
   # An existing user belongs to this service if it has the service's password, or if a database does.
@@ -141,9 +149,9 @@ create() {
   if ! run /tmp/login.cnf <<<'DO 1' 2>/dev/null; then
     identified_by=$(<"$directory/password.sql")
     if ! query "CREATE USER $account $identified_by" 2>"$errors"; then
-      grep -q '^ERROR 1396' "$errors" || fail 1 "$(<"$errors")"
+      grep -q '^ERROR 1396' "$errors" || fail "$(<"$errors")"
       [ ${#missing[@]} -lt $# ] ||
-        fail 1 "The user $account already exists on the server of spec.external and was not created for this cloud, so it is left unchanged. Drop the user, or use another name for the control plane."
+        fail "The user $account already exists on the server of spec.external and was not created for this cloud, so it is left unchanged. Drop the user, or use another name for the control plane."
       add_password || query "ALTER USER $account $identified_by"
     fi
   fi

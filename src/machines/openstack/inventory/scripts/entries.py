@@ -1,7 +1,7 @@
 """Shared code of the Jobs that apply the inventory $INVENTORY. `requests.ts` defines the file $REQUEST.
 
-A failed entry does not stop the others. `finish` lists the failed entries in the termination message. It exits with 65
-if only a change can fix them, and with 75 if a retry might. A run that changes nothing prints nothing.
+A failed entry does not stop the others. `finish` reports the failed entries, as a rejection if only a change can
+fix them. A run that changes nothing prints nothing.
 """
 
 import contextlib
@@ -10,13 +10,13 @@ import os
 import signal
 import sys
 from collections.abc import Iterator
-from pathlib import Path
 from typing import Any, Optional
 
 from keystoneauth1 import exceptions
 
 from pods.keystone_client import Keystone, read_file
 from pods.paging import list_all
+from pods.result import exit_with_problem
 
 INVENTORY = os.environ["INVENTORY"]
 OWNER_PREFIX = "Managed by OpenStackInventory "
@@ -56,8 +56,9 @@ def finish() -> None:
         lines.pop()
     if omitted := len(problems) - len(lines):
         lines.append(f"the log of the Job lists {omitted} more")
-    Path("/dev/termination-log").write_text("; ".join(lines), encoding="utf-8")
-    sys.exit(65 if all(is_final for _, is_final in problems) else 75)
+    exit_with_problem(
+        "rejected" if all(is_final for _, is_final in problems) else "failed", "badEntry", "; ".join(lines)
+    )
 
 
 def select_one(found: list[Any], marker_key: str) -> Any:

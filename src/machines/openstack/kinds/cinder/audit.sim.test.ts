@@ -5,7 +5,7 @@ import { createCephKeySecrets, testCeph } from '../../../../../test/support/ceph
 import { pinToNode, startComputeCluster } from '../../../../../test/support/compute-cluster.ts';
 import { isReady, namespace } from '../../../../../test/support/test-cluster.ts';
 import { Builtin } from '../../../../kube/object.ts';
-import type { PodBehavior } from '../../../../tools/sandbox/nodes/behavior.ts';
+import { type PodBehavior, passWith } from '../../../../tools/sandbox/nodes/behavior.ts';
 import { Annotation } from '../../operator.ts';
 
 async function startCloud(virtType: string) {
@@ -46,7 +46,12 @@ it('audits the volumes with the result of the audit of Nova for the same restore
   await cloud.apply('OpenStackBackup', 'b', backupSpec);
   await cloud.waitFor(() => isReady(cloud.cr('OpenStackBackup', 'b')));
 
-  const repair = cloud.overrideNova({ terminationMessage: 'audit moved:volume!=2 volumes=0123abcd,4567cdef' });
+  const repair = cloud.overrideNova(
+    passWith({
+      differences: [{ difference: 'moved', type: 'volume', count: 2, dangerous: true }],
+      volumes: ['0123abcd', '4567cdef'],
+    }),
+  );
   await cloud.apply('OpenStackRestore', 'r', { controlPlaneRef: 'c', backupRef: 'b', privateKeySecretName: 'keys' });
   await confirmRestore(cloud.admin, cloud.typeOf('OpenStackRestore'), { namespace, name: 'r' });
   await cloud.waitFor(() => isReady(cloud.cr('OpenStackRestore', 'r')));

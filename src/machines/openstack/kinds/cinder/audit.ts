@@ -1,7 +1,7 @@
 import type { RenderContext } from '../../../engine/render-context.ts';
 import type { StoredResource } from '../../../engine/status/stored-status.ts';
 import { relatedServiceImage } from '../../pods/images.ts';
-import { readAuditOutput, type AuditOptions } from '../../service/audit.ts';
+import { readAuditResult, type AuditOptions } from '../../service/audit.ts';
 import { configFileMounts } from '../../pods/service-container.ts';
 import { backendSection, cinderConfigPath } from './config.ts';
 import type { CinderSpec } from './spec.ts';
@@ -25,10 +25,7 @@ function listNovas({ cr, lookup }: Scope): StoredResource[] {
 
 /** Returns the ID prefixes of the volumes that differ in Nova's audit, or `unknown` without a complete result. */
 function readNovaVolumes(scope: Scope): string {
-  const lists = listNovas(scope).flatMap((nova) => {
-    const output = readAuditOutput(nova, scope.checkpoint);
-    return output === undefined ? 'unknown' : (output.split(' volumes=')[1] ?? []);
-  });
+  const lists = listNovas(scope).flatMap((nova) => readAuditResult(scope, nova)?.volumes ?? 'unknown');
   return lists.includes('unknown') ? 'unknown' : lists.join(',');
 }
 

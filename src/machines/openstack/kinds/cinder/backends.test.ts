@@ -12,6 +12,7 @@ import { Builtin, type KubeObject } from '../../../../kube/object.ts';
 import { Label } from '../../../engine/annotations.ts';
 import { Annotation } from '../../operator.ts';
 import { extraConfigConditionType } from '../../service/config-check.ts';
+import { passWith } from '../../../../tools/sandbox/nodes/behavior.ts';
 
 const [hdd, ssd] = ['hdd', 'ssd'].map((name) => ({ name, pool: name }));
 const spec = { ceph: testCeph, backends: [hdd, ssd] };
@@ -117,7 +118,10 @@ it('recreates a deleted Deployment while Ceph rejects a new key', async () => {
 it('warns about an option in the section of a backend that does not exist', async () => {
   const { world, apply, cinder, readSecret, startOperator, waitFor } = await createCloud();
   await startOperator();
-  world.overridePodBehavior((pod) => componentOf(pod) === 'config-check', { terminationMessage: 'unknown 1 1' });
+  world.overridePodBehavior(
+    (pod) => componentOf(pod) === 'config-check',
+    passWith({ total: 1, unknown: [{ index: 1 }] }),
+  );
   const option = { file: 'cinder.conf', key: 'rbd_max_clone_depth', value: '3' };
   const extraConfig = ['rbd-ssd', 'rbd-sdd'].map((section) => ({ ...option, section }));
   await apply('Cinder', 'cinder', { ...spec, extraConfig });

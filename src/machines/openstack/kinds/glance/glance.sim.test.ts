@@ -11,6 +11,7 @@ import {
 import { Builtin, type KubeObject } from '../../../../kube/object.ts';
 import { Label } from '../../../engine/annotations.ts';
 import { Annotation } from '../../operator.ts';
+import { failWith } from '../../../../tools/sandbox/nodes/behavior.ts';
 
 const s3 = { endpoint: 'https://s3.example.org', bucket: 'images', secretName: 's3' };
 const stringData = { accessKeyID: 'key-id', secretAccessKey: 'hidden/key' };
@@ -42,11 +43,11 @@ async function startFixture() {
     readConfig: () => cluster.readSecret('glance-config', 'glance-api.conf'),
     apiVariable: (name: string) =>
       api()?.spec?.template.spec?.containers[0]?.env?.find((each) => each.name === name)?.value,
-    failCheck: (exitCode: number) =>
+    failCheck: (code: string) =>
       cluster.world.overridePodBehavior((pod) => pod.metadata.labels?.[Label.component] === 's3-check', {
         crash: true,
         neverReady: true,
-        exitCode,
+        ...failWith(code),
       }),
   };
 }
@@ -84,11 +85,16 @@ describe('Glance on S3', () => {
   });
 
   it.each([
-    { exitCode: 10, wrong: { endpoint: 'https://s4.example.org' }, reason: 'S3Unreachable', field: 'spec.s3.endpoint' },
-    { exitCode: 50, wrong: { bucket: 'misspelt' }, reason: 'S3BucketNotFound', field: 'spec.s3.bucket' },
-  ])('names $field, starts no API Pod, and accepts a correction', async ({ exitCode, wrong, reason, field }) => {
+    {
+      code: 'unreachable',
+      wrong: { endpoint: 'https://s4.example.org' },
+      reason: 'S3Unreachable',
+      field: 'spec.s3.endpoint',
+    },
+    { code: 'noBucket', wrong: { bucket: 'misspelt' }, reason: 'S3BucketNotFound', field: 'spec.s3.bucket' },
+  ])('names $field, starts no API Pod, and accepts a correction', async ({ code, wrong, reason, field }) => {
     const { apply, deploy, failCheck, waitForReason, ready, api } = await startFixture();
-    const repair = failCheck(exitCode);
+    const repair = failCheck(code);
     await apply({ s3: { ...s3, ...wrong } });
     await waitForReason(reason);
     expect(ready()?.message).toContain(field);
@@ -102,7 +108,7 @@ describe('Glance on S3', () => {
     const { cluster, deploy, failCheck, waitForReason, waitUntilReady, ready, api, readConfig } = await startFixture();
     await deploy({ s3 });
     const generation = api()?.metadata.generation;
-    const repair = failCheck(30);
+    const repair = failCheck('keyRejected');
     await cluster.admin.mergePatch(Builtin.Secret, { namespace, name: 's3' }, { stringData: { accessKeyID: 'new' } });
     await waitForReason('S3KeyRejected');
     expect(ready()?.message).toContain('spec.s3.secretName');
@@ -127,7 +133,7 @@ describe('Glance on S3', () => {
       mountsCA('glance-api'),
     ];
     for (const hasCA of [true, false]) {
-      const repair = failCheck(20);
+      const repair = failCheck('untrusted');
       const data = { 'ca.crt': hasCA ? btoa(ca) : null };
       await cluster.admin.mergePatch(Builtin.Secret, { namespace, name: 's3' }, { data });
       await waitForReason('S3CertificateInvalid');
@@ -202,7 +208,11 @@ describe('the egress policy', () => {
     await createCephKeySecrets(cluster.admin, namespace);
     await deploy(withMonitor(13_300));
     const isCheck = ({ metadata }: KubeObject) => metadata.labels?.[Label.component] === 'ceph-check';
-    const repair = cluster.world.overridePodBehavior(isCheck, { crash: true, neverReady: true, exitCode: 10 });
+    const repair = cluster.world.overridePodBehavior(isCheck, {
+      crash: true,
+      neverReady: true,
+      ...failWith('unreachable'),
+    });
     await apply(withMonitor(23_300));
     await waitForReason('CephUnreachable');
     await waitFor(() => JSON.stringify(storeRules()).includes('23300'));

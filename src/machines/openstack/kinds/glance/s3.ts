@@ -133,38 +133,38 @@ export function s3ClientEnv(scope: Scope, caFiles = acceptedCAFiles(scope)): Non
   };
 }
 
-/** Maps the tens digit of an exit code of `check_s3.py` to a status reason and message. */
-const causes: Readonly<Record<number, (s3: S3Spec) => CheckFailure>> = {
-  1: ({ endpoint }) => ({
+/** Maps each code of `check_s3.py` to a status reason and message. */
+const causes: Readonly<Record<string, (s3: S3Spec) => CheckFailure>> = {
+  unreachable: ({ endpoint }) => ({
     reason: 'S3Unreachable',
     isTransient: true,
     message: `No S3 server responds at ${endpoint}. Check spec.s3.endpoint, the server and the network path from the Pods`,
   }),
-  2: ({ endpoint, secretName }) => ({
+  untrusted: ({ endpoint, secretName }) => ({
     reason: 'S3CertificateInvalid',
     message: `The TLS connection to ${endpoint} cannot be verified. Correct spec.s3.endpoint, or store the CA of the server in the CA bundle or in the key 'ca.crt' of Secret/${secretName}`,
   }),
-  3: ({ secretName }) => ({
+  keyRejected: ({ secretName }) => ({
     reason: 'S3KeyRejected',
     message: `The S3 server rejects the key in Secret/${secretName} (spec.s3.secretName). Correct accessKeyID and secretAccessKey`,
   }),
-  4: ({ secretName }) => ({
+  keyUnusable: ({ secretName }) => ({
     reason: 'S3KeyRejected',
     message: `The key in Secret/${secretName} (spec.s3.secretName) contains a character that Glance cannot store in a URL. Use a key with only letters, digits and the characters + / = . _ -`,
   }),
-  5: ({ bucket }) => ({
+  noBucket: ({ bucket }) => ({
     reason: 'S3BucketNotFound',
     message: `The S3 bucket ${bucket} does not exist. Create the bucket, or correct spec.s3.bucket`,
   }),
-  6: ({ region }) => ({
+  wrongRegion: ({ region }) => ({
     reason: 'S3RegionMismatch',
     message: `The S3 bucket is not in the region ${region}. Correct spec.s3.region and spec.s3.endpoint`,
   }),
-  7: ({ bucket, secretName }) => ({
+  noPermission: ({ bucket, secretName }) => ({
     reason: 'S3PermissionDenied',
     message: `The key in Secret/${secretName} cannot list, write, read and delete objects in the bucket ${bucket}. Grant these permissions, or correct spec.s3.bucket`,
   }),
-  8: ({ bucket }) => ({
+  failing: ({ bucket }) => ({
     reason: 'S3WriteFailed',
     isTransient: true,
     message: `The S3 server responds, but cannot store an object in the bucket ${bucket} (spec.s3.bucket). Check the quota of the bucket and the health of the server`,
@@ -196,5 +196,7 @@ export const glanceS3 = defineStorageCheck<GlanceSpec>({
     const keys = [...Object.values(keysById), 'ca.crt'].map((key) => s3 && secretDigest(scope, secretRef(s3, key)));
     return scope.digest(JSON.stringify([checkEnv(scope), keys]));
   },
-  describeExitCode: ({ s3 }, exitCode) => s3 && causes[exitCode / 10]?.(s3),
+  problems: Object.fromEntries(
+    Object.entries(causes).map(([code, describe]) => [code, ({ s3 }: GlanceSpec) => s3 && describe(s3)]),
+  ),
 });

@@ -6,7 +6,7 @@
 
 import type { ConditionInput } from '../../../engine/kind.ts';
 import type { FileTemplates, ManagedResource, ResourceObservation } from '../../../engine/managed-resource.ts';
-import { cachedPerContext, type RenderContext } from '../../../engine/render-context.ts';
+import { type RenderContext } from '../../../engine/render-context.ts';
 import type { SecretTemplate, SecretValueRef } from '../../../engine/secret-template.ts';
 import { ownServiceUrl } from '../../clients/api.ts';
 import { configSourceDigest } from '../../config/config-secret.ts';
@@ -24,9 +24,10 @@ import { deploymentResource } from '../../../resources/workloads/workload.ts';
 import { apiCABundleEnv } from '../../tls/api-tls.ts';
 import { waitingFor, withGates, observeResource } from '../../../engine/gate.ts';
 import { pythonProgram } from '../../../engine/asset.ts';
+import { failureResult } from '../../../resources/pods/result.ts';
 
-/** Maps the tens digit of an exit code of `check_identity.py` to the cause of the failure. */
-const causes = { 1: 'unreachable', 2: 'rejected', 3: 'misconfigured', 4: 'mappingFailed', 5: 'degraded' } as const;
+/** The codes of `check_identity.py`. */
+const causes = ['unreachable', 'rejected', 'misconfigured', 'mappingFailed', 'degraded'] as const;
 
 type Problem = Pick<ResourceObservation, 'reason' | 'message'>;
 
@@ -49,11 +50,7 @@ export interface IdentityCheck<Spec> {
   /** Returns the condition to report while the setup of the server is incomplete. The check waits for the setup. */
   readonly findPendingSetup?: (scope: RenderContext<Spec>) => Omit<ConditionInput, 'type'> | undefined;
   /** Returns the condition reason and message for a failure of the directory or provider at `index` in `sources`. */
-  readonly describeProblem: (
-    spec: Spec,
-    cause: (typeof causes)[keyof typeof causes],
-    index: number,
-  ) => Problem | undefined;
+  readonly describeProblem: (spec: Spec, cause: (typeof causes)[number], index: number) => Problem | undefined;
 }
 
 type CheckSpec = BaseServiceSpec & KeystoneSpec;
@@ -104,6 +101,7 @@ function defineCheck<Spec extends CheckSpec>(check: IdentityCheck<Spec>) {
     strategy: 'Recreate',
     image: (scope) => imageFor(scope, 'keystone'),
     isAuxiliary: true,
+    isUnrecorded: true,
     config: (scope) => {
       const password = secretDigest(scope, { ...passwordRef(scope), providedBy: 'user' });
       return scope.digest(JSON.stringify([configSourceDigest(scope, files), password, getDatabaseInstanceID(scope)]));
@@ -129,8 +127,7 @@ function defineCheck<Spec extends CheckSpec>(check: IdentityCheck<Spec>) {
       });
     },
   });
-  // Exclude the check from the upgrade and from the checkpoint, by dropping `desiredImage` and `checkpointPatch`. A
-  // check that fails because an external server is down must not delay an upgrade of Keystone.
+  // Without `desiredImage`, a check that fails because an external server is down does not delay an upgrade of Keystone.
   const { desiredImage: _, ...workload } = optionalWorkload(
     withGates(
       deployment,
@@ -138,20 +135,16 @@ function defineCheck<Spec extends CheckSpec>(check: IdentityCheck<Spec>) {
     ),
     isEnabled,
   );
-  const observe = cachedPerContext((scope: RenderContext<Spec>): ResourceObservation => {
-    const { checkpointPatch: __, ...observation } = observeResource(scope, workload);
-    return { ...observation, nonBlocking: true, isUnneeded: true };
-  });
   const condition = (scope: RenderContext<Spec>): ConditionInput | undefined => {
     const state =
       check.findPendingSetup?.(scope) ??
-      (isEnabled(scope.cr.spec) ? assessCheck(scope, check, id, observe(scope)) : undefined);
+      (isEnabled(scope.cr.spec) ? assessCheck(scope, check, id, observeResource(scope, workload)) : undefined);
     return state && { type: check.conditionType, ...state };
   };
-  return { files, condition, resource: { ...workload, observe } };
+  return { files, condition, resource: { ...workload, isBackground: true as const } };
 }
 
-/** Derives the condition of a check from its Deployment and its Pod's exit code. */
+/** Derives the condition of a check from its Deployment and its Pod's result. */
 function assessCheck<Spec>(
   scope: RenderContext<Spec>,
   check: IdentityCheck<Spec>,
@@ -162,15 +155,14 @@ function assessCheck<Spec>(
   if (action !== undefined)
     return { ...unknown, message: 'The check starts when the Keystone API runs with the current settings' };
   if (health === 'ready') return { status: 'True', reason: 'Available', message: check.availableMessage };
-  // Read the cause from the container's last exit code, because the script reports each new problem by exiting. Do not
+  // Read the cause from the container's last result, because the script reports each new problem by exiting. Do not
   // use `findPodFailure`, which would ignore that exit if a busy kubelet is slow to mark the Pod as unready.
   const pod = listComponentPods(scope, id).find((each) => each.status?.phase === 'Running' && !isPodTerminating(each));
-  const { state, lastState } = pod?.status?.containerStatuses?.find(({ name }) => name === id) ?? {};
-  const { exitCode = 0, message: log } = state?.terminated ?? lastState?.terminated ?? {};
-  const [, cause] = Object.entries(causes).find(([code]) => Number(code) === Math.floor(exitCode / 10)) ?? [];
-  const problem = cause && check.describeProblem(scope.cr.spec, cause, exitCode % 10);
+  const result = failureResult.ofContainer(pod, id);
+  const cause = causes.find((code) => code === result?.code);
+  const problem = result && cause && check.describeProblem(scope.cr.spec, cause, result.params.index);
   if (problem === undefined) return { ...unknown, message };
   const status = cause === 'degraded' ? 'True' : 'False';
-  const detail = log?.trim().split('\n').at(-1);
+  const detail = result?.message.split('\n').at(-1);
   return { status, ...problem, ...(detail && { message: `${problem.message}. Details: ${detail}` }) };
 }

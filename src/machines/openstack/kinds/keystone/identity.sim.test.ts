@@ -14,7 +14,7 @@ import {
 } from '../../../../../test/support/test-cluster.ts';
 import { listOutages } from '../../../../../test/support/runs.ts';
 import { Builtin } from '../../../../kube/object.ts';
-import type { PodBehavior } from '../../../../tools/sandbox/nodes/behavior.ts';
+import { type PodBehavior, failWith } from '../../../../tools/sandbox/nodes/behavior.ts';
 import { Label } from '../../../engine/annotations.ts';
 
 const lab = { ...testDirectory, domain: 'lab', urls: ['ldap://lab.example.org'] };
@@ -72,18 +72,22 @@ describe('LDAP and OpenID Connect', () => {
     const { deploy, overridePods, waitForReason, condition, cluster } = await startFixture();
     await deploy(bothSources);
     const readySince = condition('Ready')?.lastTransitionTime;
-    for (const [id, exitCode, reason, subject] of [
-      ['ldap', 11, 'LDAPUnreachable', 'ldap://lab.example.org'],
-      ['ldap', 20, 'LDAPBindRejected', 'Secret/identity'],
-      ['ldap', 31, 'LDAPSearchFailed', 'spec.ldap[1].users'],
-      ['ldap', 40, 'IdentityMappingFailed', 'spec.ldap[0].mapping'],
-      ['oidc', 10, 'OIDCUnreachable', testProvider.issuer],
-      ['oidc', 20, 'OIDCClientRejected', 'Secret/identity'],
-      ['oidc', 30, 'OIDCIssuerInvalid', 'spec.oidc.issuer'],
+    for (const [id, code, index, reason, subject] of [
+      ['ldap', 'unreachable', 1, 'LDAPUnreachable', 'ldap://lab.example.org'],
+      ['ldap', 'rejected', 0, 'LDAPBindRejected', 'Secret/identity'],
+      ['ldap', 'misconfigured', 1, 'LDAPSearchFailed', 'spec.ldap[1].users'],
+      ['ldap', 'mappingFailed', 0, 'IdentityMappingFailed', 'spec.ldap[0].mapping'],
+      ['oidc', 'unreachable', 0, 'OIDCUnreachable', testProvider.issuer],
+      ['oidc', 'rejected', 0, 'OIDCClientRejected', 'Secret/identity'],
+      ['oidc', 'misconfigured', 0, 'OIDCIssuerInvalid', 'spec.oidc.issuer'],
     ] as const) {
       const type = `${id.toUpperCase()}Available`;
       const log = `No luck with ${identitySecretData.bindPassword} today`;
-      const repair = overridePods(`${id}-check`, { crash: true, neverReady: true, exitCode, log });
+      const repair = overridePods(`${id}-check`, {
+        crash: true,
+        neverReady: true,
+        ...failWith(code, { params: { index }, message: log }),
+      });
       await waitForReason(type, reason);
       expect(condition(type)).toMatchObject({ status: 'False', message: expect.stringContaining(subject) });
       expect(condition(type)?.message).toContain('No luck with *** today');
@@ -97,7 +101,11 @@ describe('LDAP and OpenID Connect', () => {
   it('name an unreachable server of a directory that is still available', async () => {
     const { deploy, overridePods, waitForReason, condition } = await startFixture();
     await deploy(bothSources);
-    overridePods('ldap-check', { crash: true, neverReady: true, exitCode: 50, log: 'ldap://first: Timed out' });
+    overridePods('ldap-check', {
+      crash: true,
+      neverReady: true,
+      ...failWith('degraded', { message: 'ldap://first: Timed out' }),
+    });
     await waitForReason('LDAPAvailable', 'LDAPServerUnreachable');
     expect(condition('LDAPAvailable')).toMatchObject({ status: 'True', message: expect.stringContaining('//first') });
   });
@@ -138,7 +146,7 @@ describe('LDAP and OpenID Connect', () => {
       deployment(id)?.spec?.template.spec?.containers.map(({ image }) => /[^/]*:[0-9.]+/.exec(image ?? '')?.[0]);
     await deploy({ ...bothSources, release: '2025.1' });
     expect(images('api')).toEqual(['keystone:2025.1', 'keystone:2025.1']);
-    overridePods('ldap-check', { crash: true, neverReady: true, exitCode: 10 });
+    overridePods('ldap-check', { crash: true, neverReady: true, ...failWith('unreachable') });
     await apply({ ...bothSources, release: '2026.1' });
     await waitForReason('Ready', 'Ready');
     await waitForReason('OIDCAvailable', 'Available');

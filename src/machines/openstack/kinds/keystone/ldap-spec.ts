@@ -153,10 +153,6 @@ const ldapDomain = z
     ),
   );
 
-/**
- * The field `spec.ldap`. The maximum length must not exceed ten, because the LDAP check reports the index of a failing
- * entry in one digit of its exit code.
- */
 export const ldapField = z
   .array(ldapDomain)
   .max(8)

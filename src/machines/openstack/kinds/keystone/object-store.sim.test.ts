@@ -9,7 +9,7 @@ import {
 } from '../../../../../test/support/test-cluster.ts';
 import { runCli } from '../../../../tools/cli/run.ts';
 import { Builtin } from '../../../../kube/object.ts';
-import type { PodBehavior } from '../../../../tools/sandbox/nodes/behavior.ts';
+import { type PodBehavior, failWith } from '../../../../tools/sandbox/nodes/behavior.ts';
 import { Label } from '../../../engine/annotations.ts';
 
 const objectStore = { publicURL: 'https://rgw.example.org', internalURL: 'http://rgw.ceph.svc:8080' };
@@ -84,7 +84,7 @@ describe('the object store', () => {
       expect(isReady(keystone())).toBe(true);
     };
     const repairJob = overridePods('object-store', { exitCode: 1 });
-    const repairCheck = overridePods('object-store-check', { crash: true, neverReady: true, exitCode: 20 });
+    const repairCheck = overridePods('object-store-check', { crash: true, neverReady: true, ...failWith('rejected') });
     await apply({ objectStore });
     await waitFor(() => condition() !== undefined && isReady(keystone()));
     await expectProblem('SecretNotFound', 'spec.objectStore.secretName');

@@ -22,7 +22,7 @@ import { isGate } from '../../../../../test/support/tier.ts';
 import { Builtin, type KubeObject } from '../../../../kube/object.ts';
 import { Label } from '../../../engine/annotations.ts';
 import { Annotation } from '../../operator.ts';
-import { storeInUseExitCode } from '../../clients/store-owner.ts';
+import { failWith } from '../../../../tools/sandbox/nodes/behavior.ts';
 
 const external = { host: 'db.example.org', port: 3316, user: 'admin', secretName: 'db', caSecretName: 'db' };
 const [firstCA, secondCA] = [(await createTestCa()).certificate, (await createTestCa()).certificate];
@@ -54,11 +54,11 @@ async function start(resources: readonly ResourceManifest[]) {
       launchedCommand(get(Builtin.Job, name)?.spec?.template.spec?.containers[0]).slice(4),
     apiGeneration: () => get(Builtin.Deployment, 'keystone-api')?.metadata.generation,
     setSecret: (values: object) => admin.mergePatch(Builtin.Secret, { namespace, name: 'db' }, { stringData: values }),
-    failCheck: (exitCode: number) =>
+    failCheck: (code: string, index = 0) =>
       world.overridePodBehavior(({ metadata }) => metadata.labels?.[Label.component] === 'check', {
         crash: true,
         neverReady: true,
-        exitCode,
+        ...failWith(code, { params: { index } }),
       }),
     accept: (as: string) => {
       const annotations = { [Annotation.acceptData]: `${cr('MariaDB', 'mariadb')?.status?.dataID}=${as}` };
@@ -100,21 +100,26 @@ describe('A MariaDB with an external server', () => {
   });
 
   it.each([
-    { exitCode: 10, reason: 'DatabaseUnreachable', mentions: 'spec.external.host' },
-    { exitCode: 11, reason: 'DatabaseTLSFailed', mentions: 'spec.external.caSecretName' },
-    { exitCode: 12, reason: 'DatabaseLoginRejected', mentions: 'spec.external.secretName' },
-    { exitCode: 14, reason: 'DatabasePermissionDenied', mentions: 'spec.external.user' },
-    { exitCode: 20, reason: 'DatabaseUnsuitable', mentions: 'read_only' },
-    { exitCode: 21, reason: 'DatabaseUnsuitable', mentions: 'sql_require_primary_key' },
-  ])('reports the exit code $exitCode as $reason, and starts no Job', async ({ exitCode, reason, mentions }) => {
+    { code: 'unreachable', available: 'False', reason: 'DatabaseUnreachable', mentions: 'spec.external.host' },
+    { code: 'untrusted', available: 'False', reason: 'DatabaseTLSFailed', mentions: 'spec.external.caSecretName' },
+    { code: 'loginRejected', available: 'True', reason: 'DatabaseLoginRejected', mentions: 'spec.external.secretName' },
+    { code: 'noPermission', available: 'True', reason: 'DatabasePermissionDenied', mentions: 'spec.external.user' },
+    { code: 'forbiddenSetting', available: 'False', reason: 'DatabaseUnsuitable', mentions: 'read_only' },
+    {
+      code: 'forbiddenSetting',
+      index: 1,
+      available: 'True',
+      reason: 'DatabaseUnsuitable',
+      mentions: 'sql_require_primary_key',
+    },
+  ])('reports the code $code as $reason, and starts no Job', async ({ code, index, available, reason, mentions }) => {
     const { apply, clock, cr, get, failCheck, setSecret, untilReason, until } = await start(externalStack);
-    const repair = failCheck(exitCode);
+    const repair = failCheck(code, index);
     await setSecret({ password: 'other' });
     expect(await untilReason('MariaDB', 'mariadb', reason)).toContain(mentions);
     await apply('Placement', 'placement');
     await clock.advance(120_000);
     expect(get(Builtin.Job, 'placement-db-create')).toBeUndefined();
-    const available = [10, 11, 20].includes(exitCode) ? 'False' : 'True';
     expect(conditionOf(cr('Keystone', 'keystone'), 'Available')?.status).toBe(available);
     repair();
     await until(() => isReady(cr('Placement', 'placement')));
@@ -122,7 +127,7 @@ describe('A MariaDB with an external server', () => {
 
   it('is not Available before its first check has passed', async () => {
     const { apply, cr, failCheck, untilReason } = await start(externalStack);
-    failCheck(12);
+    failCheck('loginRejected');
     await apply('MariaDB', 'other', { external });
     await untilReason('MariaDB', 'other', 'DatabaseLoginRejected');
     expect(conditionOf(cr('MariaDB', 'other'), 'Available')?.status).toBe('False');
@@ -130,7 +135,7 @@ describe('A MariaDB with an external server', () => {
 
   it('gives the services a new CA only after it has passed the check', async () => {
     const { clock, cr, failCheck, setSecret, untilReason, until, readFile, apiGeneration } = await start(externalStack);
-    const [generation = 0, repair] = [apiGeneration(), failCheck(11)];
+    const [generation = 0, repair] = [apiGeneration(), failCheck('untrusted')];
     await setSecret({ 'ca.crt': secondCA });
     await untilReason('MariaDB', 'mariadb', 'DatabaseTLSFailed');
     await clock.advance(120_000);
@@ -152,7 +157,7 @@ describe('A MariaDB with an external server', () => {
     expect(cloud.apiGeneration()).toBe(generation);
     const disown = cloud.world.overridePodBehavior(({ metadata }) => metadata.name.includes('db-create'), {
       crash: true,
-      exitCode: storeInUseExitCode,
+      ...failWith('storeInUse'),
     });
     await cloud.accept('restored');
     await cloud.untilReason('Keystone', 'keystone', 'StoreInUse');

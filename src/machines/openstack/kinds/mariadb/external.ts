@@ -31,10 +31,12 @@ import {
   type PodScheduling,
 } from '../../../resources/pods/pod-spec.ts';
 import { findUnsettled } from '../../../resources/unsettled.ts';
-import { diagnoseExitCode, type CheckFailure } from '../../../resources/workloads/check-failure.ts';
+import { diagnoseCheck, type CheckFailure } from '../../../resources/workloads/check-failure.ts';
 import { deploymentResource } from '../../../resources/workloads/workload.ts';
 import { CertificateSecretID } from '../../tls/certificate-secrets.ts';
 import { observeResource } from '../../../engine/gate.ts';
+import { selectByCode, type Failure } from '../../../resources/pods/result.ts';
+import { applyReport } from '../../../engine/report.ts';
 
 interface ExternalSpec extends ImageSpec, PodScheduling {
   readonly external?: ExternalServer | undefined;
@@ -112,10 +114,6 @@ const forbiddenSettings = Object.entries({
   innodb_snapshot_isolation: 'concurrent updates would fail with an error that OpenStack does not retry',
 });
 
-/** Exit codes of the check. The codes of `forbiddenSettings` start with that of `read_only`. */
-const exitCodes = { unreachable: 10, tls: 11, readOnly: 20 };
-const outageExitCodes = [exitCodes.unreachable, exitCodes.readOnly];
-
 /** Returns the command that checks the server of the MariaDB `name`. Its test user and database are unique to `owner`. */
 export function checkCommand(name: string, owner: string): string[] {
   const user = `check_${owner}`;
@@ -123,38 +121,41 @@ export function checkCommand(name: string, owner: string): string[] {
   return externalServerCommand('check', owner, user, qualifiedDatabaseName(name, user), ...settings);
 }
 
-/** Maps the exit codes of `external_server.sh check` to status reasons and messages. */
-export function checkFailures({ host, port, user, secretName, caSecretName }: ExternalServer) {
+/** Returns the status for a result of `external_server.sh check`. */
+export function describeServerFailure(
+  { host, port, user, secretName, caSecretName }: ExternalServer,
+  { code, params }: Pick<Failure, 'code' | 'params'>,
+): CheckFailure | undefined {
+  const [setting, cause] = forbiddenSettings[params.index] ?? [];
   const server = `database server at ${host}:${port}`;
-  const failures: Record<number, CheckFailure> = {
-    [exitCodes.unreachable]: {
+  const failures: Record<string, CheckFailure> = {
+    unreachable: {
       reason: 'DatabaseUnreachable',
       message: `No ${server} responds. Check spec.external.host, spec.external.port and the network path from the Pods`,
       isTransient: true,
     },
-    [exitCodes.tls]: {
+    untrusted: {
       reason: 'DatabaseTLSFailed',
       message: `The ${server} does not offer TLS with a trusted certificate. The certificate must contain spec.external.host, and its CA must be in Secret/${caSecretName} (spec.external.caSecretName)`,
     },
-    12: {
+    loginRejected: {
       reason: 'DatabaseLoginRejected',
       message: `The ${server} rejects the login of ${user}. Check spec.external.user and the password in Secret/${secretName} (spec.external.secretName), and that the account may connect from the Pods`,
     },
-    13: {
+    tooOld: {
       reason: 'DatabaseUnsuitable',
       message: `The ${server} (spec.external.host) is too old. Use MariaDB 10.11 or later, or MySQL 8.4 or later`,
     },
-    14: {
+    noPermission: {
       reason: 'DatabasePermissionDenied',
       message: `The account ${user} (spec.external.user) cannot create a database and its user on the ${server}. Grant it CREATE USER, and ALL PRIVILEGES with GRANT OPTION on the databases of this cloud`,
     },
-  };
-  for (const [index, [setting, cause]] of forbiddenSettings.entries())
-    failures[exitCodes.readOnly + index] = {
+    forbiddenSetting: {
       reason: 'DatabaseUnsuitable',
       message: `The ${server} (spec.external.host) has the setting ${setting} enabled. Set it to OFF, because ${cause}`,
-    };
-  return failures;
+    },
+  };
+  return selectByCode(failures, code);
 }
 
 /** Returns the part of the data ID that identifies this resource. It is retained with the checkpoint. */
@@ -208,15 +209,16 @@ export function defineExternalServer<Spec extends ExternalSpec>(config: ManagedR
     if (hasPassed(scope)) return verifyAddress(scope, external, observation);
     if (observation.health === 'ready') return observation;
     const { dataID } = scope.checkpoint;
-    const describe = (code: number): CheckFailure | undefined => {
-      const failure = checkFailures(external)[code];
+    const describe = (result: Failure): CheckFailure | undefined => {
+      const [failure, { code, params }] = [describeServerFailure(external, result), result];
+      const isReadOnly = code === 'forbiddenSetting' && forbiddenSettings[params.index]?.[0] === 'read_only';
       // The services use neither the administrative account nor an address or CA that has not passed the check.
-      const affectsServices = code === exitCodes.tls ? isCAInUse(scope) : outageExitCodes.includes(code);
+      const affectsServices = code === 'untrusted' ? isCAInUse(scope) : code === 'unreachable' || isReadOnly;
       const isDown = affectsServices && dataID !== undefined && isDataIDOfServer(dataID, external);
       return failure && { ...failure, ...(isDown && { available: false }) };
     };
-    const failure = observation.health === 'progressing' ? diagnoseExitCode(scope, checkId, describe) : undefined;
-    return { ...observation, ...failure, ...(dataID === undefined && { available: false }) };
+    const failure = observation.health === 'progressing' ? diagnoseCheck(scope, checkId, describe) : undefined;
+    return { ...applyReport(observation, failure), ...(dataID === undefined && { available: false }) };
   };
 
   /** Returns true if the services have the CA bundle that the check uses. */

@@ -16,19 +16,20 @@ import { checkpointPatchForAcceptedData, databaseJobMutex, verifyDatabaseDataID 
 import { withRelaxedPythonGc } from '../../pods/service-container.ts';
 import { getLiveJob, jobResource } from '../../../resources/jobs/job.ts';
 import type { ContainerOptions } from '../../../resources/pods/pod-spec.ts';
-import { listComponentPods, terminationMessage } from '../../../resources/pods/pods.ts';
 import type { ConditionInput } from '../../../engine/kind.ts';
-import { jobOutputPatterns } from '../../job-outputs.ts';
 import { Annotation } from '../../operator.ts';
 import { auditConditionType } from '../../service/audit.ts';
 import { defineEntry } from '../../../engine/checkpoint-entry.ts';
 import { skipWhile } from '../../../resources/refinement.ts';
+import { defineResult, reportResultScript } from '../../../resources/pods/result.ts';
 
 export const ovnSyncJobId = 'ovn-sync';
+/** The result of a sync that could not create every object. A complete sync reports nothing. */
+export const ovnSyncResult = defineResult({ isIncomplete: z.literal(true) });
 /** Exists from a restore until the northbound database has been rebuilt. */
 const rebuildEntry = defineEntry('ovn-rebuild', 'data', z.literal(true));
 
-const repeatScript = asset(import.meta.url, 'scripts/repeat_ovn_sync.sh');
+const repeatScript = reportResultScript + asset(import.meta.url, 'scripts/repeat_ovn_sync.sh');
 const skippedMessage = 'No resynchronization of the OVN northbound database is pending';
 
 /**
@@ -55,12 +56,12 @@ export function ovnDatabaseSyncJob<Spec>(
         command: ['bash', '-ec', repeatScript, 'bash', ...command],
         env: {
           ...base.env,
-          OUTPUT: '/dev/termination-log',
           ...(rebuildEntry.read(scope.checkpoint) && { REBUILD: 'true' }),
         },
       };
     },
-    checkpointOnSuccess: (scope) => ({ jobOutputs: ovnSyncResult(scope), entries: rebuildEntry.write(undefined) }),
+    result: { type: ovnSyncResult },
+    checkpointOnSuccess: () => ({ entries: rebuildEntry.write(undefined) }),
   });
   return skipWhile(syncJob, (scope) => {
     if (scope.checkpoint.jobs[ovnSyncJobId] !== undefined) return undefined;
@@ -87,12 +88,6 @@ function syncJobInputs<Spec>(scope: RenderContext<Spec>, database: string): JobI
   return { database, ...(northbound === undefined ? {} : { northbound }), ...(retry === undefined ? {} : { retry }) };
 }
 
-/** Returns the entry of `checkpoint.jobOutputs` that records whether the sync Job that has succeeded was incomplete. */
-export function ovnSyncResult<Spec>(scope: RenderContext<Spec>): Record<string, string | undefined> {
-  const result = terminationMessage(listComponentPods(scope, ovnSyncJobId))?.trim();
-  return { [ovnSyncJobId]: jobOutputPatterns.incompleteSync.exec(result ?? '')?.[0] };
-}
-
 /**
  * Returns an identifier of the last sync of a Neutron resource, which changes with every restore and northbound volume.
  * Returns undefined while the sync with the volume `northbound` is due or running.
@@ -108,7 +103,7 @@ export function getCompletedOvnSync(
   return unkeyedHash(JSON.stringify([run['northbound'], run['retry'], checkpoint.handledRequests['acceptedData']]));
 }
 
-const isIncomplete = <Spec>({ checkpoint }: RenderContext<Spec>) => ovnSyncJobId in checkpoint.jobOutputs;
+const isIncomplete = <Spec>(scope: RenderContext<Spec>) => ovnSyncResult.read(scope, ovnSyncJobId) !== undefined;
 
 /** Returns `DataConsistent=False` if the last sync could not create every object, and otherwise no condition. */
 export function ovnSyncConditions<Spec>(scope: RenderContext<Spec>): ConditionInput[] {

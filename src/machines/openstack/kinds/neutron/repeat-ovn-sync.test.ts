@@ -1,11 +1,13 @@
 import { spawnSync } from 'node:child_process';
-import { existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { asset } from '../../../engine/asset.ts';
+import { reportResultScript } from '../../../resources/pods/result.ts';
+import { readResult } from '../../../../../test/support/results.ts';
 
-const script = asset(import.meta.url, 'scripts/repeat_ovn_sync.sh');
+const script = reportResultScript + asset(import.meta.url, 'scripts/repeat_ovn_sync.sh');
 const portWarning = 'Create port in OVN NB DB failed for port 1';
 
 it.each([
@@ -18,13 +20,13 @@ it.each([
   const cwd = mkdtempSync(join(tmpdir(), 'ovn-sync-'));
   onTestFinished(() => rmSync(cwd, { recursive: true }));
   const tool = `echo run | tee -a runs; [ $(wc -l <runs) -gt ${row.times} ] || echo '${row.warning}' >&2; exit ${row.exitCode}`;
-  const env = { PATH: process.env['PATH'], TMPDIR: cwd, OUTPUT: 'result' };
+  const env = { PATH: process.env['PATH'], TMPDIR: cwd, TERMINATION_LOG: 'result' };
   const { status, stdout } = spawnSync('bash', ['-ec', script, 'bash', 'sh', '-c', tool], {
     cwd,
     env,
     encoding: 'utf8',
   });
   expect({ status, runs: stdout.match(/^run$/gm)?.length }).toEqual({ status: row.exitCode, runs: row.runs });
-  expect(existsSync(join(cwd, 'result'))).toBe(row.times === 9);
+  expect(readResult(join(cwd, 'result'))?.params).toEqual(row.times === 9 ? { isIncomplete: true } : undefined);
   expect(stdout.includes('still missing')).toBe(row.times === 9);
 });

@@ -155,7 +155,8 @@ describe('libvirt compute node', () => {
 });
 
 describe('host discovery Job', () => {
-  const cellCheckpoint = { jobOutputs: { 'cell-setup': 'cell' } };
+  const cell = '0c9d4f0e-6f0f-4a55-9d3c-5b2f3f6f1a77';
+  const cellCheckpoint = { jobOutputs: { 'cell-setup': JSON.stringify({ uuid: cell }) } };
   /** The checkpoint (the record of completed work) of a Nova whose compute DaemonSet has fully rolled out. */
   const rolledOutCheckpoint = {
     ...cellCheckpoint,
@@ -175,11 +176,11 @@ describe('host discovery Job', () => {
       computePodOn('going', true, { deletionTimestamp: 'now', labels: computePodOn('x').metadata.labels }),
     ];
     const { jobInputs } = observeResource('discover-hosts', {}, [computeDaemonSet(), ...pods], rolledOutCheckpoint);
-    expect(JSON.parse(jobInputs ?? '{}')).toEqual({ cell: 'cell', hosts: 'one,two' });
+    expect(JSON.parse(jobInputs ?? '{}')).toEqual({ cell, hosts: 'one,two' });
   });
 
   it('does not run again when hosts are removed', () => {
-    const jobs = { 'discover-hosts': { cell: 'cell', hosts: 'one,two' } };
+    const jobs = { 'discover-hosts': { cell, hosts: 'one,two' } };
     for (const pods of [[computePodOn('one')], []]) {
       expect(
         observeResource('discover-hosts', {}, [computeDaemonSet(), ...pods], { ...rolledOutCheckpoint, jobs }),

@@ -19,6 +19,7 @@ import { everyNthInGate, isGate } from '../../../../../test/support/tier.ts';
 import { Builtin, type KubeObject } from '../../../../kube/object.ts';
 import { Annotation } from '../../operator.ts';
 import { recordAt } from '../../../../tools/sandbox/json.ts';
+import { passWith } from '../../../../tools/sandbox/nodes/behavior.ts';
 
 const node = { name: 'n1' };
 const nodeSelector = { 'kubernetes.io/hostname': 'control' };
@@ -125,7 +126,10 @@ describe.skipIf(isGate)('a drain', () => {
     const cloud = await startCloud({});
     cloud.setStuckInstances(0);
     const isAudit = ({ metadata }: KubeObject) => metadata.name.startsWith('c-nova-audit');
-    const repair = cloud.world.overridePodBehavior(isAudit, { terminationMessage: 'audit orphaned:instance!=1' });
+    const repair = cloud.world.overridePodBehavior(
+      isAudit,
+      passWith({ differences: [{ difference: 'orphaned', type: 'instance', count: 1, dangerous: true }] }),
+    );
     const annotations = { [Annotation.audit]: '1' };
     await cloud.admin.mergePatch(cloud.typeOf('Nova'), { namespace, name: 'c-nova' }, { metadata: { annotations } });
     await cloud.waitFor(() => conditionOf(cloud.controlPlane(), 'DataConsistent')?.status === 'False');

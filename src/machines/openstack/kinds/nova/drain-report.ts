@@ -1,17 +1,19 @@
-/** The progress of node drains, as the maintenance Job reports it. `scripts/node_maintenance.py` defines the format. */
+/** The progress of node drains, as the maintenance Job reports it. */
 
 import * as z from 'zod';
 import { defineEntry } from '../../../engine/checkpoint-entry.ts';
+import { defineResult } from '../../../resources/pods/result.ts';
+import { hostNameField } from './host-list.ts';
 
 /** The state of one draining compute host. */
 const HostDrainReport = z.object({
-  host: z.string(),
+  host: hostNameField,
   /** The number of instances that are still on the host. */
   remaining: z.number(),
   /** The highest number of instances on the host since the drain started. */
   total: z.number(),
   /** Some of the instances that cannot move. `cause` is `failed`, `rejected`, `unconfirmed`, `down` or a Nova status in lowercase. */
-  blocked: z.array(z.object({ instance: z.string(), cause: z.string() })),
+  blocked: z.array(z.object({ instance: z.guid(), cause: z.string().regex(/^[a-z_]{1,20}$/) })),
 });
 export type HostDrainReport = z.output<typeof HostDrainReport>;
 
@@ -21,22 +23,7 @@ export const maxReportedHosts = 10;
 /** The latest reports of the draining hosts whose guards are not released yet. */
 export const drainReportsEntry = defineEntry('drain-reports', 'resource', z.array(HostDrainReport));
 
-export function parseDrainReport(text = ''): HostDrainReport[] {
-  return text.split(',').flatMap((entry) => {
-    const [[host = '', progress = ''] = [], ...causes] = entry.split(':').map((field) => field.split('='));
-    const [, remaining, total] = /^(\d+)\/(\d+)$/.exec(progress) ?? [];
-    if (total === undefined) return [];
-    const blocked = causes.flatMap(([instance = '', cause]) => (cause === undefined ? [] : [{ instance, cause }]));
-    return [{ host, remaining: Number(remaining), total: Number(total), blocked }];
-  });
-}
-
-export function formatDrainReport(reports: readonly HostDrainReport[]): string {
-  const entries = reports.map(({ host, remaining, total, blocked }) =>
-    [`${host}=${remaining}/${total}`, ...blocked.map(({ instance, cause }) => `${instance}=${cause}`)].join(':'),
-  );
-  return entries.join(',') || 'none';
-}
+export const drainResult = defineResult({ hosts: z.array(HostDrainReport) });
 
 const explanations: Readonly<Record<string, string>> = {
   failed: 'its last migration failed, for example because no other compute node has capacity',

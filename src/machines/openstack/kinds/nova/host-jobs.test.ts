@@ -16,6 +16,7 @@ import {
 } from '../../../engine/checkpoint.ts';
 import { nova } from './index.ts';
 import { Annotation } from '../../operator.ts';
+import { passWith } from '../../../../tools/sandbox/nodes/behavior.ts';
 
 interface ComputeNodes {
   /** The nodes whose compute Pod is ready. `notReady` lists the nodes whose compute Pod exists but is not ready. */
@@ -31,7 +32,10 @@ interface ComputeNodes {
  * the test decide how each Job completes.
  */
 class NovaHarness {
-  checkpoint: Checkpoint = { ...emptyCheckpoint, jobOutputs: { 'cell-setup': 'cell' } };
+  checkpoint: Checkpoint = {
+    ...emptyCheckpoint,
+    jobOutputs: { 'cell-setup': '{"uuid":"0c9d4f0e-6f0f-4a55-9d3c-5b2f3f6f1a77"}' },
+  };
   readonly #jobs = new Map<string, KubeObject>();
 
   observe(id: string, nodes: ComputeNodes): ResourceObservation {
@@ -95,6 +99,8 @@ class NovaHarness {
   }
 }
 
+const retains = (hosts: object): string => passWith({ hosts }).terminationMessage;
+
 interface Container {
   readonly env?: { readonly name: string; readonly value?: string }[];
 }
@@ -123,17 +129,17 @@ function harnessWithMappedHosts(): NovaHarness {
 describe('removed compute host', () => {
   it('is deregistered once, and triggers no further Job', () => {
     const harness = harnessWithMappedHosts();
-    expect(harness.runJob('deregister-hosts', bothNodes, 'none')).toBeUndefined();
-    expect(harness.runJob('deregister-hosts', oneNode, 'none')).toBe('two');
-    expect(harness.runJob('deregister-hosts', oneNode, 'none')).toBeUndefined();
+    expect(harness.runJob('deregister-hosts', bothNodes, retains({}))).toBeUndefined();
+    expect(harness.runJob('deregister-hosts', oneNode, retains({}))).toBe('two');
+    expect(harness.runJob('deregister-hosts', oneNode, retains({}))).toBeUndefined();
     expect(harness.runJob('discover-hosts', oneNode, '')).toBeUndefined();
   });
 
   it('is mapped and deregistered again each time it returns and is removed', () => {
     const harness = harnessWithMappedHosts();
     for (const _ of ['first', 'again', 'and again']) {
-      expect(harness.runJob('deregister-hosts', oneNode, 'none')).toBe('two');
-      expect(harness.runJob('deregister-hosts', bothNodes, 'none')).toBeUndefined();
+      expect(harness.runJob('deregister-hosts', oneNode, retains({}))).toBe('two');
+      expect(harness.runJob('deregister-hosts', bothNodes, retains({}))).toBeUndefined();
       expect(harness.runJob('discover-hosts', bothNodes, '')).toBe('one two');
       expect(harness.runJob('discover-hosts', bothNodes, '')).toBeUndefined();
     }
@@ -144,7 +150,7 @@ describe('removed compute host', () => {
     const replacedNodes = { ready: ['one', 'three'] };
     expect(harness.observe('deregister-hosts', replacedNodes).action).toBeUndefined();
     expect(harness.runJob('discover-hosts', replacedNodes, '')).toBe('one three');
-    expect(harness.runJob('deregister-hosts', replacedNodes, 'none')).toBe('two');
+    expect(harness.runJob('deregister-hosts', replacedNodes, retains({}))).toBe('two');
   });
 
   it.each([
@@ -171,7 +177,7 @@ describe('removed compute host', () => {
 
   it('stays registered while it has instances, is reported, and is retried on request', () => {
     const harness = harnessWithMappedHosts();
-    expect(harness.runJob('deregister-hosts', oneNode, 'two=servers')).toBe('two');
+    expect(harness.runJob('deregister-hosts', oneNode, retains({ two: 'servers' }))).toBe('two');
     const message = mentioning('two', 'kubectl openstack retry nova/a');
     expect(harness.observe('deregister-hosts', oneNode)).toMatchObject({
       health: 'ready',
@@ -180,8 +186,8 @@ describe('removed compute host', () => {
     });
     expect(harness.observe('deregister-hosts', oneNode).message).toMatchSnapshot();
     const withRetry = { ...oneNode, annotations: { [Annotation.retry]: 'now' } };
-    expect(harness.runJob('deregister-hosts', withRetry, 'none')).toBe('two');
-    expect(harness.runJob('deregister-hosts', withRetry, 'none')).toBeUndefined();
+    expect(harness.runJob('deregister-hosts', withRetry, retains({}))).toBe('two');
+    expect(harness.runJob('deregister-hosts', withRetry, retains({}))).toBeUndefined();
     const after = harness.observe('deregister-hosts', oneNode);
     expect(after.reason).toBe('Succeeded');
     expect(after.message).not.toEqual(message);

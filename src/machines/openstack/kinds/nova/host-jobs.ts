@@ -1,6 +1,6 @@
+import * as z from 'zod';
 import { Builtin } from '../../../../kube/object.ts';
 import { pythonProgram } from '../../../engine/asset.ts';
-import { jobOutputPatterns } from '../../job-outputs.ts';
 import { type ManagedResource, type ResourceObservation, unneeded } from '../../../engine/managed-resource.ts';
 import { isJobRunInvalidated, invalidateJobRun, parseJobInputs, type JobInputs } from '../../../engine/checkpoint.ts';
 import { cachedPerContext, managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
@@ -20,10 +20,18 @@ import { placementApiPort } from '../placement/client.ts';
 import { listHostsWithGuard } from './drain-guard.ts';
 import { Annotation } from '../../operator.ts';
 import { listMemberHosts, listNodesWithComputePod, listReadyComputeHosts } from './compute-hosts.ts';
-import { isHashOfHosts, isHostListHash, joinHostList, splitHostList, toHostListInput } from './host-list.ts';
+import {
+  isHashOfHosts,
+  isHostListHash,
+  joinHostList,
+  splitHostList,
+  toHostListInput,
+  hostNameField,
+} from './host-list.ts';
 import { observeResource } from '../../../engine/gate.ts';
 import type { PythonProgram } from '../../../engine/programs.ts';
 import { discoverHostsCommand } from './manage.ts';
+import { defineResult } from '../../../resources/pods/result.ts';
 
 /** Options for the Jobs that map and deregister compute hosts. Hosts are identified by their Nova host names. */
 interface ComputeHostJobOptions<Spec> {
@@ -74,9 +82,17 @@ export function computeHostJobs<Spec>(
   return [discoveryJob, deregistrationJob(options, discoveryJob)];
 }
 
-function getCellUuid<Spec>(scope: RenderContext<Spec>): string {
-  return scope.checkpoint.jobOutputs['cell-setup'] ?? '';
+export const cellResult = defineResult({ uuid: z.guid() });
+
+/** Returns the UUID of the cell, or an empty string until the Job `-cell-setup` has succeeded. */
+export function getCellUuid<Spec>(scope: RenderContext<Spec>): string {
+  return cellResult.read(scope, 'cell-setup')?.uuid ?? '';
 }
+
+/** The hosts that a Job has not changed, each with the cause. */
+export const retainedHostsResult = defineResult({
+  hosts: z.record(hostNameField, z.enum(['servers', 'up', 'aggregates'])),
+});
 
 /**
  * Lists which compute hosts are mapped to the Nova cell and which are deregistered. The source is the checkpoint (the
@@ -119,7 +135,7 @@ const readHostMappingState = cachedPerContext((scope: RenderContext<unknown>): H
   const deregistrationRequested = removed ?? mapped;
   const isResultValid = isSameRound && removed !== undefined && !isJobRunInvalidated(deregistrationInputs);
   const retained = isResultValid
-    ? parseRetainedHosts(checkpoint.jobOutputs['deregister-hosts'])
+    ? toHostMap(retainedHostsResult.read(scope, 'deregister-hosts'))
     : new Map<string, string>();
   return {
     mapped,
@@ -224,9 +240,9 @@ function deregistrationJob<Spec>(
         ...(retry === undefined ? {} : { retry }),
       };
     },
-    output: {
+    result: {
       missingMessage: 'the Job that deregisters removed compute hosts from Nova finished without reporting its result',
-      pattern: jobOutputPatterns.hosts,
+      type: retainedHostsResult,
     },
     container: (scope) =>
       novaApiClientContainer(scope, options, 'deregister-hosts', deregisterComputeHostsScript, {
@@ -284,9 +300,11 @@ function deregistrationJob<Spec>(
         action: { ...observation.action, writeAhead: { jobs: { [baseJob.id]: invalidateJobRun(inputs) } } },
       };
     }
-    const jobOutput = observation.checkpointPatch?.jobOutputs?.[baseJob.id] ?? scope.checkpoint.jobOutputs[baseJob.id];
+    const result =
+      retainedHostsResult.read(scope, baseJob.id, observation.checkpointPatch) ??
+      retainedHostsResult.read(scope, baseJob.id);
     return observation.health === 'ready'
-      ? { ...observation, ...describeRetainedHosts(scope, parseRetainedHosts(jobOutput)) }
+      ? { ...observation, ...describeRetainedHosts(scope, toHostMap(result)) }
       : observation;
   };
   return { ...baseJob, observe: (scope) => ({ ...observeJob(scope), nonBlocking: true }) };
@@ -321,17 +339,7 @@ function describeRetainedHosts<Spec>(
   return { message, events: [{ type: 'Warning', reason: 'ComputeRemovalBlocked', message }] };
 }
 
-/**
- * Parses a Job output of `HOST=CAUSE` pairs into a map from each host to the reason why the Job could not change it.
- */
-export function parseRetainedHosts(jobOutput = ''): ReadonlyMap<string, string> {
-  return new Map(
-    splitHostList(jobOutput).flatMap((entry): [string, string][] => {
-      const [host = '', reason] = entry.split('=');
-      return reason === undefined ? [] : [[host, reason]];
-    }),
-  );
-}
+const toHostMap = (result?: { hosts: Record<string, string> }) => new Map(Object.entries(result?.hosts ?? {}));
 
 /** Returns the cluster-internal URL of the Placement API that Nova depends on. */
 export function placementApiUrl<Spec>(scope: RenderContext<Spec>): string {

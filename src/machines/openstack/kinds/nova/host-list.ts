@@ -1,5 +1,6 @@
 /** Lists of compute hosts in the inputs of a Job. A long list is stored as a hash, which bounds the checkpoint (ADR 20). */
 
+import * as z from 'zod';
 import { unkeyedHash } from '../../../engine/digest.ts';
 
 const hashPrefix = 'hash:';
@@ -19,3 +20,6 @@ export function toHostListInput(hosts: readonly string[], maxLength = 512): stri
 
 /** Returns true if `input` is the hash of exactly these hosts. */
 export const isHashOfHosts = (input: string, hosts: readonly string[]): boolean => toHostListInput(hosts, 0) === input;
+
+/** The name of a host in the result of a Job. */
+export const hostNameField = z.string().regex(/^[-a-z0-9.]{1,253}$/);

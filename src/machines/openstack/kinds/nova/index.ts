@@ -36,10 +36,11 @@ import { novaOptionReaders } from './option-readers.ts';
 import { novaRestrictedOptions } from './restricted-options.ts';
 import { directSnapshotsConditions } from './snapshots.ts';
 import { novaFields, novaStatusFields, novaValidationRules } from './spec.ts';
-import { novaSteps, cellSetupJobId } from './steps.ts';
+import { novaSteps } from './steps.ts';
 import { novaCeph, novaUid } from './storage.ts';
 import { checkPreviousUpgradeFinished, hasRunLaterRelease, novaUpgradeOrder } from './upgrade.ts';
 import { pythonProgram } from '../../../engine/asset.ts';
+import { getCellUuid } from './host-jobs.ts';
 
 /** The Nova kind. Nova is the OpenStack Compute service, which schedules instances and runs them on compute nodes. */
 export const nova = defineOpenStackService({
@@ -116,9 +117,7 @@ export const nova = defineOpenStackService({
   status: (scope) => ({
     ...computeStatus(scope),
     ...instanceUserStatus(scope),
-    ...(scope.checkpoint.jobOutputs[cellSetupJobId] === undefined
-      ? {}
-      : { cellUUID: scope.checkpoint.jobOutputs[cellSetupJobId] }),
+    ...(getCellUuid(scope) !== '' && { cellUUID: getCellUuid(scope) }),
   }),
   controlPlane: {
     isRequired: true,

@@ -8,6 +8,7 @@ import { readClusterCopy } from '../../../../tools/plan/cluster-copy.ts';
 import { createPlan } from '../../../../tools/plan/plan.ts';
 import { kinds } from '../../../index.ts';
 import { Annotation, defaultOperatorConfig } from '../../operator.ts';
+import { failWith } from '../../../../tools/sandbox/nodes/behavior.ts';
 
 const kind = 'OpenStackControlPlane';
 const settings = { ...defaultOperatorConfig, allowPrivileged: true };
@@ -152,7 +153,11 @@ describe.each(serviceNames)('the Ceph user of %s', (service) => {
     // Ceph rejects the new key for the old user.
     const isOldCheck = (pod: KubeObject) =>
       pod.metadata.name.includes('ceph-check') && JSON.stringify(pod).includes(`user\\":\\"${service}\\"`);
-    const restore = world.overridePodBehavior(isOldCheck, { crash: true, neverReady: true, exitCode: 30 });
+    const restore = world.overridePodBehavior(isOldCheck, {
+      crash: true,
+      neverReady: true,
+      ...failWith('keyRejected'),
+    });
     await setKey(secret, newKey);
     await edit({ [service]: { rbd: { user: 'second' } } });
     await waitUntilReady();

@@ -12,6 +12,7 @@ import { conditionOf, isReady } from '../../../../../test/support/test-cluster.t
 import { Builtin, type KubeObject } from '../../../../kube/object.ts';
 import { recordAt, recordsAt } from '../../../../tools/sandbox/json.ts';
 import { Label } from '../../../engine/annotations.ts';
+import { passWith } from '../../../../tools/sandbox/nodes/behavior.ts';
 
 let cloud: ComputeCluster;
 /** The environment of each maintenance Job Pod that has started. */
@@ -72,7 +73,10 @@ describe('node maintenance', () => {
       expect(isReady(cloud.controlPlane())).toBe(true);
       return isDrained();
     });
-    expect(lastRun()).toMatchObject({ DRAINING: 'n1', PREVIOUS_REPORT: 'n1=1/3' });
+    expect(lastRun()).toMatchObject({
+      DRAINING: 'n1',
+      PREVIOUS_HOSTS: JSON.stringify([{ host: 'n1', remaining: 1, total: 3, blocked: [] }]),
+    });
     expect(messages).toContain('Draining Node/n1: 2 of 3 instances migrated');
     await cloud.waitFor(() => state() === 'Drained');
     const runCount = runs.size;
@@ -130,7 +134,7 @@ describe('node maintenance', () => {
 
   it('keeps the guard of a removed host that still has instances', async () => {
     const isDeregistration = ({ metadata }: KubeObject) => metadata.labels?.[Label.component] === 'deregister-hosts';
-    cloud.world.overridePodBehavior(isDeregistration, { terminationMessage: 'n1=servers' });
+    cloud.world.overridePodBehavior(isDeregistration, passWith({ hosts: { n1: 'servers' } }));
     const metadata = { labels: { 'openstack.k8s.io/compute': null } };
     await cloud.admin.mergePatch(Builtin.Node, { name: 'n1' }, { metadata });
     await cloud.waitFor(() => JSON.stringify(recordAt(nova(), 'status')).includes('n1=servers'));

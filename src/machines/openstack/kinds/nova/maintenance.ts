@@ -2,7 +2,6 @@
 
 import * as z from 'zod';
 import { invalidateJobRun, isJobRunInvalidated, parseJobInputs } from '../../../engine/checkpoint.ts';
-import { jobOutputPatterns } from '../../job-outputs.ts';
 import { type ManagedResource, type ResourceObservation, unneeded } from '../../../engine/managed-resource.ts';
 import { cachedPerContext, hasPassed, type RenderContext } from '../../../engine/render-context.ts';
 import type { WorkflowProgress } from '../../../engine/status/workflow-status.ts';
@@ -19,14 +18,8 @@ import {
   isGuardReleased,
   listUntoleratedTaints,
 } from './drain-guard.ts';
-import { auditJobId } from '../../service/audit.ts';
-import {
-  describeBlockedInstances,
-  drainReportsEntry,
-  formatDrainReport,
-  maxReportedHosts,
-  parseDrainReport,
-} from './drain-report.ts';
+import { auditJobId, auditResult } from '../../service/audit.ts';
+import { describeBlockedInstances, drainReportsEntry, maxReportedHosts, drainResult } from './drain-report.ts';
 import { allNodes, isNodeCordoned } from './drain-tools.ts';
 import { listRegisteredHosts } from './host-jobs.ts';
 import { isHashOfHosts, isHostListHash, splitHostList, toHostListInput } from './host-list.ts';
@@ -97,8 +90,10 @@ const readMaintenance = cachedPerContext((scope: Scope) => {
 });
 
 /** Returns true if the last audit found a guest on a node for which Nova does not list it. A reboot would stop it. */
-function hasUnrecordedGuests({ checkpoint }: Scope): boolean {
-  return /(moved|orphaned|duplicated):instance/.test(checkpoint.jobOutputs[auditJobId] ?? '');
+function hasUnrecordedGuests(scope: Scope): boolean {
+  return (auditResult.read(scope, auditJobId)?.differences ?? []).some(
+    ({ type, difference }) => type === 'instance' && ['moved', 'orphaned', 'duplicated'].includes(difference),
+  );
 }
 
 function listDrainObstacles(scope: Scope): string[] {
@@ -201,9 +196,9 @@ export function nodeMaintenanceResources<Spec extends LibvirtSpec>(options: {
   const job = jobResource<Spec>({
     id: jobId,
     inputs: jobInputs,
-    output: {
+    result: {
       missingMessage: 'the Job did not report the number of instances on the drained nodes',
-      pattern: jobOutputPatterns.drains,
+      type: drainResult,
     },
     container: (scope) => {
       const { lastRun, cordoned, draining, drained, reports } = readMaintenance(scope);
@@ -212,7 +207,7 @@ export function nodeMaintenanceResources<Spec extends LibvirtSpec>(options: {
         CORDONED: cordoned.join(','),
         DRAINING: unfinished.join(','),
         RECOUNT: jobInputs(scope).recount === lastRun?.['recount'] ? '' : drained.join(','),
-        PREVIOUS_REPORT: formatDrainReport(reports.filter(({ host }) => unfinished.includes(host))),
+        PREVIOUS_HOSTS: JSON.stringify(reports.filter(({ host }) => unfinished.includes(host))),
         WAIT_SECONDS: String(Math.min(600, Math.floor(scope.settings.jobDeadlineSeconds / 2))),
       });
     },
@@ -299,7 +294,7 @@ function hasSameHosts(scope: Scope, annotations: Readonly<Record<string, string>
 function withDrainReport(scope: Scope, observation: ResourceObservation): ResourceObservation {
   const { checkpointPatch, health, reason, message } = observation;
   const { reports } = readMaintenance(scope);
-  const latest = parseDrainReport(checkpointPatch?.jobOutputs?.[jobId]);
+  const latest = drainResult.read(scope, jobId, checkpointPatch ?? {})?.hosts ?? [];
   // The report of an empty host is needed until its guard is released. Later runs omit that host.
   const kept = reports.filter(
     ({ host, remaining }) => latest.length === 0 || (remaining === 0 && !latest.some((each) => each.host === host)),

@@ -9,6 +9,7 @@ import { mentioning } from '../../../../../test/support/messages.ts';
 import { conditionOf, isReady } from '../../../../../test/support/test-cluster.ts';
 import { Builtin } from '../../../../kube/object.ts';
 import { recordsAt } from '../../../../tools/sandbox/json.ts';
+import { passWith } from '../../../../tools/sandbox/nodes/behavior.ts';
 
 let cloud: ComputeCluster;
 const listPods = () => cloud.world.api.store.list(Builtin.Pod).filter((pod) => nodeOf(pod) === 'n1');
@@ -101,7 +102,7 @@ it('does not deregister a labeled host that has moved to a group without nova-co
 
 it('starts no Pod on a node that is isolated without its labels, although it has instances', async () => {
   cloud.world.overridePodBehavior(({ metadata }) => metadata.name.includes('deregister'), {
-    terminationMessage: 'n1=servers',
+    ...passWith({ hosts: { n1: 'servers' } }),
   });
   const labels = { 'openstack.k8s.io/compute': null, [networkNodeLabel]: null };
   await patchNode({ metadata: { labels }, spec: { taints: [{ key: 'compromised', effect: 'NoSchedule' }] } });

@@ -4,10 +4,10 @@ import * as z from 'zod';
 import { canonicalIPAddress } from '../../../../kube/ip-address.ts';
 import { asset, shellCommand } from '../../../engine/asset.ts';
 import type { CachedPod } from '../../../engine/render-context.ts';
-import { jobOutputPatterns } from '../../job-outputs.ts';
 import { nodeNetworkContainerName } from '../../nodes/node-network-diagnosis.ts';
 import type { HostMount, KollaInitContainer } from '../../pods/kolla-pod.ts';
 import { celValidations } from '../../../resources/field-validation.ts';
+import { defineResult, reportResultScript } from '../../../resources/pods/result.ts';
 
 export const migrationCIDRField = z
   .string()
@@ -32,7 +32,7 @@ export const migrationMount: HostMount = { path: '/run/nova-migration' };
 /** `migration_server.py` listens on the address in this file, in addition to the primary address of the node. */
 const addressFile = `${migrationMount.path}/address`;
 
-const selectAddressScript = asset(import.meta.url, 'scripts/select_migration_address.sh');
+const selectAddressScript = reportResultScript + asset(import.meta.url, 'scripts/select_migration_address.sh');
 
 /** Returns the init container of nova-compute that finds the address of the node on the migration network. */
 export function migrationAddressContainer(image: string, migrationCIDR = ''): KollaInitContainer {
@@ -52,8 +52,9 @@ export OS_LIBVIRT__LIVE_MIGRATION_INBOUND_ADDR="$address" OS_LIBVIRT__MIGRATION_
 exec "$@"`,
 );
 
+export const addressResult = defineResult({ address: z.string().regex(/^[0-9a-f.:]{2,45}$/) });
+
 /** Returns the migration address that a nova-compute Pod has reported, in canonical form, or undefined if it has none. */
-export function migrationAddressOf({ status }: CachedPod): string | undefined {
-  const exit = status?.initContainerStatuses?.find(({ name }) => name === nodeNetworkContainerName)?.state?.terminated;
-  return canonicalIPAddress(jobOutputPatterns.migrationAddress.exec(exit?.message?.trim() ?? '')?.[1]);
+export function migrationAddressOf(pod: CachedPod): string | undefined {
+  return canonicalIPAddress(addressResult.ofContainer(pod, nodeNetworkContainerName)?.params.address);
 }

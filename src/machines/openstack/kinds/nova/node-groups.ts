@@ -1,8 +1,8 @@
 /** Groups of compute nodes, and the Job that puts their hosts into availability zones. */
 
 import * as z from 'zod';
-import { jobOutputPatterns } from '../../job-outputs.ts';
 import type { ManagedResource, Report } from '../../../engine/managed-resource.ts';
+import { pythonProgram } from '../../../engine/asset.ts';
 import { managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
 import { extraConfigList } from '../../config/extra-config.ts';
 import { castellanRestrictedOptions } from '../../config/forbidden-options.ts';
@@ -22,13 +22,12 @@ import { jobResource } from '../../../resources/jobs/job.ts';
 import type { ContainerOptions } from '../../../resources/pods/pod-spec.ts';
 import { isPodReady, listComponentPods } from '../../../resources/pods/pods.ts';
 import { apiCABundleEnv } from '../../tls/api-tls.ts';
-import { listRegisteredHosts, parseRetainedHosts, placementApiUrl } from './host-jobs.ts';
+import { listRegisteredHosts, placementApiUrl, getCellUuid, retainedHostsResult } from './host-jobs.ts';
 import { migrationCIDRField } from './migration-network.ts';
 import { nodeGroupRestrictedOptions } from './restricted-options.ts';
 import { Annotation } from '../../operator.ts';
 import { computeNodeId } from './compute-hosts.ts';
 import { withReport, skipWhile } from '../../../resources/refinement.ts';
-import { pythonProgram } from '../../../engine/asset.ts';
 
 export const computeExtraConfigField = extraConfigList(['nova.conf'], 16, [
   nodeGroupRestrictedOptions,
@@ -80,7 +79,7 @@ function zonesByHost(scope: RenderContext<ComputeGroupsSpec>): string {
 }
 
 function listBlockedHosts(scope: RenderContext<ComputeGroupsSpec>): string[] {
-  return [...parseRetainedHosts(scope.checkpoint.jobOutputs[zonesJobId]).keys()];
+  return Object.keys(retainedHostsResult.read(scope, zonesJobId)?.hosts ?? {});
 }
 
 /**
@@ -113,14 +112,14 @@ export function availabilityZonesJob<Spec extends ComputeGroupsSpec>(options: {
           ? scope.cr.metadata.annotations?.[Annotation.retry]
           : scope.checkpoint.jobs[zonesJobId]?.['retry'];
       return {
-        cell: scope.checkpoint.jobOutputs['cell-setup'] ?? '',
+        cell: getCellUuid(scope),
         zones: scope.digest(zonesByHost(scope)),
         ...(retry === undefined ? {} : { retry }),
       };
     },
-    output: {
+    result: {
       missingMessage: 'the Job did not report whether every compute host is in its availability zone',
-      pattern: jobOutputPatterns.hosts,
+      type: retainedHostsResult,
     },
     container: (scope) => ({
       ...options.container(scope),

@@ -4,6 +4,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { nodeOf, startComputeCluster, type ComputeCluster } from '../../../../../test/support/compute-cluster.ts';
 import { conditionOf, isReady, namespace } from '../../../../../test/support/test-cluster.ts';
 import { Builtin } from '../../../../kube/object.ts';
+import { failWith, passWith, type PodBehavior } from '../../../../tools/sandbox/nodes/behavior.ts';
 
 let cloud: ComputeCluster;
 beforeEach(async () => {
@@ -27,7 +28,10 @@ async function listEffectsOf(change: object): Promise<string[]> {
 
 describe('a migration network', () => {
   /** Ends the init container of the nova-compute Pod on a node. */
-  async function exitInitContainer(node: string, exitCode: number, message: string): Promise<void> {
+  async function exitInitContainer(
+    node: string,
+    { exitCode = 0, terminationMessage: message }: PodBehavior,
+  ): Promise<void> {
     const { name = '' } = cloud.podsOf('c-nova-compute').find((pod) => nodeOf(pod) === node)?.metadata ?? {};
     const ready = exitCode === 0;
     const status = {
@@ -39,8 +43,8 @@ describe('a migration network', () => {
 
   it('restarts only nova-compute, and adds the valid addresses that the nodes report to the certificates', async () => {
     expect(await listEffectsOf({ nodeGroups })).toEqual(['c-nova-compute']);
-    await exitInitContainer('n1', 0, 'migration-address 2001:db8:0:0::1\n');
-    await exitInitContainer('n2', 0, 'migration-address 1.2.3\n');
+    await exitInitContainer('n1', passWith({ address: '2001:db8:0:0::1' }));
+    await exitInitContainer('n2', passWith({ address: '1.2.3' }));
     const leaves = () =>
       ['libvirt-tls', 'qemu-tls'].map((id) => new X509Certificate(cloud.readSecret(`c-nova-${id}`, 'tls.crt')));
     await cloud.waitFor(() => leaves().every((leaf) => leaf.checkIP('2001:db8::1') !== undefined));
@@ -61,7 +65,10 @@ describe('a migration network', () => {
     const replaced = cloud.podsOf('c-nova-compute').filter(({ metadata }) => !old.includes(metadata.uid));
     const [node = '', ...others] = replaced.map(nodeOf);
     expect(others).toEqual([]);
-    await exitInitContainer(node, 78, 'no address in migrationCIDR\n');
+    await exitInitContainer(
+      node,
+      failWith('badNetwork', { outcome: 'rejected', message: 'no address in migrationCIDR' }),
+    );
     await cloud.clock.advance(10_000);
     const report = { reason: 'NodeNetworkInvalid', message: expect.stringMatching(`Node/${node} .*migrationCIDR`) };
     for (const type of ['Stalled', 'ComputesAvailable'])

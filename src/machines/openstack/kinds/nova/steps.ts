@@ -6,7 +6,6 @@ import { jobResource } from '../../../resources/jobs/job.ts';
 import { serviceResource } from '../../../resources/network/service.ts';
 import type { ContainerOptions } from '../../../resources/pods/pod-spec.ts';
 import { databaseJobMutex, verifyDatabaseDataID } from '../../database/database.ts';
-import { jobOutputPatterns } from '../../job-outputs.ts';
 import { kollaVenvBinary } from '../../pods/service-container.ts';
 import type { ServiceContext, ServiceOptions } from '../../service/service-options.ts';
 import {
@@ -20,7 +19,7 @@ import {
 } from './computes.ts';
 import { novaConfigPath } from './config.ts';
 import { rpcServerIds, frontendIds } from './control-services.ts';
-import { computeHostJobs, novaApiClientContainer } from './host-jobs.ts';
+import { computeHostJobs, novaApiClientContainer, cellResult } from './host-jobs.ts';
 import { nodeMaintenanceResources } from './maintenance.ts';
 import { withManageCommand, novaImage } from './manage.ts';
 import { availabilityZonesJob } from './node-groups.ts';
@@ -29,7 +28,7 @@ import { novaCeph, novaUid } from './storage.ts';
 import { computeVersionCheckJob, onlineDataMigrationResources, withReleaseRecorded } from './upgrade.ts';
 import { pythonProgram } from '../../../engine/asset.ts';
 
-export const cellSetupJobId = 'cell-setup';
+const cellSetupJobId = 'cell-setup';
 const createCellScript = pythonProgram(import.meta.url, 'scripts/create_cell.py');
 const createCellCommand = [kollaVenvBinary('python3'), createCellScript, '--config-file', novaConfigPath];
 
@@ -119,9 +118,9 @@ function cellSetupJob(buildContainer: BuildContainer): ManagedResource<NovaSpec>
       const database = verifyDatabaseDataID(scope);
       return typeof database === 'string' ? { database, cell: scope.cr.spec.cellName } : database;
     },
-    output: {
+    result: {
       missingMessage: 'the cell-setup Job did not report the UUID of the Nova cell',
-      pattern: jobOutputPatterns.uuid,
+      type: cellResult,
     },
     container: (scope) => buildContainer(scope, cellSetupJobId, createCellCommand, { CELL: scope.cr.spec.cellName }),
   });

@@ -53,6 +53,6 @@ export function loadBalancerSyncJob<Spec extends OvnClientSpec>(
       const command = [kollaVenvBinary('python3'), syncProgram];
       return { ...base, command, mounts: [...base.mounts, socketMount] };
     },
-    checkpointOnSuccess: (scope) => ({ jobOutputs: ovnSyncResult(scope) }),
+    result: { type: ovnSyncResult },
   });
 }

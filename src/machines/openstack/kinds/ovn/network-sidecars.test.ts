@@ -1,8 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { ShellScriptRunner } from '../../../../../test/support/shell.ts';
-import { jobOutputPatterns } from '../../job-outputs.ts';
 import { linkStatusSidecar, nodeNetworkSidecar } from './network-sidecars.ts';
+import { readResult, validateParams } from '../../../../../test/support/results.ts';
+import { linkFaultResult } from '../../nodes/node-network-diagnosis.ts';
 
 /** The state of the node and its peers during one round of the watch loop. */
 interface Round {
@@ -94,7 +95,6 @@ describe('a node', () => {
     { tunnel: 1600, fault: 'link-fault eth0 - 1500 1600' },
   ])('is not ready with $fault', ({ round = {}, fault, ...mtus }) => {
     expect(watch([round], { gateway: false, ...mtus })).toEqual({ fault, isReady: false, mappings: [] });
-    expect(fault).toMatch(jobOutputPatterns.linkFault);
   });
 
   it.each<{ name: string; rounds: Round[]; tunnel?: number }>([
@@ -106,7 +106,10 @@ describe('a node', () => {
     expect(watch(rounds, { tunnel })).toMatchObject({ fault: '', isReady: true });
   });
 
-  it('exits the container link-status once for each lasting fault', () => {
+  it.each([
+    ['link-fault eth0 -', { interface: 'eth0', network: '-' }],
+    ['link-fault eth1 public 1500 9000', { interface: 'eth1', network: 'public', mtu: 1500, requiredMtu: 9000 }],
+  ])('exits the container link-status once for each lasting fault: %s', (text, expected) => {
     const shell = startShell([{}, {}, {}], { sleep: stubs.sleep });
     const run = (fault: string) => {
       shell.write('fault', fault);
@@ -116,9 +119,10 @@ describe('a node', () => {
         { '/dev/termination-log': 'message' },
         { FAULT_FILE: shell.path('fault') },
       );
-      return shell.read('message');
+      const { params } = readResult(shell.path('message')) ?? {};
+      return params && validateParams(linkFaultResult, params);
     };
-    expect([run('no carrier'), run('no carrier')]).toEqual(['no carrier\n', '']);
+    expect([run(text), run(text)]).toEqual([expected, undefined]);
   });
 });
 

@@ -4,10 +4,11 @@ import { asset } from '../../../engine/asset.ts';
 import { linkStatusContainerName, nodeNetworkContainerName } from '../../nodes/node-network-diagnosis.ts';
 import type { HostMount, KollaSidecar } from '../../pods/kolla-pod.ts';
 import type { OvnNodeGroup, RequiredMtu } from './node-network.ts';
+import { reportResultScript } from '../../../resources/pods/result.ts';
 
-const configureScript = asset(import.meta.url, 'scripts/configure_node_network.sh');
+const configureScript = reportResultScript + asset(import.meta.url, 'scripts/configure_node_network.sh');
 const watchLinksScript = asset(import.meta.url, 'scripts/watch_links.sh');
-const reportLinkFaultScript = asset(import.meta.url, 'scripts/report_link_fault.sh');
+const reportLinkFaultScript = reportResultScript + asset(import.meta.url, 'scripts/report_link_fault.sh');
 
 /** All containers of a Pod share `/dev/shm`, and its files outlast a restart of a container. */
 const [readyFile, faultFile] = ['/dev/shm/node-network-ready', '/dev/shm/link-fault'];

@@ -7,6 +7,9 @@ import { selectorLabels } from '../../../engine/ownership.ts';
 import { findMisconfiguredNodes } from '../../nodes/node-network-diagnosis.ts';
 import { nodeNetworkSidecar } from './network-sidecars.ts';
 import { openStackOperator } from '../../operator.ts';
+import { failWith } from '../../../../tools/sandbox/nodes/behavior.ts';
+import { readResult } from '../../../../../test/support/results.ts';
+import { reportResultScript } from '../../../resources/pods/result.ts';
 
 /**
  * Simulates a node. `eth0` has the node's address, `eth1` is unused, `eth2` has a tunnel address, `eth3` is in a bond, and
@@ -49,7 +52,7 @@ function configure(
   shell.write('datapath', datapath);
   const { env } = nodeNetworkSidecar(group, { image: '', mounts: [], southbound: { mounts: [], tlsArgs: [] } });
   const { status } = shell.run(
-    `${readFileSync(`${import.meta.dirname}/scripts/configure_node_network.sh`, 'utf8')}wait`,
+    `${reportResultScript}${readFileSync(`${import.meta.dirname}/scripts/configure_node_network.sh`, 'utf8')}wait`,
     { '/run/openvswitch/': '', '/dev/termination-log': 'message' },
     { ...(env as Record<string, string>), HOST_IP: '10.0.0.5', READY_FILE: shell.path('ready'), PORTS, BRIDGE },
   );
@@ -58,7 +61,9 @@ function configure(
     .map((call) => call.replace(/^ovs-vsctl( --\S+){3}/, 'ovs-vsctl'))
     .filter((call) => !call.includes('ovs-uplink-test'))
     .filter((call) => /^(ovs-vsctl|ip).* (set|remove|add-br|del-br|del-port|replace|delete) /.test(call));
-  return { status, changes, message: shell.read('message') };
+  const result = readResult(shell.path('message'));
+  expect(result?.code).toBe(status === 0 ? undefined : 'badNetwork');
+  return { status, changes, message: result?.message ?? '' };
 }
 
 const uplink = (name: string, bridge = 'br-ex') => ({ providerNetwork: `net-${name}`, bridge, interface: name });
@@ -112,7 +117,7 @@ describe('the network settings of a node', () => {
     { mapping: uplink('eth1', 'br-site'), cause: 'does not belong to the operator' },
   ])('are rejected without any change if the bridge $cause', ({ mapping, cause }) => {
     const result = configure({ networkMappings: [mapping] }, { PORTS: 'old0', BRIDGE: 'br-old' });
-    expect(result).toEqual({ status: 78, changes: [], message: expect.stringContaining(cause) });
+    expect(result).toEqual({ status: 1, changes: [], message: expect.stringContaining(cause) });
   });
 
   it.each([
@@ -124,7 +129,7 @@ describe('the network settings of a node', () => {
   ])('are rejected without any change if the second uplink is $name', ({ name, cause }) => {
     const group = { networkMappings: [uplink('eth1'), uplink(name, 'br-b')] };
     const result = configure(group, { PORTS: 'old0', BRIDGE: 'br-old' });
-    expect(result).toEqual({ status: 78, changes: [], message: expect.stringContaining(cause) });
+    expect(result).toEqual({ status: 1, changes: [], message: expect.stringContaining(cause) });
   });
 
   it.each([
@@ -133,7 +138,7 @@ describe('the network settings of a node', () => {
     { tunnelInterface: 'eth0', datapath: 'netdev', cause: 'has the address of the node' },
   ])('are rejected if the tunnel interface $cause', ({ tunnelInterface, datapath, cause }) => {
     const result = configure({ tunnelInterface }, { datapath });
-    expect(result).toEqual({ status: 78, changes: [], message: expect.stringContaining(cause) });
+    expect(result).toEqual({ status: 1, changes: [], message: expect.stringContaining(cause) });
   });
 
   it('move the tunnel address to a bridge and repair tap devices with the userspace datapath', () => {
@@ -149,7 +154,8 @@ describe('the network settings of a node', () => {
 });
 
 describe('a node that has rejected its settings', () => {
-  const podOn = (nodeName: string, exitCode: number, ready = false) =>
+  const rejection = failWith('badNetwork', { outcome: 'rejected', message: 'it failed\n' }).terminationMessage;
+  const podOn = (nodeName: string, message: string, ready = false) =>
     buildLiveObject(Builtin.Pod, `pod-${nodeName}`, {
       metadata: {
         labels: {
@@ -159,12 +165,15 @@ describe('a node that has rejected its settings', () => {
       },
       nodeName,
       status: {
-        containerStatuses: [
-          { name: 'node-network', ready, lastState: { terminated: { exitCode, message: 'it failed\n' } } },
-        ],
+        containerStatuses: [{ name: 'node-network', ready, lastState: { terminated: { exitCode: 1, message } } }],
       },
     });
-  const objects = [podOn('n2', 78), podOn('n1', 78), podOn('crashed', 1), podOn('recovered', 78, true)];
+  const objects = [
+    podOn('n2', rejection),
+    podOn('n1', rejection),
+    podOn('crashed', 'it failed'),
+    podOn('recovered', rejection, true),
+  ];
   const scope = createRenderContext<unknown>({ kind: 'OVNNetwork', spec: {}, objects });
 
   it('is reported with its group and the cause', () => {

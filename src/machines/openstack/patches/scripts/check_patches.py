@@ -1,21 +1,18 @@
 """Usage: check_patches.py PATCHES
 
 Checks the targets of runtime patches in this image, without applying them. PATCHES is a JSON list. If a required patch
-does not match, the program exits with code 65. Otherwise, the termination message lists the patches that are skipped.
+does not match, the program rejects the image. Otherwise, its result lists the patches that are skipped.
 """
 
 import importlib
 import json
-import os
 import sys
-from pathlib import Path
 from typing import Any, Optional
 
 import pods.relaxed_gc
 
 from pods.load_patch import check_targets
-
-REJECTED = 65
+from pods.result import exit_with_problem, report_success
 
 
 def find_mismatch(patch: Any) -> Optional[str]:
@@ -32,11 +29,6 @@ def find_mismatch(patch: Any) -> Optional[str]:
     return None
 
 
-def finish(code: int, message: str) -> None:
-    Path(os.environ.get("TERMINATION_LOG", "/dev/termination-log")).write_text(message, "utf-8")
-    sys.exit(code)
-
-
 skipped, failed = [], []
 for each in json.loads(sys.argv[1]):
     mismatch = find_mismatch(each)
@@ -47,5 +39,6 @@ for each in json.loads(sys.argv[1]):
         failed.append(f"{each['name']} ({mismatch[:250]})")
 if failed:
     more = f" and {len(failed) - 2} more" if len(failed) > 2 else ""
-    finish(REJECTED, f"does not match the runtime patch {', '.join(failed[:2])}{more}")
-finish(0, " ".join(["skipped", *skipped]) if skipped else "")
+    exit_with_problem("rejected", "badImage", f"does not match the runtime patch {', '.join(failed[:2])}{more}")
+if skipped:
+    report_success(skipped=skipped)

@@ -3,15 +3,13 @@
 Usage: check_config.py SERVICE FILE DIGEST
 
 FILE is a JSON object with the keys `digest` and `entries`. An entry has `values`, or names a `file` in the same
-directory that has its value. If a value is invalid, the program describes the problem in the termination message and
-exits with code 65. Otherwise the termination message lists the unknown options, if there are any. The output never
-contains a value, because a value could be secret.
+directory that has its value. If a value is invalid, the program rejects the entries. Otherwise its result lists the
+unknown options, if there are any. The output never contains a value, because a value could be secret.
 """
 
 import difflib
 import json
 import logging
-import os
 import re
 import sys
 from collections import defaultdict
@@ -24,7 +22,8 @@ from unittest.mock import MagicMock
 from keystoneauth1 import loading
 from oslo_config import types
 
-INVALID_CONFIG = 65
+from pods.result import exit_with_problem, report_success
+
 MAX_REPORTED = 4
 LIBRARIES = ("oslo", "keystonemiddleware", "castellan", "osprofiler", "os_brick", "os_vif")
 LOG_LEVELS = ("TRACE", "DEBUG", "INFO", "WARNING", "ERROR", "CRITICAL")
@@ -143,7 +142,8 @@ def main(service: str, path: str, digest: str) -> None:
             closest = "/".join(suggest(section, key, definitions) or ())
             print(f"{label} is unknown" + (f". The closest option is {closest}" if closest else ""))
             is_reportable = re.fullmatch(r"(DEFAULT|[-a-z0-9_.:]{1,64})/[a-z0-9_]{1,64}", closest)
-            unknown.append(f"{index}={closest}" if is_reportable else str(index))
+            suggestion = {"closest": dict(zip(("section", "key"), closest.split("/")))} if is_reportable else {}
+            unknown.append({"index": index, **suggestion})
             continue
         for value in entry["values"]:
             expected = [find_expected(option, value) for option in options]
@@ -151,14 +151,13 @@ def main(service: str, path: str, digest: str) -> None:
                 problems.append(f"{label} must be {expected[0]}")
                 break
     print("\n".join(problems) or f"Checked {len(request['entries'])} options")
-    termination_log = Path(os.environ.get("TERMINATION_LOG", "/dev/termination-log"))
     if problems:
         omitted = len(problems) - MAX_REPORTED
         more = f"; and {omitted} more in the log of the Job" if omitted > 0 else ""
         # A status quotes at most 800 characters of a termination message.
-        termination_log.write_text("; ".join(problems[:MAX_REPORTED])[:700] + more, "utf-8")
-        sys.exit(INVALID_CONFIG)
-    termination_log.write_text(f"unknown {len(unknown)} {' '.join(unknown[:MAX_REPORTED])}" if unknown else "")
+        exit_with_problem("rejected", "badOption", "; ".join(problems[:MAX_REPORTED])[:700] + more)
+    if unknown:
+        report_success(total=len(unknown), unknown=unknown[:MAX_REPORTED])
 
 
 if __name__ == "__main__":

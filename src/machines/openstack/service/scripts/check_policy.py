@@ -2,24 +2,23 @@
 
 Usage: check_policy.py SERVICE LINE...
 
-The lines form a policy.yaml file. If a rule is invalid, the program describes the problem in the termination message
-and exits with code 65. oslo.policy itself only logs most of these problems, and then denies or ignores the rule.
+The lines form a policy.yaml file. If a rule is invalid, the program rejects the file. oslo.policy itself only logs
+most of these problems, and then denies or ignores the rule.
 """
 
 import ast
 import difflib
 import logging
-import os
 import sys
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
-from pathlib import Path
 from typing import Any, Optional
 
 import stevedore
 from oslo_policy import policy
 
-INVALID_POLICY = 65
+from pods.result import exit_with_problem
+
 # A status quotes at most 800 characters of a termination message.
 MAX_MESSAGE_LENGTH = 700
 
@@ -136,8 +135,7 @@ def main(service: str, *lines: str) -> None:
     problems = list(find_problems(policy.parse_file_contents("\n".join(lines)), defaults))
     print("\n".join(problems) or f"Checked {len(lines)} rules")
     if problems:
-        Path(os.environ.get("TERMINATION_LOG", "/dev/termination-log")).write_text(summarize(problems), "utf-8")
-        sys.exit(INVALID_POLICY)
+        exit_with_problem("rejected", "badRule", summarize(problems))
 
 
 if __name__ == "__main__":

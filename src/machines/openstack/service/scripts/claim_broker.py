@@ -14,7 +14,8 @@ import oslo_messaging
 from amqp.exceptions import NotFound, PreconditionFailed
 from oslo_config import cfg
 
-from pods.store_owner import STORE_IN_USE, claim_store
+from pods.result import CheckError
+from pods.store_owner import claim_store
 
 
 def read_owner(connection: Any, marker: str) -> Optional[str]:
@@ -31,7 +32,7 @@ def read_owner(connection: Any, marker: str) -> Optional[str]:
     return None
 
 
-def claim_broker(purpose: str, marker: str) -> Optional[str]:
+def claim_broker(purpose: str, marker: str) -> None:
     load = oslo_messaging.get_rpc_transport if purpose == "RPC" else oslo_messaging.get_notification_transport
     # The driver applies the same hosts and TLS options as in the service.
     with load(cfg.CONF)._driver._get_connection("listen", retry=3) as context:
@@ -42,11 +43,12 @@ def claim_broker(purpose: str, marker: str) -> Optional[str]:
             channel.exchange_delete(marker)
             channel.exchange_declare(marker, "fanout", durable=True, auto_delete=False, arguments=arguments)
 
-        return claim_store(f"RabbitMQ virtual host for {purpose}", read_owner(connection, marker), write_owner)
+        claim_store(f"RabbitMQ virtual host for {purpose}", read_owner(connection, marker), write_owner)
 
 
 cfg.CONF(["--config-file", sys.argv[1]])
-for argument in sys.argv[2:]:
-    if conflict := claim_broker(*argument.split("=")):
-        print(conflict, file=sys.stderr)
-        sys.exit(10 * STORE_IN_USE)
+try:
+    for argument in sys.argv[2:]:
+        claim_broker(*argument.split("="))
+except CheckError as conflict:
+    conflict.exit()

@@ -3,11 +3,11 @@ import { ApiError } from '../../../../kube/errors.ts';
 import { fakeLogReader } from '../../../../../test/support/pod-log.ts';
 import {
   backupSpec,
-  checkOutput,
   readRequest,
   restoreSpec,
   startCloud,
   type Cloud,
+  checkOutputWith,
 } from '../../../../../test/support/backup-cloud.ts';
 import { createTestCli } from '../../../../../test/support/cli.ts';
 import { conditionOf, isReady, namespace } from '../../../../../test/support/test-cluster.ts';
@@ -15,6 +15,7 @@ import { Builtin } from '../../../../kube/object.ts';
 import { simulatedContainerLog } from '../../../sandbox/http/logs.ts';
 import type { CliEnvironment } from '../../environment.ts';
 import { runCli } from '../../run.ts';
+import { passWith } from '../../../sandbox/nodes/behavior.ts';
 
 let cloud: Cloud;
 
@@ -55,11 +56,14 @@ describe('kubectl openstack backup', () => {
   });
 
   it('fails for a backup with missing keys, and warns before its restore', async () => {
-    cloud.override('verify', { terminationMessage: 'verified 1 keystone=2025.2 barbican-kek' });
+    cloud.override(
+      'verify',
+      passWith({ sizeBytes: 1, releases: { keystone: '2025.2' }, missingKeys: ['barbican-kek'] }),
+    );
     await addSchedule();
     const { code, output } = await run('backup');
     expect([code, output]).toEqual([1, expect.stringContaining('barbican-kek cannot decrypt')]);
-    cloud.override('check', { terminationMessage: `${checkOutput().terminationMessage} barbican-kek` });
+    cloud.override('check', checkOutputWith({ missingKeys: ['barbican-kek'] }));
     // As in a new cluster, no OpenStackBackup has this ID.
     expect((await run('restore b-1 --private-key-secret keys')).output).toMatch(/Keys: +MISSING, because barbican-kek/);
   });

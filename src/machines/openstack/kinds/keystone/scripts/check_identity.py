@@ -5,8 +5,8 @@ Usage: check_identity.py ldap|oidc|object-store SETTINGS_FILE
 The file holds a JSON list of sources (see `IdentityCheck`). $OS_PASSWORD belongs to the admin user at $OS_AUTH_URL, or
 to the user of the object store. The file "passed" exists in the temporary directory while every source works.
 
-The operator reads only the Pod's status, so the script reports a new problem by exiting with the code
-10 * cause + index of the source. After the restart, the script keeps running while the problem is unchanged. It
+The operator reads only the Pod's status, so the script reports a new problem by exiting with a result that
+has the index of the source. After the restart, the script keeps running while the problem is unchanged. It
 therefore notices a repair without waiting for the kubelet's back-off.
 """
 
@@ -34,9 +34,10 @@ from keystoneauth1 import exceptions
 
 from pods.keystone_client import Keystone
 from pods.ldap_probe import is_handshake_late
+from pods.result import CheckError
 
-# These numbers must match `causes` in identity-check.ts.
-UNREACHABLE, REJECTED, MISCONFIGURED, MAPPING_FAILED, DEGRADED = range(1, 6)
+# The codes of the problems, most severe first.
+CODES = ("unreachable", "rejected", "misconfigured", "mappingFailed", "degraded")
 TIMEOUT_SECONDS = 5
 INTERVAL_SECONDS = 20
 RETRY_SECONDS = 10
@@ -45,12 +46,6 @@ SYNC_INTERVAL_SECONDS = 300
 GROUP_DESCRIPTION = "Managed through spec.oidc.mapping"
 
 Source = dict[str, Any]
-
-
-class CheckError(Exception):
-    def __init__(self, cause: int, detail: object) -> None:
-        super().__init__(detail)
-        self.cause = cause
 
 
 def describe_ldap_error(error: Exception) -> str:
@@ -84,10 +79,10 @@ def bind_to_directory(source: Source) -> tuple[Any, str]:
             if not connections and isinstance(
                 error, (ldap.INVALID_CREDENTIALS, ldap.INVALID_DN_SYNTAX, ldap.INAPPROPRIATE_AUTH)
             ):
-                raise CheckError(REJECTED, describe_ldap_error(error)) from error
+                raise CheckError("rejected", describe_ldap_error(error)) from error
             errors.append(f"{url}: {describe_ldap_error(error)}")
     if not connections:
-        raise CheckError(UNREACHABLE, "; ".join(errors))
+        raise CheckError("unreachable", "; ".join(errors))
     return connections[0], "; ".join(errors)
 
 
@@ -107,11 +102,11 @@ def check_directory(source: Source) -> str:
         except ldap.SIZELIMIT_EXCEEDED:
             continue
         except ldap.LDAPError as error:
-            cause = UNREACHABLE if isinstance(error, (ldap.SERVER_DOWN, ldap.TIMEOUT)) else MISCONFIGURED
+            cause = "unreachable" if isinstance(error, (ldap.SERVER_DOWN, ldap.TIMEOUT)) else "misconfigured"
             raise CheckError(cause, f"Search in {search['baseDN']}: {describe_ldap_error(error)}") from error
         # A result without a DN is a referral.
         if field == "users" and not any(dn for dn, _ in found):
-            raise CheckError(MISCONFIGURED, f"No entry in {search['baseDN']} matches {query}")
+            raise CheckError("misconfigured", f"No entry in {search['baseDN']} matches {query}")
     with suppress(ldap.LDAPError):
         connection.unbind_s()
     return server_errors
@@ -131,9 +126,9 @@ def request_provider(
         with response:
             status, body = response.status, response.read()
     except (OSError, HTTPException) as error:
-        raise CheckError(UNREACHABLE, getattr(error, "reason", error)) from error
+        raise CheckError("unreachable", getattr(error, "reason", error)) from error
     if status >= 500:
-        raise CheckError(UNREACHABLE, f"{url} returns HTTP {status}")
+        raise CheckError("unreachable", f"{url} returns HTTP {status}")
     with suppress(ValueError):
         if isinstance(parsed := json.loads(body), dict):
             return status, parsed
@@ -143,9 +138,9 @@ def request_provider(
 def check_provider(source: Source, is_sync_due: bool) -> None:
     status, metadata = request_provider(source, source["discoveryURL"])
     if "issuer" not in metadata or "token_endpoint" not in metadata:
-        raise CheckError(MISCONFIGURED, f"{source['discoveryURL']} returns HTTP {status} without provider metadata")
+        raise CheckError("misconfigured", f"{source['discoveryURL']} returns HTTP {status} without provider metadata")
     if metadata["issuer"] != source["issuer"]:
-        raise CheckError(MISCONFIGURED, f"The provider reports the issuer {metadata['issuer']}")
+        raise CheckError("misconfigured", f"The provider reports the issuer {metadata['issuer']}")
     if not is_sync_due:
         return
     # A provider authenticates the client before it rejects this code. It may log the attempt, so the request is rare.
@@ -158,7 +153,7 @@ def check_provider(source: Source, is_sync_due: bool) -> None:
         form.update(client_id=source["clientID"], client_secret=source["secret"])
     status, reply = request_provider(source, metadata["token_endpoint"], form, **headers)
     if status == 401 or reply.get("error") == "invalid_client":
-        raise CheckError(REJECTED, f"The token endpoint returns HTTP {status} {reply.get('error', '')}")
+        raise CheckError("rejected", f"The token endpoint returns HTTP {status} {reply.get('error', '')}")
 
 
 def find(keystone: Keystone, kind: str, **query: str) -> Any:
@@ -212,13 +207,13 @@ def apply_grants(keystone: Keystone, source: Source, domain_id: str, find_group:
             keystone.request("PUT", assignment_path(project_id, tag))
             print("Granted", assignment_path(project_id, tag))
     if missing:
-        raise CheckError(MAPPING_FAILED, f"Keystone cannot find {', '.join(dict.fromkeys(missing))}"[:500])
+        raise CheckError("mappingFailed", f"Keystone cannot find {', '.join(dict.fromkeys(missing))}"[:500])
 
 
 def sync_directory(keystone: Keystone, source: Source) -> None:
     domain = find(keystone, "domain", name=source["domain"])
     if domain is None:
-        raise CheckError(MAPPING_FAILED, "The domain was deleted. Restart the Keystone API Pods to create it again")
+        raise CheckError("mappingFailed", "The domain was deleted. Restart the Keystone API Pods to create it again")
     apply_grants(
         keystone,
         source,
@@ -260,7 +255,7 @@ def sync_provider(keystone: Keystone, source: Source) -> None:
     )
     if provider["domain_id"] != domain_id:
         raise CheckError(
-            MAPPING_FAILED, f"The identity provider {provider_id} has another domain. Restore spec.oidc.domain"
+            "mappingFailed", f"The identity provider {provider_id} has another domain. Restore spec.oidc.domain"
         )
 
     entries = {group_name(entry): entry for entry in source["mapping"]}
@@ -303,9 +298,15 @@ def check_object_store(source: Source) -> None:
             connection.request("HEAD", url.path, headers={"X-Auth-Token": session.get_token()})
             response = connection.getresponse()
     except (OSError, HTTPException) as error:
-        raise CheckError(UNREACHABLE, error) from error
+        raise CheckError("unreachable", error) from error
     if response.status >= 300 or response.getheader("X-Account-Container-Count") is None:
-        cause = REJECTED if response.status in (401, 403) else UNREACHABLE if response.status >= 500 else MISCONFIGURED
+        cause = (
+            "rejected"
+            if response.status in (401, 403)
+            else "unreachable"
+            if response.status >= 500
+            else "misconfigured"
+        )
         raise CheckError(cause, f"HEAD {url.path} returns HTTP {response.status}")
 
 
@@ -323,7 +324,7 @@ def check_source(source_type: str, source: Source) -> None:
     if is_sync_due:
         sync_source(source_type, source)
     if server_errors:
-        raise CheckError(DEGRADED, server_errors)
+        raise CheckError("degraded", server_errors)
 
 
 def sync_source(source_type: str, source: Source) -> None:
@@ -331,11 +332,11 @@ def sync_source(source_type: str, source: Source) -> None:
         keystone = Keystone(os.environ["OS_AUTH_URL"], os.environ["OS_PASSWORD"])
         (sync_directory if source_type == "ldap" else sync_provider)(keystone, source)
     except exceptions.ClientException as error:
-        raise CheckError(MAPPING_FAILED, error) from error
+        raise CheckError("mappingFailed", error) from error
     source["nextSync"] = time.monotonic() + SYNC_INTERVAL_SECONDS
 
 
-def main(source_type: str, settings_file: str) -> int:
+def main(source_type: str, settings_file: str) -> None:
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(0))
     sources = json.loads(Path(settings_file).read_bytes())
     passed_file, reported_file = (Path(tempfile.gettempdir(), name) for name in ("passed", "reported"))
@@ -350,19 +351,19 @@ def main(source_type: str, settings_file: str) -> int:
             try:
                 check_source(source_type, source)
             except CheckError as error:
-                problems.append((10 * error.cause + index, " ".join(str(error).split())))
-        code, detail = min(problems, default=(None, ""))
+                problems.append((CODES.index(error.code), index, " ".join(str(error).split())))
+        rank, index, detail = min(problems, default=(0, 0, ""))
+        cause = (rank, index) if problems else None
         # The failure of another server is a new problem.
-        problem = f"{code} {re.findall(r'ldaps?://[^ ]+', detail)}"
-        if code is None:
+        problem = f"{cause} {re.findall(r'ldaps?://[^ ]+', detail)}"
+        if cause is None:
             reported = None
             passed_file.touch()
-        elif code == previous and problem != reported:  # A single failure can be a restart of the server.
-            print(detail, file=sys.stderr)
+        elif cause == previous and problem != reported:  # A single failure can be a restart of the server.
             reported_file.write_text(problem)
-            return code
-        previous = code
-        time.sleep(INTERVAL_SECONDS if code is None else RETRY_SECONDS)
+            CheckError(CODES[rank], detail, index=index).exit()
+        previous = cause
+        time.sleep(INTERVAL_SECONDS if cause is None else RETRY_SECONDS)
 
 
-sys.exit(main(*sys.argv[1:]))
+main(*sys.argv[1:])

@@ -3,7 +3,7 @@
 #
 # The tool only logs such an error and exits with 0. The cause is usually a failed transaction, so another run repairs
 # the objects. If an object fails in every run, the Job still succeeds, because one broken object must not keep the
-# Neutron API from starting. It then reports the result `incomplete` in $OUTPUT.
+# Neutron API from starting. It then reports `isIncomplete`.
 set -o pipefail
 log=$(mktemp)
 for _ in 1 2 3; do
@@ -12,4 +12,4 @@ for _ in 1 2 3; do
   unset REBUILD
 done
 echo 'Some Neutron objects are still missing from OVN after three runs. See the warnings above for their IDs.'
-echo incomplete >"$OUTPUT"
+report_result passed '' '{"isIncomplete":true}'

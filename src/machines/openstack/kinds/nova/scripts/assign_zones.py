@@ -7,7 +7,7 @@ in Nova.
 The scheduler finds the hosts of a zone through the aggregates in Placement, at $PLACEMENT_URL. If Nova cannot add a
 host to the aggregate in Placement, it only logs a warning. This script adds the missing hosts.
 
-The termination message is "none", or HOST=servers for the hosts whose instances prevent the change, separated by commas.
+The result lists the hosts whose instances prevent the change.
 """
 
 import os
@@ -19,6 +19,7 @@ from keystoneauth1 import exceptions
 
 from pods.keystone_client import create_session, read_file
 from pods.paging import list_all
+from pods.result import report_success
 
 PREFIX = "node-groups-"
 
@@ -101,7 +102,7 @@ for host in sorted(registered & zones.keys()):
         # Nova has no error code for a host with instances. See AggregateAPI in nova/compute/api.py.
         if "instance" in str(error):
             print(message)
-            blocked.append(f"{host}=servers")
+            blocked.append(host)
         else:
             errors.append(message)
 hypervisors = list_in_nova("/os-hypervisors/detail", "hypervisors")
@@ -112,6 +113,5 @@ for aggregate in aggregates.values():
         call_api("DELETE", f"/os-aggregates/{aggregate['id']}")
 if errors:
     sys.exit("\n".join(errors))
-with open("/dev/termination-log", "w", encoding="utf-8") as file:
-    # Kubernetes truncates the message to 4096 bytes, and a host name has up to 253.
-    file.write(",".join(blocked[:15]) or "none")
+# A result has at most 4096 bytes, and a host name has up to 253.
+report_success(hosts=dict.fromkeys(blocked[:15], "servers"))

@@ -160,13 +160,13 @@ def find_differences() -> Iterator[Difference]:
         yield Difference("node", node, "unchecked", "libvirt does not respond on port 16514.", remedy)
 
 
-def format_volumes(differences: list[Difference]) -> str:
+def list_volumes(differences: list[Difference]) -> object:
     """Tells the audit of Cinder which volumes must stay locked, by the first eight digits of their IDs."""
     prefixes = {each.id[:8] for each in differences if each.type == "volume" and re.match("[0-9a-f]{8}", each.id)}
     if len(prefixes) > MAX_LISTED_VOLUMES or any(each.type == "node" for each in differences):
-        return " volumes=unknown"
-    return " volumes=" + ",".join(sorted(prefixes)) if prefixes else ""
+        return "unknown"
+    return sorted(prefixes)
 
 
 libvirt.registerErrorHandler(lambda *_: None, None)
-report(find_differences, format_volumes)
+report(find_differences, list_volumes)

@@ -1,11 +1,10 @@
-"""Creates the cell $CELL if it does not exist, and writes its UUID to the termination message.
+"""Creates the cell $CELL if it does not exist, and reports its UUID.
 
 The arguments are passed to oslo.config. `nova-manage` would need two commands, and each would import Nova again.
 """
 
 import os
 import sys
-from pathlib import Path
 from typing import Optional
 
 import pods.relaxed_gc
@@ -15,6 +14,8 @@ from nova.cmd.manage import CellV2Commands
 # `nova.cmd` selects eventlet or native threads, so it must precede the other Nova imports.
 # isort: split
 from nova import config, context, objects
+
+from pods.result import report_success
 
 # Each reader fills this template from its own configuration, so a password rotation does not change the cell.
 URL_TEMPLATE = "{scheme}://{username}:{password}@{hostname}:{port}/{path}?{query}"
@@ -34,4 +35,4 @@ if find_cell_uuid() is None:
 uuid = find_cell_uuid()
 if uuid is None:
     sys.exit(f"Nova did not create the cell {name}. See the previous error.")
-Path("/dev/termination-log").write_text(uuid, encoding="utf-8")
+report_success(uuid=uuid)

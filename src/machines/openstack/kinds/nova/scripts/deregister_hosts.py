@@ -11,7 +11,7 @@ provider would prevent a new node with the same name from registering.
 OVN keeps the chassis of a removed node, so the Neutron agents of the deregistered hosts in $WITHOUT_NETWORK are deleted
 as well, at $NEUTRON_URL.
 
-The termination message lists the retained hosts as HOST=up|servers|aggregates, separated by commas, or is "none".
+The result maps each retained host to the cause: up, servers or aggregates.
 """
 
 import contextlib
@@ -25,6 +25,7 @@ from keystoneauth1 import exceptions
 
 from pods.keystone_client import create_session, read_file
 from pods.paging import list_all
+from pods.result import is_too_large, report_success
 
 hosts = os.environ["HOSTS"].split()
 session = create_session(os.environ["AUTH_URL"], "nova", read_file("/etc/nova/service-password"), "service")
@@ -125,12 +126,10 @@ for host in sorted(set(os.environ["WITHOUT_NETWORK"].split()) - retained.keys())
 if errors:
     sys.exit("\n".join(errors))
 
-message = ",".join(f"{host}={reason}" for host, reason in retained.items())
-# Kubernetes truncates a termination message to 4096 bytes. An omitted host would count as deregistered.
-if len(message) > 4000:
+# An omitted host would count as deregistered.
+if is_too_large(hosts=retained):
     sys.exit(
         f"Cannot deregister {len(retained)} removed compute hosts, which have instances or aggregates, or are up. "
         "Add them to the cloud again, or remove the cause, and then retry this Job"
     )
-with open("/dev/termination-log", "w", encoding="utf-8") as file:
-    file.write(message or "none")
+report_success(hosts=retained)

@@ -3,16 +3,16 @@
 Environment:
   CORDONED, DRAINING  host names, separated by commas
   RECOUNT             drained hosts, which count as draining if they have instances again
-  PREVIOUS_REPORT     the termination message of the previous run
+  PREVIOUS_HOSTS      the report of the previous run, as JSON
   WAIT_SECONDS        how long to wait for the report to change
 
 The program keeps no state, and can be interrupted at any time. It exits when its report differs from the previous one,
 so that the operator can show the progress. Migrations continue in Nova until the next run.
 
-The termination message is "none", or one entry for each of up to ten draining hosts, separated by commas:
-HOST=REMAINING/TOTAL, followed by :INSTANCE=CAUSE for some of the instances that cannot move.
+The report has one entry for each of up to ten draining hosts. See `HostDrainReport`.
 """
 
+import json
 import os
 import re
 import signal
@@ -26,6 +26,7 @@ from keystoneauth1 import exceptions
 from pods.keystone_client import create_session, read_file
 from pods.paging import list_all
 from pods.restore_lock import LOCK_REASON
+from pods.result import report_success
 
 # Identifies the services that this program disabled. It never enables any other service.
 DISABLED_REASON = "Kubernetes node is cordoned (openstack-operator)"
@@ -180,25 +181,26 @@ def is_active(migration: Any) -> bool:
     return get_server(migration).get("OS-EXT-STS:task_state") is not None
 
 
-def format_report(results: dict[str, tuple[int, dict[str, str]]], previous: str) -> str:
-    totals = {host: int(total) for host, total in re.findall(r"([^,=:]+)=\d+/(\d+)", previous)}
+def build_report(results: dict[str, tuple[int, dict[str, str]]], previous: list[Any]) -> list[Any]:
+    totals = {each["host"]: each["total"] for each in previous}
     # Empty hosts come first, because their drains wait for the report. The operator omits them from the next run.
     by_urgency = sorted(results, key=lambda host: (results[host][0] > 0, not results[host][1], host))
-    report = ""
+    report: list[Any] = []
     for host in sorted(by_urgency[:MAX_REPORTED_HOSTS]):
         remaining, obstacles = results[host]
-        report += f",{host}={remaining}/{max(remaining, totals.get(host, 0))}"
-        # Kubernetes truncates a termination message to 4096 bytes. The counts are more important than the causes.
-        if len(report) < 1200:
-            report += "".join(f":{id}={cause}" for id, cause in sorted(obstacles.items())[:MAX_REPORTED_INSTANCES])
-    return report[1:] or "none"
+        # A result has at most 4096 bytes. The counts are more important than the causes.
+        causes = sorted(obstacles.items())[:MAX_REPORTED_INSTANCES] if len(json.dumps(report)) < 1200 else []
+        blocked = [{"instance": instance, "cause": cause} for instance, cause in causes]
+        total = max(remaining, totals.get(host, 0))
+        report.append({"host": host, "remaining": remaining, "total": total, "blocked": blocked})
+    return report
 
 
 def main() -> None:
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("Terminated. Migrations that have started continue in Nova"))
     cordoned, draining = (re.findall("[^,]+", os.environ[name]) for name in ("CORDONED", "DRAINING"))
     recount = re.findall("[^,]+", os.environ.get("RECOUNT", ""))
-    previous = os.environ["PREVIOUS_REPORT"]
+    previous = json.loads(os.environ.get("PREVIOUS_HOSTS", "[]"))
     deadline = time.monotonic() + int(os.environ["WAIT_SECONDS"])
     last_report = None
     while True:
@@ -207,7 +209,7 @@ def main() -> None:
         draining += [host for host in recount if host in services and drain(host, services[host], rejected)[0]]
         recount = []
         results = {host: drain(host, services[host], rejected) if host in services else (0, {}) for host in draining}
-        report = format_report(results, last_report or previous)
+        report = build_report(results, last_report or previous)
         # Report a result only after seeing it twice. An instance that was scheduled just before the service was
         # disabled can still arrive, and a migration that was just requested can fail at once.
         is_finished = not any(remaining for remaining, _ in results.values())
@@ -218,8 +220,7 @@ def main() -> None:
             break
         last_report = report
         time.sleep(3)
-    with open("/dev/termination-log", "w", encoding="utf-8") as file:
-        file.write(report)
+    report_success(hosts=report)
 
 
 main()

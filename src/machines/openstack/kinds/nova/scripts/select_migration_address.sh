@@ -1,12 +1,13 @@
 #!/bin/sh -e
 # Finds the address of this node in $MIGRATION_CIDR, and passes it to the other parties of a migration (ADR 21).
-# nova-compute and the libvirt Pod read it from $ADDRESS_FILE. The operator reads it from the termination message.
+# nova-compute and the libvirt Pod read it from $ADDRESS_FILE. The operator reads it from the result.
 #
-# Exits with code 78 if the node cannot use the network. Without $MIGRATION_CIDR, the script only removes the file.
+# Reports a rejection if the node cannot use the network. Without $MIGRATION_CIDR, the script only removes the file.
 
 reject() {
-  echo "$1" | tee /dev/termination-log
-  exit 78
+  echo "$1"
+  report_result rejected badNetwork '{}' "$1"
+  exit 1
 }
 # Prints the addresses that match an `ip address show` filter. `primary` also omits temporary IPv6 addresses.
 list_addresses() { ip -o address show up scope global primary "$@" | awk '{ sub("/.*", "", $4); print $4 }'; }
@@ -24,7 +25,8 @@ mv "$ADDRESS_FILE.new" "$ADDRESS_FILE"
 
 for _ in $(seq 120); do
   if python3 -c 'import socket, sys; socket.create_connection((sys.argv[1], 16514), 1)' "$address" 2>/dev/null; then
-    echo "migration-address $address" | tee /dev/termination-log
+    echo "migration-address $address"
+    report_result passed '' "{\"address\":\"$address\"}"
     exit 0
   fi
   sleep 1

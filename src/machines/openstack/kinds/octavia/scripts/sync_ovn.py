@@ -1,17 +1,17 @@
 """Rebuilds the load balancers that are missing from OVN or have an error. It does not change the others.
 
-Writes `incomplete` to the termination log if a load balancer cannot be rebuilt.
+Reports `isIncomplete` if a load balancer cannot be rebuilt.
 """
 
 import multiprocessing
 import time
-from pathlib import Path
 from typing import Any
 
 from octavia.api.drivers.driver_agent import driver_listener
 from octavia.common import service
 
 from load_balancers import LOG, Repairer, is_busy, list_children, list_ids, load
+from pods.result import report_success
 
 # The API runs at the same time. A change that is still pending after this time counts as interrupted.
 CHANGE_SECONDS = 60
@@ -40,4 +40,4 @@ for server in (driver_listener.status_listener, driver_listener.stats_listener, 
 repairer = Repairer()
 if failed := [lb_id for lb_id in list_ids() if not sync(lb_id)]:
     LOG.error("These load balancers are incomplete: %s", " ".join(failed))
-    Path("/dev/termination-log").write_text("incomplete", encoding="ascii")
+    report_success(isIncomplete=True)

@@ -9,12 +9,13 @@
 #   CMS_OPTIONS       The value of ovn-cms-options, from which Neutron reads the gateway role and the availability zone.
 #   READY_FILE        The file to create on success.
 #
-# All checks run before the first change. If one fails, the script exits with code 78 and the node keeps its settings.
+# All checks run before the first change. If one fails, the script rejects the settings, and the node keeps its own.
 
 vsctl() { ovs-vsctl --db=unix:/run/openvswitch/db.sock --retry --timeout=120 "$@"; }
 reject() {
-  echo "$1" | tee /dev/termination-log
-  exit 78
+  echo "$1"
+  report_result rejected badNetwork '{}' "$1"
+  exit 1
 }
 link_exists() { ip link show dev "$1" >/dev/null 2>&1; }
 # Prints the addresses of an interface with their prefix lengths, IPv4 first.

@@ -8,7 +8,10 @@ while :; do
   fault=$(cat "$FAULT_FILE" 2>/dev/null) || true
   # An interface needs a few seconds to get its carrier, so a fault must appear twice.
   if [ -n "$fault" ] && [ "$fault" = "$previous" ] && [ "$fault" != "$reported" ]; then
-    echo "$fault" | tee /dev/termination-log "$FAULT_FILE.reported"
+    echo "$fault" | tee "$FAULT_FILE.reported"
+    read -r _ name network mtu required <"$FAULT_FILE.reported"
+    mtus=${mtu:+,\"mtu\":$mtu,\"requiredMtu\":$required}
+    report_result failed linkFault "{\"interface\":\"$name\",\"network\":\"$network\"$mtus}"
     exit 0
   fi
   previous=$fault

@@ -5,7 +5,7 @@
 # Environment:
 #   TUNNEL_MTU     The MTU that tunnels need. If empty, it is not checked.
 #   NETWORK_MTUS   Entries of the form PROVIDER_NETWORK:MTU, separated by spaces.
-#   FAULT_FILE     Receives the first fault (see linkFault in job-outputs.ts), or is empty if the node can forward.
+#   FAULT_FILE     Receives the first fault as `link-fault INTERFACE NETWORK [MTU REQUIRED_MTU]`, or is empty.
 #   TLS_OPTIONS    The options with which a gateway connects to the southbound database.
 
 # Does not wait for Open vSwitch, whose own Pod reports its failure.
