@@ -698,6 +698,10 @@ spec:
                         - Retry
                         - UserAction
                       description: "What must happen before reconciliation can continue. Wait: an operation is still running, and you do not need to act. Dependency: another custom resource blocks this one, so check its status. Retry: an operation failed, and the operator retries it automatically. UserAction: you must fix the problem."
+                    gate:
+                      type: string
+                      maxLength: 1024
+                      description: Name of the gate that delays the next action, such as image-check.
                     isTolerated:
                       type: boolean
                       description: Whether the spec is applied, and the remaining faults block no other change or operation.

@@ -20,7 +20,7 @@ export async function resetCliFixture(options?: Parameters<typeof createTestClus
   connectTo(await createTestCluster(options));
 }
 
-function connectTo(next: TestCluster): void {
+export function connectTo(next: TestCluster): void {
   cliTestCluster = next;
   [capturedStdout, capturedStderr] = ['', ''];
   cliUnderTest = createTestCli(

@@ -108,24 +108,21 @@ export function getHeldChange({ delay }: ResourceObservation): Wait | undefined 
   return delay?.holdsChange === true ? delay.wait : undefined;
 }
 
-/** A closed gate, as `why` and the web UI show it. */
-export interface DelayedAction {
+/** A closed gate, with the status that its object reports. */
+export interface DelayedAction extends Pick<ResourceObservation, 'reason' | 'message' | 'involvedObject'> {
   readonly gate: string;
-  /** The action, such as `create Job/db-sync`. Without a planned action, only the object. */
-  readonly action: string;
-  readonly message: string | undefined;
+  /** The action, such as `create Job/db-sync`. Undefined if it cannot be planned yet. */
+  readonly action: string | undefined;
 }
 
 /** Returns the closed gates of the resources. */
 export function listDelays(resources: readonly ObservedResource[]): DelayedAction[] {
-  return resources.flatMap(({ observation: { delay, involvedObject } }) => {
-    if (delay === undefined) return [];
-    const { gate, action, wait } = delay;
+  return resources.flatMap(({ observation }) => {
+    if (observation.delay === undefined) return [];
+    const { gate, action, wait } = observation.delay;
+    const { reason, message, involvedObject } = { ...observation, ...wait };
     const name = action && ('object' in action ? action.object.metadata.name : action.ref.name);
-    const subject = action
-      ? `${action.verb} ${action.type.kind}/${name}`
-      : `${involvedObject.kind}/${involvedObject.name}`;
-    return { gate, action: subject, message: wait.message };
+    return { gate, action: action && `${action.verb} ${action.type.kind}/${name}`, reason, message, involvedObject };
   });
 }
 

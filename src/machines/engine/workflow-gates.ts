@@ -14,10 +14,10 @@ export function withRunOrder<Spec, State extends string, GuardName extends strin
   ...gates: readonly ActionGate<NoInfer<Spec>>[]
 ): Workflow<Spec, State, GuardName> {
   const states = { ...workflow.states } as Record<State, WorkflowState<State, GuardName, Spec>>;
-  const listed = new Set(Object.values<(typeof states)[State]>(states).flatMap(({ runs = [] }) => runs));
+  const listed = Object.values<(typeof states)[State]>(states).flatMap(({ runs = [] }) => runs);
   for (const name in states) {
     const state = states[name];
-    const outOfTurn = listed.difference(new Set(state.runs));
+    const outOfTurn = new Set(listed.filter((id) => state.runs?.includes(id) !== true));
     const added = gates.map((gate): ActionGate<Spec> => ({
       name: gate.name,
       until: (pending) => (outOfTurn.has(pending.declarationId) ? gate.until(pending) : undefined),

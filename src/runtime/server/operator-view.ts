@@ -18,6 +18,7 @@ import { listEventsForObject } from '../controller/list-events.ts';
 import { reconcileKey, ownerReconcileKey } from '../controller/keys.ts';
 import { getTerminationState } from '../controller/live-reads.ts';
 import { parseCustomResource, buildClusterSnapshot } from '../controller/snapshot.ts';
+import type { DelayedAction } from '../../machines/engine/gate.ts';
 import { observeCustomResource } from '../../machines/engine/promotion.ts';
 
 /** A read-only view of the operator's state. A standby replica has the same view as the leader. */
@@ -65,6 +66,7 @@ export interface ResourceEvaluation {
   readonly skippedStates: readonly string[];
   /** The IDs of the applied resources that the current spec does not use. */
   readonly unusedResources: readonly string[];
+  readonly delays: readonly DelayedAction[];
 }
 
 type ViewContext = Pick<
@@ -153,6 +155,7 @@ export function createOperatorView(context: ViewContext): {
         machineInput,
         skippedStates = [],
         unusedResources = [],
+        delays = [],
       } = observeCustomResource(kind, parsed, snapshot, cache);
       const decision = nextState(kind, readStoredStatus(cr)?.machine, machineInput);
       return {
@@ -160,6 +163,7 @@ export function createOperatorView(context: ViewContext): {
         decision,
         skippedStates,
         unusedResources,
+        delays,
       };
     },
     subscribe: (listener) => {

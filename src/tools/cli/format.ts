@@ -174,6 +174,7 @@ function formatDiagnosisDetails(diagnosis: ResourceDiagnosis, now: number): stri
     ['Unavailable:', diagnosis.outage],
     ['Blocked by:', formatCauseChain(diagnosis)],
     ['Cause:', diagnosis.message.includes(cause?.message ?? '') ? undefined : cause?.message],
+    ['Gate:', root?.gate],
     ['Since:', root && formatTimeWithAge(root.since, now)],
     ...(pod === undefined ? [] : podDetailRows(pod, now)),
     ['Last change:', formatRecentChange(diagnosis, now)],

@@ -59,6 +59,7 @@ const cause = object({
     description:
       'What must happen before reconciliation can continue. Wait: an operation is still running, and you do not need to act. Dependency: another custom resource blocks this one, so check its status. Retry: an operation failed, and the operator retries it automatically. UserAction: you must fix the problem.',
   },
+  gate: text(MAX_NAME_LENGTH, 'Name of the gate that delays the next action, such as image-check.'),
   isTolerated: {
     type: 'boolean',
     description: 'Whether the spec is applied, and the remaining faults block no other change or operation.',

@@ -63,6 +63,7 @@ export const ResourceSummary = z.object({
       reason: z.string(),
       since: z.string(),
       needs: z.enum(blockerCategories),
+      gate: z.string().optional().describe('Gate that delays the next action'),
     })
     .optional()
     .describe('Machine-readable form of waitingFor'),

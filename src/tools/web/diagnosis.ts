@@ -67,6 +67,9 @@ export const ResourceDiagnosis = z.object({
   state: z.string(),
   transitions: z.array(TransitionDiagnosis).describe('Outgoing transitions of the current state, with their guards'),
   steps: z.array(StepDiagnosis),
+  gates: z
+    .array(z.object({ gate: z.string(), action: z.string().optional(), message: z.string() }))
+    .describe('Closed gates, each with the action that it delays. The action is omitted while an input is missing.'),
   blockedBy: z.array(ResourceRef).describe('Object that blocks the resource'),
   cause: RootCause.optional().describe('Root cause. Present only if the resource is waiting for another resource.'),
   blocks: z.array(ResourceRef).describe('Resources in the same namespace that are waiting for this one'),
@@ -110,7 +113,7 @@ export function diagnoseResource(
     ...(summary.retryAt === undefined ? {} : { retryAt: summary.retryAt }),
   };
   if (typeof evaluation === 'string') {
-    return { ...common, state: summary.state, transitions: [], steps: [], blockedBy: [] };
+    return { ...common, state: summary.state, transitions: [], steps: [], gates: [], blockedBy: [] };
   }
   const { decision } = evaluation;
   const steps = diagnoseSteps(kind, evaluation);
@@ -127,6 +130,7 @@ export function diagnoseResource(
     state: decision.state,
     transitions: diagnoseTransitions(kind, evaluation),
     steps,
+    gates: evaluation.delays.map(({ gate, action, message }) => ({ gate, action, message })),
     blockedBy,
   };
 }

@@ -69,7 +69,7 @@ export function buildStatus(
   const hasMoved =
     previous?.state !== decision.state || takenTransitions.some(({ workflow }) => workflow === undefined);
   const since = hasMoved ? at : (previous?.machine.since ?? at);
-  const cause = blocker && buildCause(kind, cr, blocker, observed.machineInput, now);
+  const cause = blocker && buildCause(kind, cr, blocker, observed, now);
   const { activeWorkflows: workflows = [], lifecycle } = observed.machineInput;
   const waitingFor = blocker && truncateMessage(blocker.message);
   const { progressTime, overdue } = assessWait(
@@ -230,7 +230,7 @@ function buildCause(
   { operator, plan }: KindDefinition,
   cr: KubeObject,
   blocker: Blocker,
-  { steps, activeWorkflows = [] }: MachineInput,
+  { machineInput: { steps, activeWorkflows = [] }, delays = [] }: ObservedState,
   now: number,
 ): NotReadyCause {
   const previous = readStoredStatus(cr)?.cause;
@@ -246,12 +246,16 @@ function buildCause(
         active.category !== 'fault' ||
         plan.workflows?.find((each) => each.name === active.name)?.states[active.state]?.isTolerated,
     );
+  const gate = delays.find(
+    (delay) => delay.reason === reason && delay.involvedObject.kind === kind && delay.involvedObject.name === name,
+  )?.gate;
   return {
     kind,
     name,
     reason,
     since,
     needs: classifyBlocker(operator.runbook, blocker),
+    ...(gate !== undefined && { gate }),
     ...(isTolerated && { isTolerated }),
   };
 }

@@ -89,7 +89,12 @@ describe('a Job that has never run', () => {
       inputs: () => ({ blocked }),
       container: () => ({}) as never,
     });
-    expect(resource.observe(jobRenderContext())).toEqual({ ...blocked, health: 'blocked', completed: false });
+    expect(resource.observe(jobRenderContext())).toEqual({
+      ...blocked,
+      health: 'blocked',
+      completed: false,
+      delay: { gate: 'inputs', wait: blocked },
+    });
   });
 });
 

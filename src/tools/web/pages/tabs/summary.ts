@@ -33,6 +33,7 @@ export function renderSummaryTab(tab: ResourceTabContext): Html {
         ${renderCard('Commands', renderCommands([...(plugin === undefined ? [] : [`${plugin} why ${target}`]), `kubectl describe ${target}`]))}
       </div>
     </div>
+    ${diagnosis.gates.length > 0 && renderCard('Closed gates', renderGates(tab))}
     <details class="card" id="conditions">
       <summary>Conditions</summary>
       ${renderConditions(cr)}
@@ -56,6 +57,15 @@ function renderSteps({ context, authorizer, cr, summary, diagnosis: { steps } }:
     ];
   });
   return renderHtmlTable(['Step', 'Status', 'Message'], rows);
+}
+
+function renderGates({ context, authorizer, cr, diagnosis: { gates } }: ResourceTabContext): Html {
+  const rows = gates.map(({ gate, action = '', message }) => [
+    html`<span class="mono">${gate}</span>`,
+    action,
+    linkifyResourceNames(context, authorizer, cr, message),
+  ]);
+  return renderHtmlTable(['Gate', 'Delayed action', 'Message'], rows, { id: 'gate-table' });
 }
 
 /** Status fields that only some kinds have, with their labels. */
