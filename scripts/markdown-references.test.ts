@@ -18,7 +18,7 @@ const relativeLink = /\[([^\]]*)\]\((?![a-z]+:|\/)([^)#\s]+)[^)]*\)/g;
  * Paths that the docs mention but that need not exist. A contributor creates them when following
  * docs/contributing/add-a-service.md.
  */
-const examplePaths = ['src/machines/openstack/kinds/almanac.ts', 'samples/almanac.yaml'];
+const examplePaths = ['src/machines/openstack/kinds/almanac/index.ts', 'samples/almanac.yaml'];
 
 function findInPages(pattern: RegExp): { page: string; match: RegExpExecArray }[] {
   return pages.flatMap((page) => [...readFileSync(page, 'utf8').matchAll(pattern)].map((match) => ({ page, match })));

@@ -105,7 +105,7 @@ export const publicEndpointCases: FieldValidationCases = {
     invalidValueCase('endpoints.public', { ...viaLoadBalancer, gateway }, requiredHostsRule),
     invalidValueCase(
       'endpoints.public',
-      { service: { type: 'LoadBalancer', apiAnnotations: { almanac: {} } } },
+      { service: { type: 'LoadBalancer', apiAnnotations: { unknown: {} } } },
       celRuleMatching('self.service.apiAnnotations.all('),
     ),
     ...[{ gateway }, { service: { type: 'NodePort' } }, { gateway, hosts: { keystone: [domain] } }].map(
@@ -113,7 +113,7 @@ export const publicEndpointCases: FieldValidationCases = {
     ),
     invalidValueCase(
       'endpoints.public',
-      { ...viaGateway, hosts: { almanac: [domain] } },
+      { ...viaGateway, hosts: { unknown: [domain] } },
       celRuleMatching('self.hosts.all(name, name in ['),
     ),
     ...stringFieldCases(listItem('domains[0]'), 190, invalidHosts, {}).invalid,
@@ -199,7 +199,7 @@ export const publicEndpointCases: FieldValidationCases = {
     ...integerFieldCases(nestedField('service.nodePorts.nova', viaNodePort), 65_535, 1).invalid,
     ...[
       { type: 'LoadBalancer', nodePorts: { nova: 30_774 } },
-      { type: 'NodePort', nodePorts: { almanac: 30_774 } },
+      { type: 'NodePort', nodePorts: { unknown: 30_774 } },
       { type: 'NodePort', nodePorts: { nova: 30_774, glance: 30_774 } },
     ].map((service) =>
       invalidValueCase(
