@@ -1,5 +1,6 @@
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import {
+  type Action,
   type ManagedResource,
   type ResourceObservation,
   type SecretGenerator,
@@ -151,12 +152,10 @@ function observeGeneratedSecret<Spec>(
     (reason === undefined ? findDamagedValue(keys, live) : undefined) ??
     (options.encryptsData && digestChanges.events ? findReplacedKey(scope, live) : undefined);
   if (damage !== undefined) return { health: 'failed', stalled: true, involvedObject, ...damage };
-  const planned: Partial<ResourceObservation> =
+  const { postponed, ...rotation }: RotationPlan =
     reason === undefined
-      ? planRotation(scope, options, keys, live)
+      ? postpone(scope, options, planRotation(scope, options, keys, live))
       : { action: rotateAction(scope, live, renewed, reason) };
-  const isPostponed = reason === undefined && options.rotate?.isPostponed?.(scope) === true;
-  const rotation = isPostponed ? {} : planned;
   const repair = repairSecretMetadata(scope, live, object);
   const observation: ResourceObservation = {
     health: 'ready',
@@ -169,11 +168,23 @@ function observeGeneratedSecret<Spec>(
     ...rotation,
     ...repair,
     checkpointPatch: { ...digestChanges.checkpointPatch, ...rotation.checkpointPatch },
+    // If both a rotation and a metadata repair are due, execute the rotation.
+    ...(rotation.action && { action: rotation.action }),
   };
-  if (planned.action === undefined) return observation;
-  // If both a rotation and a metadata repair are due, execute the rotation.
+  if (postponed === undefined) return observation;
   const gate = { name: 'rotation-order', until: () => (repair.action ? { instead: repair.action } : {}) };
-  return applyGates(isPostponed ? [gate] : [], targetOf(scope, resource), { ...observation, action: planned.action });
+  return applyGates([gate], targetOf(scope, resource), { ...observation, action: postponed });
+}
+
+type RotationPlan = Partial<ResourceObservation> & { readonly postponed?: Action | undefined };
+
+/** A postponed request is not recorded as handled either, because its outcome can still change. */
+function postpone<Spec>(
+  scope: RenderContext<Spec>,
+  { rotate }: GeneratedSecretOptions<Spec>,
+  plan: RotationPlan,
+): RotationPlan {
+  return rotate?.isPostponed?.(scope) === true ? { postponed: plan.action } : plan;
 }
 
 /** Plans the generation of a missing Secret. If existing data depends on the lost value, reports the loss instead. */
