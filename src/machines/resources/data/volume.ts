@@ -7,6 +7,7 @@ import {
   type Action,
   type ResourceObservation,
   unneeded,
+  type Report,
 } from '../../engine/managed-resource.ts';
 import {
   findOwnershipConflict,
@@ -22,6 +23,7 @@ import { detectForeignFields, correctDrift } from '../drift.ts';
 import { optionalResource } from '../optional-resource.ts';
 import { defineEntryPerResource, withEntries, type EntryUpdates } from '../../engine/checkpoint-entry.ts';
 import { withGates } from '../../engine/gate.ts';
+import { applyReport } from '../../engine/report.ts';
 
 /** The UID of a PVC that its StatefulSet has recreated. */
 const recreatedClaimEntry = defineEntryPerResource('recreated', 'data', z.string());
@@ -427,31 +429,31 @@ function verifyVolumeUid<Spec>(
 }
 
 /**
- * Checks that a volume holds the expected data by comparing its UID with the saved UID (the data ID). A mismatch causes
- * a blocking `DataReplaced` failure until the user accepts the new volume. The UID is saved on first use and after
- * acceptance.
+ * Returns the report that saves the UID of a volume as the data ID, on first use and after a user has accepted it.
+ * Returns undefined if another volume held the data.
  */
+export function recordDataID<Spec>(scope: RenderContext<Spec>, claimLabel: string, uid: string): Report | undefined {
+  const accepted = scope.pendingRequest('acceptData');
+  const { id, mode } = parseDataAcceptance(accepted);
+  // Process the `accept-data` annotation even if the volume's UID is unchanged. A dependent service may have saved an
+  // older volume's UID. That service waits for this confirmation.
+  if (id !== uid) return (scope.checkpoint.dataID ?? uid) === uid ? { checkpointPatch: { dataID: uid } } : undefined;
+  const message = `The operator now uses ${claimLabel} (UID ${uid}), because a user accepted the volume as '${mode}' with the annotation ${scope.operator.annotations.acceptData}`;
+  return {
+    checkpointPatch: { dataID: uid, handledRequests: { acceptData: accepted } },
+    events: [{ type: 'Warning', reason: 'DataAccepted', message }],
+  };
+}
+
+/** Records the data ID, or reports the blocking failure `DataReplaced` until the user accepts the new volume. */
 export function verifyVolumeDataID<Spec>(
   scope: RenderContext<Spec>,
   observation: ResourceObservation,
   { claimLabel, uid, involvedObject }: BoundVolume,
 ): ResourceObservation {
+  const record = recordDataID(scope, claimLabel, uid);
+  if (record !== undefined) return applyReport(observation, record);
   const recorded = scope.checkpoint.dataID;
-  const patch = { ...observation.checkpointPatch, dataID: uid };
-  const accepted = scope.pendingRequest('acceptData');
-  const { id, mode } = parseDataAcceptance(accepted);
-  // Process the `accept-data` annotation even if the volume's UID is unchanged. A dependent service may have saved an
-  // older volume's UID. That service waits for this confirmation.
-  if (id === uid) {
-    const message = `The operator now uses ${claimLabel} (UID ${uid}), because a user accepted the volume as '${mode}' with the annotation ${scope.operator.annotations.acceptData}`;
-    const event = { type: 'Warning', reason: 'DataAccepted', message } as const;
-    return {
-      ...observation,
-      checkpointPatch: { ...patch, handledRequests: { acceptData: accepted } },
-      events: [event],
-    };
-  }
-  if (recorded === undefined || recorded === uid) return { ...observation, checkpointPatch: patch };
   const message =
     `${claimLabel} is a new volume (UID ${uid}), not the volume that held the data (UID ${recorded}). Restore a backup. After a manual import, set the annotation ` +
     `${scope.operator.annotations.acceptData} on ${scope.kind}/${scope.name} to "${uid}=restored". To start without the data, set the annotation to "${uid}=empty"`;

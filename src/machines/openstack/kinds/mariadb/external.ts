@@ -2,13 +2,8 @@
 
 import { Builtin } from '../../../../kube/object.ts';
 import type { CelValidationRule } from '../../../engine/kind.ts';
-import {
-  type FileTemplates,
-  type ManagedResource,
-  type ResourceObservation,
-  unneeded,
-} from '../../../engine/managed-resource.ts';
-import { managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
+import { type FileTemplates, type ManagedResource, unneeded, type Report } from '../../../engine/managed-resource.ts';
+import { managedResourceName, type RenderContext, cachedPerContext } from '../../../engine/render-context.ts';
 import { configSourceDigest } from '../../config/config-secret.ts';
 import { mysqlUid, qualifiedDatabaseName } from '../../database/database.ts';
 import {
@@ -21,7 +16,7 @@ import {
 import { imageFor } from '../../pods/images.ts';
 import type { ImageSpec } from '../../upgrade/releases.ts';
 import { generatedSecret, secretDigest, userSecret } from '../../../resources/data/secret.ts';
-import { verifyVolumeDataID } from '../../../resources/data/volume.ts';
+import { recordDataID } from '../../../resources/data/volume.ts';
 import { wrapWithInstances } from '../../../resources/for-each.ts';
 import { optionalResource, optionalWorkload } from '../../../resources/optional-resource.ts';
 import {
@@ -34,9 +29,9 @@ import { findUnsettled } from '../../../resources/unsettled.ts';
 import { diagnoseCheck, type CheckFailure } from '../../../resources/workloads/check-failure.ts';
 import { deploymentResource } from '../../../resources/workloads/workload.ts';
 import { CertificateSecretID } from '../../tls/certificate-secrets.ts';
-import { observeResource } from '../../../engine/gate.ts';
 import { selectByCode, type Failure } from '../../../resources/pods/result.ts';
-import { applyReport } from '../../../engine/report.ts';
+import type { Blocker } from '../../../engine/gate.ts';
+import { withReport, withVariant, withPrecondition } from '../../../resources/refinement.ts';
 
 interface ExternalSpec extends ImageSpec, PodScheduling {
   readonly external?: ExternalServer | undefined;
@@ -201,13 +196,15 @@ const checkDeployment = deploymentResource<ExternalSpec>({
  */
 export function defineExternalServer<Spec extends ExternalSpec>(config: ManagedResource<Spec>) {
   const deployment: ManagedResource<Spec> = checkDeployment;
-  const hasPassed = (scope: RenderContext<Spec>): boolean => findUnsettled(scope, [config, deployment]) === undefined;
+  const hasPassed = cachedPerContext(
+    (scope: RenderContext<Spec>) => findUnsettled(scope, [config, deployment]) === undefined,
+  );
 
-  const observeCheck = (scope: RenderContext<Spec>): ResourceObservation => {
-    const [observation, { external }] = [observeResource(scope, deployment), scope.cr.spec];
-    if (external === undefined) return observation;
-    if (hasPassed(scope)) return verifyAddress(scope, external, observation);
-    if (observation.health === 'ready') return observation;
+  const reported = withReport(deployment, (scope, { health }) => {
+    const { external } = scope.cr.spec;
+    if (external === undefined) return undefined;
+    if (hasPassed(scope)) return recordAddress(scope, external);
+    if (health === 'ready') return undefined;
     const { dataID } = scope.checkpoint;
     const describe = (result: Failure): CheckFailure | undefined => {
       const [failure, { code, params }] = [describeServerFailure(external, result), result];
@@ -217,9 +214,13 @@ export function defineExternalServer<Spec extends ExternalSpec>(config: ManagedR
       const isDown = affectsServices && dataID !== undefined && isDataIDOfServer(dataID, external);
       return failure && { ...failure, ...(isDown && { available: false }) };
     };
-    const failure = observation.health === 'progressing' ? diagnoseCheck(scope, checkId, describe) : undefined;
-    return { ...applyReport(observation, failure), ...(dataID === undefined && { available: false }) };
-  };
+    const failure = health === 'progressing' ? diagnoseCheck(scope, checkId, describe) : undefined;
+    return { ...failure, impact: { ...failure?.impact, ...(dataID === undefined && { available: false }) } };
+  });
+  const check = withPrecondition(reported, 'accepted-data', (scope) => {
+    const { external } = scope.cr.spec;
+    return external && hasPassed(scope) ? findReplacedServer(scope, external) : undefined;
+  });
 
   /** Returns true if the services have the CA bundle that the check uses. */
   const isCAInUse = (scope: RenderContext<Spec>): boolean => {
@@ -228,51 +229,52 @@ export function defineExternalServer<Spec extends ExternalSpec>(config: ManagedR
     return checked?.digests[key] === secretDigest(scope, { secret, key });
   };
 
-  /** Observes the Secret `-tls`, from which the services read the CA bundle of their database server. */
-  const observeTrustedCA = (scope: RenderContext<Spec>): ResourceObservation => {
+  /** Selects the Secret `-tls` of an external server, from which the services read the CA bundle. */
+  const selectTrustedCA = cachedPerContext((scope: RenderContext<Spec>) => {
+    if (!isExternal(scope.cr.spec)) return undefined;
     const [id, key, name] = [CertificateSecretID.server, 'ca.crt', config.name(scope)];
     const secret = managedResourceName(scope, id);
     const [source, trusted] = [name, secret].map((each) =>
       scope.lookup.get(Builtin.Secret, { namespace: scope.namespace, name: each }),
     );
-    if (source === undefined && trusted === undefined) {
-      const message = `Secret/${secret} is waiting for Secret/${name}`;
-      const involvedObject = { kind: 'Secret', name: secret };
-      return { health: 'absent', completed: false, reason: 'Waiting', message, involvedObject };
-    }
     const isOutdated = !isCAInUse(scope) && hasPassed(scope);
     const privateKey = { name, resourceVersion: source?.metadata.resourceVersion };
-    return generatedSecret<Spec>({
+    const copy = generatedSecret<Spec>({
       id,
       keys: { [key]: { generate: 'copy', privateKey, key } },
       renewal: () => (isOutdated ? { reason: 'copying the CA bundle that has passed the check of the server' } : {}),
       rotate: { target: id, noEffectReason: () => 'the operator does not issue the certificate of an external server' },
-    }).observe(scope);
-  };
+    });
+    if (source !== undefined || trusted !== undefined) return copy;
+    const message = `Secret/${secret} is waiting for Secret/${name}`;
+    return withPrecondition(copy, 'inputs', () => ({ health: 'absent', reason: 'Waiting', message }));
+  });
 
   return {
-    check: optionalWorkload({ ...deployment, observe: observeCheck }, isExternal),
+    check: optionalWorkload(check, isExternal),
     /** Makes the Secret of the server certificate hold only the CA bundle if the server is external. */
     withTrustedCA: (secret: ManagedResource<Spec>): ManagedResource<Spec> =>
-      secret.id === CertificateSecretID.server
-        ? { ...secret, observe: (scope) => (isExternal(scope.cr.spec) ? observeTrustedCA : secret.observe)(scope) }
-        : secret,
+      secret.id === CertificateSecretID.server ? withVariant(secret, selectTrustedCA) : secret,
     /** Returns the value of `status.dataID`, or undefined until the first check has passed. */
     getDataID: (scope: RenderContext<Spec>, server: ExternalServer): string | undefined =>
       hasPassed(scope) ? formatExternalDataID(getOwner(scope), server) : scope.checkpoint.dataID,
   };
 }
 
+const describeServer = ({ host, port }: ExternalServer): string => `the database server at ${host}:${port}`;
+
+function recordAddress(scope: Scope, server: ExternalServer): Report | undefined {
+  return recordDataID(scope, describeServer(server), formatExternalDataID(getOwner(scope), server));
+}
+
 /** Blocks until a user confirms a server that has replaced a volume or another address. */
-function verifyAddress(scope: Scope, server: ExternalServer, observation: ResourceObservation): ResourceObservation {
+function findReplacedServer(scope: Scope, server: ExternalServer): Blocker | undefined {
+  if (recordAddress(scope, server) !== undefined) return undefined;
   const uid = formatExternalDataID(getOwner(scope), server);
-  const claimLabel = `the database server at ${server.host}:${server.port}`;
-  const involvedObject = { kind: scope.kind, name: scope.name };
-  const verified = verifyVolumeDataID(scope, observation, { claimLabel, uid, involvedObject });
-  if (verified.reason !== 'DataReplaced') return verified;
   const previous = parseExternalDataID(scope.checkpoint.dataID) ? 'at another address' : 'on a volume';
   const message =
-    `spec.external selects ${claimLabel}, but the databases were ${previous}. When that server has the current data, set the annotation ` +
+    `spec.external selects ${describeServer(server)}, but the databases were ${previous}. When that server has the current data, set the annotation ` +
     `${scope.operator.annotations.acceptData} on ${scope.kind}/${scope.name} to "${uid}=moved". If it has an earlier backup, use "${uid}=restored". To start without the data, set the annotation to "${uid}=empty"`;
-  return { ...verified, message };
+  const involvedObject = { kind: scope.kind, name: scope.name };
+  return { health: 'failed', stalled: true, reason: 'DataReplaced', message, involvedObject };
 }
