@@ -2,9 +2,9 @@
 
 import { existsSync, readFileSync } from 'node:fs';
 import { expect } from 'vitest';
-import { parseResultMessage } from '../../src/machines/engine/termination.ts';
 import type { ResultType } from '../../src/machines/resources/pods/result.ts';
 import { createRenderContext } from './render-context.ts';
+import { parseResultMessage } from '../../src/kube/result-message.ts';
 
 /** Returns the result in a termination log, or undefined if the log is empty. */
 export function readResult(path: string) {

@@ -1,25 +1,9 @@
 /** Separates the result of a program from the free text in its termination message (ADR 5). */
 
 import type { V1ContainerStateTerminated, V1ContainerStatus } from '@kubernetes/client-node';
-import * as z from 'zod';
 import type { KubeObject, Wire } from '../../kube/object.ts';
 import { Label } from './annotations.ts';
-import { parseJson } from './checkpoint.ts';
-
-const messageSchema = z.object({
-  /** `rejected` means that another run with the same inputs would fail too. */
-  outcome: z.enum(['passed', 'rejected', 'failed']),
-  code: z
-    .string()
-    .regex(/^[a-zA-Z]{1,40}$/)
-    .optional(),
-  params: z.unknown().optional(),
-  /** Free text, which is redacted like a log. */
-  message: z.string().optional(),
-});
-
-/** The JSON object that a program writes as its termination message. */
-export type ResultMessage = z.output<typeof messageSchema>;
+import { parseResultMessage, type ResultMessage } from '../../kube/result-message.ts';
 
 /** The exit of a container in a cached Pod. `message` has only free text. */
 export interface Termination extends Partial<Wire<V1ContainerStateTerminated>> {
@@ -31,11 +15,6 @@ export interface Termination extends Partial<Wire<V1ContainerStateTerminated>> {
 
 /** Returns the result that an earlier operator version has expressed in an exit code and a text, if there is one. */
 export type ResultConverter = (component: string, exitCode: number, text: string) => ResultMessage | undefined;
-
-/** Returns undefined for any other termination message, such as the end of a log. */
-export function parseResultMessage(text = ''): ResultMessage | undefined {
-  return text.startsWith('{') ? messageSchema.safeParse(parseJson(text)).data : undefined;
-}
 
 /** Moves the results in the termination messages of a container to the field `result`. */
 export function withResults(

@@ -3,7 +3,8 @@
  * its Job runs again, and the Pods of that version outlive an upgrade of the operator.
  */
 
-import type { ResultConverter, ResultMessage } from '../engine/termination.ts';
+import type { ResultConverter } from '../engine/termination.ts';
+import type { ResultMessage } from '../../kube/result-message.ts';
 
 const split = (text = '', separator = ',') => (text === 'none' ? [] : text.split(separator).filter(Boolean));
 const toRecord = (text?: string) => Object.fromEntries(split(text).map((entry) => entry.split('=')));

@@ -10,7 +10,7 @@ import { describeIgnoredObjects, findCopiedType, isOwnResource, isPlanInput, isS
 import { HttpProblemError } from './api/problem.ts';
 import type { ApiRequest } from './api/route.ts';
 import { abortOnDisconnect, planOnCopy } from './preview.ts';
-import { parseResultMessage } from '../../machines/engine/termination.ts';
+import { parseResultMessage } from '../../kube/result-message.ts';
 
 type Caller = Pick<ApiRequest, 'context' | 'authorizer' | 'params'>;
 

@@ -4,9 +4,10 @@ import * as z from 'zod';
 import { isObject } from '../../../kube/difference.ts';
 import { parseJson, type Checkpoint } from '../../engine/checkpoint.ts';
 import type { CachedPod, RenderContext } from '../../engine/render-context.ts';
-import type { ResultMessage, Termination } from '../../engine/termination.ts';
+import type { Termination } from '../../engine/termination.ts';
 import { listComponentPods } from './pods.ts';
 import { asset } from '../../engine/asset.ts';
+import type { ResultMessage } from '../../../kube/result-message.ts';
 
 type Scope = RenderContext<unknown>;
 

@@ -1,7 +1,7 @@
 import type { KubeObject } from '../../../kube/object.ts';
 import { recordsAt, type JsonObject } from '../json.ts';
 import { badRequestError } from '../status-errors.ts';
-import { parseResultMessage } from '../../../machines/engine/termination.ts';
+import { parseResultMessage } from '../../../kube/result-message.ts';
 
 /**
  * Returns the response for `pods/log`. The sandbox runs no containers, so the log is the container's termination

@@ -1,6 +1,6 @@
 import type { KubeObject } from '../../../kube/object.ts';
 import { recordAt, recordsAt } from '../json.ts';
-import type { ResultMessage } from '../../../machines/engine/termination.ts';
+import type { ResultMessage } from '../../../kube/result-message.ts';
 
 /**
  * The simulated behavior of a Pod's containers. Times are in milliseconds. Omitted times default to the cluster's
