@@ -63,7 +63,7 @@ function configure(
     .filter((call) => /^(ovs-vsctl|ip).* (set|remove|add-br|del-br|del-port|replace|delete) /.test(call));
   const result = readResult(shell.path('message'));
   expect(result?.code).toBe(status === 0 ? undefined : 'badNetwork');
-  return { status, changes, message: result?.message ?? '' };
+  return { status, changes, message: result ? `${result.message}\n` : '' };
 }
 
 const uplink = (name: string, bridge = 'br-ex') => ({ providerNetwork: `net-${name}`, bridge, interface: name });
