@@ -133,7 +133,7 @@ def poll(seconds: float = 120) -> Iterator[bool]:
 
 
 def list_down(services: list[Any], binaries: Iterable[str]) -> list[str]:
-    """Returns the binaries of which no process is up. `services` is the service list of Nova, Cinder or Manila."""
+    """Returns the binaries of which no process is up. `services` is the service list of an API."""
     return [name for name in binaries if not any(each["binary"] == name and each["state"] == "up" for each in services)]
 
 

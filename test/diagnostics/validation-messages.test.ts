@@ -15,7 +15,10 @@ const serviceName = `(?:${allServices.map(({ service }) => service.name).join('|
  */
 const withoutServiceNames = (text: string): string =>
   text
-    .replaceAll(new RegExp(`(?<=^|^the |among |add |names are |tag of the )${serviceName}(, ${serviceName})*\\b`, 'g'), '<service>')
+    .replaceAll(
+      new RegExp(`(?<=^|^the |among |add |names are |tag of the )${serviceName}(, ${serviceName})*\\b`, 'g'),
+      '<service>',
+    )
     .replace(/(?<=^componentReplicas must have only these keys: )[^.]+/, '<components>');
 
 it('reports the expected message for each CRD validation rule', async () => {

@@ -9,6 +9,7 @@ import { pythonPathForRelease } from './package-options.ts';
 import { runSubprocess } from './subprocess.ts';
 import { hostProgram } from '../support/programs.ts';
 import { readResult, validateParams } from '../support/results.ts';
+import { allServices } from '../support/services.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'config-check-'));
 afterAll(() => rmSync(directory, { recursive: true }));
@@ -43,7 +44,15 @@ describe.each(Object.keys(supportedReleases))('OpenStack %s', (release) => {
     const [input, log] = [join(directory, 'input'), join(directory, 'termination-log')];
     writeFileSync(input, JSON.stringify({ digest, entries }));
     writeFileSync(log, '');
-    const command = [python, hostProgram(configCheckScript), service, input, 'current'];
+    const { backendSections = {} } = allServices.find((each) => each.service.name === service)!.service;
+    const command = [
+      python,
+      hostProgram(configCheckScript),
+      service,
+      input,
+      'current',
+      JSON.stringify(backendSections),
+    ];
     const { code, stdout, stderr } = await runSubprocess(command, '', { TERMINATION_LOG: log });
     return { output: stdout + stderr, ...readResult(log), problem: readResult(log)?.code, code };
   }

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { runSubprocess } from './subprocess.ts';
 import { programSource } from '../support/programs.ts';
 import { smokeTestScript } from '../../src/tools/cli/commands/verify/verify.ts';
+import { allServices } from '../support/services.ts';
 
 /** One run of the smoke test. */
 interface Run {
@@ -46,11 +47,23 @@ interface RunResult {
   readonly remaining: string[];
 }
 
+const steps = allServices.flatMap(({ service: { catalogType: type, checks } }) =>
+  type && checks?.smokeTest ? [{ name: checks.smokeTest.step, type, module: checks.smokeTest.script }] : [],
+);
+
 async function execute(...runs: Run[]): Promise<RunResult[]> {
   const command = [process.env['TEST_PYTHON'] ?? '', 'test/programs/verify_cloud.py'];
   const { stdout, stderr } = await runSubprocess(
     command,
-    JSON.stringify({ script: programSource(smokeTestScript), runs }),
+    JSON.stringify({
+      script: programSource(
+        smokeTestScript,
+        undefined,
+        steps.map(({ module }) => module),
+      ),
+      steps,
+      runs,
+    }),
   );
   expect(stderr).toBe('');
   return JSON.parse(stdout) as RunResult[];

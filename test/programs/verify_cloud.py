@@ -1,6 +1,6 @@
 """Runs the smoke test of `kubectl openstack verify` against an in-memory replacement for openstacksdk.
 
-Reads {script, runs} as JSON (see `Run` in verify.test.ts), executes the runs on one cloud, and prints their results.
+Reads {script, steps, runs} as JSON (see `Run` in verify.test.ts), executes the runs on one cloud, and prints their results.
 """
 
 import contextlib
@@ -203,7 +203,8 @@ for run in INPUT["runs"]:
     services = [each for each in CATALOG if each != run.get("removed")]
     cleanup_before = time.time() - run.get("activeRuns", 0)
     ssh = {"ssh": {}} if "ssh" in run else {}
-    os.environ["VERIFY_INPUT"] = json.dumps({"services": services, "cleanupBefore": cleanup_before, **ssh})
+    settings = {"services": services, "steps": INPUT["steps"], "cleanupBefore": cleanup_before, **ssh}
+    os.environ["VERIFY_INPUT"] = json.dumps(settings)
     with contextlib.redirect_stdout(io.StringIO()) as output, contextlib.suppress(SystemExit, Killed):
         exec(SCRIPT, {"__name__": "__main__"})
     failures = [step for step in map(json.loads, output.getvalue().splitlines()) if not step["ok"]]

@@ -55,14 +55,24 @@ const extendPath = `import sys
 sys.path.insert(0, "${programDirectory}")
 getattr(sys.modules.get("pods"), "__path__", []).insert(0, "${programDirectory}/pods")`;
 
-/** Returns Python source that runs a program with new copies of its modules. Prepend the source of fakes to it. */
-export function programSource(program: PythonProgram, rewrite?: Rewriter): string {
-  const modules = listProgramFiles(program).map(({ path }) => path.slice(0, -'.py'.length).replaceAll('/', '.'));
+/**
+ * Returns Python source that runs a program with new copies of its modules. Prepend the source of fakes to it. `loaded`
+ * are the modules that the program imports by name at run time.
+ */
+export function programSource(
+  program: PythonProgram,
+  rewrite?: Rewriter,
+  loaded: readonly PythonProgram[] = [],
+): string {
+  const programs = [program, ...loaded];
+  const modules = listProgramFiles(programs.join(' ')).map(({ path }) =>
+    path.slice(0, -'.py'.length).replaceAll('/', '.'),
+  );
   const source = `${extendPath}
 for name in ${JSON.stringify(modules)}: sys.modules.pop(name, None)
 import runpy; runpy.run_path("${program}", run_name="__main__")
 `;
-  return mountNamedPrograms([program], rewrite)(source);
+  return mountNamedPrograms(programs, rewrite)(source);
 }
 
 const loader = pythonProgram(import.meta.url, '../../src/pods/load_patch.py');

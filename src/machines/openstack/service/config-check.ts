@@ -32,6 +32,7 @@ import { waitingFor, withGates, observeResource } from '../../engine/gate.ts';
 import { pythonProgram } from '../../engine/asset.ts';
 import { defineResult } from '../../resources/pods/result.ts';
 import { withReport } from '../../resources/refinement.ts';
+import type { ServiceDescriptor } from './service-descriptor.ts';
 
 export const extraConfigConditionType = 'ExtraConfigRecognized';
 export const configCheckScript = pythonProgram(import.meta.url, 'scripts/check_config.py');
@@ -108,7 +109,11 @@ function tolerateNewValue(scope: Scope, { completed }: ResourceObservation): Rep
  */
 export function checkedConfigResources<Spec extends ExtraConfigSpec>(
   configs: readonly ManagedResource<Spec>[],
-  options: { readonly service: string; readonly image: (scope: RenderContext<Spec>) => string; readonly uid: number },
+  options: {
+    readonly service: string;
+    readonly image: (scope: RenderContext<Spec>) => string;
+    readonly uid: number;
+  } & Pick<ServiceDescriptor, 'backendSections'>,
 ): ManagedResource<Spec>[] {
   // The digest keeps a Pod that starts late from approving its own inputs with the entries of another edit.
   const input = withSecretOptions(
@@ -139,6 +144,7 @@ export function checkedConfigResources<Spec extends ExtraConfigSpec>(
         options.service,
         `${directory}/${file}`,
         requestDigest(scope),
+        JSON.stringify(options.backendSections ?? {}),
       ],
       mounts: [
         { path: directory, secret: input.name(scope) },

@@ -183,6 +183,7 @@ export function defineOpenStackService<Fields extends z.ZodRawShape = {}, Status
     usesApiVolume: (section) => options.api.volume?.isEnabled(section as BaseServiceSpec) === true,
     hasAudit: (own) => options.audit !== undefined && options.audit.isEnabled?.(own as BaseServiceSpec) !== false,
     encryptedValues: options.encryptedValues,
+    backendSections: options.backendSections,
     rollback: migration.rollback,
     restrictedOptions,
     controlPlane: options.controlPlane ?? {},

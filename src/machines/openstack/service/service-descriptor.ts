@@ -35,6 +35,11 @@ export interface ServiceDescriptor {
   readonly hasAudit: (spec: object) => boolean;
   /** Maps the ID of a key Secret to a one-line SQL query for the Fernet tokens that its keys must decrypt. */
   readonly encryptedValues?: Readonly<Record<string, string>> | undefined;
+  /**
+   * Maps the section of each storage backend to the section that defines its options, for the check of `extraConfig`.
+   * A key can contain `*`.
+   */
+  readonly backendSections?: Readonly<Record<string, string>> | undefined;
   readonly rollback: RollbackSupport;
   readonly restrictedOptions: readonly RestrictedOptions[];
   readonly controlPlane: ControlPlaneIntegration;
@@ -46,6 +51,8 @@ export interface ServiceChecks {
   readonly script: PythonProgram;
   /** The only paths that the module may read as an administrator. `*` stands for one segment. */
   readonly adminPaths?: readonly string[];
+  /** The step that the service adds to `verify`. Steps run in ascending `order`. See `pods/smoke_step.py`. */
+  readonly smokeTest?: { readonly step: string; readonly order: number; readonly script: PythonProgram };
 }
 
 /** The Horizon plugin that adds the panels of a service. Horizon's image must contain it. */

@@ -207,6 +207,7 @@ export interface ServiceOptions<Spec> extends Pick<
    * only those workloads.
    */
   readonly optionReaders?: OptionReaders;
+  readonly backendSections?: ServiceDescriptor['backendSections'];
   /** Additional files to mount in every container. */
   readonly mountedFiles?: MountedFiles<Spec>;
   /** A writable directory for every container, in addition to /tmp. */

@@ -127,7 +127,10 @@ export function buildStandardSteps(
         ...caBundleSecrets,
         ...claims.map(({ input }) => input),
         ...storage.map(({ claim }) => claim.job),
-        ...checkedConfigResources([config, ...nodeConfigSecrets(options, blocker)], checkOptions),
+        ...checkedConfigResources([config, ...nodeConfigSecrets(options, blocker)], {
+          ...checkOptions,
+          backendSections: options.backendSections,
+        }),
         ...policyResources({ ...checkOptions, workloads: parts.credentialUsers }),
         ...(housekeeping ? [housekeepingJob(housekeeping, [createJob, syncJob])] : []),
         ...(options.audit ? [auditJob(options.audit, [createJob, syncJob], workload)] : []),

@@ -6,6 +6,7 @@ import type { SandboxApi } from '../api/api.ts';
 import { SimulatedController, type RequeueHandle } from '../controllers/controller.ts';
 import { getPodPhase, isPodReady, isTerminating } from '../controllers/pods.ts';
 import { recordAt, recordsAt, type JsonObject } from '../json.ts';
+import { memoizeByIdentity } from '../../../kube/memoize.ts';
 
 /** The symptoms of a fault inside OpenStack, which no Pod shows. */
 export interface MonitoredFault {
@@ -29,15 +30,15 @@ interface Failure {
   readonly message: string;
 }
 
-/** The checks of the real monitor, apart from `catalog`. Any other service has `read` and `write`. */
-const checksByService: Readonly<Record<string, readonly string[]>> = {
-  keystone: ['login', 'read', 'write'],
-  neutron: ['read', 'write', 'ovn'],
-  nova: ['read', 'write', 'queue'],
-  cinder: ['read', 'write', 'queue'],
-  manila: ['read', 'write', 'queue'],
-  horizon: ['read'],
-};
+/** Returns the names of the checks by service, as the Python modules in the annotations of a monitor Pod declare them. */
+const readChecks = memoizeByIdentity((annotations: Readonly<Record<string, string>>) => {
+  const checks: Record<string, string[]> = { keystone: ['login'] };
+  const declarations = Object.values(annotations)
+    .join('\n')
+    .matchAll(/^@monitored\("(\w+)", "(\w+)"/gm);
+  for (const [, service = '', name = ''] of declarations) (checks[service] ??= []).push(name);
+  return checks;
+});
 const failedAfterMs = 60_000;
 const resultKey = 'result.json';
 
@@ -123,7 +124,9 @@ export class MonitorSimulator {
       const settings = parseDocument(settingsText);
       const text = this.#isCopy
         ? this.#repeatResult(`${namespace}/${name}`, stored, settings['round'])
-        : JSON.stringify(this.#runChecks(settings, parseDocument(stored), pods, (ms) => queue.addAfter(namespace, ms)));
+        : JSON.stringify(
+            this.#runChecks(pod, settings, parseDocument(stored), pods, (ms) => queue.addAfter(namespace, ms)),
+          );
       if (text === stored) continue;
       const data = { ...recordAt(configMap, 'data'), [resultKey]: text };
       this.#api.update(Builtin.ConfigMap, { namespace, name }, (live) => ({ ...live, data }), { manager: 'monitor' });
@@ -137,11 +140,18 @@ export class MonitorSimulator {
     return round === undefined ? original : JSON.stringify({ ...parseDocument(original), round });
   }
 
-  #runChecks(settings: JsonObject, last: JsonObject, pods: readonly KubeObject[], requeue: (ms: number) => void) {
+  #runChecks(
+    monitor: KubeObject,
+    settings: JsonObject,
+    last: JsonObject,
+    pods: readonly KubeObject[],
+    requeue: (ms: number) => void,
+  ) {
     const [now, previous] = [this.#api.clock.now(), recordsAt(last, 'checks')];
     const services = recordsAt(settings, 'services').map(({ name, type }) => ({ service: String(name), type }));
+    const checksByService = readChecks(monitor.metadata.annotations ?? {});
     const checks = services.flatMap(({ service, type }) =>
-      [...(checksByService[service] ?? ['read', 'write']), ...(type ? ['catalog'] : [])].map((check) =>
+      [...(checksByService[service] ?? []), ...(type ? ['catalog'] : [])].map((check) =>
         this.#runCheck({ service, name: check }, pods, previous),
       ),
     );

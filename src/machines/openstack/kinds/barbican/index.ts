@@ -44,7 +44,10 @@ export const barbican = defineOpenStackService({
   encryptedValues: {
     [kek.secret.id]: 'SELECT plugin_meta FROM kek_data WHERE plugin_meta IS NOT NULL AND NOT deleted',
   },
-  checks: { script: pythonProgram(import.meta.url, 'scripts/barbican_checks.py') },
+  checks: {
+    script: pythonProgram(import.meta.url, 'scripts/barbican_checks.py'),
+    smokeTest: { step: 'secret', order: 5, script: pythonProgram(import.meta.url, 'scripts/verify_barbican.py') },
+  },
   restrictedOptions: [
     {
       credential: 'kek login nss_password',

@@ -125,8 +125,10 @@ export const cinder = defineOpenStackService({
   files: ceph.files,
   checks: {
     script: pythonProgram(import.meta.url, 'scripts/cinder_checks.py'),
+    smokeTest: { step: 'volume', order: 1, script: pythonProgram(import.meta.url, 'scripts/verify_cinder.py') },
     adminPaths: ['/v3/os-services', '/v3/scheduler-stats/get_pools', '/v3/volumes'],
   },
+  backendSections: { [backendSection('*')]: 'backend_defaults' },
   restrictedOptions: [cinderRestrictedOptions, castellanRestrictedOptions],
   stepDescriptions: { Deployed: 'The Cinder API is ready, and the other Cinder services send heartbeats.' },
   steps: ({ Deployed, Bootstrapped, ...earlierSteps }, { container }) => {

@@ -107,6 +107,7 @@ export const glance = defineOpenStackService({
     }),
   },
   checks: { script: pythonProgram(import.meta.url, 'scripts/glance_checks.py') },
+  backendSections: { file: 'glance_store', rbd: 'glance_store' },
   restrictedOptions: [glanceRestrictedOptions, castellanRestrictedOptions],
   steps: ({ SecretsReady, ...steps }) => ({
     SecretsReady: {

@@ -141,7 +141,10 @@ export const heat = defineOpenStackService({
   config: { [configPath]: heatSections },
   optionReaders: { [middlewareSections]: ['api'] },
   files: () => ({ [pasteFile]: pasteConfig }),
-  checks: { script: pythonProgram(import.meta.url, 'scripts/heat_checks.py') },
+  checks: {
+    script: pythonProgram(import.meta.url, 'scripts/heat_checks.py'),
+    smokeTest: { step: 'stack', order: 3, script: pythonProgram(import.meta.url, 'scripts/verify_heat.py') },
+  },
   dashboard: {
     subject: 'orchestration',
     module: 'heat_dashboard',

@@ -58,7 +58,10 @@ const service: ServiceDescriptor = {
   usesApiVolume: () => false,
   hasAudit: () => false,
   rollback: 'supported',
-  checks: { script: pythonProgram(import.meta.url, 'scripts/horizon_checks.py') },
+  checks: {
+    script: pythonProgram(import.meta.url, 'scripts/horizon_checks.py'),
+    smokeTest: { step: 'sign-in', order: 7, script: pythonProgram(import.meta.url, 'scripts/verify_horizon.py') },
+  },
   restrictedOptions: [],
   controlPlane: {
     readsPublicUrl: true,

@@ -160,6 +160,7 @@ export const manila = defineOpenStackService({
   files: (scope) => ({ ...ceph.files(scope), ...policy.files(scope.cr.spec) }),
   checks: {
     script: pythonProgram(import.meta.url, 'scripts/manila_checks.py'),
+    smokeTest: { step: 'share', order: 2, script: pythonProgram(import.meta.url, 'scripts/verify_manila.py') },
     adminPaths: ['/v2/services', '/v2/scheduler-stats/pools'],
   },
   dashboard: {
@@ -179,6 +180,7 @@ export const manila = defineOpenStackService({
       },
     },
   },
+  backendSections: { [backend]: 'DEFAULT' },
   restrictedOptions: [manilaRestrictedOptions, castellanRestrictedOptions],
   stepDescriptions: { Deployed: 'The Manila API is ready, and manila-share has connected to CephFS and RabbitMQ.' },
   steps: ({ Deployed, Bootstrapped, ...earlierSteps }, { container }) => {

@@ -88,7 +88,10 @@ export const octavia = defineOpenStackService({
   configBlocker: (scope) => checkSameOvnNetwork(scope) ?? checkOvnAddresses(scope),
   files: (scope) => ovnClientCertificateFiles(getOvnConnectionInfo(scope)),
   mountedFiles: (scope) => ovnClientCertificatePaths(getOvnConnectionInfo(scope)),
-  checks: { script: pythonProgram(import.meta.url, 'scripts/octavia_checks.py') },
+  checks: {
+    script: pythonProgram(import.meta.url, 'scripts/octavia_checks.py'),
+    smokeTest: { step: 'balancer', order: 4, script: pythonProgram(import.meta.url, 'scripts/verify_octavia.py') },
+  },
   dashboard: {
     subject: 'load balancer',
     module: 'octavia_dashboard',

@@ -1,10 +1,12 @@
 """Checks extraConfig entries against the oslo.config option definitions of an OpenStack service.
 
-Usage: check_config.py SERVICE FILE DIGEST
+Usage: check_config.py SERVICE FILE DIGEST BACKEND_SECTIONS
 
 FILE is a JSON object with the keys `digest` and `entries`. An entry has `values`, or names a `file` in the same
 directory that has its value. If a value is invalid, the program rejects the entries. Otherwise its result lists the
 unknown options, if there are any. The output never contains a value, because a value could be secret.
+
+BACKEND_SECTIONS is a JSON object that maps patterns of section names to the section that defines their options.
 """
 
 import difflib
@@ -14,6 +16,7 @@ import re
 import sys
 from collections import defaultdict
 from collections.abc import Iterator
+from fnmatch import fnmatchcase
 from importlib.metadata import distributions
 from pathlib import Path
 from typing import Any, Optional
@@ -76,14 +79,10 @@ def load_definitions(service: str) -> Definitions:
     return definitions
 
 
-def resolve_section(service: str, section: str) -> str:
+def resolve_section(section: str, backend_sections: dict[str, str]) -> str:
     """Returns the section that defines the options of `section`. They differ for a storage backend."""
     section = normalize_section(section)
-    if service == "cinder" and section.startswith("rbd-"):
-        return "backend_defaults"
-    if service == "manila" and section == "cephfs":
-        return "DEFAULT"
-    return "glance_store" if service == "glance" and section in ("file", "rbd") else section
+    return next((defining for name, defining in backend_sections.items() if fnmatchcase(section, name)), section)
 
 
 def describe_type(kind: Any) -> str:
@@ -122,7 +121,7 @@ def suggest(section: str, key: str, definitions: Definitions) -> Optional[tuple[
     return (difflib.get_close_matches(section, sections, n=1, cutoff=0)[0], names[0]) if names else None
 
 
-def main(service: str, path: str, digest: str) -> None:
+def main(service: str, path: str, digest: str, backend_sections: str) -> None:
     # The kubelet updates the files of a Secret by linking to a new directory, so resolve the link only once.
     source = Path(path).resolve()
     request = json.loads(source.read_text("utf-8"))
@@ -135,7 +134,7 @@ def main(service: str, path: str, digest: str) -> None:
     definitions = load_definitions(service)
     problems, unknown = [], []
     for index, entry in enumerate(request["entries"]):
-        section, key = resolve_section(service, entry["section"]), entry["key"]
+        section, key = resolve_section(entry["section"], json.loads(backend_sections)), entry["key"]
         label = f"option '{key}' in section [{entry['section']}]"
         options = None if entry.get("lacksBackend") else definitions.get((section, key))
         if not options:

@@ -35,7 +35,7 @@ export const verifyCommand: CommandDefinition<Flags> = {
   summary: 'Run an end-to-end smoke test of the cloud',
   description:
     'Run a Job that creates a temporary project and a user with the role member. As that user, the Job uploads an image, creates a network and boots an instance. If ' +
-    'an external network exists, it also checks that a router gets a gateway. If the cloud has Cinder, it attaches a volume to the instance. With Manila, it creates a share. With Heat, it creates a stack. With Octavia, it creates a load balancer. With Barbican, it stores and reads a secret. With Designate, it creates a zone and a record. With an object store, it stores and reads an object through the Swift API. If the cloud has Horizon, it signs in to the dashboard. The Job then deletes everything that it created, even if you interrupt this command. If the Job is killed or a service is down, the next run completes the cleanup.\n\n' +
+    'an external network exists, it also checks that a router gets a gateway. It then uses each optional service of the cloud. For example, it attaches a volume to the instance, stores an object and signs in to the dashboard. Finally, the Job deletes everything that it created, even if you interrupt this command. If the Job is killed or a service is down, the next run completes the cleanup.\n\n' +
     'With --ssh, the Job instead boots a public image with a floating IP, and runs a command in it over SSH. It stops at the first hop that fails, and prints what to check next. The image must run shell scripts from user data, as CirrOS and images with cloud-init do. Pods must be able to reach the external network.\n\n' +
     'Requires permission to list the custom resources, to get Deployments, to create and list Jobs and to read Pods and their logs.',
   arguments: [
@@ -70,9 +70,6 @@ export const verifyCommand: CommandDefinition<Flags> = {
 
 const appName = 'openstack-verify';
 
-/** The name of the dashboard service. It has no catalog entry, so the smoke test cannot discover it. */
-const dashboardService = 'horizon';
-
 export const smokeTestScript = pythonProgram(import.meta.url, 'scripts/smoke_test.py');
 
 /** The result of one smoke test step. The script prints each result as one line of JSON. */
@@ -86,7 +83,7 @@ interface StepResult {
 }
 
 /**
- * Maps each smoke test step to the catalog type of the OpenStack service under test. If the step fails, that service's
+ * Maps each standard step of the smoke test to the catalog type of the OpenStack service under test. If the step fails, that service's
  * log explains why.
  */
 const catalogTypeByStep: Readonly<Record<string, string>> = {
@@ -95,12 +92,6 @@ const catalogTypeByStep: Readonly<Record<string, string>> = {
   network: 'network',
   gateway: 'network',
   server: 'compute',
-  balancer: 'load-balancer',
-  volume: 'block-storage',
-  share: 'sharev2',
-  stack: 'orchestration',
-  secret: 'key-manager',
-  zone: 'dns',
 };
 
 async function verify(context: CommandContext, flags: Flags): Promise<number> {
@@ -169,10 +160,8 @@ function describeFailedStep(
     return inconclusive
       ? `The error above prevented the test of the step ${step}, so that hop may work. Fix the error, and run the command again.\n`
       : advice;
-  const service = listServices(all).find(({ name, catalogType }) =>
-    catalogType === undefined
-      ? name === dashboardService && step === 'sign-in'
-      : catalogType === catalogTypeByStep[step],
+  const service = listServices(all).find(({ checks, catalogType }) =>
+    step in catalogTypeByStep ? catalogType === catalogTypeByStep[step] : checks?.smokeTest?.step === step,
   );
   return service === undefined
     ? ''
@@ -188,12 +177,18 @@ function listServices(entries: readonly ResourceEntry[]) {
   return entries.flatMap(({ kind }) => (isOpenStackService(kind) ? [kind.service] : []));
 }
 
-/** Returns the cluster-internal URL of the Horizon that uses this Keystone, if there is one. */
-function findDashboardUrl(entries: readonly ResourceEntry[], keystone: string): string | undefined {
-  const dashboards: StoredResource<{ keystoneRef?: string }, { apiEndpoint?: string }>[] = entries
-    .filter(({ kind }) => isOpenStackService(kind) && kind.service.name === dashboardService)
-    .map(({ cr }) => cr);
-  return dashboards.find(({ spec }) => spec?.keystoneRef === keystone)?.status?.apiEndpoint;
+/** Returns the steps that the services add. A service without a catalog entry is tested at its own URL. */
+function listServiceSteps(entries: readonly ResourceEntry[], keystone: string) {
+  const steps = [...new Set(listServices(entries))].flatMap(({ name: service, catalogType: type, checks }) => {
+    const resources: StoredResource<{ keystoneRef?: string }, { apiEndpoint?: string }>[] = entries
+      .filter(({ kind }) => isOpenStackService(kind) && kind.service.name === service)
+      .map(({ cr }) => cr);
+    const url = resources.find(({ spec }) => spec?.keystoneRef === keystone)?.status?.apiEndpoint;
+    if (checks?.smokeTest === undefined || (type ?? url) === undefined) return [];
+    const { step: name, order, script: module } = checks.smokeTest;
+    return [{ name, order, module, ...(type === undefined ? { url } : { type }) }];
+  });
+  return steps.toSorted((a, b) => a.order - b.order);
 }
 
 /** @throws CommandError if the Nova of this Keystone uses the fake driver. */
@@ -223,7 +218,7 @@ function parseStepResults(log: readonly string[]): StepResult[] {
 }
 
 function buildVerifyJob(
-  { cli, client }: CommandContext,
+  { client }: CommandContext,
   keystone: ResourceEntry,
   all: readonly ResourceEntry[],
   { timeout: timeoutMs, ssh, image, network }: Flags,
@@ -237,7 +232,7 @@ function buildVerifyJob(
     password: `Secret/${keystoneAdminPasswordRef(keystone.summary.name, spec).secret}`,
     services: listServices(all).flatMap(({ catalogType }) => catalogType ?? []),
     objectStore: spec.objectStore && { ca: spec.objectStore.caBundle },
-    dashboard: findDashboardUrl(all, keystone.summary.name),
+    steps: listServiceSteps(all, keystone.summary.name),
     ssh: ssh && { image, network },
   };
   return buildAdminJob(client, keystone, {

@@ -5,7 +5,8 @@ In the SSH test, a step that fails with an error other than CheckError, such as 
 
 $VERIFY_INPUT is a JSON object:
   services       The service types to test. The catalog must contain them.
-  dashboard      The internal URL of Horizon. Optional.
+  steps          The steps that services add, in order. Each has a `name` and a `module` (see `pods/smoke_step.py`), and
+                 either the `type` of its service or, without a catalog entry, its internal `url`.
   objectStore    Set if Keystone has spec.objectStore. Its optional key `ca` is the CA bundle of RGW.
   password       The name of the Secret with the admin password, for error messages.
   ssh            If set, the steps of ssh_checks.py run instead. Its optional keys are `image` and `network`.
@@ -21,7 +22,7 @@ Before the script exits, it deletes the OpenStack resources that it created, eve
 have the same name. The project is created first and deleted last, so a later run can finish an incomplete cleanup.
 """
 
-import contextlib
+import importlib
 import json
 import os
 import re
@@ -30,27 +31,21 @@ import signal
 import sys
 import time
 from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any, Optional
 
 import openstack
-import requests
 
-from barbican_checks import read_secrets, secret_path, update_secret
-from designate_checks import read_zones, update_zone
-from heat_checks import read_stacks
-from manila_checks import call_manila, create_share, list_in_manila
 from neutron_checks import update_network
 from nova_checks import boot_instance
-from octavia_checks import delete_load_balancer, read_load_balancers, update_load_balancer
-from pods.cloud_checks import CheckError, Client, Context, describe_error, poll
+from pods.cloud_checks import CheckError, Client, Context, describe_error
 from pods.paging import list_all
+from pods.smoke_step import Run, Step
 from ssh_checks import SshTest, create_private_flavor, find_external_networks, wait_for_gateway
 
 PROJECT_TAG = "openstack-verify"
-# Browsers limit the name and the value of a cookie to 4096 bytes.
-MAX_COOKIE_BYTES = 4096 - len("sessionid")
 KEYPAIR_HEADERS = {"OpenStack-API-Version": "compute 2.10"}
 
 started_at = int(time.time())
@@ -117,11 +112,13 @@ admin = connect(os.environ["OS_USERNAME"], os.environ["OS_PASSWORD"], os.environ
 member = connect(name, password, name)
 
 
-def context_of(cloud: Any) -> Context:
-    return Context(Client(cloud.session), Client(admin.session), name)
-
-
-context = context_of(member)
+context = Context(Client(member.session), Client(admin.session), name)
+urls = {each["name"]: each["url"] for each in settings["steps"] if "url" in each}
+run = Run(context, member, password, passed, created, urls)
+service_steps: list[tuple[str, Optional[str], Step]] = [
+    (each["name"], each.get("type"), importlib.import_module(Path(each["module"]).stem).STEP)
+    for each in settings["steps"]
+]
 
 
 def describe_failure(error: Exception, service: Optional[str] = None) -> str:
@@ -239,165 +236,8 @@ def check_server() -> str:
     return f"The instance is ACTIVE on {server.hypervisor_hostname or server.compute_host}"
 
 
-def wait_for_volume(cloud: Any, volume: Any, status: str) -> None:
-    """Waits for a status. The fault of a volume is only in Cinder's user messages."""
-    deadline = time.monotonic() + 120
-    while (current := cloud.block_storage.get_volume(volume.id).status) != status:
-        if current.startswith("error") or time.monotonic() > deadline:
-            client, headers = Client(cloud.session), {"OpenStack-API-Version": "volume 3.5"}
-            messages = client.list_all("block-storage", "/messages", "messages", headers, resource_uuid=volume.id)
-            causes = "".join(f": {message['user_message']}" for message in messages)
-            raise CheckError(f"The volume is in status {current} instead of {status}{causes}")
-        time.sleep(1)
-
-
-def check_volume() -> str:
-    source = {"image_id": created["image"].id} if passed["image"] else {}
-    volume = member.block_storage.create_volume(name=name, size=1, **source)
-    wait_for_volume(member, volume, "available")
-    result = "Created a 1 GiB volume" + (" from the image" if source else "")
-    if "server" not in created:
-        return result
-    member.compute.post(
-        f"/servers/{created['server'].id}/os-volume_attachments",
-        json={"volumeAttachment": {"volumeId": volume.id}},
-        raise_exc=True,
-    )
-    wait_for_volume(member, volume, "in-use")
-    return f"{result} and attached it to the instance"
-
-
-def list_shares(cloud: Any) -> list[Any]:
-    found = list_in_manila(Client(cloud.session), "/shares/detail", "shares")
-    return [SimpleNamespace(**share) for share in found]
-
-
-def wait_for_share(cloud: Any, share_id: str, pending: str) -> Optional[str]:
-    """Returns the status that follows `pending`, or None if the share no longer exists."""
-    for is_late in poll():
-        status = next((share.status for share in list_shares(cloud) if share.id == share_id), None)
-        if status != pending or is_late:
-            break
-    return status
-
-
-def check_share() -> str:
-    """Creates no access rule, because Ceph would keep a user for it."""
-    share_id = create_share(context)["id"]
-    if (status := wait_for_share(member, share_id, "creating")) != "available":
-        messages = list_in_manila(context.member, "/messages", "messages", resource_id=share_id)
-        causes = "".join(f": {message['user_message']}" for message in messages)
-        raise CheckError(f"The share is in status {status} instead of available{causes}")
-    locations = list_in_manila(context.member, f"/shares/{share_id}/export_locations", "export_locations")
-    return f"Created a 1 GiB share at {locations[0]['path']}"
-
-
-def delete_share(cloud: Any, share: Any) -> None:
-    """Manila rejects the deletion of a share that is being created or deleted."""
-    if wait_for_share(cloud, share.id, "creating") not in ("deleting", None):
-        call_manila(Client(cloud.session), "DELETE", f"/shares/{share.id}")
-    if (status := wait_for_share(cloud, share.id, "deleting")) is not None:
-        raise CheckError(f"The share {share.id} is in status {status} after its deletion")
-
-
-def check_sign_in() -> str:
-    """Signs in to Horizon as a browser does, and lists the flavors through it."""
-    url = settings["dashboard"]
-    cookies: dict[str, str] = {}
-
-    def send(path: str, form: Optional[dict[str, str]] = None, **headers: str) -> Any:
-        # A cookie jar would withhold the cookies from an http URL if the public URL uses https.
-        response = requests.request(
-            "POST" if form else "GET",
-            url + path,
-            data=form,
-            cookies=cookies,
-            headers={"Origin": url, **headers},
-            verify=os.environ.get("OS_CACERT", True),
-            allow_redirects=False,
-            timeout=60,
-        )
-        cookies.update(response.cookies.get_dict())
-        if response.status_code >= 400:
-            raise CheckError(f"{url}{path} returns HTTP {response.status_code}")
-        return response
-
-    page = send("/auth/login/").text
-    for path in re.findall(r'(?:src|href)="(/static/[^"]+\.(?:css|js))"', page):
-        send(path)
-    form = {"username": name, "password": password, "domain": os.environ["OS_USER_DOMAIN_NAME"]}
-    result = send("/auth/login/", {**form, **dict(re.findall(r'name="(region|csrf\w+)"\s+value="([^"]*)"', page))})
-    if result.headers.get("Location") != "/":
-        raise CheckError(f"{url} rejected the sign-in of the test user, although Keystone accepts the password")
-    if (size := len(cookies["sessionid"])) > MAX_COOKIE_BYTES:
-        raise CheckError(
-            f"The session cookie has {size} bytes, which browsers reject. The catalog has too many entries"
-        )
-    if send("/project/api_access/").is_redirect:
-        raise CheckError(f"{url} does not accept its own session cookie")
-    send("/api/nova/flavors/", None, **{"X-Requested-With": "XMLHttpRequest"})
-    return f"Signed in to Horizon and listed the flavors. The session cookie has {size} of {MAX_COOKIE_BYTES} bytes"
-
-
 def call_api(cloud: Any, service: str, method: str, path: str, **kwargs: Any) -> Any:
     return Client(cloud.session).call(service, method, path, **kwargs)
-
-
-def list_stacks(cloud: Any) -> list[Any]:
-    return [SimpleNamespace(name=stack["stack_name"], **stack) for stack in read_stacks(context_of(cloud))]
-
-
-def wait_for_stack(cloud: Any, stack_id: str, status: str) -> None:
-    deadline = time.monotonic() + 120
-    while (
-        stack := call_api(cloud, "orchestration", "GET", f"/stacks/{stack_id}?resolve_outputs=false").json()["stack"]
-    )["stack_status"] != status:
-        if stack["stack_status"].endswith("FAILED") or time.monotonic() > deadline:
-            raise CheckError(f"The stack is in status {stack['stack_status']}: {stack['stack_status_reason']}")
-        time.sleep(1)
-
-
-def check_stack() -> str:
-    """A wait condition handle needs the engine, a trust, the stack domain and the stack user role."""
-    template = {
-        "heat_template_version": "2021-04-16",
-        "resources": {"handle": {"type": "OS::Heat::WaitConditionHandle"}},
-    }
-    stack = call_api(
-        member, "orchestration", "POST", "/stacks", json={"stack_name": name, "template": template}
-    ).json()["stack"]
-    wait_for_stack(member, stack["id"], "CREATE_COMPLETE")
-    return "Created a stack with a wait condition handle"
-
-
-def delete_stack(cloud: Any, stack: Any) -> None:
-    call_api(cloud, "orchestration", "DELETE", f"/stacks/{stack.name}/{stack.id}")
-    wait_for_stack(cloud, stack.id, "DELETE_COMPLETE")
-
-
-def list_load_balancers(cloud: Any) -> list[Any]:
-    return [SimpleNamespace(**each) for each in read_load_balancers(context_of(cloud))]
-
-
-def check_load_balancer() -> str:
-    update_load_balancer(context)
-    return "Created and updated a load balancer"
-
-
-def list_secrets(cloud: Any) -> list[Any]:
-    try:
-        found = read_secrets(context_of(cloud))
-    except Exception as error:
-        # If Barbican denies members all access, the project has no secret and can be deleted.
-        if getattr(error, "http_status", None) == 403 and not passed.get("secret"):
-            return []
-        raise
-    return [SimpleNamespace(name=secret["name"], path=secret_path(secret)) for secret in found]
-
-
-def check_secret() -> str:
-    update_secret(context)
-    return "Stored and read a secret"
 
 
 def call_swift(cloud: Any, method: str, path: str, **kwargs: Any) -> Any:
@@ -433,11 +273,6 @@ def delete_container(cloud: Any, container: Any) -> None:
     call_swift(cloud, "DELETE", f"/{container.name}")
 
 
-def list_zones(cloud: Any) -> list[Any]:
-    zones = read_zones(context_of(cloud))
-    return [SimpleNamespace(name=zone["description"], path=f"/v2/zones/{zone['id']}") for zone in zones]
-
-
 def delete_server(cloud: Any, server: Any) -> None:
     cloud.compute.delete_server(server)
     cloud.compute.wait_for_delete(server, wait=120)
@@ -470,34 +305,28 @@ def delete_router(cloud: Any, router: Any) -> None:
     cloud.network.delete_router(router)
 
 
-def delete_volume(cloud: Any, volume: Any) -> None:
-    """Waits for the deletion, because Ceph cannot delete an image while a volume is a clone of it."""
-    if volume.status in ("creating", "downloading", "reserved", "attaching", "in-use", "detaching"):
-        with contextlib.suppress(CheckError):
-            wait_for_volume(cloud, volume, "available")
-    cloud.block_storage.delete_volume(volume)
-    cloud.block_storage.wait_for_delete(volume, wait=120)
+ResourceType = tuple[str, Callable[[], Any], Callable[[Any], Any]]
+
+
+def list_added_types(cloud: Any, *, used_by_instances: bool) -> list[ResourceType]:
+    return [
+        (service, partial(step.list_resources, run, cloud), partial(step.delete, run, cloud))
+        for _, service, step in service_steps
+        if service is not None and step.is_used_by_instances == used_by_instances
+    ]
 
 
 def empty_project(cloud: Any, project: Any) -> int:
     """Deletes the resources of a run and returns their number. `cloud` is a member's connection to the project."""
     registered = list_service_types()
     # Dependents come first. The lambdas defer the access to a service, which fails if it is not in the catalog.
-    resource_types: list[tuple[str, Callable[[], Any], Callable[[Any], Any]]] = [
-        ("orchestration", lambda: list_stacks(cloud), lambda stack: delete_stack(cloud, stack)),
-        (
-            "load-balancer",
-            lambda: list_load_balancers(cloud),
-            lambda lb: delete_load_balancer(context_of(cloud), lb.id),
-        ),
-        ("key-manager", lambda: list_secrets(cloud), lambda item: call_api(cloud, "key-manager", "DELETE", item.path)),
+    resource_types: list[ResourceType] = [
+        *list_added_types(cloud, used_by_instances=False),
         ("object-store", lambda: list_containers(cloud), lambda container: delete_container(cloud, container)),
-        ("dns", lambda: list_zones(cloud), lambda zone: call_api(cloud, "dns", "DELETE", zone.path)),
         ("compute", lambda: cloud.compute.servers(), lambda server: delete_server(cloud, server)),
         ("compute", lambda: admin.compute.flavors(is_public=None), lambda flavor: admin.compute.delete_flavor(flavor)),
         ("compute", lambda: list_keypairs(project["name"]), delete_keypair),
-        ("block-storage", lambda: cloud.block_storage.volumes(), lambda volume: delete_volume(cloud, volume)),
-        ("sharev2", lambda: list_shares(cloud), lambda share: delete_share(cloud, share)),
+        *list_added_types(cloud, used_by_instances=True),
         ("image", lambda: cloud.image.images(), lambda image: cloud.image.delete_image(image)),
         ("network", lambda: cloud.network.routers(), lambda router: delete_router(cloud, router)),
         ("network", lambda: cloud.network.ports(), lambda port: cloud.network.delete_port(port)),
@@ -580,22 +409,11 @@ try:
             run_step("gateway", check_gateways, "network")
         if passed["image"]:
             run_step("server", check_server, "compute")
-        if "block-storage" in list_service_types():
-            run_step("volume", check_volume, "block-storage")
-        if "sharev2" in list_service_types():
-            run_step("share", check_share, "sharev2")
-        if "orchestration" in list_service_types():
-            run_step("stack", check_stack, "orchestration")
-        if passed["network"] and "load-balancer" in list_service_types():
-            run_step("balancer", check_load_balancer, "load-balancer")
-        if "key-manager" in list_service_types():
-            run_step("secret", check_secret, "key-manager")
+        for step_name, service_type, added in service_steps:
+            if service_type in (None, *list_service_types()) and all(passed.get(each) for each in added.requires):
+                run_step(step_name, partial(added.check, run), service_type)
         if "objectStore" in settings:
             run_step("object", check_object, "object-store")
-        if "dns" in list_service_types():
-            run_step("zone", lambda: update_zone(context), "dns")
-        if "dashboard" in settings:
-            run_step("sign-in", check_sign_in)
     # SIGTERM must not interrupt the cleanup.
     signal.signal(signal.SIGTERM, signal.SIG_IGN)
 finally:
