@@ -161,12 +161,3 @@ export function waitingFor<Spec>(
   };
   return { name, until };
 }
-
-/** Returns the observation without its action, and with the fields of `report`. */
-export function withoutAction(
-  { action, ...observation }: ResourceObservation,
-  report?: Partial<Omit<ResourceObservation, 'action'>>,
-): ResourceObservation {
-  const hasPendingWork = action !== undefined && observation.isTolerated === true;
-  return { ...observation, ...(hasPendingWork && { isTolerated: false }), ...report };
-}

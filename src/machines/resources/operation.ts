@@ -7,8 +7,8 @@ import type { Action, ManagedResource, ResourceObservation } from '../engine/man
 import { getOperationTimes, type Operation } from '../engine/operation.ts';
 import type { RenderContext } from '../engine/render-context.ts';
 import { generatedSecret } from './data/secret.ts';
-import type { BlockedResult } from './jobs/job.ts';
 import { blockedAt } from '../engine/gate.ts';
+import type { BlockedResult } from './jobs/job-options.ts';
 
 type Steps<Spec> = ReconcilePlan<Spec, never>['steps'];
 

@@ -8,7 +8,10 @@ import { withReport } from './refinement.ts';
  * The reason and message that explain why an optional object is not created. Set `isUnneeded` to keep the message out
  * of the status.
  */
-export type DisabledReason = Pick<ResourceObservation, 'reason' | 'message' | 'isUnneeded' | 'checkpointPatch'>;
+export type DisabledReason = Pick<ResourceObservation, 'reason' | 'message' | 'isUnneeded' | 'checkpointPatch'> & {
+  /** With `Foreground`, the object remains until its Pods are gone. */
+  readonly propagation?: 'Foreground';
+};
 
 /**
  * Makes a Kubernetes object optional. While `getDisabledReason` returns a reason, the operator deletes the object and
@@ -32,7 +35,7 @@ export function optionalResource<Spec>(
 function observeDisabledResource<Spec>(
   scope: RenderContext<Spec>,
   resource: ManagedResource<Spec>,
-  disabled: DisabledReason,
+  { propagation, ...disabled }: DisabledReason,
 ): ResourceObservation {
   const name = resource.name(scope);
   const involvedObject = { kind: resource.type.kind, name };
@@ -44,7 +47,10 @@ function observeDisabledResource<Spec>(
   const observation: ResourceObservation = { ...disabled, health: 'ready', completed: true, involvedObject };
   // Do not delete a disabled object that holds data (`retain`), or one that this custom resource does not own.
   if (!existsAndIsOwned || resource.retain) return observation;
-  return { ...observation, action: buildDeleteAction(resource.type, live, 'Background', disabled.message) };
+  return {
+    ...observation,
+    action: buildDeleteAction(resource.type, live, propagation ?? 'Background', disabled.message),
+  };
 }
 
 /**

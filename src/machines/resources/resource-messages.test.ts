@@ -24,11 +24,11 @@ import { generatedSecret, userSecret, passwordGenerator } from './data/secret.ts
 import { singleReplicaVolume } from './data/volume.ts';
 import { nodeRoleLabel, privilegedNodeAgent } from '../openstack/nodes/node-agent.ts';
 import { exposureMethods } from '../openstack/kinds/control-plane/exposure.ts';
-import type { BlockedResult } from './jobs/job.ts';
 import { certManagerCertificate } from '../openstack/tls/cert-manager.ts';
 import { buildCandidateCertificate } from '../openstack/tls/candidate-certificate.ts';
 import { shellCommand } from '../engine/asset.ts';
 import { Annotation } from '../openstack/operator.ts';
+import type { BlockedResult } from './jobs/job-options.ts';
 
 type ScopeOptions = NonNullable<Parameters<typeof createRenderContext<object>>[0]>;
 

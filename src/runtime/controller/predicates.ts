@@ -4,7 +4,6 @@ import { ifOpen } from '../../machines/engine/status/run.ts';
 import { Builtin, type KubeObject, type ResourceType, type Workload, asWorkload } from '../../kube/object.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
 import type { CachedSecret } from '../../machines/engine/render-context.ts';
-import { jobPhase, jobFingerprint } from '../../machines/resources/jobs/job.ts';
 import { podFingerprint, podOutcomeFingerprint } from '../../machines/resources/pods/pods.ts';
 import {
   daemonSetRolloutStatus,
@@ -12,6 +11,8 @@ import {
   type RolloutStatus,
   statefulSetRolloutStatus,
 } from '../../machines/resources/workloads/rollout.ts';
+import { jobFingerprint } from '../../machines/resources/jobs/live-job.ts';
+import { attemptPhase } from '../../machines/resources/jobs/job-phase.ts';
 
 /**
  * How a change affects the custom resource that watches the object. `none` needs no reconcile. `messageOnly` can change only
@@ -46,10 +47,10 @@ function classifyJobChange(
 ): ChangeSignificance {
   if (isDeepStrictEqual(jobFingerprint(old), jobFingerprint(updated))) return 'none';
   const fingerprintWithoutStatus = (job: KubeObject): unknown => jobFingerprint({ ...job, status: {} });
-  const isDone = jobPhase(updated, []) === 'succeeded';
+  const isDone = attemptPhase(updated, []) === 'passed';
   // Check whether the Job's success was already visible on its Pod. The Pod usually changes before the Job's status
   // does, so the Job's owner has already reacted.
-  const wasKnownDone = jobPhase(old, podsOf(old)) === 'succeeded';
+  const wasKnownDone = attemptPhase(old, podsOf(old)) === 'passed';
   return isDone && wasKnownDone && isDeepStrictEqual(fingerprintWithoutStatus(old), fingerprintWithoutStatus(updated))
     ? 'messageOnly'
     : 'significant';

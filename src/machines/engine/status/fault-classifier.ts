@@ -3,6 +3,7 @@ import type { KindDefinition } from '../kind.ts';
 import type { ManagedResource, ResourceObservation } from '../managed-resource.ts';
 import type { RenderContext } from '../render-context.ts';
 import { dependencyNotReady, dependencyUnavailable } from './dependencies.ts';
+import { hasJobFailed } from './faults.ts';
 
 const deletionDeadlineMs = 60_000;
 
@@ -24,15 +25,14 @@ export function createFaultClassifier(kind: KindDefinition, scope: RenderContext
         dependencyNotReady(scope.operator, dependency)?.isPlanned === true
       );
     });
-  return ({ id, type, name }: ManagedResource<unknown>, observation: ResourceObservation): ResourceObservation => {
-    const { completed, jobInputs, reason, podsLost } = observation;
+  return ({ type, name }: ManagedResource<unknown>, observation: ResourceObservation): ResourceObservation => {
+    const { completed, reason, podsLost } = observation;
     if (reason === 'Terminating' && isProvisioned(scope.checkpoint, scope.cr)) {
       const live = scope.lookup.get(type, { namespace: scope.namespace, name: name(scope) });
       const deadline = (Date.parse(live?.metadata.deletionTimestamp ?? '') || scope.now) + deletionDeadlineMs;
       return { ...observation, ...(deadline <= scope.now ? { isFault: true } : { requeueAt: deadline }) };
     }
-    if (!completed && jobInputs !== undefined && scope.attempts[id]?.key === jobInputs)
-      return { ...observation, isFault: true };
+    if (!completed && hasJobFailed(observation)) return { ...observation, isFault: true };
     const isExpected = reason === 'Degraded' && podsLost !== true && isDependencyRestarting();
     return isExpected ? { ...observation, isFault: false, reason: 'DependencyNotReady' } : observation;
   };

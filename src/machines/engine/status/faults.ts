@@ -14,3 +14,8 @@ export function isFault(observation: ResourceObservation): boolean {
   if (action !== undefined && 'isRecreation' in action && action.isRecreation) return true;
   return faultReasons.has(reason);
 }
+
+/** Returns true if a Job has failed or rejected its inputs, and no retry has passed yet. */
+export function hasJobFailed({ jobPhase }: ResourceObservation): boolean {
+  return jobPhase === 'failed' || jobPhase === 'rejected';
+}

@@ -13,7 +13,6 @@ import { qualifiedDatabaseName } from '../../openstack/database/database.ts';
 import { dbSyncJobId } from '../../openstack/database/db-sync.ts';
 import { schemaRelease, targetReleaseEntry } from '../../openstack/upgrade/releases.ts';
 import { upgradeWorkflowName } from '../../openstack/upgrade/upgrade-workflow.ts';
-import { getLiveJob, type BlockedResult } from '../../resources/jobs/job.ts';
 import { backupJob, useDatabaseLock } from '../../openstack/database/database-lock.ts';
 import { optionalResource, type DisabledReason } from '../../resources/optional-resource.ts';
 import {
@@ -52,6 +51,8 @@ import { Builtin } from '../../../kube/object.ts';
 import { inheritOverrides } from '../config/cloud-overrides.ts';
 import { withGates } from '../../engine/gate.ts';
 import { lockGate } from '../../engine/lock.ts';
+import { getLiveJob } from '../../resources/jobs/live-job.ts';
+import type { BlockedResult } from '../../resources/jobs/job-options.ts';
 
 const dumpScript = asset(import.meta.url, 'scripts/dump.sh');
 

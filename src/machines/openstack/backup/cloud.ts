@@ -8,11 +8,11 @@ import { dependencyUnavailable } from '../../engine/status/dependencies.ts';
 import { readStatusCheckpoint, type StoredResource } from '../../engine/status/stored-status.ts';
 import { externalServerOf } from '../clients/external-server.ts';
 import type { OpenStackServiceKind } from '../../openstack/service/service-descriptor.ts';
-import type { BlockedResult } from '../../resources/jobs/job.ts';
 import type { KubeObject, ResourceType } from '../../../kube/object.ts';
 import { type BackupStorage, type CommonSpec, storageField } from '../../openstack/backup/spec.ts';
 import { API_GROUP, API_VERSION } from '../../openstack/operator.ts';
 import { defineEntry } from '../../engine/checkpoint-entry.ts';
+import type { BlockedResult } from '../../resources/jobs/job-options.ts';
 
 /** The definitions of the custom resource kinds, such as MariaDB and Keystone, whose data a backup contains. */
 export interface DataKinds {

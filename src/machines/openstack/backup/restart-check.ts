@@ -11,7 +11,6 @@ import { heldChangeReasons } from '../../engine/status/dependencies.ts';
 import type { StoredResource } from '../../engine/status/stored-status.ts';
 import { truncateMessage } from '../../engine/status/truncate.ts';
 import { Annotation } from '../../openstack/operator.ts';
-import type { BlockedResult } from '../../resources/jobs/job.ts';
 import { findEnvProblem, listMountedFileCopies } from '../../resources/pods/overrides.ts';
 import {
   allNodes,
@@ -25,6 +24,7 @@ import { describeObject, getControlPlane, listPodsOf, listServices, waitFor, typ
 import type { RestoreScope as Scope, RestoreSpec } from './restore-spec.ts';
 import { listDeploymentsToStop } from './service-pause.ts';
 import { withReport } from '../../resources/refinement.ts';
+import type { BlockedResult } from '../../resources/jobs/job-options.ts';
 
 const holdReasons = [...heldChangeReasons, 'ExtraConfigInvalid', 'PolicyInvalid', 'InvalidSpec'];
 

@@ -17,7 +17,6 @@ import { Annotation } from '../../openstack/operator.ts';
 import type { PatchName } from '../../openstack/patches/registry.ts';
 import { specRelease } from '../../openstack/upgrade/releases.ts';
 import { generatedSecret, secretDigest, userSecret } from '../../resources/data/secret.ts';
-import type { BlockedResult } from '../../resources/jobs/job.ts';
 import { task, type TaskProgress } from '../../resources/operation.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
 import { findPodFailure, hasPodFinished, isNodeUnreachable } from '../../resources/pods/pods.ts';
@@ -48,6 +47,7 @@ import { checkKeySecrets } from './restore-keys.ts';
 import { listDatabaseCapacities } from './storage-size.ts';
 import { waitingFor } from '../../engine/gate.ts';
 import { withReport } from '../../resources/refinement.ts';
+import type { BlockedResult } from '../../resources/jobs/job-options.ts';
 
 /** The UID of the matching control plane, and the IDs of the restored backup and of the two undo backups. */
 export const RestoreEntry = {

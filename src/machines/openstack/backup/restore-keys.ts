@@ -6,11 +6,11 @@ import { buildManagedObject, isTrustedSecret } from '../../engine/ownership.ts';
 import { managedResourceName, type CachedSecret } from '../../engine/render-context.ts';
 import { Annotation } from '../../openstack/operator.ts';
 import { rotateAction } from '../../resources/data/secret.ts';
-import type { BlockedResult } from '../../resources/jobs/job.ts';
 import { task, type TaskProgress } from '../../resources/operation.ts';
 import { describeObject, listKeySecrets, listServices, waitFor, type CloudService, type DataKinds } from './cloud.ts';
 import { getCheckedBackup, type RestoreScope as Scope, type RestoreSpec as Spec } from './restore-spec.ts';
 import { dbSyncJobId } from '../../openstack/database/db-sync.ts';
+import type { BlockedResult } from '../../resources/jobs/job-options.ts';
 
 /** Returns the name of the Secret that retains the replaced keys. It is unique, so no later restore overwrites it. */
 function replacedKeysSecretName(scope: Pick<Scope, 'name' | 'cr'>): string {

@@ -16,7 +16,6 @@ import { listReleases } from '../../openstack/backup/archive.ts';
 import { useDatabaseLock } from '../../openstack/database/database-lock.ts';
 import { Annotation, openStackOperator } from '../../openstack/operator.ts';
 import { auditConditionType, auditPendingReason } from '../../openstack/service/audit.ts';
-import { getLiveJob, type BlockedResult } from '../../resources/jobs/job.ts';
 import { annotate, defineOperation, type TaskProgress } from '../../resources/operation.ts';
 import {
   componentName,
@@ -63,6 +62,8 @@ import { defineEntry } from '../../engine/checkpoint-entry.ts';
 import { unneeded } from '../../engine/managed-resource.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
 import { inheritOverrides } from '../config/cloud-overrides.ts';
+import { getLiveJob } from '../../resources/jobs/live-job.ts';
+import type { BlockedResult } from '../../resources/jobs/job-options.ts';
 
 const importScript = asset(import.meta.url, 'scripts/import.sh');
 

@@ -12,7 +12,6 @@ import { getControllerRef } from '../../engine/ownership.ts';
 import type { CachedPod, RenderContext } from '../../engine/render-context.ts';
 import { readStoredStatus, type StoredResource } from '../../engine/status/stored-status.ts';
 import { buildDeleteAction } from '../../resources/delete-action.ts';
-import type { BlockedResult } from '../../resources/jobs/job.ts';
 import { findPodFailure, hasPodFinished, isPodTerminating } from '../../resources/pods/pods.ts';
 import {
   componentName,
@@ -31,6 +30,7 @@ import { findPausingRestore, findRestoreOfData, getRetainedObjects } from '../re
 import { Annotation } from '../../openstack/operator.ts';
 import { isPodNodeDown } from '../../resources/workloads/daemon-set.ts';
 import { defineEntry } from '../../engine/checkpoint-entry.ts';
+import type { BlockedResult } from '../../resources/jobs/job-options.ts';
 
 type Scope = RenderContext<CommonSpec>;
 

@@ -4,10 +4,11 @@ import type { JobInputs } from '../../engine/checkpoint.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { generatedSecret, passwordGenerator, secretDigest } from '../../resources/data/secret.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
-import { isBlocked, jobResource, type BlockedResult } from '../../resources/jobs/job.ts';
+import { jobResource } from '../../resources/jobs/job.ts';
 import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
 import { credentialTimestamp } from '../clients/credential-timestamp.ts';
 import { defineResult } from '../../resources/pods/result.ts';
+import { isBlocked, type BlockedResult } from '../../resources/jobs/job-options.ts';
 
 /** A grant Job reports this result if it has found no credential to revoke. */
 export const grantResult = defineResult({ isOnlyCredential: z.literal(true) });

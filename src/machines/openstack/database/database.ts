@@ -12,7 +12,7 @@ import { ownedObjectExists } from '../../engine/ownership.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import type { SecretValueRef, SecretTemplate } from '../../engine/secret-template.ts';
 import type { UndeterminedState } from '../../resources/applied-resource.ts';
-import { jobResource, getLiveJob, type BlockedResult } from '../../resources/jobs/job.ts';
+import { jobResource } from '../../resources/jobs/job.ts';
 import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
 import { databaseClientTimeouts } from '../clients/timeouts.ts';
 import { cleanupJob } from '../clients/cleanup.ts';
@@ -38,6 +38,8 @@ import { dependencyServers } from '../clients/server-addresses.ts';
 import type { IniSections } from '../config/secret-encodings.ts';
 import { defineEntry } from '../../engine/checkpoint-entry.ts';
 import { withReport, withVariant } from '../../resources/refinement.ts';
+import { getLiveJob } from '../../resources/jobs/live-job.ts';
+import type { BlockedResult } from '../../resources/jobs/job-options.ts';
 
 export const mysqlUid = 42434;
 

@@ -10,10 +10,9 @@ import {
   type JobInputs,
 } from '../../engine/checkpoint.ts';
 import { type ManagedResource, unneeded, type Wait, type Report } from '../../engine/managed-resource.ts';
-import { buildManagedObject, isOwned } from '../../engine/ownership.ts';
 import { managedResourceName, type RenderContext, cachedPerContext } from '../../engine/render-context.ts';
 import { deleteJobForRerun } from '../../resources/jobs/job-failure.ts';
-import { getLiveJob, isBlocked, jobPhase, jobResource, type BlockedResult } from '../../resources/jobs/job.ts';
+import { jobResource } from '../../resources/jobs/job.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
 import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
 import { listComponentPods } from '../../resources/pods/pods.ts';
@@ -30,12 +29,14 @@ import {
   type ImageSpec,
   type RollbackSupport,
 } from '../upgrade/releases.ts';
-import { Annotation } from '../operator.ts';
 import { omitCacheClientMounts } from '../clients/cache.ts';
 import { withGates } from '../../engine/gate.ts';
 import { backupGate } from './backup-wait.ts';
 import type { Observation } from '../../engine/observation.ts';
 import { withReport, skipWhile, withPrecondition } from '../../resources/refinement.ts';
+import { getLiveJob, readJobInputs, isJobOwned } from '../../resources/jobs/live-job.ts';
+import { attemptPhase } from '../../resources/jobs/job-phase.ts';
+import { isBlocked, type BlockedResult } from '../../resources/jobs/job-options.ts';
 
 const id = 'db-sync';
 export const dbSyncJobId = id;
@@ -280,7 +281,7 @@ export function isSchemaMigrated<Spec extends ImageSpec & DatabaseSpec>(
 export function isLaterMigrationActive<Spec extends ImageSpec>(scope: RenderContext<Spec>): boolean {
   const live =
     (targetReleaseEntry.read(scope.checkpoint) ?? '') > desiredRelease(scope) ? getLiveJob(scope, id) : undefined;
-  return live !== undefined && ['pending', 'running'].includes(jobPhase(live, listComponentPods(scope, id)));
+  return live !== undefined && ['pending', 'running'].includes(attemptPhase(live, listComponentPods(scope, id)));
 }
 
 /** Returns the newest release whose migration has started. */
@@ -313,14 +314,13 @@ function waitForUpgradeJob<Spec extends ImageSpec>(
   job: ManagedResource<Spec>,
 ): (Wait & Observation) | undefined {
   const [live, lastRun = {}] = [getLiveJob(scope, id), scope.checkpoint.jobs[id]];
-  const liveInputs = parseJobInputs(live?.metadata.annotations?.[Annotation.key]);
+  const liveInputs = readJobInputs(scope, live);
   const hasOtherInputs =
     liveInputs !== undefined && serializeJobInputs(liveInputs) !== serializeJobInputs(stripInvalidationMarker(lastRun));
-  if (live === undefined || !hasOtherInputs || !isOwned(scope.operator, live, buildManagedObject(scope, job, id)))
-    return undefined;
+  if (live === undefined || !hasOtherInputs || !isJobOwned(scope, job, live)) return undefined;
   const [{ name }, newest = ''] = [live.metadata, getNewestRelease(scope)];
-  const phase = jobPhase(live, listComponentPods(scope, id));
-  if (phase === 'succeeded') {
+  const phase = attemptPhase(live, listComponentPods(scope, id));
+  if (phase === 'passed') {
     const patch = { release: newest, entries: targetReleaseEntry.write(undefined), jobs: { [id]: liveInputs } };
     const message = `Job/${name} had already migrated the database schema to release ${newest} when the upgrade was rolled back`;
     return { health: 'lost', reason: 'Superseded', message, checkpointPatch: patch };

@@ -34,8 +34,9 @@ import {
 import { inventoryRules, inventorySpec, type InventorySpec as Spec } from './spec.ts';
 import { sharedCABundle } from '../clients/site-cas.ts';
 import { inheritOverrides } from '../config/cloud-overrides.ts';
-import { waitingFor, withGates, observeResource } from '../../engine/gate.ts';
+import { waitingFor, withGates } from '../../engine/gate.ts';
 import { pythonProgram } from '../../engine/asset.ts';
+import { withReport } from '../../resources/refinement.ts';
 
 type Scope = RenderContext<Spec>;
 
@@ -157,21 +158,18 @@ const refusedQuotas: Refusal = {
 
 /** Reports the entries that a Job does not receive, once it has applied all others. */
 function withRefusal(job: ManagedResource<Spec>, { reason, listEntries, advice }: Refusal): ManagedResource<Spec> {
-  const observe = (scope: Scope) => {
-    const [observation, entries] = [observeResource(scope, job), [...new Set(listEntries(scope))]];
-    if (entries.length === 0 || !(observation.completed || observation.nonBlocking)) return observation;
+  return withReport(job, (scope, { completed, nonBlocking }) => {
+    const entries = [...new Set(listEntries(scope))];
+    if (entries.length === 0 || !(completed || nonBlocking)) return undefined;
     return {
-      ...observation,
       health: 'failed',
-      completed: true,
-      nonBlocking: false,
       stalled: true,
       reason,
       message: `${entries.slice(0, 4).join('; ')}. ${advice}`,
       involvedObject: { kind: scope.kind, name: scope.name },
-    } as const;
-  };
-  return { ...job, observe };
+      impact: { completed: true, nonBlocking: false },
+    };
+  });
 }
 
 const resourcesJob = inventoryJob({

@@ -2,11 +2,12 @@
 
 import * as z from 'zod';
 import { durationToSeconds } from '../../../kube/time.ts';
-import { defineEntry, withEntries } from '../../engine/checkpoint-entry.ts';
+import { defineEntry } from '../../engine/checkpoint-entry.ts';
 import { invalidateJobRun, parseJobInputs, serializeJobInputs, type JobInputs } from '../../engine/checkpoint.ts';
 import { unkeyedHash } from '../../engine/digest.ts';
-import type { Wait, ManagedResource, ResourceObservation } from '../../engine/managed-resource.ts';
+import type { Wait, ManagedResource, ResourceObservation, Report } from '../../engine/managed-resource.ts';
 import { cachedPerContext, managedResourceName, type RenderContext } from '../../engine/render-context.ts';
+import { hasJobFailed } from '../../engine/status/faults.ts';
 import { dependencyUnavailable, findUnreadyDependency } from '../../engine/status/dependencies.ts';
 import { readStatusCheckpoint } from '../../engine/status/stored-status.ts';
 import { jobResource } from '../../resources/jobs/job.ts';
@@ -17,6 +18,7 @@ import { getRepairInput } from '../service/catalog.ts';
 import type { InventorySpec } from './spec.ts';
 import { withGates, observeResource } from '../../engine/gate.ts';
 import type { PythonProgram } from '../../engine/programs.ts';
+import { withReport } from '../../resources/refinement.ts';
 
 type Scope = RenderContext<InventorySpec>;
 
@@ -86,52 +88,53 @@ export function inventoryJob(options: InventoryJobOptions): ManagedResource<Inve
       ...options.inputs?.(scope),
     };
   });
-  const job = withGates(
-    jobResource<InventorySpec>({
-      id,
-      // An early retry would fail in the same way, and could download a large file again.
-      rejects: { badEntry: ({ message }) => ({ reason: rejectedReason, message }) },
-      failures: { badEntry: ({ message, isWithheld }) => (isWithheld ? undefined : { reason: failedReason, message }) },
-      container: (scope) => {
-        const [base, { result }] = [container(scope), readRun(scope)];
-        const isRoutine = result?.inputs === hashInputs(getInputs(scope)!) && result.problem === undefined;
-        return { ...base, env: { ...base.env, IS_ROUTINE: String(isRoutine) } };
-      },
-      inputs: (scope) => {
-        const inputs = getInputs(scope);
-        if (inputs !== undefined) return { ...inputs, repetition: String(readRun(scope).repetition) };
-        const { kind, name } = scope.dependency('identity');
-        const message = `Waiting for ${kind}/${name} to create its database`;
-        return { blocked: { reason: 'DependencyNotReady', message, involvedObject: { kind, name } } };
-      },
-    }),
-    {
-      name: 'dependencies',
-      until: ({ scope, action }) => (action.verb === 'create' ? findWait(scope, options) : undefined),
+  const job = jobResource<InventorySpec>({
+    id,
+    // An early retry would fail in the same way, and could download a large file again.
+    rejects: { badEntry: ({ message }) => ({ reason: rejectedReason, message }) },
+    failures: { badEntry: ({ message, isWithheld }) => (isWithheld ? undefined : { reason: failedReason, message }) },
+    container: (scope) => {
+      const [base, { result }] = [container(scope), readRun(scope)];
+      const isRoutine = result?.inputs === hashInputs(getInputs(scope)!) && result.problem === undefined;
+      return { ...base, env: { ...base.env, IS_ROUTINE: String(isRoutine) } };
     },
-  );
-  const observe = cachedPerContext((scope: Scope): ResourceObservation => {
-    const [observation, inputs] = [observeResource(scope, job), getInputs(scope)];
-    if (inputs === undefined) return observation;
-    const run = updateRun(scope, readRun(scope), hashInputs(inputs), observation);
-    const reported = recordPartialRun(scope, id, reportResult(scope, observation, run.result));
-    if (run.result?.repetition !== run.repetition) return withEntries(reported, entry.write(run));
-    const dueAt = run.result.time + durationToSeconds(scope.cr.spec.interval) * 1000;
-    const repetition = scope.now < dueAt ? run.repetition : scope.now;
-    const requeueAt = Math.min(Math.max(dueAt, scope.now), reported.requeueAt ?? Infinity);
-    return withEntries({ ...reported, requeueAt }, entry.write({ ...run, repetition }));
+    inputs: (scope) => {
+      const inputs = getInputs(scope);
+      if (inputs !== undefined) return { ...inputs, repetition: String(readRun(scope).repetition) };
+      const { kind, name } = scope.dependency('identity');
+      const message = `Waiting for ${kind}/${name} to create its database`;
+      return { blocked: { reason: 'DependencyNotReady', message, involvedObject: { kind, name } } };
+    },
   });
-  return { ...job, observe };
+  const reported = withReport(job, (scope, observation) => {
+    const inputs = getInputs(scope);
+    if (inputs === undefined) return undefined;
+    const run = updateRun(scope, readRun(scope), hashInputs(inputs), observation);
+    const isCurrent = run.result?.repetition === run.repetition;
+    const dueAt = (run.result?.time ?? 0) + durationToSeconds(scope.cr.spec.interval) * 1000;
+    const repetition = isCurrent && dueAt <= scope.now ? scope.now : run.repetition;
+    // A failed Job has applied its other entries. Without a record of it, a deletion would skip the cleanup.
+    const isPartial = observation.failures !== undefined && scope.checkpoint.jobs[id] === undefined;
+    return {
+      ...reportResult(observation, run.result),
+      ...(isCurrent && { requeueAt: Math.max(dueAt, scope.now) }),
+      checkpointPatch: {
+        entries: entry.write({ ...run, repetition }),
+        ...(isPartial && { jobs: { [id]: invalidateJobRun(parseJobInputs(observation.jobInputs) ?? {}) } }),
+      },
+    };
+  });
+  return withGates(reported, {
+    name: 'dependencies',
+    until: ({ scope, action, observation }) => {
+      const wait = action.verb === 'create' ? findWait(scope, options) : undefined;
+      // The status keeps the entries that have failed.
+      return wait && observation.health === 'failed' ? {} : wait;
+    },
+  });
 }
 
 const hashInputs = (inputs: JobInputs): string => unkeyedHash(serializeJobInputs(inputs));
-
-/** A failed Job has applied its other entries. Without a record of it, a deletion would skip the cleanup. */
-function recordPartialRun({ checkpoint }: Scope, id: string, observation: ResourceObservation): ResourceObservation {
-  if (observation.health !== 'failed' || checkpoint.jobs[id] !== undefined) return observation;
-  const jobs = { [id]: invalidateJobRun(parseJobInputs(observation.jobInputs) ?? {}) };
-  return { ...observation, checkpointPatch: { ...observation.checkpointPatch, jobs } };
-}
 
 function findWait(scope: Scope, { dependencies, follows }: InventoryJobOptions): Wait | undefined {
   // A fault of Keystone can last for days. While it serves requests, revocations and new passwords must reach it.
@@ -147,7 +150,7 @@ function findWait(scope: Scope, { dependencies, follows }: InventoryJobOptions):
     return { health: 'blocked', reason, message, involvedObject, impact: { isFault: isPlanned !== true } };
   }
   const earlier = follows && observeResource(scope, follows);
-  if (earlier === undefined || earlier.completed || earlier.health === 'failed') return undefined;
+  if (earlier === undefined || earlier.completed || hasJobFailed(earlier)) return undefined;
   return { health: 'absent', reason: 'Waiting', message: `Waiting for Job/${follows?.name(scope)} to finish` };
 }
 
@@ -156,23 +159,20 @@ function updateRun(
   scope: Scope,
   run: Run,
   inputs: string,
-  { completed, health, reason, message }: ResourceObservation,
+  { completed, failures, reason, message }: ResourceObservation,
 ): Run {
   const { repetition } = run;
   const previous = run.result?.inputs === inputs ? run.result : undefined;
-  if (!completed && health !== 'failed') return { repetition, result: previous };
+  if (!completed && failures === undefined) return { repetition, result: previous };
   const problem = reason === rejectedReason || reason === failedReason ? { reason, message } : undefined;
   if (!completed && problem === undefined) return { repetition };
   const time = previous?.repetition === repetition ? previous.time : scope.now;
   return { repetition, result: { inputs, repetition, time, problem } };
 }
 
-function reportResult(scope: Scope, observation: ResourceObservation, result: Run['result']): ResourceObservation {
-  if (result === undefined || observation.completed) return observation;
+function reportResult(observation: ResourceObservation, result: Run['result']): Report {
+  if (result === undefined || observation.completed) return {};
   const { problem } = result;
-  if (problem === undefined) {
-    const isRoutine = observation.warning !== true && observation.stalled !== true;
-    return isRoutine ? { ...observation, nonBlocking: true } : observation;
-  }
-  return { ...observation, ...problem, health: 'failed', ...(problem.reason === rejectedReason && { stalled: true }) };
+  if (problem === undefined) return hasJobFailed(observation) ? {} : { impact: { nonBlocking: true } };
+  return { ...problem, health: 'failed', ...(problem.reason === rejectedReason && { stalled: true }) };
 }

@@ -6,19 +6,22 @@ import type { Checkpoint } from '../../engine/checkpoint.ts';
 import type { ConditionInput } from '../../engine/kind.ts';
 import { type ManagedResource, type ResourceObservation, unneeded } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
+import { hasJobFailed } from '../../engine/status/faults.ts';
 import { readStatusCheckpoint, type StoredResource } from '../../engine/status/stored-status.ts';
-import { getLiveJob, jobResource } from '../../resources/jobs/job.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
 import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
 import { isPodReady, listComponentPods } from '../../resources/pods/pods.ts';
-import { databaseJobMutex, verifyDatabaseDataID } from '../database/database.ts';
+import { verifyDatabaseDataID } from '../database/database.ts';
 import { Annotation } from '../operator.ts';
-import { holdUntilSafe } from './background-job.ts';
 import { kollaVenvBinary } from '../pods/service-container.ts';
-import { addEntries, defineEntry } from '../../engine/checkpoint-entry.ts';
+import { defineEntry } from '../../engine/checkpoint-entry.ts';
 import { observeResource } from '../../engine/gate.ts';
 import type { PythonProgram } from '../../engine/programs.ts';
 import { defineResult } from '../../resources/pods/result.ts';
+import { withReport } from '../../resources/refinement.ts';
+import { backgroundDatabaseJob } from './background-job.ts';
+import { getLiveJob } from '../../resources/jobs/live-job.ts';
+import type { JobOptions } from '../../resources/jobs/job-options.ts';
 
 export const auditJobId = 'audit';
 const id = auditJobId;
@@ -92,9 +95,8 @@ export function auditJob<Spec>(
   schemaJobs: readonly ManagedResource<Spec>[],
   api: string,
 ): ManagedResource<Spec> {
-  const job = jobResource<Spec>({
+  const run: JobOptions<Spec> = {
     id,
-    mutex: databaseJobMutex,
     inputs: (scope) => {
       const database = verifyDatabaseDataID(scope);
       if (typeof database !== 'string') return database;
@@ -110,32 +112,32 @@ export function auditJob<Spec>(
       const env = { ...container.env, HOME: '/tmp', AUDIT: JSON.stringify(options.settings(scope)) };
       return { ...container, env, command: [kollaVenvBinary('python3'), options.script] };
     },
-  });
-  const disabled = optionalResource(job, () => ({ ...unneeded, message: 'No audit is requested' }));
-  const observe = (scope: RenderContext<Spec>): ResourceObservation => {
-    const { cr, checkpoint } = scope;
-    if (options.isEnabled?.(cr.spec) === false || !isAuditRequested(cr, checkpoint))
-      return observeResource(scope, disabled);
-    const { stalled: _, ...current } = observeResource(scope, job);
-    const awaited = options.after?.(scope).find((service) => isAuditExpected(scope, service));
-    const precondition = listComponentPods(scope, api).some(isPodReady)
-      ? awaited && `the audit of ${awaited.kind}/${awaited.metadata.name} has finished`
-      : 'the API is available';
-    const observation = current.completed ? current : holdUntilSafe(scope, job, schemaJobs, current, precondition);
-    const condition = describeAudit(scope, observation);
-    if (!observation.completed && awaited) return { ...observation, condition, requeueAt: scope.now + pollIntervalMs };
-    if (!observation.completed || condition.status !== 'False') return { ...observation, condition };
-    const due = Date.parse(getLiveJob(scope, id)?.metadata.creationTimestamp ?? '') + repeatIntervalMs;
-    if (scope.now < due) return { ...observation, condition, requeueAt: due };
-    const checkpointPatch = addEntries(observation.checkpointPatch, repetitionEntry.write(scope.now));
-    return { ...observation, condition, checkpointPatch, requeueAt: scope.now };
   };
-  return { ...job, observe: (scope) => ({ ...observe(scope), nonBlocking: true, isUnneeded: true }) };
+  const findAwaited = (scope: RenderContext<Spec>) =>
+    options.after?.(scope).find((service) => isAuditExpected(scope, service));
+  const job = backgroundDatabaseJob(run, schemaJobs, (scope) => {
+    if (!listComponentPods(scope, api).some(isPodReady)) return 'the API is available';
+    const awaited = findAwaited(scope);
+    return awaited && `the audit of ${awaited.kind}/${awaited.metadata.name} has finished`;
+  });
+  const reported = withReport(job, (scope, { completed }) => {
+    const condition = describeAudit(scope, observeResource(scope, job));
+    if (!completed) return { condition, ...(findAwaited(scope) && { requeueAt: scope.now + pollIntervalMs }) };
+    if (condition.status !== 'False') return { condition };
+    const due = Date.parse(getLiveJob(scope, id)?.metadata.creationTimestamp ?? '') + repeatIntervalMs;
+    if (scope.now < due) return { condition, requeueAt: due };
+    return { condition, checkpointPatch: { entries: repetitionEntry.write(scope.now) }, requeueAt: scope.now };
+  });
+  return optionalResource(reported, ({ cr, checkpoint }) =>
+    options.isEnabled?.(cr.spec) !== false && isAuditRequested(cr, checkpoint)
+      ? undefined
+      : { ...unneeded, message: 'No audit is requested' },
+  );
 }
 
 /** Returns the condition for the last audit of the current data. A failed repetition does not hide its differences. */
 function describeAudit<Spec>(scope: RenderContext<Spec>, observation: ResourceObservation): ConditionInput {
-  const { checkpoint, attempts, kind, name, namespace } = scope;
+  const { checkpoint, kind, name, namespace } = scope;
   const [type, service] = [auditConditionType, `${kind}/${name}`];
   const isCurrent = checkpoint.jobs[id]?.['data'] === getAcceptedData(checkpoint);
   const { differences } =
@@ -148,17 +150,12 @@ function describeAudit<Spec>(scope: RenderContext<Spec>, observation: ResourceOb
   const found = `The audit of ${service} found ${counts.join(', ')}. To list them with their remedies, run: kubectl openstack audit -n ${namespace}`;
   if (differences?.some(({ dangerous }) => dangerous))
     return { type, status: 'False', reason: 'DifferencesFound', message: found };
-  const { health, warning, jobInputs, message } = observation;
-  if (
-    health === 'failed' ||
-    warning === true ||
-    (!observation.completed && jobInputs && attempts[id]?.key === jobInputs)
-  )
+  if (hasJobFailed(observation))
     return {
       type,
       status: 'Unknown',
       reason: auditFailedReason,
-      message: `The audit of ${service} has failed. ${message}`,
+      message: `The audit of ${service} has failed. ${observation.message}`,
     };
   if (differences === undefined)
     return { type, status: 'Unknown', reason: auditPendingReason, message: `The audit of ${service} has not finished` };

@@ -4,7 +4,7 @@ import { invalidateForNewData, type CheckpointPatch, type JobInputs } from '../.
 import { cachedPerContext, managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { cleanupJob, hasOwnedSecret } from '../clients/cleanup.ts';
 import { secretDigest } from '../../resources/data/secret.ts';
-import { jobResource, getLiveJob, type BlockedResult } from '../../resources/jobs/job.ts';
+import { jobResource } from '../../resources/jobs/job.ts';
 import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
 import { kollaVenvBinary, configFileMounts } from '../pods/service-container.ts';
 import type { ApiEndpointSpec } from '../clients/api.ts';
@@ -21,6 +21,8 @@ import { dependencyImage } from '../pods/images.ts';
 import { unkeyedHash } from '../../engine/digest.ts';
 import { Annotation } from '../operator.ts';
 import { pythonProgram } from '../../engine/asset.ts';
+import { getLiveJob } from '../../resources/jobs/live-job.ts';
+import type { BlockedResult } from '../../resources/jobs/job-options.ts';
 
 /** Describes a service's registration in Keystone: its user and its catalog entry. */
 export interface CatalogEntry<Spec> extends Registration {

@@ -128,6 +128,7 @@ export function checkedConfigResources<Spec extends ExtraConfigSpec>(
   );
   const job = jobResource<Spec>({
     id,
+    role: 'check',
     after: input,
     inputs: (scope) => ({
       image: options.image(scope),
@@ -172,7 +173,7 @@ export function checkedConfigResources<Spec extends ExtraConfigSpec>(
       ? undefined
       : `Job/${job.name(scope)} to check extraConfig`,
   );
-  const checks = [whileConfigured(input), check].map((resource) => ({ ...resource, checksSpec: true as const }));
+  const checks = [whileConfigured({ ...input, checksSpec: true }), check];
   return [...checks, ...secretOptionResources, ...configs.map((config) => withGates(config, untilChecked))];
 }
 

@@ -7,19 +7,21 @@ import * as z from 'zod';
 import { toKubernetesTime, durationToSeconds } from '../../../kube/time.ts';
 import { type ManagedResource, type ResourceObservation, unneeded } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
+import { hasJobFailed } from '../../engine/status/faults.ts';
 import { dependencyNotReady, isServingWithHeldChange } from '../../engine/status/dependencies.ts';
-import { jobResource } from '../../resources/jobs/job.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
 import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
 import { cronScheduleField, nextScheduledTime } from '../../resources/jobs/schedule.ts';
-import { databaseJobMutex } from '../database/database.ts';
-import { holdUntilSafe } from './background-job.ts';
 import { kollaVenvBinary } from '../pods/service-container.ts';
 import { upgradeWorkflowName } from '../upgrade/upgrade-workflow.ts';
 import { durationField } from '../../resources/field-validation.ts';
 import { defineEntry } from '../../engine/checkpoint-entry.ts';
 import { observeResource } from '../../engine/gate.ts';
 import { pythonProgram } from '../../engine/asset.ts';
+import type { ConditionInput } from '../../engine/kind.ts';
+import { withReport, skipWhile } from '../../resources/refinement.ts';
+import { backgroundDatabaseJob } from './background-job.ts';
+import type { JobOptions } from '../../resources/jobs/job-options.ts';
 
 const id = 'housekeeping';
 export const housekeepingConditionType = 'HousekeepingSucceeded';
@@ -102,9 +104,8 @@ export function housekeepingJob<Spec extends HousekeepingSpec>(
   options: HousekeepingOptions<Spec>,
   schemaJobs: readonly ManagedResource<Spec>[],
 ): ManagedResource<Spec> {
-  const job = jobResource<Spec>({
+  const run: JobOptions<Spec> = {
     id,
-    mutex: databaseJobMutex,
     inputs: (scope) => ({ scheduledFor: storedRunTime(scope), retentionDays: String(retentionDays(scope)) }),
     container: (scope) => {
       const days = retentionDays(scope);
@@ -115,30 +116,31 @@ export function housekeepingJob<Spec extends HousekeepingSpec>(
         command: [kollaVenvBinary('python3'), '-u', runTasksScript, tasks],
       };
     },
-  });
-  const disabled = optionalResource(job, () => ({ ...unneeded, message: 'housekeeping is disabled' }));
-  const observe = (scope: RenderContext<Spec>): ResourceObservation => {
-    const { housekeeping } = scope.cr.spec;
-    if (housekeeping === undefined || housekeeping.enabled === false) {
-      const checkpointPatch = { jobs: { [id]: undefined }, entries: runTimeEntry.write(undefined) };
-      return { ...observeResource(scope, disabled), checkpointPatch };
-    }
-    const isDue = Date.parse(storedRunTime(scope)) <= scope.now;
-    if (!isDue) return scheduleNextRun(scope, job.name(scope), scope.checkpoint.jobs[id]?.['scheduledFor']);
-    const observation = observeResource(scope, job);
-    if (!observation.completed)
-      return reportDueRun(scope, holdUntilSafe(scope, job, schemaJobs, observation, describeAwaitedChange(scope)));
-    const next = scheduleNextRun(scope, job.name(scope), storedRunTime(scope));
-    return { ...next, checkpointPatch: { ...observation.checkpointPatch, ...next.checkpointPatch } };
   };
-  return { ...job, observe: (scope) => ({ ...observe(scope), nonBlocking: true, isUnneeded: true }) };
+  const job = backgroundDatabaseJob(run, schemaJobs, describeAwaitedChange);
+  const due = withReport(job, (scope, { completed }) =>
+    completed
+      ? scheduleNextRun(scope, job.name(scope), storedRunTime(scope))
+      : { condition: describeDueRun(scope, observeResource(scope, job)) },
+  );
+  const scheduled = skipWhile(due, (scope) =>
+    Date.parse(storedRunTime(scope)) <= scope.now
+      ? undefined
+      : scheduleNextRun(scope, job.name(scope), scope.checkpoint.jobs[id]?.['scheduledFor']),
+  );
+  const checkpointPatch = { jobs: { [id]: undefined }, entries: runTimeEntry.write(undefined) };
+  return optionalResource(scheduled, ({ cr: { spec } }) =>
+    spec.housekeeping === undefined || spec.housekeeping.enabled === false
+      ? { ...unneeded, message: 'housekeeping is disabled', checkpointPatch }
+      : undefined,
+  );
 }
 
 /**
  * Reports that no housekeeping run is due, and saves the time of the next run in the checkpoint. Scheduled times that
  * passed during the previous run are skipped.
  */
-function scheduleNextRun(scope: Scope, name: string, lastRun: string | undefined): ResourceObservation {
+function scheduleNextRun(scope: Scope, name: string, lastRun: string | undefined) {
   const time = nextScheduledTime(scope.cr.spec.housekeeping?.schedule ?? defaultSchedule, scope.now);
   const result = lastRun === undefined ? 'has not run yet' : `completed the run that was scheduled for ${lastRun}`;
   const message = `Job/${name} ${result}. The next run is scheduled for ${toKubernetesTime(time)}`;
@@ -147,11 +149,7 @@ function scheduleNextRun(scope: Scope, name: string, lastRun: string | undefined
       ? ({ status: 'Unknown', reason: 'NotRun' } as const)
       : ({ status: 'True', reason: 'Succeeded' } as const);
   return {
-    health: 'ready',
-    completed: true,
-    reason: outcome.reason,
     message,
-    involvedObject: { kind: 'Job', name },
     condition: { type: housekeepingConditionType, ...outcome, message },
     checkpointPatch: { entries: runTimeEntry.write(toKubernetesTime(time)) },
     requeueAt: Math.min(time, scope.now + dayMs),
@@ -167,21 +165,13 @@ function describeAwaitedChange(scope: Scope): string | undefined {
   return isUpgrading ? 'the upgrade or rollback has finished' : undefined;
 }
 
-/**
- * Sets the `HousekeepingSucceeded` condition for a run that is due but has not succeeded. The condition is Unknown at
- * first. After a failure, it stays False until a retry succeeds.
- */
-function reportDueRun(scope: Scope, observation: ResourceObservation): ResourceObservation {
-  const { health, stalled, jobInputs, reason, involvedObject } = observation;
-  const type = housekeepingConditionType;
-  const run = `run that was scheduled for ${storedRunTime(scope)}`;
-  // Report "not started" even if the Job is about to be created, because the database Job mutex or an action gate (see
-  // `safety-gates.ts`) can still delay its creation.
-  const detail = reason === 'NotRun' ? `Job/${involvedObject.name} has not started yet` : observation.message;
-  if (health === 'failed' || stalled === true || (jobInputs !== undefined && scope.attempts[id]?.key === jobInputs)) {
-    const message = `The ${run} has failed. ${detail}`;
-    return { ...observation, condition: { type, status: 'False', reason: 'HousekeepingFailed', message } };
-  }
-  const message = `The ${run} has not finished. ${detail}`;
-  return { ...observation, condition: { type, status: 'Unknown', reason: 'Waiting', message } };
+/** The condition of a due run is Unknown at first. After a failure, it stays False until a retry succeeds. */
+function describeDueRun(scope: Scope, observation: ResourceObservation): ConditionInput {
+  const { reason, message, involvedObject } = observation;
+  const [type, run] = [housekeepingConditionType, `The run that was scheduled for ${storedRunTime(scope)}`];
+  // The mutex and the gates of the kind can still delay a Job that is about to be created.
+  const detail = reason === 'NotRun' ? `Job/${involvedObject.name} has not started yet` : message;
+  return hasJobFailed(observation)
+    ? { type, status: 'False', reason: 'HousekeepingFailed', message: `${run} has failed. ${detail}` }
+    : { type, status: 'Unknown', reason: 'Waiting', message: `${run} has not finished. ${detail}` };
 }

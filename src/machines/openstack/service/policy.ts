@@ -131,6 +131,7 @@ export function policyResources<Spec extends PolicySpec>(options: {
 }): ManagedResource<Spec>[] {
   const job = jobResource<Spec>({
     id: policyCheckId,
+    role: 'check',
     rejects: { badRule: rejectField('spec.policyOverrides', 'PolicyInvalid') },
     inputs: (scope) => ({ image: options.image(scope), policy: scope.digest(renderPolicy(scope)) }),
     container: (scope) => ({
@@ -158,10 +159,7 @@ export function policyResources<Spec extends PolicySpec>(options: {
       ? { ...unneeded, message: 'The check of spec.policyOverrides is skipped' }
       : undefined,
   );
-  return [
-    { ...whileOverridden(skippable), checksSpec: true },
-    keepWhileMounted(whileOverridden(secret), options.workloads),
-  ];
+  return [whileOverridden(skippable), keepWhileMounted(whileOverridden(secret), options.workloads)];
 }
 
 /** Postpones the deletion of an unneeded Secret until the workloads have rolled out. Old Pods need it to restart. */

@@ -5,7 +5,6 @@
 
 import type { ReconcilePlan } from '../../engine/kind.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
-import type { BlockedResult } from '../../resources/jobs/job.ts';
 import { isPodTerminating, listComponentPods } from '../../resources/pods/pods.ts';
 import type { DatabaseSpec } from '../database/database.ts';
 import {
@@ -30,6 +29,7 @@ import {
   type UpgradeStage,
   type WorkloadGroup,
 } from '../upgrade/upgrade-workflow.ts';
+import type { BlockedResult } from '../../resources/jobs/job-options.ts';
 
 /** The first state of a service's upgrade. No Pod of the service has changed yet. */
 export const migratingSchemaState = 'MigratingSchema';

@@ -10,7 +10,7 @@ import {
 import type { JobInputs } from '../../engine/checkpoint.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import type { UndeterminedState } from '../../resources/applied-resource.ts';
-import { jobResource, type BlockedResult } from '../../resources/jobs/job.ts';
+import { jobResource } from '../../resources/jobs/job.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
 import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';
 import { findUnsettled } from '../../resources/unsettled.ts';
@@ -21,6 +21,7 @@ import { caBundleFiles, caBundleSource, hasCABundle } from '../clients/site-cas.
 import { waitingFor, withGates, observeResource } from '../../engine/gate.ts';
 import type { FailurePolicy } from '../../resources/jobs/job-failure.ts';
 import { withReport, withVariant } from '../../resources/refinement.ts';
+import type { BlockedResult } from '../../resources/jobs/job-options.ts';
 
 interface StoreClaimOptions<Spec> extends Pick<FailurePolicy<Spec>, 'failures'> {
   /** The name suffix of the Job. An egress policy exempts the Pods that `storeClaimIds` lists. */
@@ -57,6 +58,7 @@ export function defineStoreClaim<Spec>(options: StoreClaimOptions<Spec>) {
   const run = withGates(
     jobResource<Spec>({
       id,
+      role: 'check',
       inputs: options.inputs,
       failures: options.failures ?? {},
       container: (scope) => {
@@ -73,19 +75,17 @@ export function defineStoreClaim<Spec>(options: StoreClaimOptions<Spec>) {
       ({ scope }) => findUnsettled(scope, [input]) && `Secret/${input.name(scope)} to be updated`,
     ),
   );
-  const whileNeeded = (resource: ManagedResource<Spec>): ManagedResource<Spec> => ({
-    ...optionalResource(resource, (scope) =>
+  const whileNeeded = (resource: ManagedResource<Spec>): ManagedResource<Spec> =>
+    optionalResource(resource, (scope) =>
       options.isNeeded(scope) ? undefined : { ...unneeded, message: 'No external store needs to be claimed' },
-    ),
-    checksSpec: true,
-  });
+    );
   const owned = withStoreOwner(withReport(run, assess));
   // Another installation can take the store over before the spec names it again.
   const job = withReport(whileNeeded(owned), ({ checkpoint }, { isUnneeded }) =>
     isUnneeded === true && id in checkpoint.jobs ? { checkpointPatch: { jobs: { [id]: undefined } } } : undefined,
   );
   return {
-    input: whileNeeded(input),
+    input: whileNeeded({ ...input, checksSpec: true }),
     job,
     /** Keeps the configuration if the service has no accepted revision, or if the spec is not the cause. */
     blocker: (scope: RenderContext<Spec>): UndeterminedState => {

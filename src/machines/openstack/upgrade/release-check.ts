@@ -1,5 +1,4 @@
 import type { RenderContext } from '../../engine/render-context.ts';
-import type { BlockedResult } from '../../resources/jobs/job.ts';
 import {
   releaseBeforeRestore,
   desiredRelease,
@@ -8,6 +7,7 @@ import {
   allowedUpgradeTargets,
   type ImageSpec,
 } from './releases.ts';
+import type { BlockedResult } from '../../resources/jobs/job-options.ts';
 
 /**
  * Checks that the desired release can be rolled out on the current database schema. Returns the reason if it cannot.

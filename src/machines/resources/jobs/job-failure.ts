@@ -1,11 +1,11 @@
 import { Builtin } from '../../../kube/object.ts';
-import type { Action, ResourceObservation } from '../../engine/managed-resource.ts';
+import type { Action, ResourceObservation, ManagedResource } from '../../engine/managed-resource.ts';
 import type { RenderContext, CachedPod, CachedJob } from '../../engine/render-context.ts';
-import { readStoredStatus } from '../../engine/status/stored-status.ts';
 import { buildDeleteAction } from '../delete-action.ts';
 import { findPodFailure } from '../pods/pods.ts';
 import { failureResult, selectByCode, type Failure } from '../pods/result.ts';
 import type { Observation } from '../../engine/observation.ts';
+import { getLiveJob } from './live-job.ts';
 
 /** Returns the action that deletes a Job and its Pods. A later reconcile recreates the Job. */
 export function deleteJobForRerun(live: CachedJob, why: string): { action: Action } {
@@ -20,13 +20,16 @@ export function jobRetryDelayMs(attempt: number): number {
 }
 
 /** After this many failed attempts, the resource reports `Stalled`. The retries continue. */
-const stalledAfterAttempts = 3;
+export const stalledAfterAttempts = 3;
 
 /** Returns the status for a problem that a program has reported, or undefined to report an ordinary failure. */
 type DescribeProblem<Spec> = (
   failure: Failure,
   scope: RenderContext<Spec>,
 ) => (Pick<Observation, 'reason' | 'message'> & Partial<Observation>) | undefined;
+
+/** How a Job has failed. */
+export type JobFailure = Partial<Record<'reason' | 'message' | 'lastTransitionTime', string>>;
 
 /** What the failures of a Job mean. */
 export interface FailurePolicy<Spec> {
@@ -65,7 +68,7 @@ function findReportedProblem<Spec>(
 export function observeFailedJob<Spec>(
   scope: RenderContext<Spec>,
   live: CachedJob,
-  failed: { reason?: string; message?: string; lastTransitionTime?: string },
+  failed: JobFailure,
   pods: readonly CachedPod[],
   policy: FailurePolicy<Spec>,
 ): ResourceObservation {
@@ -86,6 +89,7 @@ export function observeFailedJob<Spec>(
     message: `${message}; the operator retries the Job at ${retryTime}`,
     involvedObject: { kind: 'Job', name: live.metadata.name },
     failures: attempt,
+    jobPhase: isRejected ? 'rejected' : 'failed',
     ...(attempt >= stalledAfterAttempts || isRejected ? { stalled: true } : {}),
     ...problem,
   };
@@ -108,32 +112,24 @@ export function observeFailedJob<Spec>(
     : { ...base, requeueAt: retryAt };
 }
 
-/** The reasons of a retry that has no problem of its own to report. */
-const routineReasons = new Set(['JobTerminating', 'PodsTerminating', 'NotRun', 'JobRunning']);
-
-/**
- * Keeps a Job stalled during its automatic retries, so that `Stalled` does not clear with each attempt. An edit or a
- * retry request does clear it, because the user has probably fixed the cause.
- */
-export function withEarlierFailures<Spec>(
-  scope: RenderContext<Spec>,
-  failures: number,
-  observation: ResourceObservation,
-): ResourceObservation {
-  if (failures < stalledAfterAttempts || observation.completed || observation.health === 'failed') return observation;
-  const { conditions = [], observedGeneration } = readStoredStatus(scope.cr) ?? {};
-  const wasStalled = conditions.some(({ type, status }) => type === 'Stalled' && status === 'True');
-  const hasUserActed =
-    observedGeneration !== scope.cr.metadata.generation || scope.pendingRequest('retry') !== undefined;
-  if (!wasStalled || hasUserActed) return observation;
-  const { reason, involvedObject } = observation;
-  if (!routineReasons.has(reason)) return { ...observation, stalled: true };
-  const message = `Job/${involvedObject.name} has failed ${failures} times, and the operator is retrying it`;
-  return { ...observation, stalled: true, reason: 'JobRetrying', message };
-}
-
 /** Returns the attempt number of a Job. Any client can write the annotation, so an invalid value counts as 1. */
 function attemptOf<Spec>(scope: RenderContext<Spec>, live: CachedJob): number {
   const text = live.metadata.annotations?.[scope.operator.annotations.attempt] ?? '';
   return /^[1-9][0-9]{0,5}$/.test(text) ? Number(text) : 1;
+}
+
+/**
+ * Marks a user's retry request as handled once a new Job carries the request's value. Marking the request earlier could
+ * lose the retry.
+ */
+export function acknowledgeRetryRequest<Spec>(
+  scope: RenderContext<Spec>,
+  resource: ManagedResource<Spec>,
+  observation: ResourceObservation,
+): Pick<ResourceObservation, 'checkpointPatch'> {
+  const retryNonce = scope.pendingRequest('retry');
+  const live = getLiveJob(scope, resource.id);
+  if (retryNonce === undefined || live?.metadata.annotations?.[scope.operator.annotations.retriedFor] !== retryNonce)
+    return {};
+  return { checkpointPatch: { ...observation.checkpointPatch, handledRequests: { retry: retryNonce } } };
 }

@@ -1,5 +1,13 @@
+/** Explains what an unfinished Job is doing. */
+
 import type { ResourceObservation } from '../../engine/managed-resource.ts';
 import type { RenderContext, CachedPod, CachedJob } from '../../engine/render-context.ts';
+import { findPodFailure, findStuckTerminatingPod, escalatePodFailure } from '../pods/pods.ts';
+import { podAdmissionDenied, diagnoseMissingPods } from '../pods/missing-pods.ts';
+import { Builtin } from '../../../kube/object.ts';
+import { conditionOf } from './live-job.ts';
+import { getDeadlineSeconds } from './job-failure.ts';
+import type { JobState } from './job-options.ts';
 
 /**
  * A Job is reported as slow after this time. Most Jobs complete within a minute, so a slower one is usually waiting for
@@ -11,7 +19,7 @@ const slowJobThresholdMs = 10 * 60_000;
  * Returns the status of a running Job. After 10 minutes, the reason is `JobSlow`. A migration past the normal Job
  * deadline is reported as stalled but keeps running. Only an administrator can decide to stop it.
  */
-export function describeRunningJob<Spec>(
+function describeRunningJob<Spec>(
   scope: RenderContext<Spec>,
   live: CachedJob,
   pods: readonly CachedPod[],
@@ -40,4 +48,51 @@ export function describeRunningJob<Spec>(
 
 function formatTime(epochMs: number): string {
   return `${new Date(epochMs).toISOString().slice(0, 19)}Z`;
+}
+
+/** Explains what an unfinished Job is doing, or why it makes no progress. */
+export function describeActiveJob<Spec>(
+  { scope, options, pods }: JobState<Spec>,
+  live: CachedJob,
+): Pick<ResourceObservation, 'reason' | 'message'> & Partial<ResourceObservation> {
+  const { name } = live.metadata;
+  if (conditionOf(live, 'Suspended') !== undefined) {
+    // Report a suspended Job without resuming it, because a queueing controller may be holding it until there is
+    // capacity.
+    const message =
+      `Job/${name} was suspended by a user or a Job queueing controller. To resume it, run: ` +
+      `kubectl patch job ${name} --type merge -p '{"spec":{"suspend":false}}'`;
+    return { reason: 'JobSuspended', message, warning: true };
+  }
+  const podFailure = findPodFailure(pods);
+  if (podFailure !== undefined) {
+    const { reason, involvedObject, since } = podFailure;
+    const message = `Job/${name} is blocked: ${podFailure.message}`;
+    return { reason, message, involvedObject, since, ...escalatePodFailure(podFailure, scope.now) };
+  }
+  const { denialMessage, ...diagnosis } = diagnoseMissingPods(scope, Builtin.Job, live, pods) ?? {};
+  return denialMessage === undefined
+    ? {
+        ...describeRunningJob(scope, live, pods, options.isMigration === true, getDeadlineSeconds(scope, options)),
+        ...diagnosis,
+      }
+    : { message: `Job/${name} cannot create its Pod: ${denialMessage}`, ...podAdmissionDenied, ...diagnosis };
+}
+
+/** Reports the wait for a run as stalled if one of its Pods cannot terminate, for example on a lost node. */
+export function withStuckPod<Spec>({ scope, pods }: JobState<Spec>, waiting: ResourceObservation): ResourceObservation {
+  const stuck = findStuckTerminatingPod(pods, scope.now);
+  if (stuck === undefined) return waiting;
+  if (typeof stuck === 'number') return { ...waiting, requeueAt: Math.min(stuck, waiting.requeueAt ?? stuck) };
+  const { reason, message, involvedObject } = stuck;
+  return { ...waiting, reason, message, involvedObject, stalled: true };
+}
+
+/** Returns an observation for a managed resource that is progressing and needs no action. */
+export function waitingObservation(
+  involvedObject: ResourceObservation['involvedObject'],
+  message: string,
+  reason: string,
+): ResourceObservation {
+  return { health: 'progressing', completed: false, reason, message, involvedObject };
 }

@@ -40,7 +40,6 @@ const reportsEntry = defineEntry(
   z.array(z.object({ image: z.string(), report: z.string(), isRunning: z.boolean() })),
 );
 const pullFailures = new Set(['ErrImagePull', 'ImagePullBackOff', 'InvalidImageName']);
-const rejectedReason = 'ChangeHeld';
 const cordonToleration = { key: 'node.kubernetes.io/unschedulable', operator: 'Exists', effect: 'NoSchedule' } as const;
 const nobodyUid = 65_534;
 
@@ -124,7 +123,7 @@ function defineImageCheck<Spec extends CheckedSpec>(
   // The checkpoint remembers a failed pull, because no Pod shows it while the Job is being replaced.
   const hasFailed = (scope: RenderContext<Spec>): boolean => {
     const observation = job.observe(scope);
-    if (observation.reason === rejectedReason || pullFailures.has(observation.reason)) return true;
+    if (observation.jobPhase === 'rejected' || pullFailures.has(observation.reason)) return true;
     return failedPullEntry.read(scope.checkpoint) === unkeyedHash(observation.jobInputs ?? '');
   };
   const listWaiting = cachedPerContext((scope: RenderContext<Spec>) =>
@@ -144,10 +143,10 @@ function defineImageCheck<Spec extends CheckedSpec>(
     );
     if (action.type !== managed.type || !isWaiting) return undefined;
     const observation = job.observe(scope);
-    const { completed, reason, message, involvedObject } = observation;
+    const { completed, jobPhase, message, involvedObject } = observation;
     if (completed) return undefined;
     if (hasFailed(scope))
-      return { ...reportFailure(scope, message), ...(reason === rejectedReason && { message }), involvedObject };
+      return { ...reportFailure(scope, message), ...(jobPhase === 'rejected' && { message }), involvedObject };
     const waiting = `${managed.type.kind}/${managed.name(scope)} is waiting for Job/${job.name(scope)} to check the new images`;
     return { health: 'progressing', reason: 'Waiting', message: waiting, requeueAt: scope.now + 15_000 };
   };
@@ -165,7 +164,7 @@ function defineImageCheck<Spec extends CheckedSpec>(
       return { checkpointPatch: { entries }, ...(pullFailures.has(reason) && reportFailure(scope, message)) };
     },
   );
-  return { gate: { name: 'image-check', until }, job: { ...reported, checksSpec: true as const } };
+  return { gate: { name: 'image-check', until }, job: reported };
 }
 
 /** Records the reports of a successful Job. They replace the earlier ones, except for those of running images. */
@@ -261,6 +260,7 @@ function imageCheckJob<Spec extends CheckedSpec>(
       : { image, command: ['sleep', '0'], servers: [], mounts: [], requests: minimalResourceRequests };
   return jobResource<Spec>({
     id,
+    role: 'check',
     rejects: {
       badImage: ({ container, message }, scope) => reportFailure(scope, `the image ${container.image} ${message}`),
     },

@@ -1,13 +1,9 @@
 /** Registers an existing Ceph RGW in the catalog, and checks that it accepts Keystone tokens (ADR 23). */
 
 import * as z from 'zod';
-import {
-  type FileTemplates,
-  type ManagedResource,
-  type ResourceObservation,
-  unneeded,
-} from '../../../engine/managed-resource.ts';
-import { cachedPerContext, type RenderContext } from '../../../engine/render-context.ts';
+import { type FileTemplates, unneeded } from '../../../engine/managed-resource.ts';
+import type { RenderContext } from '../../../engine/render-context.ts';
+import { hasJobFailed } from '../../../engine/status/faults.ts';
 import { verifyDatabaseDataID } from '../../database/database.ts';
 import { imageFor } from '../../pods/images.ts';
 import { ownServiceUrl } from '../../clients/api.ts';
@@ -21,10 +17,11 @@ import { optionalResource } from '../../../resources/optional-resource.ts';
 import { apiCABundleEnv } from '../../tls/api-tls.ts';
 import type { IdentityCheck } from './identity-check.ts';
 import { objectStoreCheckName, objectStoreUser, type ObjectStoreSpec } from '../../service/object-store-spec.ts';
-import { defineEntry, withEntries, withWriteAheadEntries } from '../../../engine/checkpoint-entry.ts';
+import { defineEntry } from '../../../engine/checkpoint-entry.ts';
 import { definePolicyDefaults } from '../../service/policy.ts';
 import { observeResource } from '../../../engine/gate.ts';
 import { causeOf } from '../../../engine/report.ts';
+import { withReport } from '../../../resources/refinement.ts';
 
 type Spec = BaseServiceSpec & KeystoneSpec & { readonly objectStore?: ObjectStoreSpec | undefined };
 type Scope = RenderContext<Spec>;
@@ -83,6 +80,7 @@ const passwordSecret = userSecret<Spec>({
 
 const job = jobResource<Spec>({
   id,
+  role: 'background',
   inputs: (scope) => {
     const database = verifyDatabaseDataID(scope);
     if (typeof database !== 'string') return database;
@@ -117,25 +115,15 @@ const job = jobResource<Spec>({
   },
 });
 
-const disabledJob = optionalResource(job, () => ({ ...unneeded, message: 'spec.objectStore is not set' }));
-
-const observeJob = cachedPerContext((scope: Scope): ResourceObservation => {
-  if (!isJobNeeded(scope)) return observeResource(scope, disabledJob);
-  const observation = observeResource(scope, job);
-  const { action, completed } = observation;
-  if (scope.cr.spec.objectStore === undefined && !completed) return observation;
-  // Record the registration before the Job exists, so that even an interrupted run is followed by a removal.
-  if (action?.verb === 'create') return withWriteAheadEntries(observation, registrationEntry.write(true));
-  return completed ? withEntries(observation, registrationEntry.write(scope.cr.spec.objectStore && true)) : observation;
-});
-
-function withoutEffectOnReadiness(resource: ManagedResource<Spec>): ManagedResource<Spec> {
-  const observe = (scope: Scope): ResourceObservation => {
-    const { stalled: _, ...observation } = observeResource(scope, resource);
-    return { ...observation, nonBlocking: true, isUnneeded: true };
-  };
-  return { ...resource, observe };
-}
+const registration = optionalResource(
+  withReport(job, ({ cr }, { completed }) => {
+    const entries = registrationEntry.write(cr.spec.objectStore && true);
+    if (completed) return { checkpointPatch: { entries } };
+    // Record the registration before the Job exists, so that even an interrupted run is followed by a removal.
+    return cr.spec.objectStore && { writeAhead: { entries } };
+  }),
+  (scope) => (isJobNeeded(scope) ? undefined : { ...unneeded, message: 'spec.objectStore is not set' }),
+);
 
 /** The check behind the `ObjectStoreAvailable` condition. */
 export const objectStoreCheck: IdentityCheck<Spec> = {
@@ -156,14 +144,14 @@ export const objectStoreCheck: IdentityCheck<Spec> = {
           ],
         ],
   password: ({ objectStore }) => objectStore && passwordRef(objectStore),
-  setup: [passwordSecret, { ...job, observe: observeJob }].map(withoutEffectOnReadiness),
+  setup: [{ ...passwordSecret, isBackground: true }, registration],
   findPendingSetup: (scope) => {
-    const { completed, health, warning, jobInputs, message } = observeJob(scope);
+    const observation = observeResource(scope, registration);
+    const { completed, message } = observation;
     if (completed) return undefined;
     const secret = observeResource(scope, passwordSecret);
     if (!secret.completed) return { status: 'False', reason: secret.reason, message: secret.message };
-    const hasFailed = health === 'failed' || warning === true || (jobInputs && scope.attempts[id]?.key === jobInputs);
-    return hasFailed
+    return hasJobFailed(observation)
       ? { status: 'False', reason: 'ObjectStoreRegistrationFailed', message }
       : { status: 'Unknown', reason: 'Waiting', message };
   },

@@ -14,7 +14,7 @@ import {
 import type { RenderContext } from '../../../engine/render-context.ts';
 import { checkpointPatchForAcceptedData, databaseJobMutex, verifyDatabaseDataID } from '../../database/database.ts';
 import { withRelaxedPythonGc } from '../../pods/service-container.ts';
-import { getLiveJob, jobResource } from '../../../resources/jobs/job.ts';
+import { jobResource } from '../../../resources/jobs/job.ts';
 import type { ContainerOptions } from '../../../resources/pods/pod-spec.ts';
 import type { ConditionInput } from '../../../engine/kind.ts';
 import { Annotation } from '../../operator.ts';
@@ -22,6 +22,7 @@ import { auditConditionType } from '../../service/audit.ts';
 import { defineEntry } from '../../../engine/checkpoint-entry.ts';
 import { skipWhile } from '../../../resources/refinement.ts';
 import { defineResult, reportResultScript } from '../../../resources/pods/result.ts';
+import { getLiveJob } from '../../../resources/jobs/live-job.ts';
 
 export const ovnSyncJobId = 'ovn-sync';
 /** The result of a sync that could not create every object. A complete sync reports nothing. */

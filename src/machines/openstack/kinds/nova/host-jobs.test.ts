@@ -14,6 +14,7 @@ import {
   applyCheckpointPatches,
   type Checkpoint,
 } from '../../../engine/checkpoint.ts';
+import { observeResource } from '../../../engine/gate.ts';
 import { nova } from './index.ts';
 import { Annotation } from '../../operator.ts';
 import { passWith } from '../../../../tools/sandbox/nodes/behavior.ts';
@@ -43,10 +44,10 @@ class NovaHarness {
     const pods = [...ready, ...notReady].map((node) => computePodOn(node, ready.includes(node)));
     const counts = { desiredNumberScheduled: selected, updatedNumberScheduled: selected };
     const status = { ...counts, numberAvailable: Math.min(selected, ready.length) };
-    const observeResource = (resourceId: string, objects: readonly KubeObject[]): ResourceObservation => {
+    const observeById = (resourceId: string, objects: readonly KubeObject[]): ResourceObservation => {
       const resource = nova.managedResources.find((candidate) => candidate.id === resourceId);
       if (resource === undefined) throw new Error(`no managed resource ${resourceId}`);
-      return resource.observe(
+      return observeResource(
         createRenderContext<unknown>({
           kind: 'Nova',
           spec: nova.declaration.spec.parse({}),
@@ -56,12 +57,13 @@ class NovaHarness {
           settings: { allowPrivileged: true },
           annotations,
         }),
+        resource,
       );
     };
-    const { action } = observeResource('compute-node', []);
+    const { action } = observeById('compute-node', []);
     if (action?.verb !== 'create') throw new Error('no DaemonSet');
     const daemonSet = buildLiveObject(Builtin.DaemonSet, 'a-compute', { ...action.object, status });
-    const observation = observeResource(id, [daemonSet, ...pods, ...this.#jobs.values()]);
+    const observation = observeById(id, [daemonSet, ...pods, ...this.#jobs.values()]);
     this.checkpoint = applyCheckpointPatches(this.checkpoint, observation.checkpointPatch ?? {});
     return observation;
   }

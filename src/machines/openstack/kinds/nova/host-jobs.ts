@@ -1,16 +1,14 @@
 import * as z from 'zod';
-import { Builtin } from '../../../../kube/object.ts';
 import { pythonProgram } from '../../../engine/asset.ts';
-import { type ManagedResource, type ResourceObservation, unneeded } from '../../../engine/managed-resource.ts';
+import { type ManagedResource, unneeded, type Report } from '../../../engine/managed-resource.ts';
 import { isJobRunInvalidated, invalidateJobRun, parseJobInputs, type JobInputs } from '../../../engine/checkpoint.ts';
 import { cachedPerContext, managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
 import { dependencyApiRef, internalApiUrl } from '../../clients/api.ts';
 import { databaseJobMutex } from '../../database/database.ts';
-import { buildDeleteAction } from '../../../resources/delete-action.ts';
 import { apiCABundleEnv } from '../../tls/api-tls.ts';
 import { keystoneDependencyUrl } from '../../clients/identity.ts';
 import { optionalResource } from '../../../resources/optional-resource.ts';
-import { jobResource, getLiveJob } from '../../../resources/jobs/job.ts';
+import { jobResource } from '../../../resources/jobs/job.ts';
 import type { ContainerOptions } from '../../../resources/pods/pod-spec.ts';
 import { formatNodeList } from '../../../resources/workloads/daemon-set-rollout.ts';
 import { kollaVenvBinary, configFileMounts } from '../../pods/service-container.ts';
@@ -28,10 +26,11 @@ import {
   toHostListInput,
   hostNameField,
 } from './host-list.ts';
-import { observeResource } from '../../../engine/gate.ts';
 import type { PythonProgram } from '../../../engine/programs.ts';
 import { discoverHostsCommand } from './manage.ts';
 import { defineResult } from '../../../resources/pods/result.ts';
+import { withReport, skipWhile } from '../../../resources/refinement.ts';
+import { getLiveJob, readJobInputs } from '../../../resources/jobs/live-job.ts';
 
 /** Options for the Jobs that map and deregister compute hosts. Hosts are identified by their Nova host names. */
 interface ComputeHostJobOptions<Spec> {
@@ -225,6 +224,7 @@ function deregistrationJob<Spec>(
   };
   const baseJob = jobResource<Spec>({
     id: 'deregister-hosts',
+    role: 'background',
     mutex: databaseJobMutex,
     after: discoveryJob,
     inputs: (scope) => {
@@ -254,60 +254,35 @@ function deregistrationJob<Spec>(
         PLACEMENT_URL: placementApiUrl(scope),
       }),
   });
-  const observeJob = (scope: RenderContext<Spec>): ResourceObservation => {
-    const jobRef = { kind: Builtin.Job.kind, name: baseJob.name(scope) };
-    const notNeeded = {
-      health: 'ready',
-      completed: true,
-      ...unneeded,
-      message: 'No compute service needs to be deregistered',
-      involvedObject: jobRef,
-    } as const;
-    const live = getLiveJob(scope, baseJob.id);
-    const runningJobHosts = parseJobInputs(live?.metadata.annotations?.[Annotation.key])?.['hosts'];
+  const { id } = baseJob;
+  const reported = withReport(baseJob, (scope, { completed, jobInputs, checkpointPatch }) => {
+    const impact = { isUnneeded: false };
+    if (!completed)
+      return { impact, writeAhead: { jobs: { [id]: invalidateJobRun(parseJobInputs(jobInputs) ?? {}) } } };
+    const result = retainedHostsResult.read(scope, id, checkpointPatch) ?? retainedHostsResult.read(scope, id);
+    return { impact, ...describeRetainedHosts(scope, toHostMap(result)) };
+  });
+  const needed = skipWhile(reported, (scope) =>
+    removedHosts(scope).length === 0 || !options.isComplete(scope)
+      ? { message: 'No compute service needs to be deregistered' }
+      : undefined,
+  );
+  // The Job would delete the service record of a host that has returned.
+  return optionalResource(needed, (scope) => {
+    const jobHosts = readJobInputs(scope, getLiveJob(scope, id))?.['hosts'];
     const { deregistrationRequested, lastDeregistration } = readHostMappingState(scope);
     const presentHosts = new Set(options.presentHosts(scope));
-    const returnedHost = [...deregistrationRequested, ...splitHostList(runningJobHosts)].find((host) =>
-      presentHosts.has(host),
-    );
-    if (returnedHost !== undefined) {
-      const invalidation =
-        lastDeregistration === undefined
-          ? {}
-          : { checkpointPatch: { jobs: { [baseJob.id]: invalidateJobRun(lastDeregistration) } } };
-      if (live === undefined || live.metadata.deletionTimestamp !== undefined) return { ...notNeeded, ...invalidation };
-      // Cancel the deregistration Job, because one of its hosts has returned. The Job would delete the service record
-      // of that running host.
-      return {
-        ...notNeeded,
-        ...invalidation,
-        action: buildDeleteAction(
-          Builtin.Job,
-          live,
-          'Foreground',
-          isHostListHash(runningJobHosts)
-            ? 'the set of removed compute hosts has changed'
-            : `canceling the deregistration from Nova because compute host ${returnedHost} has rejoined the cloud`,
-        ),
-      };
-    }
-    if (removedHosts(scope).length === 0 || !options.isComplete(scope)) return notNeeded;
-    const observation = observeResource(scope, baseJob);
-    if (observation.action?.verb === 'create') {
-      const inputs = parseJobInputs(observation.jobInputs) ?? {};
-      return {
-        ...observation,
-        action: { ...observation.action, writeAhead: { jobs: { [baseJob.id]: invalidateJobRun(inputs) } } },
-      };
-    }
-    const result =
-      retainedHostsResult.read(scope, baseJob.id, observation.checkpointPatch) ??
-      retainedHostsResult.read(scope, baseJob.id);
-    return observation.health === 'ready'
-      ? { ...observation, ...describeRetainedHosts(scope, toHostMap(result)) }
-      : observation;
-  };
-  return { ...baseJob, observe: (scope) => ({ ...observeJob(scope), nonBlocking: true }) };
+    const returned = [...deregistrationRequested, ...splitHostList(jobHosts)].find((host) => presentHosts.has(host));
+    if (returned === undefined) return undefined;
+    return {
+      ...unneeded,
+      message: isHostListHash(jobHosts)
+        ? 'the set of removed compute hosts has changed'
+        : `canceling the deregistration from Nova because compute host ${returned} has rejoined the cloud`,
+      propagation: 'Foreground',
+      ...(lastDeregistration && { checkpointPatch: { jobs: { [id]: invalidateJobRun(lastDeregistration) } } }),
+    };
+  });
 }
 
 const retentionMessages: Readonly<Record<string, (hosts: string) => string>> = {
@@ -325,7 +300,7 @@ const retentionMessages: Readonly<Record<string, (hosts: string) => string>> = {
 function describeRetainedHosts<Spec>(
   scope: RenderContext<Spec>,
   retained: ReadonlyMap<string, string>,
-): Pick<ResourceObservation, 'message' | 'events'> | undefined {
+): Report | undefined {
   if (retained.size === 0) return undefined;
   const message = [
     ...Object.entries(retentionMessages).flatMap(([reason, describe]) => {

@@ -137,7 +137,8 @@ describe('node maintenance', () => {
     cloud.world.overridePodBehavior(isDeregistration, passWith({ hosts: { n1: 'servers' } }));
     const metadata = { labels: { 'openstack.k8s.io/compute': null } };
     await cloud.admin.mergePatch(Builtin.Node, { name: 'n1' }, { metadata });
-    await cloud.waitFor(() => JSON.stringify(recordAt(nova(), 'status')).includes('n1=servers'));
+    const results = () => recordAt(nova(), 'status', 'machine', 'checkpoint', 'jobOutputs');
+    await cloud.waitFor(() => results()['deregister-hosts'] === JSON.stringify({ hosts: { n1: 'servers' } }));
     await cloud.clock.advance(60_000);
     expect(guardPods('n1')).toHaveLength(2);
   });

@@ -1,14 +1,13 @@
 /** The NodeMaintenance workflow, which reacts to `kubectl cordon`, `drain` and `uncordon` of compute nodes (ADR 21). */
 
 import * as z from 'zod';
-import { invalidateJobRun, isJobRunInvalidated, parseJobInputs } from '../../../engine/checkpoint.ts';
-import { type ManagedResource, type ResourceObservation, unneeded } from '../../../engine/managed-resource.ts';
+import { invalidateJobRun, isJobRunInvalidated } from '../../../engine/checkpoint.ts';
+import type { ManagedResource, ResourceObservation, Report } from '../../../engine/managed-resource.ts';
 import { cachedPerContext, hasPassed, type RenderContext } from '../../../engine/render-context.ts';
 import type { WorkflowProgress } from '../../../engine/status/workflow-status.ts';
 import { defineWorkflow } from '../../../engine/workflow.ts';
 import { formatNodeList } from '../../../resources/workloads/daemon-set-rollout.ts';
-import { deleteJobForRerun } from '../../../resources/jobs/job-failure.ts';
-import { getLiveJob, jobResource } from '../../../resources/jobs/job.ts';
+import { jobResource } from '../../../resources/jobs/job.ts';
 import type { ContainerOptions } from '../../../resources/pods/pod-spec.ts';
 import {
   drainGuards,
@@ -23,13 +22,13 @@ import { describeBlockedInstances, drainReportsEntry, maxReportedHosts, drainRes
 import { allNodes, isNodeCordoned } from './drain-tools.ts';
 import { listRegisteredHosts } from './host-jobs.ts';
 import { isHashOfHosts, isHostListHash, splitHostList, toHostListInput } from './host-list.ts';
-import { defineEntry, withEntries } from '../../../engine/checkpoint-entry.ts';
+import { defineEntry } from '../../../engine/checkpoint-entry.ts';
 import type { LibvirtSpec } from './libvirt.ts';
-import { Annotation } from '../../operator.ts';
 import { listReadyComputeHosts } from './compute-hosts.ts';
-import { observeResource } from '../../../engine/gate.ts';
 import { pythonProgram } from '../../../engine/asset.ts';
 import type { PythonProgram } from '../../../engine/programs.ts';
+import { withReport, skipWhile, withPrecondition } from '../../../resources/refinement.ts';
+import { describeJobFailure } from '../../../resources/jobs/job-phase.ts';
 
 type Scope = RenderContext<LibvirtSpec>;
 
@@ -195,7 +194,13 @@ export function nodeMaintenanceResources<Spec extends LibvirtSpec>(options: {
 }): ManagedResource<Spec>[] {
   const job = jobResource<Spec>({
     id: jobId,
+    role: 'background',
     inputs: jobInputs,
+    cancel: (scope, { inputs, hasStarted }) => {
+      const { cordoned, draining } = jobInputs(scope);
+      const hasSameHosts = inputs?.['cordoned'] === cordoned && inputs['draining'] === draining;
+      return hasStarted && !hasSameHosts ? 'a compute node was cordoned, drained or uncordoned' : undefined;
+    },
     result: {
       missingMessage: 'the Job did not report the number of instances on the drained nodes',
       type: drainResult,
@@ -212,16 +217,18 @@ export function nodeMaintenanceResources<Spec extends LibvirtSpec>(options: {
       });
     },
   });
+  const listed = withPrecondition(job, 'node-list', (scope) => {
+    if (!readMaintenance(scope).isIncomplete) return undefined;
+    return { reason: 'Waiting', message: 'The operator is listing the Nodes', requeueAt: scope.now + 1000 };
+  });
+  const active = skipWhile(listed, (scope) =>
+    scope.workflowState(nodeMaintenance) === 'Idle' ? { message: 'No compute node is cordoned' } : undefined,
+  );
   const drainedHosts = (scope: Scope) => readMaintenance(scope).drained;
   return [
     {
-      ...job,
+      ...[reportProgress, scheduleRecount, warnAboutGuards].reduce(withReport<Spec>, active),
       watches: (scope) => (listComputeHosts(scope).length === 0 ? [] : [allNodes]),
-      observe: (scope) => ({
-        ...withGuardWarning(scope, withRecountTime(scope, withDrainReport(scope, observeJob(scope, job)))),
-        nonBlocking: true,
-        isUnneeded: true,
-      }),
     },
     ...drainGuards<Spec>({ hosts: listComputeHosts, drainedHosts, user: options.user }),
   ];
@@ -246,44 +253,13 @@ function jobInputs(scope: Scope) {
 }
 
 /** Schedules the next recount while a host is drained. */
-function withRecountTime(scope: Scope, observation: ResourceObservation): ResourceObservation {
+function scheduleRecount(scope: Scope): Report | undefined {
   const { lastRun, drained } = readMaintenance(scope);
-  if (drained.length === 0) return withEntries(observation, recountTimeEntry.write(undefined));
+  if (drained.length === 0) return { checkpointPatch: { entries: recountTimeEntry.write(undefined) } };
   const stored = recountTimeEntry.read(scope.checkpoint);
   const time = stored === undefined || String(stored) === lastRun?.['recount'] ? scope.now + recountIntervalMs : stored;
-  if (hasPassed(scope, time)) return observation;
-  const requeueAt = Math.min(time, observation.requeueAt ?? Infinity);
-  return withEntries({ ...observation, requeueAt }, recountTimeEntry.write(time));
-}
-
-function observeJob<Spec extends LibvirtSpec>(
-  scope: RenderContext<Spec>,
-  job: ManagedResource<Spec>,
-): ResourceObservation {
-  const involvedObject = { kind: job.type.kind, name: job.name(scope) };
-  if (scope.workflowState(nodeMaintenance) === 'Idle')
-    return { health: 'ready', completed: true, ...unneeded, message: 'No compute node is cordoned', involvedObject };
-  if (readMaintenance(scope).isIncomplete) {
-    const [message, requeueAt] = ['The operator is listing the Nodes', scope.now + 1000];
-    return { health: 'progressing', completed: false, reason: 'Waiting', message, involvedObject, requeueAt };
-  }
-  const observation = observeResource(scope, job);
-  const live = getLiveJob(scope, jobId);
-  if (observation.reason === 'OldRunActive' && live !== undefined && !hasSameHosts(scope, live.metadata.annotations))
-    return { ...observation, ...deleteJobForRerun(live, 'a compute node was cordoned, drained or uncordoned') };
-  // Record the first maintenance Job in the checkpoint before creating it. The Job may disable a compute service and
-  // then fail. This record makes the operator enable that service again when the node is uncordoned.
-  if (observation.action?.verb === 'create' && readMaintenance(scope).lastRun === undefined)
-    return {
-      ...observation,
-      action: { ...observation.action, writeAhead: { jobs: { [jobId]: invalidateJobRun({}) } } },
-    };
-  return observation;
-}
-
-function hasSameHosts(scope: Scope, annotations: Readonly<Record<string, string>> = {}): boolean {
-  const [running, desired] = [parseJobInputs(annotations[Annotation.key]), jobInputs(scope)];
-  return running?.['cordoned'] === desired.cordoned && running['draining'] === desired.draining;
+  if (hasPassed(scope, time)) return undefined;
+  return { requeueAt: time, checkpointPatch: { entries: recountTimeEntry.write(time) } };
 }
 
 /**
@@ -291,27 +267,26 @@ function hasSameHosts(scope: Scope, annotations: Readonly<Record<string, string>
  * instance cannot move. The report of an uncordoned host is dropped immediately, so that the next drain does not rely
  * on an outdated report of zero instances.
  */
-function withDrainReport(scope: Scope, observation: ResourceObservation): ResourceObservation {
-  const { checkpointPatch, health, reason, message } = observation;
-  const { reports } = readMaintenance(scope);
+function reportProgress(scope: Scope, observation: ResourceObservation): Report {
+  const { checkpointPatch } = observation;
+  const { lastRun, reports } = readMaintenance(scope);
   const latest = drainResult.read(scope, jobId, checkpointPatch ?? {})?.hosts ?? [];
   // The report of an empty host is needed until its guard is released. Later runs omit that host.
   const kept = reports.filter(
     ({ host, remaining }) => latest.length === 0 || (remaining === 0 && !latest.some((each) => each.host === host)),
   );
   const merged = [...latest, ...kept].slice(0, maxReportedHosts).toSorted((a, b) => (a.host < b.host ? -1 : 1));
-  const jobProblem =
-    health === 'failed' || observation.warning === true || observation.stalled === true
-      ? { reason, message }
-      : undefined;
   const isBlocked = scope.workflowState(nodeMaintenance) === 'Blocked';
   const problem =
-    jobProblem ?? (isBlocked ? { reason: 'DrainBlocked', message: describeBlockedDrain(scope) } : undefined);
+    describeJobFailure(observation) ??
+    (isBlocked ? { reason: 'DrainBlocked', message: describeBlockedDrain(scope) } : undefined);
   return {
-    ...withEntries(
-      { ...observation, checkpointPatch: { ...checkpointPatch, jobOutputs: {} } },
-      drainReportsEntry.write(merged.length === 0 ? undefined : merged),
-    ),
+    checkpointPatch: {
+      jobOutputs: { [jobId]: undefined },
+      entries: drainReportsEntry.write(merged.length === 0 ? undefined : merged),
+    },
+    // The first Job may disable a compute service and then fail. With this record, an uncordon enables the service again.
+    ...(lastRun === undefined && { writeAhead: { jobs: { [jobId]: invalidateJobRun({}) } } }),
     ...(problem && {
       condition: { type: 'NodesDrainable', status: 'False', ...problem },
       events: [{ type: 'Warning', ...problem }],
@@ -324,7 +299,7 @@ function withDrainReport(scope: Scope, observation: ResourceObservation): Resour
  * two ready guard Pods, and a cordoned host needs one until it is empty. A condition that `observation` already has
  * takes precedence, unless a cordoned host is unguarded.
  */
-function withGuardWarning(scope: Scope, observation: ResourceObservation): ResourceObservation {
+function warnAboutGuards(scope: Scope, observation: ResourceObservation): Report {
   const { cordoned, drained } = readMaintenance(scope);
   const ready = new Set(listReadyComputeHosts(scope));
   const hosts = listComputeHosts(scope).filter(
@@ -340,10 +315,9 @@ function withGuardWarning(scope: Scope, observation: ResourceObservation): Resou
   const message = `A drain may not wait for the instances of ${formatNodeList(unguarded)}, because fewer than two drain-guard Pods are ready there${taintAdvice}`;
   const isReported = unguarded.some((host) => observation.condition === undefined || cordoned.includes(host));
   return {
-    ...observation,
     ...(isReported && {
       condition: { type: 'NodesDrainable', status: 'False', reason: 'DrainGuardMissing', message },
     }),
-    ...(requeueAt !== undefined && { requeueAt: Math.min(requeueAt, observation.requeueAt ?? Infinity) }),
+    ...(requeueAt !== undefined && { requeueAt }),
   };
 }

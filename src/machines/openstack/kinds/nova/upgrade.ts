@@ -7,7 +7,7 @@ import { desiredRelease, schemaRelease, type ImageSpec } from '../../upgrade/rel
 import { migrationJobInputs } from '../../database/db-sync.ts';
 import type { ServiceUpgradeOptions } from '../../service/service-upgrade.ts';
 import { deploymentRolloutStatus } from '../../../resources/workloads/rollout.ts';
-import { jobResource, type BlockedResult } from '../../../resources/jobs/job.ts';
+import { jobResource } from '../../../resources/jobs/job.ts';
 import { migrationResources } from '../../database/database-lock.ts';
 import type { ContainerOptions } from '../../../resources/pods/pod-spec.ts';
 import { kollaVenvBinary, withRelaxedPythonGc } from '../../pods/service-container.ts';
@@ -15,6 +15,7 @@ import { novaConfigPath } from './config.ts';
 import { defineEntry } from '../../../engine/checkpoint-entry.ts';
 import { withReport, skipWhile } from '../../../resources/refinement.ts';
 import { pythonProgram } from '../../../engine/asset.ts';
+import type { BlockedResult } from '../../../resources/jobs/job-options.ts';
 
 const versionsJobId = 'compute-versions';
 const migrationsJobId = 'online-migrations';

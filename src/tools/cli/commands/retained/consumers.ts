@@ -1,9 +1,9 @@
 import type { KubeClient } from '../../../../kube/client.ts';
 import { Builtin, type KubeObject, ofType } from '../../../../kube/object.ts';
-import { isJobFinished } from '../../../../machines/resources/jobs/job.ts';
 import type { ResourceEntry } from '../../resource-entries.ts';
 import { listPaginated } from '../../pagination.ts';
 import { Annotation } from '../../../../machines/openstack/operator.ts';
+import { isJobFinished } from '../../../../machines/resources/jobs/live-job.ts';
 
 /** A custom resource, workload or Pod that may reference Secrets and PVCs. */
 export interface DataConsumer {
