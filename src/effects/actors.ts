@@ -90,7 +90,8 @@ export function createMachineRunner({ actors, inspect }: MachineOptions): Machin
     actor.subscribe({ error: () => {} });
     actor.start().send(event);
     // A cancellation ends the requests, and not this wait. The key must stay locked while a request is in flight.
-    const last = await waitFor(actor, (current) => current.hasTag('idle')).finally(() => actor.stop());
+    // An idle machine has no running actor and no timer, so it needs no `stop`.
+    const last = await waitFor(actor, (current) => current.hasTag('idle'));
     const endedIn = (outcome: Outcome): boolean => matchesState({ [RECONCILE]: { Idle: outcome } }, last.value);
     if (endedIn('Aborted')) throw last.context.failure?.error;
     return { decision: toDecision(last), endedIn };

@@ -36,7 +36,8 @@ export const SETTLE = 'reconcile.settle';
 export type MachineEvent =
   | TriggerEvent
   | ObservedEvent
-  | { readonly type: typeof SETTLE | 'reconcile.plan' | 'reconcile.write' | 'reconcile.skip' }
+  | { readonly type: typeof SETTLE; readonly round: number }
+  | { readonly type: 'reconcile.plan' | 'reconcile.write' }
   | DoneActorEvent<ClusterObservation | undefined, 'observe'>
   | DoneActorEvent<boolean, 'saveRevision' | 'addFinalizer' | 'confirmResource'>
   | ErrorActorEvent;
@@ -46,11 +47,13 @@ export interface MachineContext {
   readonly input?: MachineInput;
   /** The transitions that `input` caused, in order. */
   readonly transitions?: readonly MachineTransition[];
-  readonly observation?: ClusterObservation;
+  /** The number of times that `input` has moved some regions. */
+  readonly round?: number;
+  readonly observation?: ClusterObservation | undefined;
   /** The number of observations since the Kubernetes event. */
   readonly passes?: number;
   readonly offers?: Offers;
-  readonly plan?: WritePlan;
+  readonly plan?: WritePlan | undefined;
   /** The IDs of the planned invocations that have not ended. */
   readonly running?: readonly string[];
   /** After a failed invocation, the reconcile only observes, so that the status reports the partial progress. */
