@@ -3,7 +3,7 @@ import { createRenderContext } from './observe.ts';
 import { isSameImage } from '../../kube/difference.ts';
 import type { KubeObject } from '../../kube/object.ts';
 import { expandInstances } from './managed-resource.ts';
-import type { KeyedDigestFn } from './digest.ts';
+import { signRecord, type KeyedDigestFn } from './digest.ts';
 import { podTemplateImages, isImageAllowed } from './images.ts';
 import type { KindDefinition } from './kind.ts';
 import type { Checkpoint } from './checkpoint.ts';
@@ -19,7 +19,7 @@ type CompletedImages = Checkpoint['completed'];
 export function signCompletedImages(sign: KeyedDigestFn, cr: KubeObject, completed: CompletedImages): string {
   const { namespace = '', name } = cr.metadata;
   const entries = Object.entries(completed).sort(([a], [b]) => (a < b ? -1 : 1));
-  return sign(`completed images of ${namespace}/${cr.kind}/${name}: ${JSON.stringify(entries)}`);
+  return signRecord(sign, `completed images of ${namespace}/${cr.kind}/${name}: ${JSON.stringify(entries)}`);
 }
 
 /**

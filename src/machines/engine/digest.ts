@@ -1,3 +1,5 @@
+import { memoizeByIdentity, memoizeRecent } from '../../kube/memoize.ts';
+
 /**
  * Computes a keyed digest in the format `<key id>:<32 hex digits>`. Equal inputs give equal digests, and a digest
  * reveals nothing about its input.
@@ -27,6 +29,13 @@ export function memoizedDigest(digest: KeyedDigestFn, name: string): string {
   let result = digests.get(name);
   if (result === undefined) digests.set(name, (result = digest(name)));
   return result;
+}
+
+const recentDigests = memoizeByIdentity((digest: KeyedDigestFn) => memoizeRecent(64, digest));
+
+/** Returns the signature of a record without secret values. Each pass of a reconcile signs the same few records. */
+export function signRecord(sign: KeyedDigestFn, text: string): string {
+  return recentDigests(sign)(text);
 }
 
 /**

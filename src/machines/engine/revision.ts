@@ -3,7 +3,7 @@
 import { memoizeByIdentity, memoizeRecent } from '../../kube/memoize.ts';
 import type { KubeObject } from '../../kube/object.ts';
 import type { CustomResource } from './custom-resource.ts';
-import type { KeyedDigestFn } from './digest.ts';
+import { signRecord, type KeyedDigestFn } from './digest.ts';
 import { getRawSpec, parseSpec, type KindDefinition } from './kind.ts';
 import type { AcceptedRevision } from './status/accepted-revision.ts';
 import type { StoredResource } from './status/stored-status.ts';
@@ -25,7 +25,7 @@ const parseRevision = memoizeRecent(
 );
 
 function signSpec(sign: KeyedDigestFn, { metadata }: KubeObject, spec: string): string {
-  return sign(`revision of ${metadata.uid}: ${spec}`);
+  return signRecord(sign, `revision of ${metadata.uid}: ${spec}`);
 }
 
 /** Returns the revision for the current spec. */

@@ -1,6 +1,6 @@
 import type { KubeObject } from '../../kube/object.ts';
 import { Label } from './annotations.ts';
-import { memoizedDigest, type KeyedDigestFn } from './digest.ts';
+import { memoizedDigest, signRecord, type KeyedDigestFn } from './digest.ts';
 import { isSameInputValue, type Checkpoint } from './checkpoint.ts';
 import { matchesSecretDigest } from './render-context.ts';
 import type { OperatorDefinition } from './operator-definition.ts';
@@ -27,7 +27,7 @@ export function ownershipSignature(
 
 /** Returns the signature that ties a serialized checkpoint to a custom resource and protects it against changes. */
 export function checkpointSignature({ sign, namespace, kind, name }: SigningContext, text: string): string {
-  return sign(`checkpoint of ${namespace}/${kind}/${name}: ${text}`);
+  return signRecord(sign, `checkpoint of ${namespace}/${kind}/${name}: ${text}`);
 }
 
 /**
