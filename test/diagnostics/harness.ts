@@ -84,9 +84,8 @@ export async function startDiagnosticsHarness() {
   const printerColumns = (cr: KubeObject): DiagnosticOutput['columns'] => {
     const type = cloud.typeOf(cr.kind);
     const definition = world.api.get(Builtin.CustomResourceDefinition, { name: `${type.plural}.${type.group}` });
-    const printer = crdTablePrinter(definition);
-    const cells = printer.cells(cr, clock.now());
-    return Object.fromEntries(printer.columns.map(({ name }, index) => [name, cells[index]]));
+    const { columns } = crdTablePrinter(definition);
+    return Object.fromEntries(columns.map(({ name, cell }) => [name, cell(cr, clock.now())]));
   };
   let captureStart = clock.now();
 

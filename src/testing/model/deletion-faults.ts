@@ -92,22 +92,11 @@ function cleanUpFaults(resource: ManagedResource<unknown>): InjectableFault[] {
   };
   const failJob = async (target: FaultTarget) =>
     persistentFault(await injectResourcePodFault(target, resource, 'fail'));
+  const job = describeManagedResource(resource);
   return [
-    deletionFault('CleanedUp', 'failed', 'before', `${describeManagedResource(resource)} fails`, failJob),
-    deletionFault(
-      'CleanedUp',
-      'working',
-      'after',
-      `${describeManagedResource(resource)} reruns and hangs`,
-      rerunWith('hang'),
-    ),
-    deletionFault(
-      'CleanedUp',
-      'failed',
-      'after',
-      `${describeManagedResource(resource)} reruns and fails`,
-      rerunWith('fail'),
-    ),
+    deletionFault('CleanedUp', 'failed', 'before', `${job} fails`, failJob),
+    deletionFault('CleanedUp', 'working', 'after', `${job} reruns and hangs`, rerunWith('hang')),
+    deletionFault('CleanedUp', 'failed', 'after', `${job} reruns and fails`, rerunWith('fail')),
   ];
 }
 
@@ -116,14 +105,9 @@ function deletionFault(
   progress: StepProgress,
   timing: FaultTiming,
   description: string,
-  inject: (target: FaultTarget) => ActiveFault | Promise<ActiveFault>,
+  inject: (target: FaultTarget) => Promise<ActiveFault>,
 ): InjectableFault {
-  return {
-    change: { field: 'deletion', step, value: progress },
-    timing,
-    description,
-    inject: async (target) => await inject(target),
-  };
+  return { change: { field: 'deletion', step, value: progress }, timing, description, inject };
 }
 
 function findCleanUpJob(kind: KindDefinition): ManagedResource<unknown> | undefined {

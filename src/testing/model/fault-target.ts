@@ -1,4 +1,4 @@
-import { isApiError } from '../../kube/errors.ts';
+import { ignoreApiError } from '../../kube/errors.ts';
 import type { KubeObject } from '../../kube/object.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
 import type { ManagedResource } from '../../machines/engine/managed-resource.ts';
@@ -46,6 +46,11 @@ export async function patchTargetSpec({ cluster, kind, name }: FaultTarget, spec
   await ignoreNotFound(cluster.client.mergePatch(kind.type, { namespace: cluster.namespace, name }, { spec }));
 }
 
+export async function setPaused({ cluster, kind, name }: FaultTarget, isPaused: boolean): Promise<void> {
+  const annotations = { [kind.operator.annotations.paused]: isPaused ? 'true' : null };
+  await cluster.client.mergePatch(kind.type, { namespace: cluster.namespace, name }, { metadata: { annotations } });
+}
+
 /** Injects a fault of the catalog into the live object of a managed resource. */
 export function injectObjectFault(
   target: FaultTarget,
@@ -57,9 +62,5 @@ export function injectObjectFault(
 }
 
 export async function ignoreNotFound(request: Promise<unknown>): Promise<void> {
-  try {
-    await request;
-  } catch (error) {
-    if (!isApiError(error, 'NotFound')) throw error;
-  }
+  await ignoreApiError(request, 'NotFound');
 }

@@ -40,19 +40,7 @@ export function liveRenderContext(cluster: ModelCluster, kind: KindDefinition, c
  */
 export function emptyRenderContext(kind: KindDefinition, cr: KubeObject): RenderContext<unknown> {
   const snapshot: ClusterSnapshot = {
-    lookup: {
-      get: () => undefined,
-      isExistenceUnknown: () => false,
-      query: () => [],
-      namespacePods: () => [],
-      isServed: () => true,
-      nodesRunning: () => [],
-      diagnosis: () => undefined,
-      replacementVerdict: () => ({}),
-      listLabeled: () => [],
-      namespaceResources: () => [],
-      pods: () => [],
-    },
+    lookup: emptyCache,
     settings: kind.operator.settings,
     now: 0,
     digest: (text) => text,
@@ -69,6 +57,20 @@ export function emptyRenderContext(kind: KindDefinition, cr: KubeObject): Render
   };
   return createRenderContext(kind, parseResourceOrThrow(kind, cr), snapshot, emptyCheckpoint);
 }
+
+const emptyCache: CacheReader = {
+  get: () => undefined,
+  isExistenceUnknown: () => false,
+  query: () => [],
+  namespacePods: () => [],
+  isServed: () => true,
+  nodesRunning: () => [],
+  diagnosis: () => undefined,
+  replacementVerdict: () => ({}),
+  listLabeled: () => [],
+  namespaceResources: () => [],
+  pods: () => [],
+};
 
 /** Parses a custom resource. Throws if its spec is invalid. */
 export function parseResourceOrThrow(kind: KindDefinition, cr: KubeObject): CustomResource<unknown> {
@@ -128,6 +130,7 @@ function cacheReaderFor(cluster: ModelCluster, kind: KindDefinition, cr: KubeObj
     (resource) => resource.watches?.(emptyRenderContext(kind, cr)) ?? [],
   );
   return {
+    ...emptyCache,
     get: <T extends KubeObject>(type: ResourceType<T>, ref: ObjectRef) => {
       const found = cluster.get(type, ref.name);
       const isWatched = externalRefs.some(
@@ -136,14 +139,6 @@ function cacheReaderFor(cluster: ModelCluster, kind: KindDefinition, cr: KubeObj
       const isCached = isWatched || found?.metadata.labels?.[Label.managedBy] === kind.operator.name;
       return found === undefined || !isCached ? undefined : (transform(type)(found) as Cached<T>);
     },
-    isExistenceUnknown: () => false,
-    query: () => [],
-    namespacePods: () => [],
-    isServed: () => true,
-    nodesRunning: () => [],
-    diagnosis: () => undefined,
-    replacementVerdict: () => ({}),
-    namespaceResources: () => [],
     listLabeled: <T extends KubeObject>(type: ResourceType<T>) =>
       cluster
         .list(type, { [Label.name]: kind.declaration.kind.toLowerCase(), [Label.instance]: cr.metadata.name })

@@ -24,7 +24,7 @@ import {
   type ModelPath,
   type FaultTiming,
 } from './graph.ts';
-import { ignoreNotFound, getLiveObject, type FaultTarget, patchTargetSpec } from './fault-target.ts';
+import { ignoreNotFound, getLiveObject, type FaultTarget, patchTargetSpec, setPaused } from './fault-target.ts';
 import { injectResourcePodFault, isCustomResource, isWorkload, type InjectableFault } from './faults.ts';
 import { resourceFaults } from './resource-faults.ts';
 import { observeLiveCluster } from './observed.ts';
@@ -271,7 +271,6 @@ class PathReplayer {
    * policy.
    */
   async removeFaultsAndConverge(): Promise<void> {
-    const { cluster, kind, name } = this.#target;
     this.log.push('all faults are removed');
     const cr = this.#cr();
     for (const undo of [...this.#undoByStep.values()].flat().toReversed()) await undo();
@@ -281,9 +280,7 @@ class PathReplayer {
       if (cr !== undefined) this.#checkData(cr);
       return;
     }
-    const ref = { namespace: cluster.namespace, name };
-    const annotations = { [kind.operator.annotations.paused]: null };
-    await cluster.client.mergePatch(kind.type, ref, { metadata: { annotations } });
+    await setPaused(this.#target, false);
     const isHealthy = (observedState: ObservedState) =>
       Object.values(observedState.machineInput.steps).every(({ progress, healthy }) => progress === 'done' && healthy);
     await this.#waitFor('became Ready', () => isReady(this.#cr()) && this.#isSettledIn('Ready', isHealthy));
@@ -315,10 +312,7 @@ class PathReplayer {
           this.#takeBackups();
           for (const step of deletionSteps) await this.#blockStep(step);
           await cluster.client.delete(kind.type, ref);
-        } else {
-          const annotations = { [kind.operator.annotations.paused]: change.value === 'paused' ? 'true' : null };
-          await cluster.client.mergePatch(kind.type, ref, { metadata: { annotations } });
-        }
+        } else await setPaused(this.#target, change.value === 'paused');
         return true;
       case 'health':
         if (change.value === 'healthy') await this.#releaseStep('health');
@@ -439,7 +433,7 @@ class PathReplayer {
     const { state, waitingFor } = readStoredStatus(cr) ?? { state: 'no state' };
     const steps = Object.entries({
       ...machineInput.steps,
-      ...(machineInput.lifecycle === 'deleting' ? machineInput.deletion : {}),
+      ...(machineInput.lifecycle === 'deleting' && machineInput.deletion),
     });
     throw new Error(
       `the resource never ${expectation}: it is ${machineInput.lifecycle} in ${state}, waiting for: ${waitingFor ?? 'nothing'}; ` +

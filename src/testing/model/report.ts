@@ -158,6 +158,10 @@ export async function runModelTest(definition: ModelKind, options: ModelOptions 
   await replayAll(restorePlans);
   const shortest = await findShortestFailure(kind, replays, replay);
   const takenAfterRestore = transitionsTakenIn(replays.slice(inputReplayCount));
+  const byClusterChange = model.transitions.filter((transition) => covered.has(transitionName(transition)));
+  const byStatusRestore = model.transitions.filter(
+    (transition) => !byClusterChange.includes(transition) && takenAfterRestore.has(transitionName(transition)),
+  );
   const describeUncovered = (isRestored: boolean) =>
     model.uncovered
       .filter(
@@ -181,7 +185,7 @@ export async function runModelTest(definition: ModelKind, options: ModelOptions 
     paths: replays.length,
     events: replays.reduce((sum, { plan }) => sum + plan.path.segments.length, 0),
     transitions: model.transitions.length,
-    covered: model.transitions.filter((transition) => covered.has(transitionName(transition))).length,
+    covered: byClusterChange.length,
     restoredOnly: describeUncovered(true),
     unreachable: describeUncovered(false),
     coverageErrors: [
@@ -199,16 +203,7 @@ export async function runModelTest(definition: ModelKind, options: ModelOptions 
     reportFile: writeModelReport(kind, replays, shortest, { command, reportDir }),
     faults: { used: new Set(replays.flatMap((item) => item.injectedFaults)).size, all: faultPlans.length },
     unsupportedFaults: faultSelection.unsupportedFaults,
-    coverage: {
-      byClusterChange: toCoverageKeys(
-        model.transitions.filter((transition) => covered.has(transitionName(transition))),
-      ),
-      byStatusRestore: toCoverageKeys(
-        model.transitions.filter(
-          (transition) => !covered.has(transitionName(transition)) && takenAfterRestore.has(transitionName(transition)),
-        ),
-      ),
-    },
+    coverage: { byClusterChange: toCoverageKeys(byClusterChange), byStatusRestore: toCoverageKeys(byStatusRestore) },
   };
 }
 

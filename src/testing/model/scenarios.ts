@@ -7,7 +7,7 @@ import type { StoredResource } from '../../machines/engine/status/stored-status.
 import { objectFaults } from '../../tools/sandbox/faults/object-faults.ts';
 import { conditionOf, isReady } from '../test-cluster.ts';
 import type { ModelCluster } from './cluster.ts';
-import { getCustomResource, injectObjectFault, patchTargetSpec, type FaultTarget } from './fault-target.ts';
+import { getCustomResource, injectObjectFault, patchTargetSpec, type FaultTarget, setPaused } from './fault-target.ts';
 import { describeManagedResource, injectResourcePodFault } from './faults.ts';
 import { observeLiveCluster } from './observed.ts';
 
@@ -173,12 +173,6 @@ async function loseStatus(target: FaultTarget): Promise<void> {
   await cluster.startOperator();
 }
 
-function setPaused(target: FaultTarget, value: 'true' | null): Promise<unknown> {
-  const { cluster, kind } = target;
-  const annotations = { [kind.operator.annotations.paused]: value };
-  return cluster.client.mergePatch(kind.type, refOf(getCustomResource(target)), { metadata: { annotations } });
-}
-
 /** The events that can occur while a Job of an operation is running. */
 const disruptions: Readonly<
   Record<string, (driver: ScenarioDriver, job: ManagedResource<unknown>) => Promise<unknown>>
@@ -187,9 +181,9 @@ const disruptions: Readonly<
   'the status is lost': ({ target }) => loseStatus(target),
   'the Job is deleted': ({ target }, job) => injectObjectFault(target, job, 'object-deleted'),
   'the custom resource is paused and resumed': async ({ target, waitFor }) => {
-    await setPaused(target, 'true');
+    await setPaused(target, true);
     await waitFor('became Paused', () => stateOf(target) === 'Paused');
-    await setPaused(target, null);
+    await setPaused(target, false);
   },
   'the custom resource is deleted': ({ target }) =>
     target.cluster.client.delete(target.kind.type, refOf(getCustomResource(target))),

@@ -4,6 +4,7 @@ import type { ManagedResource } from '../../machines/engine/managed-resource.ts'
 import { defineKind, type KindDefinition } from '../../machines/engine/kind.ts';
 import { parseCustomResource } from '../../runtime/controller/snapshot.ts';
 import { emptyRenderContext } from './observed.ts';
+import { isObject } from '../../kube/difference.ts';
 
 type Spec = Readonly<Record<string, unknown>>;
 
@@ -149,10 +150,6 @@ export function mergeSpecs(base: object, overrides: object): Spec {
     next[name] = isObject(value) && isObject(next[name]) ? mergeSpecs(next[name], value) : value;
   }
   return next;
-}
-
-function isObject(value: unknown): value is object {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 function nested(path: readonly string[], value: unknown): Spec {

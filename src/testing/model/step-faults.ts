@@ -136,14 +136,8 @@ export function blockerForStep({
 }
 
 /** Returns the faults that a test can inject into an unfinished step, such as a failing Job. */
-export function faultsBeforeCompletion({
-  kind,
-  kinds,
-  step,
-  resources,
-  outages,
-  stallable,
-}: StepFaultTargets): InjectableFault[] {
+export function faultsBeforeCompletion(targets: StepFaultTargets): InjectableFault[] {
+  const { kind, kinds, step, resources, outages, stallable } = targets;
   const defineFault = faultFactory(step, 'before');
   // The managed resources that exist while the test blocks the step. If the test stalls Pods, the operator has created
   // all of them. Other blocking methods are assumed to leave none.
@@ -176,18 +170,20 @@ export function faultsBeforeCompletion({
 }
 
 /** Returns the faults that make a completed step incomplete again. */
-export function faultsAfterCompletion({
-  kind,
-  kinds,
-  step,
-  resources,
-  outages,
-  stallable,
-}: StepFaultTargets): InjectableFault[] {
+export function faultsAfterCompletion(targets: StepFaultTargets): InjectableFault[] {
+  const { kind, kinds, step, resources, outages, stallable } = targets;
   const defineFault = faultFactory(step, 'after');
   // If the step skips all its work for a new custom resource, target the skipped Jobs. Those Jobs may have to run
   // later.
   const { resources: apply = [] } = kind.plan.steps[step] ?? {};
+  const stalledFault = (resource: ManagedResource<unknown>) =>
+    lostCheckpointFault(
+      defineFault,
+      resource,
+      'working',
+      `the Pods of ${describeManagedResource(resource)} are stalled`,
+      async (target) => [await stall(target, resource)],
+    );
   const skippedJobs = resources.length > 0 ? [] : apply.filter(({ verb }) => verb === 'run');
   return [
     ...skippedJobs.map((resource) => staleJobFault(defineFault, resource)),
@@ -197,13 +193,7 @@ export function faultsAfterCompletion({
           return missingReferenceFaults(defineFault, kind, resource);
         case 'run':
           return [
-            lostCheckpointFault(
-              defineFault,
-              resource,
-              'working',
-              `the Pods of ${describeManagedResource(resource)} are stalled`,
-              async (target) => [await stall(target, resource)],
-            ),
+            stalledFault(resource),
             lostCheckpointFault(
               defineFault,
               resource,
@@ -228,17 +218,7 @@ export function faultsAfterCompletion({
           ];
         case 'apply':
           return [
-            ...(isWorkload(resource) || isCustomResource(kind, resource)
-              ? [
-                  lostCheckpointFault(
-                    defineFault,
-                    resource,
-                    'working',
-                    `the Pods of ${describeManagedResource(resource)} are stalled`,
-                    async (target) => [await stall(target, resource)],
-                  ),
-                ]
-              : []),
+            ...(isWorkload(resource) || isCustomResource(kind, resource) ? [stalledFault(resource)] : []),
             foreignOwnerFault(defineFault, resource),
             // Add the deletion faults only if no other child resource depends on this one. A resource with dependents
             // cannot be deleted until a user deletes the dependents.
@@ -280,16 +260,11 @@ function isShared(kind: KindDefinition, kinds: readonly KindDefinition[], resour
 type FaultFactory = (
   progress: StepProgress,
   description: string,
-  inject: (target: FaultTarget) => ActiveFault | Promise<ActiveFault>,
+  inject: (target: FaultTarget) => Promise<ActiveFault>,
 ) => InjectableFault;
 
 function faultFactory(step: string, timing: FaultTiming): FaultFactory {
-  return (progress, description, inject) => ({
-    change: { field: 'step', step, value: progress },
-    timing,
-    description,
-    inject: async (target) => await inject(target),
-  });
+  return (value, description, inject) => ({ change: { field: 'step', step, value }, timing, description, inject });
 }
 
 async function stall(target: FaultTarget, resource: ManagedResource<unknown>): Promise<AsyncRepair> {

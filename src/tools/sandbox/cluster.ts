@@ -97,7 +97,7 @@ export function startSimulatedCluster(options: SimulatedClusterOptions): Simulat
     startNodeController(api, options.nodes ?? [{ name: 'sandbox-node' }], controllerDelayMs),
     startScheduler(api, () => delay('schedule')),
     startTaintEvictionController(api, controllerDelayMs, () => delay('tolerationSecond')),
-    kubelet,
+    kubelet.controller,
     monitor.controller,
   ];
   api.create(Builtin.StorageClass, STANDARD_STORAGE_CLASS);

@@ -8,6 +8,11 @@ export function isRecord(value: unknown): value is JsonObject {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
+/** Returns the value at a path such as `spec.replicas`, or undefined if the path is missing. */
+export function valueAt(value: unknown, path: string): unknown {
+  return path.split('.').reduce((parent, key) => recordAt(parent)[key], value);
+}
+
 /** Returns the record at `path` within `value`, or an empty record if the path is missing. */
 export function recordAt(value: unknown, ...path: string[]): JsonObject {
   let current = value;

@@ -101,7 +101,6 @@ export function alreadyExistsError(resource: string, name: string, isDeleting: b
     `${prefix}${resource} "${name}" already exists`,
     409,
     detailsOf(resource, name),
-    'AlreadyExists',
   );
 }
 
@@ -130,14 +129,9 @@ export function invalidPatchError(patched: unknown, { detail }: DecodeError): St
   return invalidFieldsError({ ...OPTIONS_TYPE, group: '' }, '', [{ field: 'patch', message }]);
 }
 
-export function methodNotAllowedError(): StatusError {
-  const message = 'the server does not allow this method on the requested resource';
-  return new StatusError('Unsupported', message, 405, {}, 'MethodNotAllowed');
-}
-
-/** Returns the error that rejects a new custom resource while its CRD is terminating. */
-export function crdTerminatingError(): StatusError {
-  const message = 'create not allowed while custom resource definition is terminating';
+export function methodNotAllowedError(
+  message = 'the server does not allow this method on the requested resource',
+): StatusError {
   return new StatusError('Unsupported', message, 405, {}, 'MethodNotAllowed');
 }
 

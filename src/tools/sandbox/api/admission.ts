@@ -1,5 +1,5 @@
 import { Builtin, type KubeObject, type ResourceType } from '../../../kube/object.ts';
-import { isRecord, isJsonEqual, type JsonObject, recordAt, recordsAt } from '../json.ts';
+import { isJsonEqual, type JsonObject, recordAt, recordsAt, mergePatch } from '../json.ts';
 import { forbiddenError } from '../status-errors.ts';
 import type { ObjectStore } from '../store/store.ts';
 import { TEMPLATE_GENERATION_ANNOTATION, withServerDefaults } from './defaults.ts';
@@ -20,7 +20,7 @@ export function admitCreate(
     case 'Namespace.':
       return { ...defaulted, spec: { finalizers: ['kubernetes'] }, status: { phase: 'Active' } };
     case 'Service.':
-      return withNodePorts(withClusterIP(defaulted, nextSerial));
+      return { ...withNodePorts(withClusterIP(defaulted, nextSerial)), status: { loadBalancer: {} } };
     case 'Pod.':
       return admitPod(store, defaulted);
     case 'PersistentVolumeClaim.':
@@ -36,30 +36,21 @@ export function admitCreate(
       return { ...withJobSelector(defaulted), status: {} };
     case 'CustomResourceDefinition.apiextensions.k8s.io':
       return { ...defaulted, status: initialCrdStatus(defaulted) };
-    case 'Ingress.networking.k8s.io':
-      return { ...defaulted, status: { loadBalancer: {} } };
-    case 'Deployment.apps':
-      return { ...defaulted, status: {} };
-    case 'ReplicaSet.apps':
-    case 'StatefulSet.apps':
-      return { ...defaulted, status: { replicas: 0 } };
-    case 'DaemonSet.apps': {
-      const zeroCounts = {
-        currentNumberScheduled: 0,
-        numberMisscheduled: 0,
-        desiredNumberScheduled: 0,
-        numberReady: 0,
-      };
-      return { ...defaulted, status: zeroCounts };
+    default: {
+      const status = INITIAL_STATUSES[`${type.kind}.${type.group}`];
+      return status === undefined ? defaulted : { ...defaulted, status };
     }
-    case 'PodDisruptionBudget.policy': {
-      const zeroCounts = { disruptionsAllowed: 0, currentHealthy: 0, desiredHealthy: 0, expectedPods: 0 };
-      return { ...defaulted, status: zeroCounts };
-    }
-    default:
-      return defaulted;
   }
 }
+
+const INITIAL_STATUSES: Readonly<Record<string, JsonObject>> = {
+  'Ingress.networking.k8s.io': { loadBalancer: {} },
+  'Deployment.apps': {},
+  'ReplicaSet.apps': { replicas: 0 },
+  'StatefulSet.apps': { replicas: 0 },
+  'DaemonSet.apps': { currentNumberScheduled: 0, numberMisscheduled: 0, desiredNumberScheduled: 0, numberReady: 0 },
+  'PodDisruptionBudget.policy': { disruptionsAllowed: 0, currentHealthy: 0, desiredHealthy: 0, expectedPods: 0 },
+};
 
 /**
  * Runs mutating admission for an update. Allocated values, such as the cluster IP, are kept if the update omits them.
@@ -120,13 +111,9 @@ function withClusterIP(service: KubeObject, nextSerial: () => number): KubeObjec
   if (spec['clusterIP'] === undefined || spec['clusterIP'] === '') {
     const n = nextSerial();
     const clusterIP = `10.96.${Math.floor(n / 254) % 256}.${(n % 254) + 1}`;
-    return { ...service, spec: { ...spec, clusterIP, clusterIPs: [clusterIP] }, status: { loadBalancer: {} } };
+    return { ...service, spec: { ...spec, clusterIP, clusterIPs: [clusterIP] } };
   }
-  return {
-    ...service,
-    spec: fillMissingFields(spec, { clusterIPs: [spec['clusterIP']] }),
-    status: { loadBalancer: {} },
-  };
+  return { ...service, spec: fillMissingFields(spec, { clusterIPs: [spec['clusterIP']] }) };
 }
 
 /**
@@ -192,22 +179,8 @@ function withDefaultClass(store: ObjectStore, claim: KubeObject): KubeObject {
 /** Adds the selector and labels that tie Pods to this Job's UID. */
 function withJobSelector(job: KubeObject): KubeObject {
   const { name, uid = '' } = job.metadata;
-  const spec = recordAt(job, 'spec');
-  const template = recordAt(spec, 'template');
-  const metadata = recordAt(template, 'metadata');
-  const labels = {
-    ...(isRecord(metadata['labels']) ? metadata['labels'] : {}),
-    'batch.kubernetes.io/controller-uid': uid,
-    'batch.kubernetes.io/job-name': name,
-    'controller-uid': uid,
-    'job-name': name,
-  };
-  return {
-    ...job,
-    spec: {
-      ...spec,
-      selector: { matchLabels: { 'batch.kubernetes.io/controller-uid': uid } },
-      template: { ...template, metadata: { ...metadata, labels } },
-    },
-  };
+  const matchLabels = { 'batch.kubernetes.io/controller-uid': uid };
+  const labels = { ...matchLabels, 'batch.kubernetes.io/job-name': name, 'controller-uid': uid, 'job-name': name };
+  const spec = recordAt(mergePatch(job['spec'], { template: { metadata: { labels } } }));
+  return { ...job, spec: { ...spec, selector: { matchLabels } } };
 }

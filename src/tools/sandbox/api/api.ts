@@ -28,7 +28,6 @@ import {
   alreadyExistsError,
   badRequestError,
   conflictError,
-  crdTerminatingError,
   internalServerError,
   invalidFieldError,
   invalidPatchError,
@@ -36,6 +35,7 @@ import {
   resourceNotServedError,
   namespaceTerminatingError,
   DecodeError,
+  methodNotAllowedError,
 } from '../status-errors.ts';
 import { assertCrdSchemasSupported, getCompiledCrdSchema } from '../schema/crd-schema.ts';
 import { listObjectsPage, type ListPageOptions } from '../store/pagination.ts';
@@ -43,7 +43,7 @@ import { ResourceTypeRegistry, type ServedResourceType } from '../store/registry
 import { ObjectStore, type StoreSnapshot } from '../store/store.ts';
 import { admitCreate, admitUpdate } from './admission.ts';
 import { withServerDefaults } from './defaults.ts';
-import { markForDeletion, canRemoveFromStorage, formatTimestamp } from './deletion.ts';
+import { markForDeletion, canRemoveFromStorage } from './deletion.ts';
 import {
   assertHasResourceVersion,
   assertIdentityUnchanged,
@@ -59,9 +59,10 @@ import {
   withStatus,
 } from './identity.ts';
 import { validateDecodedCustomResource, decodeRequestObject, type RequestDecodeOptions } from './decode.ts';
-import { validateApplyConfigTypes } from './apply-type-check.ts';
+import { validateApplyConfigTypes, type ApplySchemaNode } from './apply-type-check.ts';
 import { rejectUnsupportedFeatures } from './unsupported.ts';
 import { rejectFinalizersAddedDuringDeletion, validateBuiltInObject, validateBuiltInUpdate } from './validation.ts';
+import { toKubernetesTime } from '../../../kube/time.ts';
 
 export interface SandboxApiOptions {
   clock: Clock;
@@ -190,6 +191,10 @@ export class SandboxApi {
     return this.#update(served, live, change(live), write);
   }
 
+  setStatus(type: ResourceType, ref: ObjectRef, status: object): void {
+    this.update(type, ref, (live) => ({ ...live, status }), { subresource: 'status' });
+  }
+
   replace(type: ResourceType, input: KubeObject, write: SandboxWriteOptions = {}): KubeObject {
     const served = this.registry.find(type);
     assertTypeMatches(type, input);
@@ -258,7 +263,7 @@ export class SandboxApi {
     assertResourceVersionMatches(type, live, resourceVersion);
     if (uid !== undefined && uid !== live.metadata.uid) throw immutableMetadataError(type, live, 'uid', uid);
     const ownership = this.#getOwnership(served, live).copy();
-    ownership.initializeForFirstApply(writer.apiVersion, served.emptyObject, live, formatTimestamp(this.clock.now()));
+    ownership.initializeForFirstApply(writer.apiVersion, served.emptyObject, live, toKubernetesTime(this.clock.now()));
     const merged = ownership.merge(live, config, writer, write.force !== false);
     return this.#update(served, live, merged, write, { config, ownership });
   }
@@ -304,7 +309,7 @@ export class SandboxApi {
     }
     const ownership = new ManagedFieldsTracker(served.topology);
     const writer = writerOf(type, write, config === undefined ? 'Update' : 'Apply');
-    const time = formatTimestamp(this.clock.now());
+    const time = toKubernetesTime(this.clock.now());
     // Leave the server's default status out of the owned fields, because no field manager owns it.
     const ownedFields = served.hasStatus ? withStatus(defaulted, served.emptyObject['status']) : defaulted;
     if (config === undefined) ownership.recordUpdate(writer, served.emptyObject, ownedFields, time);
@@ -326,7 +331,8 @@ export class SandboxApi {
     this.#checkNamespace(type, name, meta.namespace);
     // Reject the creation of a custom resource whose CRD is being deleted. A server-side apply is exempt, because the
     // real API server checks only the `create` verb.
-    if (served.custom && !isApply && this.#isCrdTerminating(type)) throw crdTerminatingError();
+    if (served.custom && !isApply && this.#isCrdTerminating(type))
+      throw methodNotAllowedError('create not allowed while custom resource definition is terminating');
     if (meta.resourceVersion && !isApply) {
       throw internalServerError('resourceVersion should not be set on objects to be created');
     }
@@ -338,7 +344,7 @@ export class SandboxApi {
       name,
       ...(generateName === undefined ? {} : { generateName }),
       uid: `00000000-0000-4000-8000-${(++this.#serial).toString(16).padStart(12, '0')}`,
-      creationTimestamp: formatTimestamp(this.clock.now()),
+      creationTimestamp: toKubernetesTime(this.clock.now()),
       ...(served.hasGeneration ? { generation: 1 } : {}),
     };
   }
@@ -363,7 +369,7 @@ export class SandboxApi {
     if (next !== live && status === undefined) this.#validateChange(served, live, next);
     const ownership = applied?.ownership ?? this.#ownershipBeforeUpdate(served, live, candidate, write);
     const writer = writerOf(type, write, applied === undefined ? 'Update' : 'Apply');
-    const time = formatTimestamp(this.clock.now());
+    const time = toKubernetesTime(this.clock.now());
     if (applied !== undefined) ownership.recordApply(writer, applied.config, live, next, time, candidate !== live);
     else if (!ownership.isEmpty) ownership.recordUpdate(writer, live, next, time);
     if (served.hasGeneration && status === undefined && shouldIncrementGeneration(served, live, next)) {
@@ -478,11 +484,7 @@ function writerOf(
 }
 
 /** Returns the schema for type-checking a server-side apply. Some built-in kinds have none. */
-function structuralSchemaOf({
-  definition,
-  type,
-  shape,
-}: ServedResourceType): Parameters<typeof validateApplyConfigTypes>[3] {
+function structuralSchemaOf({ definition, type, shape }: ServedResourceType): ApplySchemaNode | undefined {
   return definition === undefined ? shape : getCompiledCrdSchema(definition, type.version).root;
 }
 

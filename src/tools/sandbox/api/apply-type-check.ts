@@ -4,6 +4,7 @@ import { mergeTopologyOfField, isAssociativeList, listItemKey, type MergeTopolog
 import { isRecord, type JsonObject } from '../json.ts';
 import { StatusError } from '../status-errors.ts';
 import type { SchemaType } from '../schema/formats.ts';
+import { goTypeOf } from '../schema/go-format.ts';
 
 /** The subset of a schema node that is needed to type-check a server-side apply. */
 export interface ApplySchemaNode {
@@ -123,7 +124,7 @@ function describeTypeMismatch(value: unknown, expectedType: SchemaType): string 
       return typeof value === 'boolean' ? undefined : `expected boolean, got &{${formatGoValue(value)}}`;
     case 'integer':
     case 'number':
-      return typeof value === 'number' ? undefined : `expected numeric (int or float), got ${goTypeName(value)}`;
+      return typeof value === 'number' ? undefined : `expected numeric (int or float), got ${goTypeOf(value)}`;
   }
 }
 
@@ -133,10 +134,4 @@ function formatGoValue(value: unknown): string {
   if (!isRecord(value)) return value === null ? '<nil>' : String(value as string | number | boolean);
   const keys = Object.keys(value).sort();
   return `map[${keys.map((key) => `${key}:${formatGoValue(value[key])}`).join(' ')}]`;
-}
-
-function goTypeName(value: unknown): string {
-  if (Array.isArray(value)) return '[]interface {}';
-  if (isRecord(value)) return 'map[string]interface {}';
-  return typeof value === 'boolean' ? 'bool' : typeof value;
 }

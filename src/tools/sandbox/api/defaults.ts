@@ -1,6 +1,6 @@
 import type { KubeObject, ResourceType } from '../../../kube/object.ts';
 import { isRecord, type JsonObject } from '../json.ts';
-import { updateListItems, fillMissingFields, updateRecordField } from './record-updates.ts';
+import { updateListItems, fillMissingFields, updateRecordField, fillNestedFields } from './record-updates.ts';
 import { withPodDefaults, withPodTemplateDefaults, withCanonicalResources } from './pod-defaults.ts';
 
 /**
@@ -22,19 +22,7 @@ const DEFAULTERS: Readonly<Record<string, (object: JsonObject) => JsonObject>> =
   'Namespace.': (namespace) => updateRecordField(namespace, 'metadata', defaultNamespaceLabels),
   'Pod.': inSpec(withPodDefaults),
   'PersistentVolumeClaim.': inSpec(defaultPvcSpec),
-  'Deployment.apps': inSpec((spec) =>
-    defaultTemplate(
-      updateRecordField(
-        fillMissingFields(spec, { replicas: 1, revisionHistoryLimit: 10, progressDeadlineSeconds: 600, strategy: {} }),
-        'strategy',
-        (strategy) =>
-          defaultRollingUpdate(fillMissingFields(strategy, { type: 'RollingUpdate' }), {
-            maxUnavailable: '25%',
-            maxSurge: '25%',
-          }),
-      ),
-    ),
-  ),
+  'Deployment.apps': inSpec((spec) => defaultTemplate(defaultDeploymentSpec(spec))),
   'ReplicaSet.apps': inSpec((spec) => defaultTemplate(fillMissingFields(spec, { replicas: 1 }))),
   'StatefulSet.apps': inSpec((spec) =>
     defaultTemplate(updateListItems(defaultStatefulSetSpec(spec), 'volumeClaimTemplates', defaultClaimTemplate)),
@@ -74,9 +62,7 @@ function mergeStringData(secret: JsonObject): JsonObject {
 }
 
 function defaultNamespaceLabels(metadata: JsonObject): JsonObject {
-  return updateRecordField(fillMissingFields(metadata, { labels: {} }), 'labels', (labels) =>
-    fillMissingFields(labels, { 'kubernetes.io/metadata.name': metadata['name'] }),
-  );
+  return fillNestedFields(metadata, 'labels', { 'kubernetes.io/metadata.name': metadata['name'] });
 }
 
 function defaultServiceSpec(spec: JsonObject): JsonObject {
@@ -108,11 +94,15 @@ function defaultNetworkPolicySpec({ ingress, egress, ...spec }: JsonObject): Jso
   };
 }
 
-function defaultRollingUpdate(strategy: JsonObject, defaults: JsonObject): JsonObject {
-  if (strategy['type'] !== 'RollingUpdate') return strategy;
-  return updateRecordField(fillMissingFields(strategy, { rollingUpdate: {} }), 'rollingUpdate', (update) =>
-    fillMissingFields(update, defaults),
+function defaultStrategy(spec: JsonObject, field: string, rollingUpdate: JsonObject): JsonObject {
+  return updateRecordField(fillNestedFields(spec, field, { type: 'RollingUpdate' }), field, (strategy) =>
+    strategy['type'] === 'RollingUpdate' ? fillNestedFields(strategy, 'rollingUpdate', rollingUpdate) : strategy,
   );
+}
+
+function defaultDeploymentSpec(spec: JsonObject): JsonObject {
+  const defaulted = fillMissingFields(spec, { replicas: 1, revisionHistoryLimit: 10, progressDeadlineSeconds: 600 });
+  return defaultStrategy(defaulted, 'strategy', { maxUnavailable: '25%', maxSurge: '25%' });
 }
 
 function defaultStatefulSetSpec(spec: JsonObject): JsonObject {
@@ -120,27 +110,18 @@ function defaultStatefulSetSpec(spec: JsonObject): JsonObject {
     replicas: 1,
     revisionHistoryLimit: 10,
     podManagementPolicy: 'OrderedReady',
-    updateStrategy: {},
     persistentVolumeClaimRetentionPolicy: { whenDeleted: 'Retain', whenScaled: 'Retain' },
   });
-  return updateRecordField(defaulted, 'updateStrategy', (strategy) =>
-    defaultRollingUpdate(fillMissingFields(strategy, { type: 'RollingUpdate' }), { partition: 0 }),
-  );
+  return defaultStrategy(defaulted, 'updateStrategy', { partition: 0 });
 }
 
 function defaultDaemonSetSpec(spec: JsonObject): JsonObject {
-  return updateRecordField(
-    fillMissingFields(spec, { revisionHistoryLimit: 10, updateStrategy: {} }),
-    'updateStrategy',
-    (strategy) =>
-      defaultRollingUpdate(fillMissingFields(strategy, { type: 'RollingUpdate' }), { maxUnavailable: 1, maxSurge: 0 }),
-  );
+  const defaulted = fillMissingFields(spec, { revisionHistoryLimit: 10 });
+  return defaultStrategy(defaulted, 'updateStrategy', { maxUnavailable: 1, maxSurge: 0 });
 }
 
 function defaultTemplateGeneration(metadata: JsonObject): JsonObject {
-  return updateRecordField(fillMissingFields(metadata, { annotations: {} }), 'annotations', (annotations) =>
-    fillMissingFields(annotations, { [TEMPLATE_GENERATION_ANNOTATION]: '1' }),
-  );
+  return fillNestedFields(metadata, 'annotations', { [TEMPLATE_GENERATION_ANNOTATION]: '1' });
 }
 
 /**

@@ -2,6 +2,7 @@ import type { DeleteOptions } from '../../../kube/client.ts';
 import type { KubeObject, ResourceType } from '../../../kube/object.ts';
 import { isJsonEqual, recordAt, recordsAt } from '../json.ts';
 import { conflictError } from '../status-errors.ts';
+import { toKubernetesTime } from '../../../kube/time.ts';
 
 export const FOREGROUND_DELETION_FINALIZER = 'foregroundDeletion';
 export const ORPHAN_FINALIZER = 'orphan';
@@ -18,7 +19,7 @@ export function markForDeletion(
   checkPreconditions(type, object, options);
   const finalizers = deletionFinalizers(type, object, options.propagationPolicy);
   const isPod = type.kind === 'Pod' && type.group === '';
-  const requestedGraceSeconds = isPod ? (options.graceSeconds ?? defaultGraceSeconds(type, object)) : 0;
+  const requestedGraceSeconds = isPod ? (options.graceSeconds ?? defaultGraceSeconds(object)) : 0;
   const isAlreadyDeleting = object.metadata.deletionTimestamp !== undefined;
   const graceSeconds = isAlreadyDeleting
     ? Math.min(object.metadata.deletionGracePeriodSeconds ?? 0, requestedGraceSeconds)
@@ -29,7 +30,7 @@ export function markForDeletion(
     metadata: {
       ...metadata,
       ...(finalizers.length === 0 ? {} : { finalizers }),
-      deletionTimestamp: object.metadata.deletionTimestamp ?? formatTimestamp(nowMs + graceSeconds * 1000),
+      deletionTimestamp: object.metadata.deletionTimestamp ?? toKubernetesTime(nowMs + graceSeconds * 1000),
       ...(type.kind === 'Namespace' ? {} : { deletionGracePeriodSeconds: graceSeconds }),
       ...(isAlreadyDeleting || metadata.generation === undefined ? {} : { generation: metadata.generation + 1 }),
     },
@@ -49,16 +50,6 @@ export function canRemoveFromStorage(object: KubeObject): boolean {
     return false;
   return object.kind !== 'Namespace' || recordsAt(object, 'spec', 'finalizers').length === 0;
 }
-
-/** Formats epoch milliseconds as an RFC 3339 timestamp with second precision. */
-export function formatTimestamp(ms: number): string {
-  const second = Math.floor(ms / 1000);
-  if (second !== timestampCache.second)
-    timestampCache = { second, text: `${new Date(ms).toISOString().slice(0, 19)}Z` };
-  return timestampCache.text;
-}
-
-let timestampCache = { second: Number.NaN, text: '' };
 
 function checkPreconditions(type: ResourceType, object: KubeObject, { preconditions }: DeleteOptions): void {
   const { name, uid, resourceVersion } = object.metadata;
@@ -115,15 +106,14 @@ function defaultPropagationPolicy(
 export function withTerminatingCondition(crd: KubeObject, reason: string, message: string, nowMs: number): KubeObject {
   const conditions = recordsAt(crd, 'status', 'conditions');
   const before = conditions.find(({ type }) => type === 'Terminating');
-  const lastTransitionTime = before?.['lastTransitionTime'] ?? formatTimestamp(nowMs);
+  const lastTransitionTime = before?.['lastTransitionTime'] ?? toKubernetesTime(nowMs);
   const condition = { type: 'Terminating', status: 'True', reason, message, lastTransitionTime };
   const others = conditions.filter((existing) => existing !== before);
   return { ...crd, status: { ...recordAt(crd, 'status'), conditions: [...others, condition] } };
 }
 
 /** Returns a Pod's termination grace period. It is 0 for an unscheduled or finished Pod. */
-function defaultGraceSeconds(type: ResourceType, object: KubeObject): number {
-  if (type.kind !== 'Pod' || type.group !== '') return 0;
+function defaultGraceSeconds(object: KubeObject): number {
   const { nodeName, terminationGracePeriodSeconds } = recordAt(object, 'spec');
   const phase = recordAt(object, 'status')['phase'];
   if (nodeName === undefined || phase === 'Succeeded' || phase === 'Failed') return 0;

@@ -96,17 +96,14 @@ export function immutableMetadataError(
   return fieldErrorsToApiError(type, live.metadata.name, [cause, cause]);
 }
 
-export function uidConflictError(
-  { group, kind, plural, ...type }: ResourceType,
-  live: KubeObject,
-  uid: string,
-): StatusError {
+export function uidConflictError(type: ResourceType, live: KubeObject, uid: string): StatusError {
+  const { group, plural } = type;
   const { name, namespace } = live.metadata;
   const key = ['/registry', ...(group.includes('.') ? [group] : []), plural, namespace, name];
   const precondition = `Precondition failed: UID in precondition: ${uid}, UID in object meta: ${live.metadata.uid ?? ''}`;
   const path = key.filter((part) => part !== undefined).join('/');
   const detail = `StorageError: invalid object, Code: 4, Key: ${path}, ResourceVersion: 0, AdditionalErrorMsg: ${precondition}`;
-  return conflictError(qualifiedResourceName({ group, kind, plural, ...type }), name, detail);
+  return conflictError(qualifiedResourceName(type), name, detail);
 }
 
 /**

@@ -1,6 +1,6 @@
 import { isRecord, type JsonObject } from '../json.ts';
 import { canonicalQuantity } from '../schema/quantity.ts';
-import { updateListItems, fillMissingFields, updateRecordField } from './record-updates.ts';
+import { updateListItems, fillMissingFields, updateRecordField, fillNestedFields } from './record-updates.ts';
 
 /** Applies the API server's defaults to a Pod template. */
 export function withPodTemplateDefaults(template: JsonObject): JsonObject {
@@ -73,19 +73,14 @@ function hasLatestTag(image: string): boolean {
 
 function requestsFromLimits(resources: JsonObject): JsonObject {
   const limits = resources['limits'];
-  if (!isRecord(limits)) return resources;
-  return updateRecordField(fillMissingFields(resources, { requests: {} }), 'requests', (requests) =>
-    fillMissingFields(requests, limits),
-  );
+  return isRecord(limits) ? fillNestedFields(resources, 'requests', limits) : resources;
 }
 
 function defaultEnvVar(env: JsonObject): JsonObject {
   // The API server omits an empty value.
   if (env['value'] === '')
     return defaultEnvVar(Object.fromEntries(Object.entries(env).filter(([key]) => key !== 'value')));
-  return updateRecordField(env, 'valueFrom', (source) =>
-    updateRecordField(source, 'fieldRef', (ref) => fillMissingFields(ref, { apiVersion: 'v1' })),
-  );
+  return updateRecordField(env, 'valueFrom', defaultFieldRef);
 }
 
 function defaultProbe(record: JsonObject): JsonObject {
@@ -119,7 +114,9 @@ function defaultVolume(record: JsonObject): JsonObject {
 }
 
 function defaultFieldRefs(source: JsonObject): JsonObject {
-  return updateListItems(source, 'items', (item) =>
-    updateRecordField(item, 'fieldRef', (ref) => fillMissingFields(ref, { apiVersion: 'v1' })),
-  );
+  return updateListItems(source, 'items', defaultFieldRef);
+}
+
+function defaultFieldRef(source: JsonObject): JsonObject {
+  return updateRecordField(source, 'fieldRef', (ref) => fillMissingFields(ref, { apiVersion: 'v1' }));
 }

@@ -13,6 +13,12 @@ export function fillMissingFields(record: JsonObject, defaults: JsonObject): Jso
   return filled ?? record;
 }
 
+/** Like `fillMissingFields`, for the nested record at `field`. That record is added if it is missing. */
+export function fillNestedFields(record: JsonObject, field: string, defaults: JsonObject): JsonObject {
+  const complete = fillMissingFields(record, { [field]: {} });
+  return updateRecordField(complete, field, (nested) => fillMissingFields(nested, defaults));
+}
+
 /** Applies `change` to the nested record at `field`. Returns `record` itself if the field is absent or unchanged. */
 export function updateRecordField(
   record: JsonObject,

@@ -94,11 +94,7 @@ function rejectUnsupportedPodFeatures(spec: JsonObject): void {
   }
   for (const kind of ['nodeAffinity', 'podAffinity', 'podAntiAffinity'] as const) {
     const required = recordAt(spec, 'affinity', kind)['requiredDuringSchedulingIgnoredDuringExecution'];
-    const isSupported = {
-      nodeAffinity: hasOnlySupportedNodeTerms,
-      podAntiAffinity: hasOnlyLabelTerms,
-      podAffinity: hasOnlyLabelTerms,
-    }[kind];
+    const isSupported = kind === 'nodeAffinity' ? hasOnlySupportedNodeTerms : hasOnlyLabelTerms;
     if (required !== undefined && !isSupported(required)) throw notEmulatedError(`required ${kind}`);
   }
   for (const volume of recordsAt(spec, 'volumes')) {

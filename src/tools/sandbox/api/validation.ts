@@ -33,11 +33,9 @@ export function validateBuiltInObject(type: ResourceType, object: KubeObject, ol
     );
   }
   if (type.kind === 'Pod') validatePod(spec, 'spec', reject);
-  else if (spec['template'] !== undefined && type.group !== 'apiextensions.k8s.io') {
-    if (WORKLOAD_KINDS.has(type.kind) || type.kind === 'Job') {
-      const claims = recordsAt(spec, 'volumeClaimTemplates').map(({ metadata }) => recordAt(metadata)['name']);
-      validatePod(recordAt(spec, 'template', 'spec'), 'spec.template.spec', reject, claims);
-    }
+  else if (spec['template'] !== undefined && (WORKLOAD_KINDS.has(type.kind) || type.kind === 'Job')) {
+    const claims = recordsAt(spec, 'volumeClaimTemplates').map(({ metadata }) => recordAt(metadata)['name']);
+    validatePod(recordAt(spec, 'template', 'spec'), 'spec.template.spec', reject, claims);
   }
 }
 
@@ -227,27 +225,16 @@ function validatePvcUpdate(
   const after = recordAt(next, 'spec');
   const isBinding = before['volumeName'] === undefined && after['volumeName'] !== undefined;
   const isAssigningClass = before['storageClassName'] === undefined && after['storageClassName'] !== undefined;
-  for (const field of changedFields(before, after)) {
-    if (
-      field === 'resources' ||
-      (field === 'volumeName' && isBinding) ||
-      (field === 'storageClassName' && isAssigningClass)
-    ) {
-      continue;
-    }
-    reject(
-      'spec',
-      `Forbidden: spec is immutable after creation except resources.requests and volumeAttributesClassName for bound claims`,
-    );
-  }
+  const isMutable = (field: string): boolean =>
+    field === 'resources' ||
+    (field === 'volumeName' && isBinding) ||
+    (field === 'storageClassName' && isAssigningClass);
+  const immutableMessage =
+    'Forbidden: spec is immutable after creation except resources.requests and volumeAttributesClassName for bound claims';
+  if (!changedFields(before, after).every(isMutable)) reject('spec', immutableMessage);
   const storage = (spec: JsonObject): number => parseQuantity(recordAt(spec, 'resources', 'requests')['storage']) ?? 0;
   if (storage(before) === storage(after)) return;
-  if (recordAt(old, 'status')['phase'] !== 'Bound') {
-    reject(
-      'spec',
-      `Forbidden: spec is immutable after creation except resources.requests and volumeAttributesClassName for bound claims`,
-    );
-  }
+  if (recordAt(old, 'status')['phase'] !== 'Bound') reject('spec', immutableMessage);
   if (storage(after) < storage(before)) {
     reject('spec.resources.requests.storage', 'Forbidden: field can not be less than previous value');
   }

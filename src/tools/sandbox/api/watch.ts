@@ -190,10 +190,6 @@ export class WatchStream implements AsyncIterableIterator<WatchEvent> {
   }
 }
 
-function withVersionOf(previous: KubeObject | undefined, object: KubeObject): KubeObject {
-  const { resourceVersion = '' } = object.metadata;
-  return Object.freeze({
-    ...(previous ?? object),
-    metadata: Object.freeze({ ...(previous ?? object).metadata, resourceVersion }),
-  });
+function withVersionOf(previous: KubeObject, { metadata: { resourceVersion = '' } }: KubeObject): KubeObject {
+  return Object.freeze({ ...previous, metadata: Object.freeze({ ...previous.metadata, resourceVersion }) });
 }

@@ -23,17 +23,11 @@ export interface FieldDiff {
  */
 export function diffFields(before: unknown, after: unknown, topology: MergeTopology): FieldDiff {
   const diff = { changed: emptyFieldSet(), removed: emptyFieldSet() };
-  collectDiff(before, after, topology, diff.changed, diff.removed);
+  collectDiff(before, after, topology, diff);
   return diff;
 }
 
-function collectDiff(
-  before: unknown,
-  after: unknown,
-  topology: MergeTopology,
-  changed: FieldSet,
-  removed: FieldSet,
-): void {
+function collectDiff(before: unknown, after: unknown, topology: MergeTopology, diff: FieldDiff): void {
   if (before === after) return;
   if (before === null || after === null) {
     // A null in place of a map or list is treated as an empty map or list.
@@ -41,54 +35,42 @@ function collectDiff(
     after ??= emptyValueLike(before);
   }
   if (topology.atomic !== true && isRecord(before) && isRecord(after)) {
-    collectRecordDiff(before, after, topology, changed, removed);
+    collectRecordDiff(before, after, topology, diff);
   } else if (topology.atomic !== true && Array.isArray(before) && Array.isArray(after) && isAssociativeList(topology)) {
-    collectListDiff(before, after, topology, changed, removed);
+    collectListDiff(before, after, topology, diff);
   } else if (!isSameLeaf(before, after)) {
-    changed.owned = true;
-    addDescendantPaths(before, topology, removed);
+    diff.changed.owned = true;
+    addDescendantPaths(before, topology, diff.removed);
   }
 }
 
-function collectRecordDiff(
-  before: JsonObject,
-  after: JsonObject,
-  topology: MergeTopology,
-  changed: FieldSet,
-  removed: FieldSet,
-): void {
+function collectRecordDiff(before: JsonObject, after: JsonObject, topology: MergeTopology, diff: FieldDiff): void {
   for (const key in before)
     if (!(key in after))
       addPathAndDescendants(
         before[key],
         mergeTopologyOfField(topology, key),
-        getOrCreateChildFieldSet(removed, `f:${key}`),
+        getOrCreateChildFieldSet(diff.removed, `f:${key}`),
       );
   for (const key in after) {
     const value = after[key];
     if (value !== undefined && value === before[key]) continue;
     const inner = mergeTopologyOfField(topology, key);
-    if (key in before) diffChild(before[key], value, inner, changed, removed, `f:${key}`);
-    else addPathAndDescendants(value, inner, getOrCreateChildFieldSet(changed, `f:${key}`));
+    if (key in before) diffChild(before[key], value, inner, diff, `f:${key}`);
+    else addPathAndDescendants(value, inner, getOrCreateChildFieldSet(diff.changed, `f:${key}`));
   }
 }
 
 /** Compares two associative lists (lists that server-side apply merges item by item), matching their items by key. */
-function collectListDiff(
-  before: unknown[],
-  after: unknown[],
-  topology: MergeTopology,
-  changed: FieldSet,
-  removed: FieldSet,
-): void {
+function collectListDiff(before: unknown[], after: unknown[], topology: MergeTopology, diff: FieldDiff): void {
   const itemsBefore = indexListItemsByKey(before, topology);
   const itemsAfter = indexListItemsByKey(after, topology);
   const inner = topology.items ?? {};
   for (const [key, item] of itemsBefore)
-    if (!itemsAfter.has(key)) addPathAndDescendants(item, inner, getOrCreateChildFieldSet(removed, key));
+    if (!itemsAfter.has(key)) addPathAndDescendants(item, inner, getOrCreateChildFieldSet(diff.removed, key));
   for (const [key, item] of itemsAfter) {
-    if (!itemsBefore.has(key)) addPathAndDescendants(item, inner, getOrCreateChildFieldSet(changed, key));
-    else diffChild(itemsBefore.get(key), item, inner, changed, removed, key);
+    if (!itemsBefore.has(key)) addPathAndDescendants(item, inner, getOrCreateChildFieldSet(diff.changed, key));
+    else diffChild(itemsBefore.get(key), item, inner, diff, key);
   }
 }
 
@@ -96,19 +78,11 @@ function emptyValueLike(other: unknown): unknown {
   return Array.isArray(other) ? [] : isRecord(other) ? {} : null;
 }
 
-function diffChild(
-  before: unknown,
-  after: unknown,
-  topology: MergeTopology,
-  changed: FieldSet,
-  removed: FieldSet,
-  key: string,
-): void {
+function diffChild(before: unknown, after: unknown, topology: MergeTopology, diff: FieldDiff, key: string): void {
   if (before === after) return;
-  const inner = { changed: emptyFieldSet(), removed: emptyFieldSet() };
-  collectDiff(before, after, topology, inner.changed, inner.removed);
-  if (inner.changed.owned || inner.changed.children.size > 0) changed.children.set(key, inner.changed);
-  if (inner.removed.owned || inner.removed.children.size > 0) removed.children.set(key, inner.removed);
+  const inner = diffFields(before, after, topology);
+  if (inner.changed.owned || inner.changed.children.size > 0) diff.changed.children.set(key, inner.changed);
+  if (inner.removed.owned || inner.removed.children.size > 0) diff.removed.children.set(key, inner.removed);
 }
 
 /** Adds the path of `value` and every path below it to `into`. Used for a subtree that exists in only one version. */

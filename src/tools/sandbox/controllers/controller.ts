@@ -101,6 +101,23 @@ export class SimulatedController implements RequeueHandle {
   }
 }
 
+/** Schedules another reconcile of the same object after `ms` milliseconds. */
+export type Requeue = (ms: number) => void;
+
+/** Returns a controller that watches `type` and reconciles each of its objects for as long as the object exists. */
+export function createObjectController(
+  api: SandboxApi,
+  type: ResourceType,
+  delayMs: () => number,
+  reconcileObject: (api: SandboxApi, object: KubeObject, requeue: Requeue) => void,
+): SimulatedController {
+  const reconcile = (key: string, queue: RequeueHandle): void => {
+    const object = api.find(type, objectRefFromKey(key));
+    if (object !== undefined) reconcileObject(api, object, (ms) => queue.addAfter(key, ms));
+  };
+  return new SimulatedController({ api, delayMs, reconcile }).on(type, enqueueObject);
+}
+
 /** Maps an event to the key of the changed object. */
 export function enqueueObject(event: StoreEvent): readonly string[] {
   return [objectStoreKey(event.object)];
@@ -143,13 +160,8 @@ export function claimObjects(
   if (deletionTimestamp === undefined) {
     for (const orphan of api.store.uncontrolled(type, namespace ?? '')) {
       if (orphan.metadata.deletionTimestamp !== undefined || !shouldAdopt(orphan)) continue;
-      api.update(type, orphan.metadata, (live) => ({
-        ...live,
-        metadata: {
-          ...live.metadata,
-          ownerReferences: [...(live.metadata.ownerReferences ?? []), newControllerRef(ownerType, owner)],
-        },
-      }));
+      const ownerReferences = [...(orphan.metadata.ownerReferences ?? []), newControllerRef(ownerType, owner)];
+      api.mergePatch(type, orphan.metadata, { metadata: { ownerReferences } });
     }
   }
   return api.store

@@ -1,10 +1,11 @@
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import type { SandboxApi } from '../api/api.ts';
-import { CRD_CLEANUP_FINALIZER, formatTimestamp, withTerminatingCondition } from '../api/deletion.ts';
+import { CRD_CLEANUP_FINALIZER, withTerminatingCondition } from '../api/deletion.ts';
 import { isRecord, recordAt } from '../json.ts';
 import { resourceTypeFromCrd } from '../store/registry.ts';
 import { SimulatedController } from './controller.ts';
 import { removeObjectFinalizer } from './garbage-collector.ts';
+import { toKubernetesTime } from '../../../kube/time.ts';
 
 /**
  * Starts the controller that marks CRDs as established. When a CRD is deleted, the controller deletes the custom
@@ -21,13 +22,14 @@ function reconcile(api: SandboxApi, name: string): void {
   if (crd === undefined) return;
   if (crd.metadata.deletionTimestamp === undefined) return markEstablished(api, crd);
   const type = resourceTypeFromCrd(crd);
-  const reason = 'InstanceDeletionInProgress';
-  api.update(
-    Builtin.CustomResourceDefinition,
-    crd.metadata,
-    (live) => withTerminatingCondition(live, reason, 'CustomResource deletion is in progress', api.clock.now()),
-    { manager: 'kube-apiserver', subresource: 'status' },
-  );
+  const markInProgress = (live: KubeObject) =>
+    withTerminatingCondition(
+      live,
+      'InstanceDeletionInProgress',
+      'CustomResource deletion is in progress',
+      api.clock.now(),
+    );
+  api.update(Builtin.CustomResourceDefinition, crd.metadata, markInProgress, STATUS_WRITE);
   for (const object of api.store.list(type)) {
     if (object.metadata.deletionTimestamp === undefined) api.delete(type, object.metadata, {});
   }
@@ -42,21 +44,18 @@ function reconcile(api: SandboxApi, name: string): void {
 function markEstablished(api: SandboxApi, crd: KubeObject): void {
   const status = recordAt(crd, 'status');
   if (isRecord(status) && Array.isArray(status['conditions'])) return;
-  const lastTransitionTime = formatTimestamp(api.clock.now());
-  const conditions = ESTABLISHED_CONDITIONS.map(({ type, ...rest }) => ({
-    type,
-    status: 'True',
-    lastTransitionTime,
-    ...rest,
-  }));
+  const lastTransitionTime = toKubernetesTime(api.clock.now());
+  const conditions = ESTABLISHED_CONDITIONS.map((condition) => ({ ...condition, status: 'True', lastTransitionTime }));
   const acceptedNames = recordAt(crd, 'spec')['names'];
-  api.update(
+  api.mergePatch(
     Builtin.CustomResourceDefinition,
     crd.metadata,
-    (live) => ({ ...live, status: { ...status, conditions, acceptedNames } }),
-    { manager: 'kube-apiserver', subresource: 'status' },
+    { status: { conditions, acceptedNames } },
+    STATUS_WRITE,
   );
 }
+
+const STATUS_WRITE = { manager: 'kube-apiserver', subresource: 'status' } as const;
 
 const ESTABLISHED_CONDITIONS = [
   { type: 'NamesAccepted', reason: 'NoConflicts', message: 'no conflicts found' },

@@ -2,6 +2,7 @@ import type { KubeObject } from '../../../kube/object.ts';
 import { recordAt } from '../json.ts';
 import { type DaemonSetPlacement, REVISION_HASH_LABEL, daemonSetRevisionHash } from './daemonset-placement.ts';
 import { isPodReady, isTerminating } from './pods.ts';
+import { resolveIntOrPercent } from './replicas.ts';
 
 /**
  * Returns the outdated Pods that a rolling update deletes next. The result includes every outdated Pod that is not
@@ -14,7 +15,8 @@ export function selectPodsForRollingUpdate(
   const strategy = recordAt(daemonSet, 'spec', 'updateStrategy');
   if (strategy['type'] !== 'RollingUpdate') return [];
   const revision = daemonSetRevisionHash(daemonSet);
-  const limit = resolveMaxUnavailable(recordAt(strategy, 'rollingUpdate')['maxUnavailable'], placements);
+  const desired = placements.filter(({ shouldRun }) => shouldRun).length;
+  const limit = resolveIntOrPercent(desired, recordAt(strategy, 'rollingUpdate')['maxUnavailable'], Math.ceil);
   const outdatedUnready: KubeObject[] = [];
   const outdatedReady: KubeObject[] = [];
   let unavailable = 0;
@@ -31,11 +33,4 @@ export function selectPodsForRollingUpdate(
     }
   }
   return [...outdatedUnready, ...outdatedReady.slice(0, Math.max(0, limit - unavailable))];
-}
-
-/** Converts `maxUnavailable` to a Pod count. A percentage of the desired Pods is rounded up. */
-function resolveMaxUnavailable(value: unknown, placements: readonly DaemonSetPlacement[]): number {
-  if (typeof value !== 'string') return Number(value);
-  const desired = placements.filter(({ shouldRun }) => shouldRun).length;
-  return Math.ceil((desired * Number.parseInt(value)) / 100);
 }

@@ -26,5 +26,5 @@ export function writeDaemonSetStatus(
       numberUnavailable: eligible.length - ready,
     }),
   };
-  api.update(Builtin.DaemonSet, daemonSet.metadata, (live) => ({ ...live, status }), { subresource: 'status' });
+  api.setStatus(Builtin.DaemonSet, daemonSet.metadata, status);
 }

@@ -10,7 +10,7 @@ import {
 } from '../nodes/nodes.ts';
 import { matchesLabelSelector } from '../store/selector.ts';
 import { objectStoreKey } from '../store/store.ts';
-import { claimObjects, SimulatedController, enqueueOwner, enqueueObject, objectRefFromKey } from './controller.ts';
+import { claimObjects, SimulatedController, enqueueOwner, createObjectController } from './controller.ts';
 import { type DaemonSetPlacement, REVISION_HASH_LABEL, daemonSetRevisionHash } from './daemonset-placement.ts';
 import { selectPodsForRollingUpdate } from './daemonset-rollout.ts';
 import { writeDaemonSetStatus } from './daemonset-status.ts';
@@ -22,8 +22,7 @@ import { createPodFromTemplate, isPodFinished, isTerminating } from './pods.ts';
  * template hash. The sandbox has no ControllerRevisions, so `kubectl rollout undo` does not work.
  */
 export function startDaemonSetController(api: SandboxApi, delayMs: () => number): SimulatedController {
-  return new SimulatedController({ api, delayMs, reconcile: (key) => reconcile(api, key) })
-    .on(Builtin.DaemonSet, enqueueObject)
+  return createObjectController(api, Builtin.DaemonSet, delayMs, reconcile)
     .on(Builtin.Pod, enqueueOwner('DaemonSet'))
     .on(Builtin.Node, ({ object, previous }) =>
       previous !== undefined && hasSameSchedulingProperties(object, previous)
@@ -32,9 +31,7 @@ export function startDaemonSetController(api: SandboxApi, delayMs: () => number)
     );
 }
 
-function reconcile(api: SandboxApi, key: string): void {
-  const daemonSet = api.find(Builtin.DaemonSet, objectRefFromKey(key));
-  if (daemonSet === undefined) return;
+function reconcile(api: SandboxApi, daemonSet: KubeObject): void {
   const { selector } = recordAt(daemonSet, 'spec');
   const claimPods = (): KubeObject[] =>
     claimObjects(api, Builtin.Pod, Builtin.DaemonSet, daemonSet, (pod) => matchesLabelSelector(pod, selector));
@@ -89,39 +86,13 @@ function syncNodePods(api: SandboxApi, daemonSet: KubeObject, { node, pods, shou
 }
 
 function createDaemonPod(api: SandboxApi, daemonSet: KubeObject, node: KubeObject): void {
-  createPodFromTemplate(
-    api,
-    Builtin.DaemonSet,
-    daemonSet,
-    { generateName: `${daemonSet.metadata.name}-` },
-    (template) => {
-      const metadata = recordAt(template, 'metadata');
-      const spec = recordAt(template, 'spec');
-      const generation = daemonSet.metadata.annotations?.[TEMPLATE_GENERATION_ANNOTATION];
-      return {
-        metadata: {
-          ...metadata,
-          labels: {
-            ...recordAt(metadata, 'labels'),
-            [REVISION_HASH_LABEL]: daemonSetRevisionHash(daemonSet),
-            ...(generation === undefined ? {} : { 'pod-template-generation': generation }),
-          },
-        },
-        spec: {
-          ...spec,
-          affinity: {
-            ...recordAt(spec, 'affinity'),
-            nodeAffinity: { ...nodeAffinityOf(spec), ...nodeNameAffinity(node) },
-          },
-          tolerations: daemonTolerations(spec),
-        },
-      };
-    },
-  );
-}
-
-function nodeAffinityOf(podSpec: JsonObject): JsonObject {
-  return recordAt(podSpec, 'affinity', 'nodeAffinity');
+  const labels = {
+    [REVISION_HASH_LABEL]: daemonSetRevisionHash(daemonSet),
+    'pod-template-generation': daemonSet.metadata.annotations?.[TEMPLATE_GENERATION_ANNOTATION],
+  };
+  const tolerations = daemonTolerations(recordAt(daemonSet, 'spec', 'template', 'spec'));
+  const spec = { affinity: { nodeAffinity: nodeNameAffinity(node) }, tolerations };
+  createPodFromTemplate(api, Builtin.DaemonSet, daemonSet, { metadata: { labels }, spec });
 }
 
 function nodeNameAffinity(node: KubeObject): JsonObject {

@@ -1,12 +1,11 @@
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import type { SandboxApi } from '../api/api.ts';
-import { formatTimestamp } from '../api/deletion.ts';
 import { type JsonObject, recordAt, recordsAt } from '../json.ts';
-import { objectStoreKey } from '../store/store.ts';
-import type { RequeueHandle } from './controller.ts';
+import type { Requeue } from './controller.ts';
 import { upsertCondition, omitZeroValues } from './pods.ts';
 import { rollingUpdateLimits, desiredReplicasOf, sumBy } from './replicas.ts';
 import { REPLICA_FAILURE_CONDITION } from './replicaset.ts';
+import { toKubernetesTime } from '../../../kube/time.ts';
 
 /** Writes a Deployment's replica counts and conditions, following the rules of the real controller. */
 export function writeDeploymentStatus(
@@ -15,7 +14,7 @@ export function writeDeploymentStatus(
   replicaSets: readonly KubeObject[],
   current: KubeObject | undefined,
   isNew: boolean | undefined,
-  queue: RequeueHandle,
+  requeue: Requeue,
 ): void {
   const statusCount = (field: string) => (replicaSet: KubeObject) => Number(recordAt(replicaSet, 'status')[field] ?? 0);
   const live = replicaSets.find((replicaSet) => replicaSet.metadata.uid === current?.metadata.uid);
@@ -29,24 +28,12 @@ export function writeDeploymentStatus(
   };
   const { observedGeneration: _, conditions: __, ...old } = recordAt(deployment, 'status');
   let conditions: readonly JsonObject[] = recordsAt(deployment, 'status', 'conditions');
-  const now = formatTimestamp(api.clock.now());
+  const now = toKubernetesTime(api.clock.now());
   const setCondition = (type: string, status: string, reason: string, message: string): void => {
-    const existing = conditions.find((condition) => condition['type'] === type);
-    if (
-      existing?.['status'] === status &&
-      existing['reason'] === reason &&
-      existing['message'] === message &&
-      reason !== 'ReplicaSetUpdated'
-    )
-      return;
-    conditions = upsertCondition(conditions, {
-      type,
-      status,
-      reason,
-      message,
-      lastUpdateTime: now,
-      lastTransitionTime: now,
-    });
+    const next = { type, status, reason, message };
+    const isUnchanged = conditions.some((old) => Object.entries(next).every(([key, value]) => old[key] === value));
+    if (isUnchanged && reason !== 'ReplicaSetUpdated') return;
+    conditions = upsertCondition(conditions, { ...next, lastUpdateTime: now, lastTransitionTime: now });
   };
   const spec = recordAt(deployment, 'spec');
   const desired = Number(spec['replicas']);
@@ -73,13 +60,7 @@ export function writeDeploymentStatus(
     } else if (hasProgressed(old, counts)) {
       setCondition('Progressing', 'True', 'ReplicaSetUpdated', `${subject} is progressing.`);
     } else if (
-      hasTimedOut(
-        api,
-        findProgressingCondition(conditions),
-        Number(spec['progressDeadlineSeconds']),
-        queue,
-        objectStoreKey(deployment),
-      )
+      hasTimedOut(api, findProgressingCondition(conditions), Number(spec['progressDeadlineSeconds']), requeue)
     ) {
       setCondition('Progressing', 'False', 'ProgressDeadlineExceeded', `${subject} has timed out progressing.`);
     }
@@ -91,7 +72,7 @@ export function writeDeploymentStatus(
   if (failure !== undefined)
     conditions = [...conditions, { ...failure, lastUpdateTime: failure['lastTransitionTime'] }];
   const status = omitZeroValues({ ...counts, observedGeneration: deployment.metadata.generation, conditions });
-  api.update(Builtin.Deployment, deployment.metadata, (object) => ({ ...object, status }), { subresource: 'status' });
+  api.setStatus(Builtin.Deployment, deployment.metadata, status);
 }
 
 function findProgressingCondition(conditions: readonly JsonObject[]): JsonObject | undefined {
@@ -116,13 +97,12 @@ function hasTimedOut(
   api: SandboxApi,
   condition: JsonObject | undefined,
   deadlineSeconds: number,
-  queue: RequeueHandle,
-  key: string,
+  requeue: Requeue,
 ): boolean {
   if (condition === undefined || condition['reason'] === 'NewReplicaSetAvailable') return false;
   if (condition['reason'] === 'ProgressDeadlineExceeded') return true;
   const remainingMs = Date.parse(String(condition['lastUpdateTime'])) + deadlineSeconds * 1000 - api.clock.now();
   if (remainingMs < 0) return true;
-  queue.addAfter(key, remainingMs + 1000);
+  requeue(remainingMs + 1000);
   return false;
 }

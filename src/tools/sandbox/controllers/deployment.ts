@@ -6,13 +6,12 @@ import {
   claimObjects,
   SimulatedController,
   enqueueOwner,
-  type RequeueHandle,
   newControllerRef,
-  enqueueObject,
-  objectRefFromKey,
+  createObjectController,
+  type Requeue,
 } from './controller.ts';
 import { writeDeploymentStatus } from './deployment-status.ts';
-import { isPodFinished, hashPodTemplate } from './pods.ts';
+import { isPodFinished, hashPodTemplate, listOwnedPods } from './pods.ts';
 import { availableReplicasOf, rollingUpdateLimits, desiredReplicasOf, sumBy } from './replicas.ts';
 
 const REVISION_ANNOTATION = 'deployment.kubernetes.io/revision';
@@ -20,15 +19,12 @@ const TEMPLATE_HASH_LABEL = 'pod-template-hash';
 
 /** Starts the controller that rolls out Deployments, using one ReplicaSet per Pod template. */
 export function startDeploymentController(api: SandboxApi, delayMs: () => number): SimulatedController {
-  return new SimulatedController({ api, delayMs, reconcile: (key, queue) => reconcile(api, key, queue) })
-    .on(Builtin.Deployment, enqueueObject)
+  return createObjectController(api, Builtin.Deployment, delayMs, reconcile)
     .on(Builtin.ReplicaSet, enqueueOwner('Deployment'))
     .on(Builtin.Pod, ({ type, object }) => (type === 'DELETED' ? deploymentKeysForPod(api, object) : []));
 }
 
-function reconcile(api: SandboxApi, key: string, queue: RequeueHandle): void {
-  const deployment = api.find(Builtin.Deployment, objectRefFromKey(key));
-  if (deployment === undefined) return;
+function reconcile(api: SandboxApi, deployment: KubeObject, requeue: Requeue): void {
   const spec = recordAt(deployment, 'spec');
   const claimReplicaSets = (): KubeObject[] =>
     claimObjects(api, Builtin.ReplicaSet, Builtin.Deployment, deployment, (replicaSet) =>
@@ -37,7 +33,7 @@ function reconcile(api: SandboxApi, key: string, queue: RequeueHandle): void {
   const replicaSets = claimReplicaSets();
   const current = replicaSets.find((replicaSet) => matchesTemplate(replicaSet, spec));
   if (deployment.metadata.deletionTimestamp !== undefined) {
-    writeDeploymentStatus(api, deployment, replicaSets, current, undefined, queue);
+    writeDeploymentStatus(api, deployment, replicaSets, current, undefined, requeue);
     return;
   }
   const old = replicaSets.filter((replicaSet) => replicaSet !== current);
@@ -45,7 +41,7 @@ function reconcile(api: SandboxApi, key: string, queue: RequeueHandle): void {
   let next = current;
   if (recordAt(spec, 'strategy')['type'] === 'Recreate') {
     for (const replicaSet of old) setReplicas(api, replicaSet, 0);
-    if (!old.some((replicaSet) => hasPods(api, replicaSet))) {
+    if (!old.some((replicaSet) => listOwnedPods(api, replicaSet).some((pod) => !isPodFinished(pod)))) {
       next = current ?? createReplicaSet(api, deployment, replicaSets, Number(spec['replicas']));
       setReplicas(api, next, Number(spec['replicas']));
     }
@@ -56,7 +52,14 @@ function reconcile(api: SandboxApi, key: string, queue: RequeueHandle): void {
   if (recordAt(deployment, 'status')['replicas'] === recordAt(deployment, 'status')['updatedReplicas']) {
     pruneOldReplicaSets(api, old, Number(spec['revisionHistoryLimit']));
   }
-  writeDeploymentStatus(api, api.get(Builtin.Deployment, deployment.metadata), claimReplicaSets(), next, isNew, queue);
+  writeDeploymentStatus(
+    api,
+    api.get(Builtin.Deployment, deployment.metadata),
+    claimReplicaSets(),
+    next,
+    isNew,
+    requeue,
+  );
 }
 
 /**
@@ -136,10 +139,7 @@ function createReplicaSet(
 
 function setReplicas(api: SandboxApi, replicaSet: KubeObject, replicas: number): KubeObject {
   if (desiredReplicasOf(replicaSet) === replicas) return replicaSet;
-  return api.update(Builtin.ReplicaSet, replicaSet.metadata, (live) => ({
-    ...live,
-    spec: { ...recordAt(live, 'spec'), replicas },
-  }));
+  return api.mergePatch(Builtin.ReplicaSet, replicaSet.metadata, { spec: { replicas } });
 }
 
 /**
@@ -154,18 +154,10 @@ function syncRevision(
 ): void {
   const currentRevision = Number(replicaSet.metadata.annotations?.[REVISION_ANNOTATION] ?? 0);
   const revision = String(Math.max(currentRevision, highestRevision(old) + 1));
-  const withRevision = (live: KubeObject): KubeObject =>
-    live.metadata.annotations?.[REVISION_ANNOTATION] === revision
-      ? live
-      : {
-          ...live,
-          metadata: {
-            ...live.metadata,
-            annotations: { ...live.metadata.annotations, [REVISION_ANNOTATION]: revision },
-          },
-        };
-  api.update(Builtin.ReplicaSet, replicaSet.metadata, withRevision);
-  api.update(Builtin.Deployment, deployment.metadata, withRevision);
+  const patch = { metadata: { annotations: { [REVISION_ANNOTATION]: revision } } };
+  if (String(currentRevision) !== revision) api.mergePatch(Builtin.ReplicaSet, replicaSet.metadata, patch);
+  if (deployment.metadata.annotations?.[REVISION_ANNOTATION] !== revision)
+    api.mergePatch(Builtin.Deployment, deployment.metadata, patch);
 }
 
 function highestRevision(replicaSets: readonly KubeObject[]): number {
@@ -192,10 +184,6 @@ function matchesTemplate(replicaSet: KubeObject, spec: JsonObject): boolean {
     ...template,
     metadata: { ...recordAt(template, 'metadata'), labels },
   });
-}
-
-function hasPods(api: SandboxApi, replicaSet: KubeObject): boolean {
-  return api.store.dependents(replicaSet.metadata.uid ?? '').some((pod) => pod.kind === 'Pod' && !isPodFinished(pod));
 }
 
 function deploymentKeysForPod(api: SandboxApi, pod: KubeObject): string[] {

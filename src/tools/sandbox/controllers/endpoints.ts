@@ -3,7 +3,7 @@ import type { SandboxApi } from '../api/api.ts';
 import { isJsonEqual, type JsonObject, recordAt, recordsAt } from '../json.ts';
 import { matchesLabelSelector } from '../store/selector.ts';
 import { objectStoreKey, type StoreEvent } from '../store/store.ts';
-import { SimulatedController, enqueueObject, newControllerRef, objectRefFromKey } from './controller.ts';
+import { SimulatedController, newControllerRef, createObjectController } from './controller.ts';
 import { isPodFinished, isPodReady, isTerminating } from './pods.ts';
 
 const SERVICE_NAME_LABEL = 'kubernetes.io/service-name';
@@ -21,8 +21,7 @@ interface SliceContent {
  * with at most 100 per slice. Legacy Endpoints objects and the last-change-trigger-time annotation are not emulated.
  */
 export function startEndpointSliceController(api: SandboxApi, delayMs: () => number): SimulatedController {
-  return new SimulatedController({ api, delayMs, reconcile: (key) => reconcile(api, key) })
-    .on(Builtin.Service, enqueueObject)
+  return createObjectController(api, Builtin.Service, delayMs, reconcile)
     .on(Builtin.Pod, ({ object, previous }) =>
       api.store
         .list(Builtin.Service, object.metadata.namespace)
@@ -37,11 +36,10 @@ function serviceKeysForSlice({ object: { metadata } }: StoreEvent): string[] {
   return name === undefined ? [] : [`${metadata.namespace ?? ''}/${name}`];
 }
 
-function reconcile(api: SandboxApi, key: string): void {
-  const service = api.find(Builtin.Service, objectRefFromKey(key));
+function reconcile(api: SandboxApi, service: KubeObject): void {
   // Skip a Service that is deleted or has no selector. The garbage collector removes the EndpointSlices of a deleted
   // Service.
-  if (service === undefined || isTerminating(service) || !hasSelector(service)) return;
+  if (isTerminating(service) || !hasSelector(service)) return;
   const slices = api.store
     .dependents(service.metadata.uid ?? '')
     .filter(

@@ -5,7 +5,7 @@ import { unfinishedPodsOnNode } from '../nodes/node-faults.ts';
 import { toleratesTaint } from '../nodes/nodes.ts';
 import { objectStoreKey } from '../store/store.ts';
 import { SimulatedController, type RequeueHandle, enqueueObject, objectRefFromKey } from './controller.ts';
-import { isTerminating } from './pods.ts';
+import { isTerminating, hasNodeChanged } from './pods.ts';
 
 /**
  * Starts the controller that evicts Pods from nodes with a `NoExecute` taint. It deletes a Pod immediately or after the
@@ -33,10 +33,6 @@ export function startTaintEvictionController(
   return new SimulatedController({ api, delayMs, reconcile })
     .on(Builtin.Node, ({ object }) => unfinishedPodsOnNode(api, object.metadata.name).map(objectStoreKey))
     .on(Builtin.Pod, (event) => (hasNodeChanged(event) ? enqueueObject(event) : []));
-}
-
-function hasNodeChanged({ object, previous }: { object: KubeObject; previous?: KubeObject }): boolean {
-  return recordAt(object, 'spec')['nodeName'] !== recordAt(previous, 'spec')['nodeName'];
 }
 
 /**

@@ -2,6 +2,7 @@ import type { KubeObject, OwnerReference, ResourceType } from '../../../kube/obj
 import type { SandboxApi } from '../api/api.ts';
 import { FOREGROUND_DELETION_FINALIZER, ORPHAN_FINALIZER } from '../api/deletion.ts';
 import { SimulatedController } from './controller.ts';
+import { isTerminating } from './pods.ts';
 
 /**
  * Starts the garbage collector. It deletes objects whose owners no longer exist, and implements foreground and orphan
@@ -57,7 +58,7 @@ function collect(api: SandboxApi, absentOwners: AbsentOwnerCache, uid: string): 
   if (object === undefined) return;
   const type = api.registry.byKind(object.apiVersion, object.kind);
   if (type === undefined) return;
-  if (isBeingDeleted(object)) {
+  if (isTerminating(object)) {
     if (hasForegroundFinalizer(object)) finishForegroundDeletion(api, absentOwners, type, object);
     else if (object.metadata.finalizers?.includes(ORPHAN_FINALIZER) === true) orphanDependents(api, type, object);
     return;
@@ -66,26 +67,17 @@ function collect(api: SandboxApi, absentOwners: AbsentOwnerCache, uid: string): 
   if (owners.length === 0) return;
   const states = owners.map((owner) => classifyOwner(api, absentOwners, object, owner));
   if (states.includes('solid')) {
-    if (states.every((state) => state === 'solid')) return;
-    setOwnerReferences(
-      api,
-      type,
-      object,
-      owners.filter((_, i) => states[i] === 'solid'),
-    );
+    const solid = owners.filter((_, i) => states[i] === 'solid');
+    if (solid.length < owners.length) setOwnerReferences(api, type, object, solid);
     return;
   }
   const preconditions = { uid };
   if (states.includes('waiting') && api.store.dependents(uid).length > 0) {
     // Break a possible ownership cycle if a dependent is already in foreground deletion. Clear `blockOwnerDeletion` on
     // this object's owner references, so that the deletions cannot deadlock.
-    if (api.store.dependents(uid).some((dependent) => isBeingDeleted(dependent) && hasForegroundFinalizer(dependent))) {
-      setOwnerReferences(
-        api,
-        type,
-        object,
-        owners.map((owner) => ({ ...owner, blockOwnerDeletion: false })),
-      );
+    if (api.store.dependents(uid).some((dependent) => isTerminating(dependent) && hasForegroundFinalizer(dependent))) {
+      const nonBlocking = owners.map((owner) => ({ ...owner, blockOwnerDeletion: false }));
+      setOwnerReferences(api, type, object, nonBlocking);
     }
     api.delete(type, object.metadata, { preconditions, propagationPolicy: 'Foreground' });
     return;
@@ -108,13 +100,9 @@ function classifyOwner(
   // An owner of an unknown kind cannot be fetched, for example after its CRD was deleted. Like the real garbage
   // collector, assume that such an owner exists unless its deletion was observed.
   if (type === undefined) return absentOwners.has(owner.uid) ? 'absent' : 'solid';
-  const { namespace } = object.metadata;
-  const liveOwner = api.find(
-    type,
-    type.namespaced && namespace !== undefined ? { name: owner.name, namespace } : { name: owner.name },
-  );
+  const liveOwner = api.find(type, { name: owner.name, namespace: object.metadata.namespace ?? '' });
   if (liveOwner?.metadata.uid !== owner.uid) return 'absent';
-  return isBeingDeleted(liveOwner) && hasForegroundFinalizer(liveOwner) ? 'waiting' : 'solid';
+  return isTerminating(liveOwner) && hasForegroundFinalizer(liveOwner) ? 'waiting' : 'solid';
 }
 
 function finishForegroundDeletion(
@@ -129,7 +117,7 @@ function finishForegroundDeletion(
     removeObjectFinalizer(api, type, object, FOREGROUND_DELETION_FINALIZER);
     return;
   }
-  for (const dependent of blocking) if (!isBeingDeleted(dependent)) collect(api, absentOwners, uidOf(dependent));
+  for (const dependent of blocking) if (!isTerminating(dependent)) collect(api, absentOwners, uidOf(dependent));
 }
 
 function orphanDependents(api: SandboxApi, type: ResourceType, object: KubeObject): void {
@@ -174,11 +162,7 @@ function blocksOwnerDeletion(dependent: KubeObject, uid: string): boolean {
  * collector must therefore check the owner again when the dependent changes.
  */
 function terminatingOwnerUids(api: SandboxApi, owners: readonly OwnerReference[] = []): string[] {
-  return owners.flatMap(({ uid }) => (isBeingDeleted(api.store.byUid(uid)) ? [uid] : []));
-}
-
-function isBeingDeleted(object: KubeObject | undefined): boolean {
-  return object?.metadata.deletionTimestamp !== undefined;
+  return owners.flatMap(({ uid }) => (isTerminating(api.store.byUid(uid)) ? [uid] : []));
 }
 
 function hasForegroundFinalizer(object: KubeObject): boolean {

@@ -1,15 +1,14 @@
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import type { SandboxApi } from '../api/api.ts';
-import { formatTimestamp } from '../api/deletion.ts';
 import { type JsonObject, recordAt, recordsAt } from '../json.ts';
 import { objectStoreKey } from '../store/store.ts';
 import {
   claimObjects,
   SimulatedController,
   enqueueOwner,
-  type RequeueHandle,
-  enqueueObject,
   objectRefFromKey,
+  createObjectController,
+  type Requeue,
 } from './controller.ts';
 import { removeObjectFinalizer } from './garbage-collector.ts';
 import {
@@ -21,7 +20,10 @@ import {
   getPodPhase,
   upsertCondition,
   omitZeroValues,
+  hasCondition,
+  listOwnedPods,
 } from './pods.ts';
+import { toKubernetesTime } from '../../../kube/time.ts';
 
 const TRACKING_FINALIZER = 'batch.kubernetes.io/job-tracking';
 const INITIAL_BACK_OFF_MS = 10_000;
@@ -32,34 +34,24 @@ const MAX_BACK_OFF_MS = 600_000;
  * therefore include deleted Pods.
  */
 export function startJobControllers(api: SandboxApi, delayMs: () => number): SimulatedController[] {
-  const failures = new Map<string, { count: number; at: number }>();
-  const jobs = new SimulatedController({
-    api,
-    delayMs,
-    reconcile: (key, queue) => reconcile(api, key, queue, failures),
-  })
-    .on(Builtin.Job, enqueueObject)
-    .on(Builtin.Pod, enqueueOwner('Job'));
+  const failures: FailureHistory = new Map();
+  const jobs = createObjectController(api, Builtin.Job, delayMs, (_, job, requeue) =>
+    reconcile(api, job, requeue, failures),
+  );
+  jobs.on(Builtin.Pod, enqueueOwner('Job'));
   const orphans = new SimulatedController({ api, delayMs, reconcile: (key) => releaseOrphanedPod(api, key) })
     .on(Builtin.Pod, ({ object }) =>
       isTracked(object) && jobOf(api, object) === undefined ? [objectStoreKey(object)] : [],
     )
     .on(Builtin.Job, ({ type, object }) =>
-      type === 'DELETED'
-        ? api.store
-            .dependents(object.metadata.uid ?? '')
-            .filter(isTracked)
-            .map(objectStoreKey)
-        : [],
+      type === 'DELETED' ? listOwnedPods(api, object).filter(isTracked).map(objectStoreKey) : [],
     );
   return [jobs, orphans];
 }
 
 type FailureHistory = Map<string, { count: number; at: number }>;
 
-function reconcile(api: SandboxApi, key: string, queue: RequeueHandle, failures: FailureHistory): void {
-  const job = api.find(Builtin.Job, objectRefFromKey(key));
-  if (job === undefined) return;
+function reconcile(api: SandboxApi, job: KubeObject, requeue: Requeue, failures: FailureHistory): void {
   const { uid = '' } = job.metadata;
   const pods = claimObjects(api, Builtin.Pod, Builtin.Job, job, () => false);
   const status = recordAt(job, 'status');
@@ -68,7 +60,7 @@ function reconcile(api: SandboxApi, key: string, queue: RequeueHandle, failures:
     for (const pod of pods) if (isTracked(pod)) removeObjectFinalizer(api, Builtin.Pod, pod, TRACKING_FINALIZER);
     if (isDone) failures.delete(uid);
     else writeStatus(api, job, status);
-    if (isDone && !isTerminating(job)) deleteAfterTtl(api, job, queue, key);
+    if (isDone && !isTerminating(job)) deleteAfterTtl(api, job, requeue);
     return;
   }
   const spec = recordAt(job, 'spec');
@@ -78,27 +70,24 @@ function reconcile(api: SandboxApi, key: string, queue: RequeueHandle, failures:
     failures.set(uid, { count: (failures.get(uid)?.count ?? 0) + counts.newlyFailed, at: now });
   let next: JsonObject = {
     ...status,
-    startTime: status['startTime'] ?? formatTimestamp(now),
+    startTime: status['startTime'] ?? toKubernetesTime(now),
     succeeded: counts.succeeded,
     failed: counts.failed,
   };
-  next = evaluateCompletion(api, next, spec, queue, key);
+  next = evaluateCompletion(api, next, spec, requeue);
   const isFinishing = hasCondition(next, 'FailureTarget') || hasCondition(next, 'SuccessCriteriaMet');
   if (isFinishing) {
     for (const pod of pods) if (isPodActive(pod)) api.delete(Builtin.Pod, pod.metadata);
-    next = addTerminalCondition(
-      api,
-      next,
-      podsOf(api, uid).every((pod) => isPodFinished(pod) && !isTracked(pod)),
-    );
+    if (listOwnedPods(api, job).every((pod) => isPodFinished(pod) && !isTracked(pod)))
+      next = addTerminalCondition(api, next);
   } else {
-    createMissingPods(api, job, spec, next, queue, key, failures.get(uid));
+    createMissingPods(api, job, spec, next, requeue, failures.get(uid));
   }
   writeStatus(api, job, next);
 }
 
 /** Deletes a finished Job when its `ttlSecondsAfterFinished` has elapsed. */
-function deleteAfterTtl(api: SandboxApi, job: KubeObject, queue: RequeueHandle, key: string): void {
+function deleteAfterTtl(api: SandboxApi, job: KubeObject, requeue: Requeue): void {
   const ttl = recordAt(job, 'spec')['ttlSecondsAfterFinished'];
   if (ttl === undefined) return;
   const terminalCondition = recordsAt(job, 'status', 'conditions').find(
@@ -106,7 +95,7 @@ function deleteAfterTtl(api: SandboxApi, job: KubeObject, queue: RequeueHandle, 
   );
   const remainingMs =
     Date.parse(String(terminalCondition?.['lastTransitionTime'])) + Number(ttl) * 1000 - api.clock.now();
-  if (remainingMs > 0) queue.addAfter(key, remainingMs);
+  if (remainingMs > 0) requeue(remainingMs);
   else api.delete(Builtin.Job, job.metadata, { propagationPolicy: 'Foreground' });
 }
 
@@ -132,60 +121,30 @@ function countFinishedPods(
 }
 
 /** Adds the `FailureTarget` or `SuccessCriteriaMet` condition once the Job's outcome is known. */
-function evaluateCompletion(
-  api: SandboxApi,
-  status: JsonObject,
-  spec: JsonObject,
-  queue: RequeueHandle,
-  key: string,
-): JsonObject {
+function evaluateCompletion(api: SandboxApi, status: JsonObject, spec: JsonObject, requeue: Requeue): JsonObject {
   if (hasCondition(status, 'FailureTarget') || hasCondition(status, 'SuccessCriteriaMet')) return status;
   const deadline = spec['activeDeadlineSeconds'];
   const remainingMs = Date.parse(String(status['startTime'])) + Number(deadline ?? 0) * 1000 - api.clock.now();
-  if (Number(status['failed']) > Number(spec['backoffLimit'])) {
-    return withJobCondition(
-      api,
-      status,
-      'FailureTarget',
-      'BackoffLimitExceeded',
-      'Job has reached the specified backoff limit',
-    );
-  }
-  if (deadline !== undefined && remainingMs <= 0) {
-    return withJobCondition(
-      api,
-      status,
-      'FailureTarget',
-      'DeadlineExceeded',
-      'Job was active longer than specified deadline',
-    );
-  }
-  if (Number(status['succeeded']) >= Number(spec['completions'])) {
-    return withJobCondition(
-      api,
-      status,
-      'SuccessCriteriaMet',
-      'CompletionsReached',
-      'Reached expected number of succeeded pods',
-    );
-  }
-  if (deadline !== undefined) queue.addAfter(key, remainingMs);
+  const conclude = (type: string, reason: string, message: string) =>
+    withJobCondition(api, status, { type, reason, message });
+  if (Number(status['failed']) > Number(spec['backoffLimit']))
+    return conclude('FailureTarget', 'BackoffLimitExceeded', 'Job has reached the specified backoff limit');
+  if (deadline !== undefined && remainingMs <= 0)
+    return conclude('FailureTarget', 'DeadlineExceeded', 'Job was active longer than specified deadline');
+  if (Number(status['succeeded']) >= Number(spec['completions']))
+    return conclude('SuccessCriteriaMet', 'CompletionsReached', 'Reached expected number of succeeded pods');
+  if (deadline !== undefined) requeue(remainingMs);
   return status;
 }
 
 /** Adds the `Complete` or `Failed` condition once all Pods have finished and been counted. */
-function addTerminalCondition(api: SandboxApi, status: JsonObject, arePodsFinished: boolean): JsonObject {
-  if (!arePodsFinished) return status;
+function addTerminalCondition(api: SandboxApi, status: JsonObject): JsonObject {
   const interim = recordsAt(status, 'conditions').find(
     ({ type }) => type === 'FailureTarget' || type === 'SuccessCriteriaMet',
   );
-  const reason = String(interim?.['reason']);
-  const message = String(interim?.['message']);
-  if (interim?.['type'] === 'FailureTarget') return withJobCondition(api, status, 'Failed', reason, message);
-  return {
-    ...withJobCondition(api, status, 'Complete', reason, message),
-    completionTime: formatTimestamp(api.clock.now()),
-  };
+  if (interim?.['type'] === 'FailureTarget') return withJobCondition(api, status, { ...interim, type: 'Failed' });
+  const completionTime = toKubernetesTime(api.clock.now());
+  return { ...withJobCondition(api, status, { ...interim, type: 'Complete' }), completionTime };
 }
 
 /** Creates the missing Pods once the back-off from the last failure has elapsed. */
@@ -194,11 +153,10 @@ function createMissingPods(
   job: KubeObject,
   spec: JsonObject,
   status: JsonObject,
-  queue: RequeueHandle,
-  key: string,
+  requeue: Requeue,
   lastFailure: { count: number; at: number } | undefined,
 ): void {
-  const pods = podsOf(api, job.metadata.uid ?? '');
+  const pods = listOwnedPods(api, job);
   const blocking = pods.filter(spec['podReplacementPolicy'] === 'Failed' ? (pod) => !isPodFinished(pod) : isPodActive);
   const desired = Math.min(Number(spec['parallelism']), Number(spec['completions']) - Number(status['succeeded']));
   if (blocking.length >= desired) return;
@@ -206,34 +164,23 @@ function createMissingPods(
     const backOffMs =
       lastFailure.at + Math.min(INITIAL_BACK_OFF_MS * 2 ** (lastFailure.count - 1), MAX_BACK_OFF_MS) - api.clock.now();
     if (backOffMs > 0) {
-      queue.addAfter(key, backOffMs);
+      requeue(backOffMs);
       return;
     }
   }
-  for (let missing = desired - blocking.length; missing > 0; missing--) {
-    createPodFromTemplate(api, Builtin.Job, job, { generateName: `${job.metadata.name}-` }, (template) => ({
-      metadata: { ...recordAt(template, 'metadata'), finalizers: [TRACKING_FINALIZER] },
-      spec: recordAt(template, 'spec'),
-    }));
-  }
+  for (let missing = desired - blocking.length; missing > 0; missing--)
+    createPodFromTemplate(api, Builtin.Job, job, { metadata: { finalizers: [TRACKING_FINALIZER] } });
 }
 
 function writeStatus(api: SandboxApi, job: KubeObject, status: JsonObject): void {
-  const pods = podsOf(api, job.metadata.uid ?? '');
-  const next = {
-    ...status,
-    active: pods.filter(isPodActive).length,
-    succeeded: status['succeeded'] ?? 0,
-    failed: status['failed'] ?? 0,
-  };
+  const pods = listOwnedPods(api, job);
+  const next = omitZeroValues({ ...status, active: pods.filter(isPodActive).length });
   const counts = {
     ready: pods.filter((pod) => isPodActive(pod) && isPodReady(pod)).length,
     terminating: pods.filter((pod) => isTerminating(pod) && !isPodFinished(pod)).length,
     uncountedTerminatedPods: {},
   };
-  api.update(Builtin.Job, job.metadata, (live) => ({ ...live, status: { ...omitZeroValues(next), ...counts } }), {
-    subresource: 'status',
-  });
+  api.setStatus(Builtin.Job, job.metadata, { ...next, ...counts });
 }
 
 /** Removes the tracking finalizer from a Pod whose Job no longer exists. */
@@ -248,26 +195,12 @@ function jobOf(api: SandboxApi, pod: KubeObject): KubeObject | undefined {
   return owner === undefined ? undefined : api.store.byUid(owner.uid);
 }
 
-function podsOf(api: SandboxApi, uid: string): KubeObject[] {
-  return api.store.dependents(uid).filter((pod) => pod.kind === 'Pod');
-}
-
 function isTracked(pod: KubeObject): boolean {
   return pod.metadata.finalizers?.includes(TRACKING_FINALIZER) === true;
 }
 
-function hasCondition(status: JsonObject, type: string): boolean {
-  return recordsAt(status, 'conditions').some((existing) => existing['type'] === type && existing['status'] === 'True');
-}
-
-function withJobCondition(
-  api: SandboxApi,
-  status: JsonObject,
-  type: string,
-  reason: string,
-  message: string,
-): JsonObject {
-  const now = formatTimestamp(api.clock.now());
-  const next = { type, status: 'True', reason, message, lastProbeTime: now, lastTransitionTime: now };
+function withJobCondition(api: SandboxApi, status: JsonObject, condition: JsonObject): JsonObject {
+  const now = toKubernetesTime(api.clock.now());
+  const next = { ...condition, status: 'True', lastProbeTime: now, lastTransitionTime: now };
   return { ...status, conditions: upsertCondition(recordsAt(status, 'conditions'), next) };
 }

@@ -1,25 +1,22 @@
 import { Builtin, type KubeObject, qualifiedResourceName } from '../../../kube/object.ts';
 import type { SandboxApi } from '../api/api.ts';
-import { formatTimestamp } from '../api/deletion.ts';
 import { recordAt, recordsAt } from '../json.ts';
 import { matchesLabelSelector } from '../store/selector.ts';
 import { objectStoreKey } from '../store/store.ts';
-import { SimulatedController, enqueueObject, objectRefFromKey } from './controller.ts';
+import { SimulatedController, createObjectController } from './controller.ts';
 import { isPodReady, isTerminating, upsertCondition } from './pods.ts';
 import { desiredReplicasOf, resolveIntOrPercent, sumBy } from './replicas.ts';
+import { toKubernetesTime } from '../../../kube/time.ts';
 
 /**
  * Starts the controller that writes the status of each PodDisruptionBudget. The status counts the healthy Pods and the
  * allowed evictions.
  */
 export function startPdbController(api: SandboxApi, delayMs: () => number): SimulatedController {
-  const reconcile = (key: string): void => {
-    const budget = api.find(Builtin.PodDisruptionBudget, objectRefFromKey(key));
-    if (budget !== undefined) updatePdbStatus(api, budget);
-  };
-  return new SimulatedController({ api, delayMs, reconcile })
-    .on(Builtin.PodDisruptionBudget, enqueueObject)
-    .on(Builtin.Pod, ({ object }) => findPdbsForPod(api, object).map(objectStoreKey));
+  return createObjectController(api, Builtin.PodDisruptionBudget, delayMs, updatePdbStatus).on(
+    Builtin.Pod,
+    ({ object }) => findPdbsForPod(api, object).map(objectStoreKey),
+  );
 }
 
 export function findPdbsForPod(api: SandboxApi, pod: KubeObject): KubeObject[] {
@@ -43,7 +40,7 @@ export function updatePdbStatus(api: SandboxApi, budget: KubeObject): KubeObject
     reason: isFailure ? 'SyncFailed' : isAllowed ? 'SufficientPods' : 'InsufficientPods',
     message: isFailure ? counts : '',
     observedGeneration: observed.observedGeneration,
-    lastTransitionTime: formatTimestamp(api.clock.now()),
+    lastTransitionTime: toKubernetesTime(api.clock.now()),
   };
   const status = { ...observed, conditions: upsertCondition(recordsAt(old, 'conditions'), condition) };
   return api.mergePatch(Builtin.PodDisruptionBudget, budget.metadata, { status }, { subresource: 'status' });

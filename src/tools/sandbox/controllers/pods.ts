@@ -1,9 +1,10 @@
 import { ApiError } from '../../../kube/errors.ts';
 import { Builtin, type KubeObject, type ResourceType } from '../../../kube/object.ts';
 import type { SandboxApi } from '../api/api.ts';
-import { type JsonObject, recordAt, recordsAt } from '../json.ts';
+import { type JsonObject, recordAt, recordsAt, valueAt, isRecord, mergePatch } from '../json.ts';
 import { newControllerRef } from './controller.ts';
 import { nameSafeHash, recordWarningEvent } from './events.ts';
+import { memoizeByIdentity } from '../../../kube/memoize.ts';
 
 /** Returns the Pod's phase, or `Pending` if it has no phase yet. */
 
@@ -11,12 +12,26 @@ export function getPodPhase(pod: KubeObject): string {
   return String(recordAt(pod, 'status')['phase'] ?? 'Pending');
 }
 
-export function isPodReady(pod: KubeObject): boolean {
-  return recordsAt(pod, 'status', 'conditions').some(({ type, status }) => type === 'Ready' && status === 'True');
+export function hasCondition(status: unknown, type: string): boolean {
+  return recordsAt(status, 'conditions').some(
+    (condition) => condition['type'] === type && condition['status'] === 'True',
+  );
 }
 
-export function isTerminating(object: KubeObject): boolean {
-  return object.metadata.deletionTimestamp !== undefined;
+export function isPodReady(pod: KubeObject): boolean {
+  return hasCondition(pod['status'], 'Ready');
+}
+
+export function listOwnedPods(api: SandboxApi, owner: KubeObject): KubeObject[] {
+  return api.store.dependents(owner.metadata.uid ?? '').filter(({ kind }) => kind === 'Pod');
+}
+
+export function hasNodeChanged({ object, previous }: { object: KubeObject; previous?: KubeObject }): boolean {
+  return recordAt(object, 'spec')['nodeName'] !== recordAt(previous, 'spec')['nodeName'];
+}
+
+export function isTerminating(object: KubeObject | undefined): boolean {
+  return object?.metadata.deletionTimestamp !== undefined;
 }
 
 /** Returns true if the Pod is in a terminal phase. */
@@ -31,50 +46,31 @@ export function isPodActive(pod: KubeObject): boolean {
 }
 
 /**
- * Creates a Pod from its owner's template. If the API rejects the Pod, a `FailedCreate` Event is recorded on the owner,
- * as in a real cluster.
+ * Creates a Pod from its owner's template and a merge patch. If the API rejects the Pod, a `FailedCreate` Event is
+ * recorded on the owner, as in a real cluster.
  */
-export function createPodFromTemplate(
-  api: SandboxApi,
-  type: ResourceType,
-  owner: KubeObject,
-  naming: { name: string } | { generateName: string },
-  customize: (template: JsonObject) => { metadata: JsonObject; spec: JsonObject },
-): KubeObject {
-  const { metadata, spec } = customize(recordAt(owner, 'spec', 'template'));
-  const { namespace = '' } = owner.metadata;
-  const ownerReferences = [newControllerRef(type, owner)];
-  const pod = { apiVersion: 'v1', kind: 'Pod', metadata: { ...metadata, ...naming, namespace, ownerReferences }, spec };
+export function createPodFromTemplate(api: SandboxApi, type: ResourceType, owner: KubeObject, patch: object): void {
+  const { metadata, spec } = recordAt(mergePatch(recordAt(owner, 'spec', 'template'), patch));
+  const { name, namespace = '' } = owner.metadata;
+  const naming = valueAt(patch, 'metadata.name') === undefined && { generateName: `${name}-` };
+  const identity = { ...naming, namespace, ownerReferences: [newControllerRef(type, owner)] };
+  const pod = { apiVersion: 'v1', kind: 'Pod', metadata: { name: '', ...recordAt(metadata), ...identity }, spec };
   try {
-    return api.create(Builtin.Pod, pod as unknown as KubeObject);
+    api.create(Builtin.Pod, pod);
   } catch (error) {
-    if (error instanceof ApiError) {
-      recordWarningEvent(
-        api,
-        owner,
-        'FailedCreate',
-        `Error creating: ${error.message}`,
-        `${type.kind.toLowerCase()}-controller`,
-      );
-    }
+    const reporter = `${type.kind.toLowerCase()}-controller`;
+    if (error instanceof ApiError)
+      recordWarningEvent(api, owner, 'FailedCreate', `Error creating: ${error.message}`, reporter);
     throw error;
   }
 }
 
 /** Returns a hash of a Pod template that does not depend on key order. */
-export function hashPodTemplate(template: JsonObject): string {
-  let cached = TEMPLATE_HASH_CACHE.get(template);
-  if (cached === undefined) TEMPLATE_HASH_CACHE.set(template, (cached = nameSafeHash(stableStringify(template))));
-  return cached;
-}
-
-const TEMPLATE_HASH_CACHE = new WeakMap<JsonObject, string>();
+export const hashPodTemplate = memoizeByIdentity((template: JsonObject) => nameSafeHash(stableStringify(template)));
 
 function stableStringify(value: unknown): string {
   return JSON.stringify(value, (_, part: unknown) =>
-    typeof part === 'object' && part !== null && !Array.isArray(part)
-      ? Object.fromEntries(Object.entries(part).sort(([a], [b]) => (a < b ? -1 : 1)))
-      : part,
+    isRecord(part) ? Object.fromEntries(Object.entries(part).sort(([a], [b]) => (a < b ? -1 : 1))) : part,
   );
 }
 

@@ -1,38 +1,42 @@
 import { ApiError } from '../../../kube/errors.ts';
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import type { SandboxApi } from '../api/api.ts';
-import { formatTimestamp } from '../api/deletion.ts';
 import { type JsonObject, recordAt, recordsAt } from '../json.ts';
 import { matchesLabelSelector } from '../store/selector.ts';
 import { objectStoreKey } from '../store/store.ts';
-import { claimObjects, SimulatedController, enqueueOwner, enqueueObject, objectRefFromKey } from './controller.ts';
-import { createPodFromTemplate, isPodActive, isPodReady, getPodPhase, omitZeroValues } from './pods.ts';
+import { claimObjects, SimulatedController, enqueueOwner, createObjectController } from './controller.ts';
+import {
+  createPodFromTemplate,
+  isPodActive,
+  isPodReady,
+  getPodPhase,
+  omitZeroValues,
+  isTerminating,
+  listOwnedPods,
+} from './pods.ts';
+import { toKubernetesTime } from '../../../kube/time.ts';
 
 /** Starts the controller that keeps each ReplicaSet at its desired number of Pods. */
 export function startReplicaSetController(api: SandboxApi, delayMs: () => number): SimulatedController {
-  return new SimulatedController({ api, delayMs, reconcile: (key) => reconcile(api, key) })
-    .on(Builtin.ReplicaSet, enqueueObject)
-    .on(Builtin.Pod, enqueueOwner('ReplicaSet'));
+  return createObjectController(api, Builtin.ReplicaSet, delayMs, reconcile).on(
+    Builtin.Pod,
+    enqueueOwner('ReplicaSet'),
+  );
 }
 
-function reconcile(api: SandboxApi, key: string): void {
-  const replicaSet = api.find(Builtin.ReplicaSet, objectRefFromKey(key));
-  if (replicaSet === undefined) return;
+function reconcile(api: SandboxApi, replicaSet: KubeObject): void {
   const spec = recordAt(replicaSet, 'spec');
   const pods = claimObjects(api, Builtin.Pod, Builtin.ReplicaSet, replicaSet, (pod) =>
     matchesLabelSelector(pod, spec['selector']),
   ).filter(isPodActive);
-  const desired = Number(spec['replicas']);
-  if (replicaSet.metadata.deletionTimestamp === undefined) {
-    try {
-      scale(api, replicaSet, pods, desired);
-      writeStatus(api, key, []);
-    } catch (error) {
-      writeStatus(api, key, failureConditions(error, recordsAt(replicaSet, 'status', 'conditions'), api.clock.now()));
-      throw error;
-    }
-  } else {
-    writeStatus(api, key, recordsAt(replicaSet, 'status', 'conditions'));
+  const conditions = recordsAt(replicaSet, 'status', 'conditions');
+  if (isTerminating(replicaSet)) return writeStatus(api, replicaSet, conditions);
+  try {
+    scale(api, replicaSet, pods, Number(spec['replicas']));
+    writeStatus(api, replicaSet, []);
+  } catch (error) {
+    writeStatus(api, replicaSet, failureConditions(error, conditions, api.clock.now()));
+    throw error;
   }
 }
 
@@ -44,25 +48,15 @@ function failureConditions(error: unknown, existing: readonly JsonObject[], now:
   if (!(error instanceof ApiError)) return [];
   if (existing.length > 0) return existing;
   const { message } = error;
-  const lastTransitionTime = formatTimestamp(now);
+  const lastTransitionTime = toKubernetesTime(now);
   return [{ type: REPLICA_FAILURE_CONDITION, status: 'True', reason: 'FailedCreate', message, lastTransitionTime }];
 }
 
 export const REPLICA_FAILURE_CONDITION = 'ReplicaFailure';
 
 function scale(api: SandboxApi, replicaSet: KubeObject, pods: readonly KubeObject[], desired: number): void {
-  for (let missing = desired - pods.length; missing > 0; missing--) {
-    createPodFromTemplate(
-      api,
-      Builtin.ReplicaSet,
-      replicaSet,
-      { generateName: `${replicaSet.metadata.name}-` },
-      (template) => ({
-        metadata: recordAt(template, 'metadata'),
-        spec: recordAt(template, 'spec'),
-      }),
-    );
-  }
+  for (let missing = desired - pods.length; missing > 0; missing--)
+    createPodFromTemplate(api, Builtin.ReplicaSet, replicaSet, {});
   // Delete unscheduled Pods first, then Pods that are not running, then Pods that are not ready. Ties are broken by
   // name.
   const ranked = [...pods].sort(
@@ -77,12 +71,8 @@ function deletionRank(pod: KubeObject): number {
   return isPodReady(pod) ? 3 : 2;
 }
 
-function writeStatus(api: SandboxApi, key: string, conditions: readonly JsonObject[]): void {
-  const replicaSet = api.find(Builtin.ReplicaSet, objectRefFromKey(key));
-  if (replicaSet === undefined) return;
-  const pods = api.store
-    .dependents(replicaSet.metadata.uid ?? '')
-    .filter((pod) => pod.kind === 'Pod' && isPodActive(pod));
+function writeStatus(api: SandboxApi, replicaSet: KubeObject, conditions: readonly JsonObject[]): void {
+  const pods = listOwnedPods(api, replicaSet).filter(isPodActive);
   const ready = pods.filter(isPodReady).length;
   const status = {
     replicas: pods.length,
@@ -94,5 +84,5 @@ function writeStatus(api: SandboxApi, key: string, conditions: readonly JsonObje
       observedGeneration: replicaSet.metadata.generation,
     }),
   };
-  api.update(Builtin.ReplicaSet, replicaSet.metadata, (live) => ({ ...live, status }), { subresource: 'status' });
+  api.setStatus(Builtin.ReplicaSet, replicaSet.metadata, status);
 }

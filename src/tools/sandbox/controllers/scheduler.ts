@@ -1,7 +1,6 @@
 import { memoizeByIdentity } from '../../../kube/memoize.ts';
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import type { SandboxApi } from '../api/api.ts';
-import { formatTimestamp } from '../api/deletion.ts';
 import { recordAt, recordsAt } from '../json.ts';
 import {
   isBlockedByCordon,
@@ -14,6 +13,7 @@ import { recordWarningEvent } from './events.ts';
 import { isPodFinished, isTerminating, getPodPhase, upsertCondition } from './pods.ts';
 import { sumRequestsOnNode, findInsufficientResources } from './node-resources.ts';
 import { pvcNamesOf } from './volumes.ts';
+import { toKubernetesTime } from '../../../kube/time.ts';
 
 /** Starts the scheduler. It binds a Pod to a feasible node once all of the Pod's PVCs are bound. */
 export function startScheduler(api: SandboxApi, delayMs: () => number): SimulatedController {
@@ -46,7 +46,7 @@ function schedulePod(api: SandboxApi, key: string): boolean {
   if (isTerminating(pod)) {
     // Mark a terminating, unscheduled Pod as failed, because no kubelet will update its status. The real Pod garbage
     // collector does the same.
-    if (!isPodFinished(pod)) setStatus(api, pod, { ...recordAt(pod, 'status'), phase: 'Failed' });
+    if (!isPodFinished(pod)) api.setStatus(Builtin.Pod, pod.metadata, { ...recordAt(pod, 'status'), phase: 'Failed' });
     return true;
   }
   const nodes = api.store.list(Builtin.Node);
@@ -56,14 +56,11 @@ function schedulePod(api: SandboxApi, key: string): boolean {
   const rejections = nodes.map((node) => filterNode(pod, node, requested, excluded));
   const feasible = nodes.filter((_, i) => rejections[i]?.length === 0);
   const node = pvcProblem === undefined ? leastLoadedNode(feasible, requested) : undefined;
-  const now = formatTimestamp(api.clock.now());
+  const now = toKubernetesTime(api.clock.now());
   if (node !== undefined) {
-    const bound = api.update(Builtin.Pod, pod.metadata, (live) => ({
-      ...live,
-      spec: { ...recordAt(live, 'spec'), nodeName: node.metadata.name },
-    }));
+    const bound = api.mergePatch(Builtin.Pod, pod.metadata, { spec: { nodeName: node.metadata.name } });
     const scheduled = { type: 'PodScheduled', status: 'True', lastProbeTime: null, lastTransitionTime: now };
-    setStatus(api, bound, { ...recordAt(bound, 'status'), conditions: [scheduled] });
+    api.setStatus(Builtin.Pod, bound.metadata, { ...recordAt(bound, 'status'), conditions: [scheduled] });
     return true;
   }
   const message =
@@ -72,13 +69,9 @@ function schedulePod(api: SandboxApi, key: string): boolean {
       : `0/${nodes.length} nodes are available: ${pvcProblem ?? `${summarizeReasons(rejections.flat())}.`}`;
   const condition = { type: 'PodScheduled', status: 'False', reason: 'Unschedulable', message, lastProbeTime: null };
   const conditions = upsertCondition(recordsAt(pod, 'status', 'conditions'), { ...condition, lastTransitionTime: now });
-  setStatus(api, pod, { ...recordAt(pod, 'status'), phase: getPodPhase(pod), conditions });
+  api.setStatus(Builtin.Pod, pod.metadata, { ...recordAt(pod, 'status'), phase: getPodPhase(pod), conditions });
   recordWarningEvent(api, pod, 'FailedScheduling', message, 'default-scheduler');
   return false;
-}
-
-function setStatus(api: SandboxApi, pod: KubeObject, status: object): void {
-  api.update(Builtin.Pod, pod.metadata, (live) => ({ ...live, status }), { subresource: 'status' });
 }
 
 function findPvcProblem(api: SandboxApi, pod: KubeObject): string | undefined {
@@ -151,10 +144,8 @@ function leastLoadedNode(nodes: readonly KubeObject[], requested: RequestedByNod
  * memory`.
  */
 function summarizeReasons(reasons: readonly string[]): string {
-  const counts = new Map<string, number>();
-  for (const reason of reasons) counts.set(reason, (counts.get(reason) ?? 0) + 1);
-  return [...counts]
-    .map(([reason, count]) => `${count} ${reason}`)
+  return [...Map.groupBy(reasons, (reason) => reason)]
+    .map(([reason, { length }]) => `${length} ${reason}`)
     .sort()
     .join(', ');
 }

@@ -1,15 +1,8 @@
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import type { SandboxApi } from '../api/api.ts';
-import { recordAt, recordsAt } from '../json.ts';
+import { recordAt, recordsAt, valueAt } from '../json.ts';
 import { matchesLabelSelector } from '../store/selector.ts';
-import {
-  claimObjects,
-  SimulatedController,
-  enqueueOwner,
-  type RequeueHandle,
-  enqueueObject,
-  objectRefFromKey,
-} from './controller.ts';
+import { claimObjects, SimulatedController, enqueueOwner, createObjectController, type Requeue } from './controller.ts';
 import {
   createPodFromTemplate,
   isPodFinished,
@@ -18,6 +11,7 @@ import {
   getPodPhase,
   hashPodTemplate,
   omitZeroValues,
+  listOwnedPods,
 } from './pods.ts';
 import { REVISION_HASH_LABEL } from './daemonset-placement.ts';
 
@@ -27,32 +21,25 @@ import { REVISION_HASH_LABEL } from './daemonset-placement.ts';
  * Deleting the Pod unblocks the rollout.
  */
 export function startStatefulSetController(api: SandboxApi, delayMs: () => number): SimulatedController {
-  return new SimulatedController({ api, delayMs, reconcile: (key, queue) => reconcile(api, key, queue) })
-    .on(Builtin.StatefulSet, enqueueObject)
-    .on(Builtin.Pod, enqueueOwner('StatefulSet'));
+  return createObjectController(api, Builtin.StatefulSet, delayMs, reconcile).on(
+    Builtin.Pod,
+    enqueueOwner('StatefulSet'),
+  );
 }
 
-function reconcile(api: SandboxApi, key: string, queue: RequeueHandle): void {
-  const statefulSet = api.find(Builtin.StatefulSet, objectRefFromKey(key));
-  if (statefulSet === undefined) return;
+function reconcile(api: SandboxApi, statefulSet: KubeObject, requeue: Requeue): void {
   const spec = recordAt(statefulSet, 'spec');
   const isMember = (pod: KubeObject): boolean =>
     matchesLabelSelector(pod, spec['selector']) && ordinalOf(statefulSet, pod) >= 0;
   const pods = claimObjects(api, Builtin.Pod, Builtin.StatefulSet, statefulSet, isMember);
   try {
-    if (!isTerminating(statefulSet)) syncPods(api, statefulSet, pods, queue, key);
+    if (!isTerminating(statefulSet)) syncPods(api, statefulSet, pods, requeue);
   } finally {
     writeStatus(api, statefulSet);
   }
 }
 
-function syncPods(
-  api: SandboxApi,
-  statefulSet: KubeObject,
-  pods: readonly KubeObject[],
-  queue: RequeueHandle,
-  key: string,
-): void {
+function syncPods(api: SandboxApi, statefulSet: KubeObject, pods: readonly KubeObject[], requeue: Requeue): void {
   const { replicas, podManagementPolicy: policy } = recordAt(statefulSet, 'spec');
   const [desired, isParallel] = [Number(replicas), policy === 'Parallel'];
   const byOrdinal = new Map(pods.map((pod) => [ordinalOf(statefulSet, pod), pod]));
@@ -60,7 +47,7 @@ function syncPods(
     const pod = byOrdinal.get(ordinal);
     if (pod === undefined) {
       if (ensureClaims(api, statefulSet, ordinal)) createStatefulPod(api, statefulSet, ordinal);
-      else queue.addAfter(key, 1000);
+      else requeue(1000);
     } else if (isPodFinished(pod) && !isTerminating(pod)) api.delete(Builtin.Pod, pod.metadata);
     else {
       if (getPodPhase(pod) === 'Pending') ensureClaims(api, statefulSet, ordinal);
@@ -85,33 +72,24 @@ function syncPods(
 
 function createStatefulPod(api: SandboxApi, statefulSet: KubeObject, ordinal: number): void {
   const name = `${statefulSet.metadata.name}-${ordinal}`;
-  createPodFromTemplate(api, Builtin.StatefulSet, statefulSet, { name }, (template) => {
-    const metadata = recordAt(template, 'metadata');
-    const spec = recordAt(template, 'spec');
-    const claims = claimTemplates(statefulSet).map(({ metadata: { name: volume } }) => ({
-      name: volume,
-      persistentVolumeClaim: { claimName: claimName(statefulSet, volume, ordinal) },
-    }));
-    const replaced = new Set(claims.map((volume) => volume.name));
-    const volumes = recordsAt(spec, 'volumes').filter((volume) => !replaced.has(String(volume['name'])));
-    return {
-      metadata: {
-        ...metadata,
-        labels: {
-          ...recordAt(metadata, 'labels'),
-          [REVISION_HASH_LABEL]: revisionOf(statefulSet),
-          'statefulset.kubernetes.io/pod-name': name,
-          'apps.kubernetes.io/pod-index': String(ordinal),
-        },
-      },
-      spec: {
-        ...spec,
-        hostname: name,
-        subdomain: recordAt(statefulSet, 'spec')['serviceName'],
-        volumes: [...volumes, ...claims],
-      },
-    };
-  });
+  const claims = claimTemplates(statefulSet).map(({ metadata: { name: volume } }) => ({
+    name: volume,
+    persistentVolumeClaim: { claimName: claimName(statefulSet, volume, ordinal) },
+  }));
+  const volumes = recordsAt(statefulSet, 'spec', 'template', 'spec', 'volumes').filter(
+    (volume) => !claims.some((claim) => claim.name === volume['name']),
+  );
+  const labels = {
+    [REVISION_HASH_LABEL]: revisionOf(statefulSet),
+    'statefulset.kubernetes.io/pod-name': name,
+    'apps.kubernetes.io/pod-index': String(ordinal),
+  };
+  const spec = {
+    hostname: name,
+    subdomain: valueAt(statefulSet, 'spec.serviceName'),
+    volumes: [...volumes, ...claims],
+  };
+  createPodFromTemplate(api, Builtin.StatefulSet, statefulSet, { metadata: { name, labels }, spec });
 }
 
 /**
@@ -136,8 +114,7 @@ function ensureClaims(api: SandboxApi, statefulSet: KubeObject, ordinal: number)
 }
 
 function writeStatus(api: SandboxApi, statefulSet: KubeObject): void {
-  const { uid = '', generation } = statefulSet.metadata;
-  const pods = api.store.dependents(uid).filter((pod) => pod.kind === 'Pod');
+  const pods = listOwnedPods(api, statefulSet);
   const updateRevision = revisionOf(statefulSet);
   let currentRevision = String(recordAt(statefulSet, 'status')['currentRevision'] ?? updateRevision);
   const nonTerminating = pods.filter((pod) => !isTerminating(pod));
@@ -156,9 +133,9 @@ function writeStatus(api: SandboxApi, statefulSet: KubeObject): void {
     collisionCount: 0,
     currentRevision,
     updateRevision,
-    ...omitZeroValues({ ...counts, observedGeneration: generation }),
+    ...omitZeroValues({ ...counts, observedGeneration: statefulSet.metadata.generation }),
   };
-  api.update(Builtin.StatefulSet, statefulSet.metadata, (live) => ({ ...live, status }), { subresource: 'status' });
+  api.setStatus(Builtin.StatefulSet, statefulSet.metadata, status);
 }
 
 /** Returns the revision label of the Pods that have the current template. */

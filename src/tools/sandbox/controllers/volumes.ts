@@ -3,14 +3,14 @@ import { parseQuantity } from '../../../kube/quantity.ts';
 import { PVC_PROTECTION_FINALIZER } from '../api/admission.ts';
 import type { SandboxApi } from '../api/api.ts';
 import { type JsonObject, recordAt, recordsAt } from '../json.ts';
-import { SimulatedController, enqueueObject, objectRefFromKey } from './controller.ts';
+import { SimulatedController, createObjectController } from './controller.ts';
 import { recordWarningEvent } from './events.ts';
 import { removeObjectFinalizer } from './garbage-collector.ts';
+import { objectStoreKey } from '../store/store.ts';
 
 /** Starts the controller that binds and expands PVCs. It also blocks the deletion of a PVC that is in use. */
 export function startVolumeController(api: SandboxApi, delayMs: () => number): SimulatedController {
-  return new SimulatedController({ api, delayMs, reconcile: (key) => reconcile(api, key) })
-    .on(Builtin.PersistentVolumeClaim, enqueueObject)
+  return createObjectController(api, Builtin.PersistentVolumeClaim, delayMs, reconcile)
     .on(Builtin.Pod, ({ type, object }) =>
       type === 'DELETED' ? pvcNamesOf(object).map((name) => `${object.metadata.namespace ?? ''}/${name}`) : [],
     )
@@ -18,7 +18,7 @@ export function startVolumeController(api: SandboxApi, delayMs: () => number): S
       api.store
         .list(Builtin.PersistentVolumeClaim)
         .filter((claim) => recordAt(claim, 'status')['phase'] === 'Pending')
-        .map(({ metadata }) => `${metadata.namespace ?? ''}/${metadata.name}`),
+        .map(objectStoreKey),
     );
 }
 
@@ -30,9 +30,7 @@ export function pvcNamesOf(pod: KubeObject): string[] {
   });
 }
 
-function reconcile(api: SandboxApi, key: string): void {
-  const claim = api.find(Builtin.PersistentVolumeClaim, objectRefFromKey(key));
-  if (claim === undefined) return;
+function reconcile(api: SandboxApi, claim: KubeObject): void {
   const { name, namespace = '', deletionTimestamp, finalizers } = claim.metadata;
   if (deletionTimestamp !== undefined) {
     const isUsed = api.store
@@ -68,17 +66,13 @@ function bind(api: SandboxApi, claim: KubeObject): void {
     return;
   }
   const volumeName = `pvc-${claim.metadata.uid ?? ''}`;
-  const bound = api.update(Builtin.PersistentVolumeClaim, claim.metadata, (live) => ({
-    ...live,
-    spec: { ...recordAt(live, 'spec'), volumeName },
-  }));
-  markBound(api, bound);
+  markBound(api, api.mergePatch(Builtin.PersistentVolumeClaim, claim.metadata, { spec: { volumeName } }));
 }
 
 function markBound(api: SandboxApi, claim: KubeObject): void {
   const { accessModes } = recordAt(claim, 'spec');
   const status = { phase: 'Bound', accessModes, capacity: { storage: storageRequestsOf(claim)['storage'] } };
-  api.update(Builtin.PersistentVolumeClaim, claim.metadata, (live) => ({ ...live, status }), { subresource: 'status' });
+  api.setStatus(Builtin.PersistentVolumeClaim, claim.metadata, status);
 }
 
 function storageRequestsOf(claim: KubeObject): JsonObject {

@@ -94,12 +94,7 @@ function loseVolume({ api }: FaultControls, claim: string): Repair {
     for (const { metadata } of matching) {
       const live = api.find(Builtin.PersistentVolumeClaim, metadata);
       if (live?.metadata.uid !== metadata.uid) continue;
-      api.update(
-        Builtin.PersistentVolumeClaim,
-        metadata,
-        (current) => ({ ...current, status: { ...recordAt(current, 'status'), phase } }),
-        { subresource: 'status' },
-      );
+      api.setStatus(Builtin.PersistentVolumeClaim, metadata, { ...recordAt(live, 'status'), phase });
     }
   };
   setPhase('Lost');

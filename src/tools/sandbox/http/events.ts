@@ -1,5 +1,4 @@
-import type { KubeObject, ResourceType } from '../../../kube/object.ts';
-import { recordAt } from '../json.ts';
+import { type KubeObject, type ResourceType, omitUndefined } from '../../../kube/object.ts';
 import { badRequestError } from '../status-errors.ts';
 
 /** The legacy core/v1 Event type. kubectl reads Events only through this API. */
@@ -13,42 +12,18 @@ export const CoreV1EventType: ResourceType = {
 
 /** Converts an events.k8s.io/v1 Event to a core/v1 Event. */
 export function toCoreV1Event(event: KubeObject): KubeObject {
-  const {
-    metadata,
-    regarding,
-    reason,
-    note,
-    deprecatedSource,
-    deprecatedFirstTimestamp,
-    deprecatedLastTimestamp,
-    deprecatedCount,
-    type,
-    eventTime,
-    series,
-    action,
-    related,
-    reportingController,
-    reportingInstance,
-  } = event;
-  return withoutUndefined({
+  return {
     apiVersion: 'v1',
     kind: 'Event',
-    metadata,
-    involvedObject: regarding ?? {},
-    reason,
-    message: note,
-    source: deprecatedSource ?? {},
-    firstTimestamp: deprecatedFirstTimestamp ?? null,
-    lastTimestamp: deprecatedLastTimestamp ?? null,
-    count: deprecatedCount,
-    type,
-    eventTime: eventTime ?? null,
-    series,
-    action,
-    related,
-    reportingComponent: reportingController ?? '',
-    reportingInstance: reportingInstance ?? '',
-  });
+    ...sharedFields(event),
+    involvedObject: event['regarding'] ?? {},
+    ...omitUndefined({ message: event['note'], count: event['deprecatedCount'] }),
+    source: event['deprecatedSource'] ?? {},
+    firstTimestamp: event['deprecatedFirstTimestamp'] ?? null,
+    lastTimestamp: event['deprecatedLastTimestamp'] ?? null,
+    reportingComponent: event['reportingController'] ?? '',
+    reportingInstance: event['reportingInstance'] ?? '',
+  };
 }
 
 /**
@@ -56,51 +31,25 @@ export function toCoreV1Event(event: KubeObject): KubeObject {
  * fields.
  */
 export function toEventsV1Event(event: KubeObject): KubeObject {
-  const { metadata, involvedObject, reason, message, source, firstTimestamp, lastTimestamp, count, type } = event;
-  const { eventTime, series, action, related, reportingComponent, reportingInstance } = event;
-  return withoutUndefined({
+  return {
     apiVersion: 'events.k8s.io/v1',
     kind: 'Event',
-    metadata,
-    eventTime: eventTime ?? null,
-    series,
-    reportingController: reportingComponent || undefined,
-    reportingInstance: reportingInstance || undefined,
-    action,
-    reason,
-    regarding: involvedObject ?? {},
-    related,
-    note: message,
-    type,
-    deprecatedSource: source ?? {},
-    deprecatedFirstTimestamp: firstTimestamp ?? null,
-    deprecatedLastTimestamp: lastTimestamp ?? null,
-    deprecatedCount: count,
-  });
+    ...sharedFields(event),
+    ...omitUndefined({
+      reportingController: event['reportingComponent'] || undefined,
+      reportingInstance: event['reportingInstance'] || undefined,
+      note: event['message'],
+      deprecatedCount: event['count'],
+    }),
+    regarding: event['involvedObject'] ?? {},
+    deprecatedSource: event['source'] ?? {},
+    deprecatedFirstTimestamp: event['firstTimestamp'] ?? null,
+    deprecatedLastTimestamp: event['lastTimestamp'] ?? null,
+  };
 }
 
-/**
- * Returns the fields of an Event that a field selector can match. The result includes the field names of both Event
- * APIs. It omits the metadata fields that all kinds support.
- */
-export function eventSelectableFields(event: KubeObject): Readonly<Record<string, string>> {
-  const { involvedObject, reason, source, reportingComponent, type } = toCoreV1Event(event);
-  const involved = recordAt(involvedObject);
-  const component = recordAt(source)['component'] ?? reportingComponent;
-  const fields: Record<string, string> = {
-    reason: stringOrEmpty(reason),
-    source: stringOrEmpty(component),
-    type: stringOrEmpty(type),
-  };
-  for (const name of OBJECT_REFERENCE_FIELDS) {
-    fields[`involvedObject.${name}`] = stringOrEmpty(involved[name]);
-    fields[`regarding.${name}`] = stringOrEmpty(involved[name]);
-  }
-  return {
-    ...fields,
-    reportingComponent: stringOrEmpty(reportingComponent),
-    reportingController: stringOrEmpty(reportingComponent),
-  };
+function sharedFields({ metadata, eventTime = null, reason, type, series, action, related }: KubeObject) {
+  return { metadata, eventTime, ...omitUndefined({ reason, type, series, action, related }) };
 }
 
 /**
@@ -123,11 +72,3 @@ function isSelectableEventField(group: string, field: string): boolean {
 }
 
 const OBJECT_REFERENCE_FIELDS = ['kind', 'namespace', 'name', 'uid', 'apiVersion', 'resourceVersion', 'fieldPath'];
-
-function stringOrEmpty(value: unknown): string {
-  return typeof value === 'string' ? value : '';
-}
-
-function withoutUndefined(object: object): KubeObject {
-  return Object.fromEntries(Object.entries(object).filter(([, value]) => value !== undefined)) as KubeObject;
-}

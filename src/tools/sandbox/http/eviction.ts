@@ -1,11 +1,11 @@
 import { Builtin, type KubeObject, type ObjectRef, type ResourceType } from '../../../kube/object.ts';
 import type { SandboxApi } from '../api/api.ts';
-import { formatTimestamp } from '../api/deletion.ts';
 import { findPdbsForPod, updatePdbStatus } from '../controllers/pdb.ts';
-import { isPodReady, isTerminating, getPodPhase, upsertCondition } from '../controllers/pods.ts';
+import { isPodReady, isTerminating, getPodPhase } from '../controllers/pods.ts';
 import { recordAt, recordsAt } from '../json.ts';
 import { internalServerError, StatusError, type StatusDetails } from '../status-errors.ts';
 import type { DeleteParameters } from './options.ts';
+import { setPodCondition } from '../nodes/node-faults.ts';
 
 /** The type of the request body for `pods/eviction`. */
 export const EVICTION_TYPE: ResourceType = {
@@ -23,12 +23,7 @@ export function evictPod(api: SandboxApi, ref: ObjectRef, options: DeleteParamet
   if (options.dryRun) return;
   api.delete(Builtin.Pod, ref, options);
   if (api.find(Builtin.Pod, ref) === undefined) return;
-  const disruptionCondition = { ...DISRUPTION_TARGET_CONDITION, lastTransitionTime: formatTimestamp(api.clock.now()) };
-  const status = {
-    ...recordAt(pod, 'status'),
-    conditions: upsertCondition(recordsAt(pod, 'status', 'conditions'), disruptionCondition),
-  };
-  api.update(Builtin.Pod, ref, (live) => ({ ...live, status }), { subresource: 'status' });
+  setPodCondition(api, pod, DISRUPTION_TARGET_CONDITION);
 }
 
 const DISRUPTION_TARGET_CONDITION = {

@@ -1,6 +1,6 @@
 import { faultDescriptions } from '../faults/fault-spec.ts';
 import type { SandboxFaultInjector } from '../faults/injector.ts';
-import { resourceNotServedError, StatusError } from '../status-errors.ts';
+import { resourceNotServedError, methodNotAllowedError, badRequestError } from '../status-errors.ts';
 
 const FAULTS_PATH = '/sandbox/faults';
 
@@ -19,24 +19,14 @@ export function handleFaultApiRequest(faults: SandboxFaultInjector, method: stri
     case 'PUT':
     case 'POST':
       if (faultSpec === '')
-        throw new StatusError(
-          'BadRequest',
-          `A fault name is required. Use PUT ${FAULTS_PATH}/NAME[:TARGET][,times=N]`,
-          400,
-        );
+        throw badRequestError(`A fault name is required. Use PUT ${FAULTS_PATH}/NAME[:TARGET][,times=N]`);
       faults.inject(faultSpec);
       return describeFaults(faults);
     case 'DELETE':
       if (!faults.clear(faultSpec === '' ? undefined : faultSpec) && faultSpec !== '') throw resourceNotServedError();
       return describeFaults(faults);
     default:
-      throw new StatusError(
-        'Unsupported',
-        `${FAULTS_PATH} does not support the method ${method}. Use GET, PUT or DELETE`,
-        405,
-        undefined,
-        'MethodNotAllowed',
-      );
+      throw methodNotAllowedError(`${FAULTS_PATH} does not support the method ${method}. Use GET, PUT or DELETE`);
   }
 }
 

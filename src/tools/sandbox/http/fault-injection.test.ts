@@ -17,9 +17,8 @@ async function send(fault: string, method: string, query = '', userAgent = opera
     target: parseResourcePath('/api/v1/namespaces/default/secrets')!,
     query: new URLSearchParams(query),
     accept: undefined,
-    contentType: undefined,
     userAgent,
-    body: '',
+    body: { contentType: undefined, text: '' },
     signal: client.signal,
     warn: () => {},
   };

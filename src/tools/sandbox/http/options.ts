@@ -1,7 +1,8 @@
-import type { DeleteOptions } from '../../../kube/client.ts';
+import type { DeleteOptions, ListOptions } from '../../../kube/client.ts';
 import type { JsonObject } from '../json.ts';
 import { badRequestError, type StatusCause, internalServerError, invalidOptionsError } from '../status-errors.ts';
 import type { FieldValidation } from '../schema/custom-resource.ts';
+import { omitUndefined } from '../../../kube/object.ts';
 
 /** The parsed query parameters of a create, update or patch request. */
 export interface WriteParameters {
@@ -188,4 +189,13 @@ function parseIntegerParameter(query: URLSearchParams, name: string): number | u
   if (!/^[-+]?\d+$/.test(text))
     throw badRequestError(`strconv.ParseInt: parsing ${JSON.stringify(text)}: invalid syntax`);
   return Number(text);
+}
+
+/** Returns the namespace and the selectors of a list or watch request. */
+export function parseSelection(query: URLSearchParams, namespace: string | undefined): ListOptions {
+  return omitUndefined({
+    namespace,
+    labelSelector: query.get('labelSelector') || undefined,
+    fieldSelector: query.get('fieldSelector') || undefined,
+  });
 }

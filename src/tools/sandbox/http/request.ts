@@ -51,14 +51,8 @@ async function readBodyBytes(request: IncomingMessage): Promise<Buffer> {
   for await (const chunk of request as AsyncIterable<Buffer>) {
     length += chunk.length;
     if (length > MAX_BODY_BYTES) {
-      const detail = `limit is ${MAX_BODY_BYTES}`;
-      throw new StatusError(
-        'BadRequest',
-        `Request entity is too large: ${detail}`,
-        413,
-        undefined,
-        'RequestEntityTooLarge',
-      );
+      const message = `Request entity is too large: limit is ${MAX_BODY_BYTES}`;
+      throw new StatusError('BadRequest', message, 413, undefined, 'RequestEntityTooLarge');
     }
     chunks.push(chunk);
   }

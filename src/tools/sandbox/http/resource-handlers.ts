@@ -1,8 +1,7 @@
-import type { ListOptions } from '../../../kube/client.ts';
 import { type KubeObject, type ObjectRef, type ResourceType, qualifiedResourceName } from '../../../kube/object.ts';
 import type { SandboxApi, SandboxWriteOptions } from '../api/api.ts';
 import { assertTypeMatches, NAMESPACE_MISMATCH_MESSAGE } from '../api/identity.ts';
-import { type JsonObject, recordAt } from '../json.ts';
+import { recordAt } from '../json.ts';
 import {
   badRequestError,
   methodNotAllowedError,
@@ -24,6 +23,7 @@ import {
   parseListParameters,
   type WriteOptionsKind,
   parseWriteParameters,
+  parseSelection,
 } from './options.ts';
 import { type RequestBody, mediaTypeOf, type ResourcePath } from './request.ts';
 import { toScaleObject, getScaleFieldPaths, withReplicasFromScale } from './scale.ts';
@@ -37,9 +37,8 @@ export interface ResourceRequest {
   readonly target: ResourcePath;
   readonly query: URLSearchParams;
   readonly accept: string | undefined;
-  readonly contentType: string | undefined;
   readonly userAgent: string | undefined;
-  readonly body: string;
+  readonly body: RequestBody;
   /** Aborts when the client disconnects. */
   readonly signal: AbortSignal;
   /** Adds a `Warning` header to the response. */
@@ -184,20 +183,12 @@ function handleListOrWatch(context: RequestContext): ResourceResponse {
   const { query, target } = call;
   if (served.type.kind === 'Event') validateEventFieldSelector(requestedType.group, query.get('fieldSelector') ?? '');
   if (isTrueQueryValue(query.get('watch'))) {
-    const events = streamWatchEvents({
-      api,
-      served,
-      requestedType,
-      form,
-      query,
-      namespace: target.namespace,
-      signal: call.signal,
-    });
+    const events = streamWatchEvents({ ...context, query, namespace: target.namespace, signal: call.signal });
     return { code: 200, body: {}, events };
   }
   const { limit, continue: continueToken, resourceVersion, isExact } = parseListParameters(query, false);
   const list = api.list(served.type, {
-    ...listOptionsFromQuery(query, target),
+    ...parseSelection(query, target.namespace),
     limit,
     ...(continueToken === undefined ? {} : { continue: continueToken }),
     ...(isExact && resourceVersion !== undefined ? { exactResourceVersion: resourceVersion } : {}),
@@ -231,14 +222,14 @@ function handleReplace(context: RequestContext): ResourceResponse {
 
 function handlePatch(context: RequestContext, ref: ObjectRef): ResourceResponse {
   const { api, served, call } = context;
-  const mediaType = mediaTypeOf(call.contentType);
+  const mediaType = mediaTypeOf(call.body.contentType);
   const isApply = mediaType === 'application/apply-patch+yaml';
   const write = buildWriteOptions(context, 'PatchOptions', isApply);
   if (!isApply) {
-    const change = parsePatchRequest(mediaType, call.body, served);
+    const change = parsePatchRequest(mediaType, call.body.text, served);
     return objectResponse(context, api.patch(served.type, ref, change, write));
   }
-  const config = parseApplyBody(requestBodyOf(call), context.requestedType, write.fieldValidation === 'Strict');
+  const config = parseApplyBody(call.body, context.requestedType, write.fieldValidation === 'Strict');
   const { managedFields, name, namespace } = config.metadata;
   if (managedFields !== undefined) throw badRequestError('metadata.managedFields must be nil');
   if ((name as string | undefined) === undefined || name === '') {
@@ -259,7 +250,7 @@ function handlePatch(context: RequestContext, ref: ObjectRef): ResourceResponse 
 
 async function handleDelete(context: RequestContext, ref: ObjectRef): Promise<ResourceResponse> {
   const { api, served, requestedType } = context;
-  const options = parseDeleteParameters(parseDeleteOptionsBody(requestBodyOf(context.call)), context.call.query);
+  const options = parseDeleteParameters(parseDeleteOptionsBody(context.call.body), context.call.query);
   const before = api.get(served.type, ref);
   if (!options.dryRun) api.delete(served.type, ref, options);
   const remaining = api.find(served.type, ref);
@@ -293,8 +284,8 @@ const KINDS_RETURNED_ON_DELETE = new Set(['Pod', 'Service', 'ServiceAccount', 'P
 
 function handleDeleteCollection(context: RequestContext): ResourceResponse {
   const { api, served, requestedType, call } = context;
-  const options = parseDeleteParameters(parseDeleteOptionsBody(requestBodyOf(call)), call.query);
-  const list = api.list(served.type, listOptionsFromQuery(call.query, call.target));
+  const options = parseDeleteParameters(parseDeleteOptionsBody(call.body), call.query);
+  const list = api.list(served.type, parseSelection(call.query, call.target.namespace));
   // Delete the listed objects. The response shows them as they were before the deletion, as on the real API server.
   if (!options.dryRun) for (const { metadata } of list.items) api.delete(served.type, metadata, options);
   return {
@@ -311,19 +302,13 @@ function handleScale(context: RequestContext, ref: ObjectRef): ResourceResponse 
   const scaleResponse = (object: KubeObject): ResourceResponse => ({ code: 200, body: toScaleObject(object, scaling) });
   if (call.method === 'GET') return scaleResponse(live);
   const write = { ...buildWriteOptions(context, 'UpdateOptions'), subresource: 'scale' } as const;
-  if (call.method === 'PUT') {
-    const desiredScale = parseObjectBody(requestBodyOf(call), SCALE_TYPE, served, () => {}, false);
-    return scaleResponse(
-      api.patch(served.type, ref, (object) => withReplicasFromScale(object, desiredScale, scaling), write),
-    );
-  }
-  if (call.method !== 'PATCH') throw methodNotAllowedError();
-  const change = parsePatchRequest(mediaTypeOf(call.contentType), call.body, served);
-  const desiredScale = (object: KubeObject): JsonObject =>
-    change(toScaleObject(object, scaling) as unknown as KubeObject) as JsonObject;
-  return scaleResponse(
-    api.patch(served.type, ref, (object) => withReplicasFromScale(object, desiredScale(object), scaling), write),
-  );
+  if (call.method !== 'PUT' && call.method !== 'PATCH') throw methodNotAllowedError();
+  const change =
+    call.method === 'PUT'
+      ? () => parseObjectBody(call.body, SCALE_TYPE, served, () => {}, false)
+      : parsePatchRequest(mediaTypeOf(call.body.contentType), call.body.text, served);
+  const scale = recordAt(change(toScaleObject(live, scaling)));
+  return scaleResponse(api.patch(served.type, ref, (object) => withReplicasFromScale(object, scale, scaling), write));
 }
 
 function handleEviction(context: RequestContext, ref: ObjectRef): ResourceResponse {
@@ -354,13 +339,7 @@ function decodeRequestObject(
   { fieldValidation, warn }: SandboxWriteOptions,
 ): KubeObject {
   const reportWarning = fieldValidation === 'Warn' && warn !== undefined ? warn : () => {};
-  const object = parseObjectBody(
-    requestBodyOf(call),
-    requestedType,
-    served,
-    reportWarning,
-    fieldValidation === 'Strict',
-  );
+  const object = parseObjectBody(call.body, requestedType, served, reportWarning, fieldValidation === 'Strict');
   const { namespace } = call.target;
   if (served.type.namespaced) {
     const bodyNamespace = object.metadata.namespace;
@@ -369,10 +348,6 @@ function decodeRequestObject(
     if (namespace !== undefined) object.metadata.namespace = namespace;
   }
   return requestedType === CoreV1EventType ? toEventsV1Event(object) : object;
-}
-
-function requestBodyOf({ body, contentType }: ResourceRequest): RequestBody {
-  return { text: body, contentType };
 }
 
 function buildWriteOptions(
@@ -393,16 +368,4 @@ function buildWriteOptions(
 function managerFromUserAgent(userAgent: string | undefined): string {
   const [name = ''] = (userAgent ?? '').split('/');
   return name === '' ? 'unknown' : name;
-}
-
-function listOptionsFromQuery(query: URLSearchParams, { namespace }: ResourcePath): ListOptions {
-  const selectorOption = (name: 'labelSelector' | 'fieldSelector'): object => {
-    const value = query.get(name);
-    return value === null || value === '' ? {} : { [name]: value };
-  };
-  return {
-    ...(namespace === undefined ? {} : { namespace }),
-    ...selectorOption('labelSelector'),
-    ...selectorOption('fieldSelector'),
-  };
 }

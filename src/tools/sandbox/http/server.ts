@@ -1,4 +1,5 @@
-import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import { once } from 'node:events';
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { Writable } from 'node:stream';
 import type { AddressInfo } from 'node:net';
 import { validateLoopbackHeaders } from '../../../kube/loopback.ts';
@@ -43,7 +44,7 @@ export async function startSandboxHttpServer({ world, port = 0 }: SandboxHttpOpt
   // Use a long keep-alive timeout, so that the client closes idle connections first. If the server closes a connection
   // first, a request in flight can be lost.
   server.keepAliveTimeout = 90_000;
-  await listen(server, port);
+  await once(server.listen(port, '127.0.0.1'), 'listening');
   const { port: boundPort } = server.address() as AddressInfo;
   return {
     url: `http://127.0.0.1:${boundPort}`,
@@ -117,30 +118,19 @@ async function serveResource(
 ): Promise<void> {
   const disconnected = new AbortController();
   response.once('close', () => disconnected.abort());
-  const warnings: string[] = [];
-  const body = isReadRequest(request) ? undefined : await readRequestBody(request);
+  const body = isReadRequest(request) ? { contentType: undefined, text: '' } : await readRequestBody(request);
   const call: ResourceRequest = {
     method: request.method ?? 'GET',
     target,
     query,
     accept: request.headers.accept,
-    contentType: body?.contentType,
     userAgent: request.headers['user-agent'],
-    body: body?.text ?? '',
+    body,
     signal: disconnected.signal,
-    warn: (warning) => void warnings.push(warning),
+    warn: (warning) => void response.appendHeader('Warning', `299 - ${JSON.stringify(warning)}`),
   };
-  try {
-    const reply = await handleWithApiFaults(world.api, world.faults, call, () =>
-      handleResourceRequest(world.api, call),
-    );
-    addWarningHeaders(response, warnings);
-    await sendResponse(response, reply);
-  } catch (error) {
-    // Add the Warning headers before rethrowing, so that the error response includes them.
-    if (!response.headersSent) addWarningHeaders(response, warnings);
-    throw error;
-  }
+  const handle = () => handleResourceRequest(world.api, call);
+  await sendResponse(response, await handleWithApiFaults(world.api, world.faults, call, handle));
 }
 
 async function sendResponse(response: ServerResponse, reply: ResourceResponse): Promise<void> {
@@ -162,10 +152,6 @@ export async function streamEvents(response: Writable, events: AsyncIterable<unk
   response.end();
 }
 
-function addWarningHeaders(response: ServerResponse, warnings: readonly string[]): void {
-  for (const warning of warnings) response.appendHeader('Warning', `299 - ${JSON.stringify(warning)}`);
-}
-
 function sendError(response: ServerResponse, error: unknown): void {
   if (response.headersSent) {
     response.destroy();
@@ -181,13 +167,6 @@ function sendJson(response: ServerResponse, code: number, body: object, contentT
 
 function sendText(response: ServerResponse, code: number, body: string): void {
   response.writeHead(code, { 'content-type': 'text/plain; charset=utf-8' }).end(body);
-}
-
-function listen(server: Server, port: number): Promise<void> {
-  return new Promise((resolve, reject) => {
-    server.once('error', reject);
-    server.listen(port, '127.0.0.1', () => resolve());
-  });
 }
 
 const HEALTH_PATHS = new Set(['/healthz', '/livez', '/readyz']);

@@ -9,20 +9,11 @@ const STATUS_REASONS: Readonly<Partial<Record<ApiErrorReason, string>>> = {
 
 /** Converts an error to an HTTP status code and a metav1.Status body. Unknown errors become a 500. */
 export function errorToStatusResponse(error: unknown): { readonly code: number; readonly body: JsonObject } {
-  const apiError =
-    error instanceof ApiError
-      ? error
-      : new StatusError(
-          'ServerError',
-          `Internal error occurred: ${error instanceof Error ? error.message : String(error)}`,
-          500,
-        );
+  const message = `Internal error occurred: ${error instanceof Error ? error.message : String(error)}`;
+  const apiError = error instanceof ApiError ? error : new StatusError('ServerError', message, 500);
   const code = apiError.code === 0 ? 500 : apiError.code;
-  const details = apiError instanceof StatusError ? apiError.details : undefined;
-  const reason =
-    (apiError instanceof StatusError ? apiError.statusReason : undefined) ??
-    STATUS_REASONS[apiError.reason] ??
-    apiError.reason;
+  const { details, statusReason } = apiError instanceof StatusError ? apiError : {};
+  const reason = statusReason ?? STATUS_REASONS[apiError.reason] ?? apiError.reason;
   return {
     code,
     body: {

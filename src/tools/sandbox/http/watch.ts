@@ -6,7 +6,7 @@ import type { ServedResourceType } from '../store/registry.ts';
 import { parseListSelectors } from '../store/selector.ts';
 import { CoreV1EventType, toCoreV1Event } from './events.ts';
 import type { ResponseFormat } from './negotiation.ts';
-import { type ListParameters, parseListParameters } from './options.ts';
+import { type ListParameters, parseListParameters, parseSelection } from './options.ts';
 import { formatObjectResponse } from './response-format.ts';
 import { errorToStatusResponse } from './status.ts';
 
@@ -30,20 +30,13 @@ export interface WatchRequestOptions {
 export function streamWatchEvents(options: WatchRequestOptions): AsyncGenerator<object, void> {
   const { served, query } = options;
   const parameters = parseListParameters(query, true);
-  parseListSelectors(served.type.kind, {
-    ...selectorOption(query, 'labelSelector'),
-    ...selectorOption(query, 'fieldSelector'),
-  });
+  parseListSelectors(served.type.kind, parseSelection(query, options.namespace));
   return generateEvents(options, parameters);
 }
 
 async function* generateEvents(options: WatchRequestOptions, parameters: ListParameters): AsyncGenerator<object, void> {
   const { api, served, requestedType, form, query, namespace, signal } = options;
-  const selection = {
-    ...(namespace === undefined ? {} : { namespace }),
-    ...selectorOption(query, 'labelSelector'),
-    ...selectorOption(query, 'fieldSelector'),
-  };
+  const selection = parseSelection(query, namespace);
   const allowsBookmarks = query.get('allowWatchBookmarks') === 'true';
   let isFirst = true;
   const formatEvent = (event: WatchEvent): object => {
@@ -89,9 +82,4 @@ function bookmarkEvent(
   const metadata = { resourceVersion, ...(annotations === undefined ? {} : { annotations }) };
   const object = { kind: type.kind, apiVersion: apiVersionOf(type), metadata, ...emptyObject } as KubeObject | object;
   return { type: 'BOOKMARK', object };
-}
-
-function selectorOption(query: URLSearchParams, name: 'labelSelector' | 'fieldSelector'): Record<string, string> {
-  const value = query.get(name);
-  return value === null || value === '' ? {} : { [name]: value };
 }

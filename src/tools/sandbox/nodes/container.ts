@@ -1,14 +1,14 @@
 import type { KubeObject } from '../../../kube/object.ts';
-import { formatTimestamp } from '../api/deletion.ts';
 import type { JsonObject } from '../json.ts';
 import type { PodBehavior } from './behavior.ts';
 import type { LoadedCertificate } from './certificates.ts';
+import { toKubernetesTime } from '../../../kube/time.ts';
 
 /** The result of a container that has exited. */
 interface ContainerExit {
   readonly exitCode: number;
   readonly reason: string;
-  readonly message?: string;
+  readonly message: string | undefined;
   readonly startedAt: number;
   readonly finishedAt: number;
 }
@@ -61,13 +61,7 @@ export function exitContainer(container: SimulatedContainer, now: number, exitCo
     exitCode !== 0 && container.spec['terminationMessagePolicy'] === 'FallbackToLogsOnError' ? log : undefined;
   const message = terminationMessage ?? (fromLog === undefined ? undefined : logTail(fromLog));
   const reason = exitCode === 0 ? 'Completed' : outOfMemory === true ? 'OOMKilled' : 'Error';
-  container.exit = {
-    exitCode,
-    reason,
-    startedAt: container.startedAt,
-    finishedAt: now,
-    ...(message === undefined ? {} : { message }),
-  };
+  container.exit = { exitCode, reason, message, startedAt: container.startedAt, finishedAt: now };
   container.state = 'terminated';
   container.ready = false;
   container.nextTransitionAt = undefined;
@@ -115,7 +109,7 @@ export function buildContainerStatus(container: SimulatedContainer, pod: KubeObj
 }
 
 function buildContainerState(container: SimulatedContainer, containerID: string): JsonObject {
-  if (container.state === 'running') return { running: { startedAt: formatTimestamp(container.startedAt) } };
+  if (container.state === 'running') return { running: { startedAt: toKubernetesTime(container.startedAt) } };
   if (container.state === 'terminated' && container.exit !== undefined)
     return { terminated: terminatedState(container.exit, containerID) };
   return { waiting: { reason: container.reason, ...(container.message === '' ? {} : { message: container.message }) } };
@@ -126,8 +120,8 @@ function terminatedState(exit: ContainerExit, containerID: string): JsonObject {
     exitCode: exit.exitCode,
     reason: exit.reason,
     ...(exit.message === undefined ? {} : { message: exit.message }),
-    startedAt: formatTimestamp(exit.startedAt),
-    finishedAt: formatTimestamp(exit.finishedAt),
+    startedAt: toKubernetesTime(exit.startedAt),
+    finishedAt: toKubernetesTime(exit.finishedAt),
     containerID,
   };
 }

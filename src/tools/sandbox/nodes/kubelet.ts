@@ -2,9 +2,9 @@ import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import type { SandboxApi } from '../api/api.ts';
 import { SimulatedController, type RequeueHandle, enqueueObject, objectRefFromKey } from '../controllers/controller.ts';
 import { recordWarningEvent } from '../controllers/events.ts';
-import { isPodFinished, isPodReady, isSidecar, isTerminating } from '../controllers/pods.ts';
+import { isPodFinished, isPodReady, isSidecar, isTerminating, hasNodeChanged } from '../controllers/pods.ts';
 import { isJsonEqual, recordAt, recordsAt } from '../json.ts';
-import { objectStoreKey } from '../store/store.ts';
+import { objectStoreKey, type StoreEvent } from '../store/store.ts';
 import { behaviorFromAnnotations } from './annotations.ts';
 import { type PodBehavior, hasReadinessOrStartupProbe, runsToCompletion } from './behavior.ts';
 import {
@@ -61,7 +61,7 @@ export class Kubelet {
   readonly #overrides: BehaviorOverride[] = [];
   /** The unreachable nodes. The kubelet skips the Pods on these nodes, so the Pod status does not change. */
   readonly #unreachableNodes = new Set<string>();
-  readonly #controller: SimulatedController;
+  readonly controller: SimulatedController;
   #allocatedIpCount = 0;
 
   constructor(api: SandboxApi, delay: DelaySampler, behavior: BehaviorResolver = behaviorFromAnnotations) {
@@ -71,7 +71,7 @@ export class Kubelet {
     const blockedPodsInNamespace = ({ object }: { object: KubeObject }): string[] =>
       [...this.#blockedPods].filter((key) => key.startsWith(`${object.metadata.namespace}/`));
     const delayMs = (): number => delay('kubelet');
-    this.#controller = new SimulatedController({ api, delayMs, reconcile: (key, queue) => this.#reconcile(key, queue) })
+    this.controller = new SimulatedController({ api, delayMs, reconcile: (key, queue) => this.#reconcile(key, queue) })
       .on(Builtin.Pod, (event) => (isBindingOrDeletion(event) ? enqueueObject(event) : []))
       .on(Builtin.Secret, (event) => {
         if (isMemberCountSecret(event.object)) this.#refreshBehaviors();
@@ -106,8 +106,8 @@ export class Kubelet {
     return () => {
       this.#unreachableNodes.delete(node);
       this.#reloadCertificates();
-      for (const key of this.#pods.keys()) this.#controller.add(key);
-      for (const pod of this.#api.store.list(Builtin.Pod)) this.#controller.add(objectStoreKey(pod));
+      for (const key of this.#pods.keys()) this.controller.add(key);
+      for (const pod of this.#api.store.list(Builtin.Pod)) this.controller.add(objectStoreKey(pod));
     };
   }
 
@@ -150,15 +150,6 @@ export class Kubelet {
     this.#allocatedIpCount = allocatedIpCount;
   }
 
-  /** Pauses the simulated kubelet, so that it updates no Pods. Returns a function that resumes it. */
-  pause(): () => void {
-    return this.#controller.pause();
-  }
-
-  stop(): void {
-    this.#controller.stop();
-  }
-
   #readCertificates(pod: KubeObject, { spec }: SimulatedContainer): LoadedCertificate[] {
     const { namespace = '' } = pod.metadata;
     return readMountedCertificates(pod, spec, (name) => this.#api.find(Builtin.Secret, { namespace, name }));
@@ -179,7 +170,7 @@ export class Kubelet {
         else if (!isJsonEqual(reloaded, container.certificates)) {
           const ordinal = Number(/-(\d)$/.exec(key)?.[1] ?? 0);
           container.exitsAt ??= this.#api.clock.now() + reloadTimeoutMs * (ordinal + 1);
-          this.#controller.add(key);
+          this.controller.add(key);
         }
       }
     }
@@ -222,9 +213,7 @@ export class Kubelet {
       this.#advance(pod, simulated, now);
     }
     this.#writeStatus(pod, simulated, now);
-    const transitionTimes = [...simulated.init, ...simulated.main].flatMap((container) =>
-      upcomingTransitionTimes(container),
-    );
+    const transitionTimes = [...simulated.init, ...simulated.main].flatMap(upcomingTransitionTimes);
     if (problem === undefined && transitionTimes.length > 0)
       queue.addAfter(key, Math.max(0, Math.min(...transitionTimes) - now));
   }
@@ -333,27 +322,15 @@ export class Kubelet {
         : now + (readyAfterMs ?? (hasReadinessOrStartupProbe(pod) ? this.#delay('ready') : 0));
     if (neverReady === true) {
       container.ready = false;
-      if (hasReadinessOrStartupProbe(pod))
-        recordWarningEvent(
-          this.#api,
-          pod,
-          'Unhealthy',
-          'Readiness probe failed: simulated failure (sandbox fault)',
-          'kubelet',
-        );
+      const note = 'Readiness probe failed: simulated failure (sandbox fault)';
+      if (hasReadinessOrStartupProbe(pod)) recordWarningEvent(this.#api, pod, 'Unhealthy', note, 'kubelet');
     }
     if (hang === true) container.exitsAt = undefined;
     else if (crash === true || evicted === true) container.exitsAt = now + (runMs ?? this.#delay('crash'));
     else if (runMs !== undefined) container.exitsAt = now + runMs;
     else container.exitsAt = runsToCompletion(pod) ? now + this.#delay('run') : undefined;
-    if (
-      crash === true &&
-      container.readyAt !== undefined &&
-      container.exitsAt !== undefined &&
-      container.readyAt >= container.exitsAt
-    ) {
+    if (crash === true && (container.readyAt ?? Infinity) >= (container.exitsAt ?? Infinity))
       container.readyAt = undefined;
-    }
   }
 
   #backOff(pod: KubeObject, container: SimulatedContainer, now: number): void {
@@ -394,7 +371,7 @@ export class Kubelet {
       ...buildPodStatus(pod, simulated.init, simulated.main, now, simulated),
       ...(isEvicted ? EVICTED_STATUS : {}),
     };
-    this.#api.update(Builtin.Pod, pod.metadata, (live) => ({ ...live, status }), { subresource: 'status' });
+    this.#api.setStatus(Builtin.Pod, pod.metadata, status);
   }
 
   /**
@@ -418,7 +395,7 @@ export class Kubelet {
           container.nextTransitionAt = now + this.#delay('pull');
         }
       }
-      this.#controller.add(key);
+      this.controller.add(key);
     }
   }
 }
@@ -433,9 +410,9 @@ const EVICTED_STATUS = {
  * Returns true if a Pod was just bound to a node or marked for deletion. Status updates are ignored because the kubelet
  * writes them.
  */
-function isBindingOrDeletion({ object, previous }: { object: KubeObject; previous?: KubeObject }): boolean {
-  const hasNodeChanged = recordAt(object, 'spec')['nodeName'] !== recordAt(previous, 'spec')['nodeName'];
-  return hasNodeChanged || object.metadata.deletionTimestamp !== previous?.metadata.deletionTimestamp;
+function isBindingOrDeletion(event: StoreEvent): boolean {
+  const { object, previous } = event;
+  return hasNodeChanged(event) || object.metadata.deletionTimestamp !== previous?.metadata.deletionTimestamp;
 }
 
 function shouldRestart(pod: KubeObject, container: SimulatedContainer): boolean {

@@ -1,10 +1,10 @@
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import type { SandboxApi } from '../api/api.ts';
-import { formatTimestamp } from '../api/deletion.ts';
 import { recordWarningEvent } from '../controllers/events.ts';
 import { isPodFinished, upsertCondition } from '../controllers/pods.ts';
 import { type JsonObject, recordAt, recordsAt } from '../json.ts';
 import { markNodeReady } from './nodes.ts';
+import { toKubernetesTime } from '../../../kube/time.ts';
 
 /**
  * Marks a node as unreachable and its Pods as not ready, like the node lifecycle controller. The returned function
@@ -55,13 +55,13 @@ export function unfinishedPodsOnNode(api: SandboxApi, node: string): KubeObject[
 function setConditions(api: SandboxApi, name: string, next: (type: unknown) => JsonObject | undefined): void {
   const node = api.find(Builtin.Node, { name });
   if (node === undefined) return;
-  const lastTransitionTime = formatTimestamp(api.clock.now());
+  const lastTransitionTime = toKubernetesTime(api.clock.now());
   const conditions = recordsAt(node, 'status', 'conditions').map((old) => {
     const changed = next(old['type']);
     return changed === undefined ? old : { ...old, ...changed, lastTransitionTime };
   });
   const status = { ...recordAt(node, 'status'), conditions };
-  api.update(Builtin.Node, { name }, (live) => ({ ...live, status }), { subresource: 'status' });
+  api.setStatus(Builtin.Node, { name }, status);
 }
 
 function setTaints(api: SandboxApi, name: string, taints: readonly JsonObject[], shouldBePresent: boolean): void {
@@ -74,11 +74,11 @@ function setTaints(api: SandboxApi, name: string, taints: readonly JsonObject[],
   });
 }
 
-function setPodCondition(api: SandboxApi, pod: KubeObject, condition: JsonObject): void {
-  const next = { ...condition, lastTransitionTime: formatTimestamp(api.clock.now()) };
+export function setPodCondition(api: SandboxApi, pod: KubeObject, condition: JsonObject): void {
+  const next = { ...condition, lastTransitionTime: toKubernetesTime(api.clock.now()) };
   const status = {
     ...recordAt(pod, 'status'),
     conditions: upsertCondition(recordsAt(pod, 'status', 'conditions'), next),
   };
-  api.update(Builtin.Pod, pod.metadata, (live) => ({ ...live, status }), { subresource: 'status' });
+  api.setStatus(Builtin.Pod, pod.metadata, status);
 }

@@ -1,9 +1,9 @@
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import type { SandboxApi } from '../api/api.ts';
-import { formatTimestamp } from '../api/deletion.ts';
 import { SimulatedController, enqueueObject, objectRefFromKey } from '../controllers/controller.ts';
 import { isJsonEqual, type JsonObject, recordAt, recordsAt } from '../json.ts';
 import { matchesLabelSelector } from '../store/selector.ts';
+import { toKubernetesTime } from '../../../kube/time.ts';
 
 /** The definition of a node in the simulated cluster. */
 export interface SimulatedNode {
@@ -134,7 +134,7 @@ export function getNodeAddress(node: KubeObject | undefined): string {
 
 /** Writes the node status that a healthy kubelet reports after it starts. */
 export function markNodeReady(api: SandboxApi, node: KubeObject, address = getNodeAddress(node)): void {
-  const now = formatTimestamp(api.clock.now());
+  const now = toKubernetesTime(api.clock.now());
   const condition = (type: string, status: string, reason: string, message: string): JsonObject => ({
     type,
     status,
@@ -160,7 +160,7 @@ export function markNodeReady(api: SandboxApi, node: KubeObject, address = getNo
     daemonEndpoints: { kubeletEndpoint: { Port: 0 } },
     nodeInfo: NODE_INFO,
   };
-  api.update(Builtin.Node, node.metadata, (live) => ({ ...live, status }), { subresource: 'status' });
+  api.setStatus(Builtin.Node, node.metadata, status);
 }
 
 const NODE_INFO = {

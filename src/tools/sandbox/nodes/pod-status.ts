@@ -1,8 +1,8 @@
 import type { KubeObject } from '../../../kube/object.ts';
-import { formatTimestamp } from '../api/deletion.ts';
 import { isSidecar, upsertCondition } from '../controllers/pods.ts';
 import { type JsonObject, recordAt, recordsAt } from '../json.ts';
 import { type SimulatedContainer, buildContainerStatus } from './container.ts';
+import { toKubernetesTime } from '../../../kube/time.ts';
 
 /** Builds a Pod's status from the state of its containers, as the kubelet does. */
 export function buildPodStatus(
@@ -30,7 +30,7 @@ export function buildPodStatus(
       status,
       ...(isTrue ? {} : reason),
       lastProbeTime: null,
-      lastTransitionTime: formatTimestamp(now),
+      lastTransitionTime: toKubernetesTime(now),
     };
     conditions = upsertCondition(conditions, condition);
   };
@@ -51,7 +51,7 @@ export function buildPodStatus(
     phase,
     conditions,
     hostIP,
-    startTime: old['startTime'] ?? formatTimestamp(now),
+    startTime: old['startTime'] ?? toKubernetesTime(now),
     ...(hasStarted ? { podIP: ip, podIPs: [{ ip }] } : {}),
     ...(initStatuses.length === 0 ? {} : { initContainerStatuses: initStatuses }),
     containerStatuses: main.filter(({ spec }) => !isSidecar(spec)).map(toStatus),

@@ -23,15 +23,15 @@ export function findContainerConfigError(api: SandboxApi, pod: KubeObject, conta
   const { namespace = '' } = pod.metadata;
   for (const source of recordsAt(container, 'envFrom')) {
     const problem =
-      findMissingObjectError(api, Builtin.Secret, namespace, source['secretRef']) ??
-      findMissingObjectError(api, Builtin.ConfigMap, namespace, source['configMapRef']);
+      findReferenceError(api, Builtin.Secret, namespace, source['secretRef']) ??
+      findReferenceError(api, Builtin.ConfigMap, namespace, source['configMapRef']);
     if (problem !== undefined) return problem;
   }
   for (const variable of recordsAt(container, 'env')) {
     const source = recordAt(variable, 'valueFrom');
     const problem =
-      findMissingKeyError(api, Builtin.Secret, namespace, source['secretKeyRef']) ??
-      findMissingKeyError(api, Builtin.ConfigMap, namespace, source['configMapKeyRef']);
+      findReferenceError(api, Builtin.Secret, namespace, source['secretKeyRef']) ??
+      findReferenceError(api, Builtin.ConfigMap, namespace, source['configMapKeyRef']);
     if (problem !== undefined) return problem;
   }
   return findSubPathError(api, pod, container);
@@ -56,34 +56,19 @@ function findVolumeSourceError(
   return `${prefix}: ${String(missing['key'])}`;
 }
 
-function findMissingObjectError(
+/** Checks a reference to a whole object, or to one of its keys. */
+function findReferenceError(
   api: SandboxApi,
   type: ResourceType,
   namespace: string,
   source: unknown,
 ): string | undefined {
   if (!isRecord(source) || source['optional'] === true) return undefined;
-  const name = String(source['name']);
-  return api.find(type, { namespace, name }) === undefined
-    ? `${type.kind.toLowerCase()} "${name}" not found`
-    : undefined;
-}
-
-function findMissingKeyError(
-  api: SandboxApi,
-  type: ResourceType,
-  namespace: string,
-  source: unknown,
-): string | undefined {
-  if (!isRecord(source) || source['optional'] === true) return undefined;
-  const problem = findMissingObjectError(api, type, namespace, source);
-  if (problem !== undefined) return problem;
-  const name = String(source['name']);
-  const key = String(source['key']);
-  const referenced = api.find(type, { namespace, name });
-  return referenced !== undefined && hasKey(referenced, key)
-    ? undefined
-    : `couldn't find key ${key} in ${type.kind} ${namespace}/${name}`;
+  const { name, key } = source;
+  const referenced = api.find(type, { namespace, name: String(name) });
+  if (referenced === undefined) return `${type.kind.toLowerCase()} "${name}" not found`;
+  if (key === undefined || hasKey(referenced, String(key))) return undefined;
+  return `couldn't find key ${key} in ${type.kind} ${namespace}/${name}`;
 }
 
 /**

@@ -1,7 +1,7 @@
 import { isRecord } from '../json.ts';
 import { notEmulatedError } from '../status-errors.ts';
-import { isGoInt64 } from './go-format.ts';
-import type { SchemaNode } from './schema-node.ts';
+import { isGoInt64, goTypeOf } from './go-format.ts';
+import { type SchemaNode, parseSchemaNode } from './schema-node.ts';
 
 /** The CEL type of a value, derived from its schema. */
 export type CelType =
@@ -90,43 +90,11 @@ export function describeCelTypeMismatch(value: unknown, { kind }: CelType): stri
   }
 }
 
-function goTypeOf(value: unknown): string {
-  if (typeof value === 'number') return isGoInt64(value) ? 'int64' : 'float64';
-  if (typeof value === 'boolean') return 'bool';
-  if (typeof value === 'string') return 'string';
-  return Array.isArray(value) ? '[]interface {}' : 'map[string]interface {}';
-}
-
-const STRING_NODE: SchemaNode = {
-  types: ['string'],
-  nullable: false,
-  default: undefined,
-  properties: new Map(),
-  values: undefined,
-  items: undefined,
-  required: [],
-  preservesUnknownFields: false,
-  listType: 'atomic',
-  listKeys: [],
-  bounds: {},
-  enum: [],
-  pattern: undefined,
-  format: '',
-  rules: [],
-  hasUniqueLists: false,
-  hasRules: false,
-  isClosed: true,
-};
-
 /** The metadata fields that a rule on the root object can read. */
-const METADATA_NODE: SchemaNode = {
-  ...STRING_NODE,
-  types: ['object'],
-  properties: new Map([
-    ['name', STRING_NODE],
-    ['generateName', STRING_NODE],
-  ]),
-};
+const METADATA_NODE = parseSchemaNode(
+  { type: 'object', properties: { name: { type: 'string' }, generateName: { type: 'string' } } },
+  'metadata',
+);
 
 /** Field names that must be escaped in CEL. */
 const RESERVED_WORDS = new Set(

@@ -1,4 +1,4 @@
-import { isRecord, type JsonObject } from '../json.ts';
+import { isRecord, type JsonObject, isJsonEqual } from '../json.ts';
 import { childSchemaNode } from './decoding.ts';
 import { formatGoNumber, quoteGoString } from './go-format.ts';
 import type { SchemaNode } from './schema-node.ts';
@@ -33,7 +33,7 @@ export function isUnchangedForRatcheting(value: unknown, old: unknown, node: Sch
   if (value === null || old === null) return value === old;
   if (Array.isArray(value) || Array.isArray(old)) {
     if (!Array.isArray(value) || !Array.isArray(old) || value.length !== old.length) return false;
-    if (node.listType !== 'map' || node.items === undefined) return isDeepEqual(value, old);
+    if (node.listType !== 'map' || node.items === undefined) return isJsonEqual(value, old);
     const { items } = node;
     return value.every((item) => isUnchangedForRatcheting(item, correlateOldListItem(old, item, node), items));
   }
@@ -49,17 +49,6 @@ export function isUnchangedForRatcheting(value: unknown, old: unknown, node: Sch
     );
   }
   return value === old;
-}
-
-function isDeepEqual(a: unknown, b: unknown): boolean {
-  if (a === b) return true;
-  if (Array.isArray(a))
-    return Array.isArray(b) && a.length === b.length && a.every((item, i) => isDeepEqual(item, b[i]));
-  if (!isRecord(a) || !isRecord(b) || Array.isArray(b)) return false;
-  const keys = Object.keys(a);
-  return (
-    keys.length === Object.keys(b).length && keys.every((key) => Object.hasOwn(b, key) && isDeepEqual(a[key], b[key]))
-  );
 }
 
 function listMapKey(item: unknown, { listKeys }: SchemaNode): string | undefined {

@@ -15,6 +15,7 @@ import {
 import { evaluateCelRules } from './rules.ts';
 import { validateScaleReplicas } from './scaling.ts';
 import { validateStructuralSchema } from './structure.ts';
+import { withStatus } from '../api/identity.ts';
 
 /**
  * How unknown fields are handled: `Strict` rejects them, `Warn` drops them with a warning, and `Ignore` drops them
@@ -146,12 +147,6 @@ function keepWritableFields(
 ): KubeObject {
   if (subresource === 'status' && old !== undefined) return withStatus(old, object['status']);
   return hasStatus ? withStatus(object, old?.['status']) : object;
-}
-
-function withStatus(object: KubeObject, status: unknown): KubeObject {
-  if (object['status'] === status) return object;
-  const { status: _, ...rest } = object;
-  return status === undefined ? rest : { ...rest, status };
 }
 
 function collectValidationErrors(

@@ -1,5 +1,5 @@
 import { isRecord, type JsonObject } from '../json.ts';
-import type { SchemaNode } from './schema-node.ts';
+import { type SchemaNode, parseSchemaNode } from './schema-node.ts';
 
 /**
  * Decodes a value like the API server. It removes unknown fields and disallowed nulls, and then applies defaults. It
@@ -15,13 +15,13 @@ export function pruneAndApplyDefaults(
   unknownFields: string[],
   keepsNulls = false,
 ): unknown {
-  const pruned = prune(value, old, node, '', keepsNulls ? { unknownFields, keepsNulls } : { unknownFields });
+  const pruned = prune(value, old, node, '', { unknownFields, keepsNulls });
   return applyDefaults(pruned, old, node);
 }
 
 interface PruneContext {
   readonly unknownFields: string[];
-  readonly keepsNulls?: true;
+  readonly keepsNulls: boolean;
 }
 
 /** Root fields that every object has, regardless of its schema. */
@@ -50,7 +50,7 @@ function prune(value: unknown, old: unknown, node: SchemaNode, path: string, con
       continue;
     }
     const kept = prune(item, getOwnProperty(before, key), inner, fieldPath, context);
-    if (isDisallowedNull(kept, inner) && inner.default === undefined && context.keepsNulls !== true) draft.delete(key);
+    if (isDisallowedNull(kept, inner) && inner.default === undefined && !context.keepsNulls) draft.delete(key);
     else if (kept !== item) draft.set(key, kept);
   }
   return draft.result;
@@ -136,23 +136,4 @@ class CopyOnWriteRecord {
 }
 
 /** A schema with no fields. Pruning uses it for the items of an array that the schema does not expect. */
-const EMPTY_NODE: SchemaNode = {
-  types: [],
-  nullable: false,
-  default: undefined,
-  properties: new Map(),
-  values: undefined,
-  items: undefined,
-  required: [],
-  preservesUnknownFields: false,
-  listType: 'atomic',
-  listKeys: [],
-  bounds: {},
-  enum: [],
-  pattern: undefined,
-  format: '',
-  rules: [],
-  hasUniqueLists: false,
-  hasRules: false,
-  isClosed: true,
-};
+const EMPTY_NODE = parseSchemaNode({ type: 'object' }, '');

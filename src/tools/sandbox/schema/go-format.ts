@@ -48,6 +48,14 @@ export function isGoInt64(value: number): boolean {
   return Number.isInteger(value) && value >= -(2 ** 63) && value < 2 ** 63;
 }
 
+/** Returns the Go type of a decoded JSON value. */
+export function goTypeOf(value: unknown): string {
+  if (typeof value === 'number') return isGoInt64(value) ? 'int64' : 'float64';
+  if (typeof value === 'boolean') return 'bool';
+  if (typeof value === 'string') return 'string';
+  return Array.isArray(value) ? '[]interface {}' : 'map[string]interface {}';
+}
+
 /** Serializes like Go's `encoding/json`, with sorted keys and escaped HTML characters. */
 export function stringifyGoJson(value: unknown): string {
   if (Array.isArray(value)) return `[${value.map(stringifyGoJson).join(',')}]`;

@@ -9,9 +9,9 @@ import { type FieldError, invalidValueError } from './field-error.ts';
 export function validateMetadataOnCreate(metadata: KubeObject['metadata']): FieldError[] {
   const { name, generateName } = metadata as KubeObject['metadata'] & { generateName?: string };
   return [
-    ...(generateName === undefined || generateName === ''
-      ? []
-      : checkGenerateName(generateName.replace(/-$/, 'a'), generateName)),
+    ...(generateName ? subdomainErrors(generateName.replace(/-$/, 'a')) : []).map((problem) =>
+      invalidValueError('metadata.generateName', generateName, problem),
+    ),
     ...subdomainErrors(name).map((problem) => invalidValueError('metadata.name', name, problem)),
     ...checkCommon(metadata),
     ...checkFinalizers(metadata),
@@ -24,16 +24,11 @@ export function validateMetadataOnCreate(metadata: KubeObject['metadata']): Fiel
  */
 export function validateBuiltInMetadata(metadata: KubeObject['metadata'], old?: KubeObject['metadata']): FieldError[] {
   if (metadata === old) return [];
+  const detail = 'name is neither a standard finalizer name nor is it fully qualified';
   const finalizers = (metadata.finalizers ?? []).flatMap((text, i) =>
     text.includes('/') || STANDARD_FINALIZERS.has(text)
       ? []
-      : [
-          invalidValueError(
-            `metadata.finalizers[${i}]`,
-            text,
-            'name is neither a standard finalizer name nor is it fully qualified',
-          ),
-        ],
+      : invalidValueError(`metadata.finalizers[${i}]`, text, detail),
   );
   const common = checkCommon(metadata);
   if (old === undefined) {
@@ -86,10 +81,6 @@ export function finalizerWarnings(current: readonly string[] = [], previous: rea
 }
 
 const STANDARD_FINALIZERS = new Set(['orphan', 'foregroundDeletion', 'kubernetes']);
-
-function checkGenerateName(name: string, reportedValue: string): FieldError[] {
-  return subdomainErrors(name).map((problem) => invalidValueError('metadata.generateName', reportedValue, problem));
-}
 
 function checkCommon({ labels = {}, annotations = {}, ownerReferences = [] }: KubeObject['metadata']): FieldError[] {
   const toFieldErrors = (field: string, value: string, problems: readonly string[]): FieldError[] =>

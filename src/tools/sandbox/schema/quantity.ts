@@ -1,4 +1,5 @@
 import { notEmulatedError } from '../status-errors.ts';
+import { decimalExponents, binaryExponents } from '../../../kube/quantity.ts';
 
 /**
  * Parses a Kubernetes quantity into units of 1e-9, exactly like the API server. Smaller fractions round up, and
@@ -33,13 +34,13 @@ export function canonicalQuantity(text: string): string {
   if (text.endsWith('i') && value % 1000n === 0n && value >= 1_024_000n) {
     const bytes = value / 1000n;
     const [suffix = '', power = 0] =
-      [...BINARY_SUFFIXES].findLast(([, bits]) => bytes % (1n << BigInt(bits)) === 0n) ?? [];
+      Object.entries(binaryExponents).findLast(([, bits]) => bytes % (1n << BigInt(bits)) === 0n) ?? [];
     return `${bytes >> BigInt(power)}${suffix}`;
   }
   let exponent = -3;
   for (; value % 1000n === 0n; value /= 1000n) exponent += 3;
   if (/[eE][+-]?[0-9]+$/.test(text)) return exponent === 0 ? `${value}` : `${value}e${exponent}`;
-  return `${value}${[...DECIMAL_SUFFIXES].find(([, power]) => power === exponent)?.[0] ?? ''}`;
+  return `${value}${Object.entries(decimalExponents).find(([, power]) => power === exponent)?.[0] ?? ''}`;
 }
 
 /** The API server's error message for an invalid quantity. */
@@ -50,31 +51,11 @@ const FORMAT_ERROR: QuantityParseError = {
 };
 const SUFFIX_ERROR: QuantityParseError = { message: "unable to parse quantity's suffix" };
 const MAX_BINARY_NANO_UNITS = (2n ** 63n - 1n) * 10n ** 9n;
-const DECIMAL_SUFFIXES = new Map([
-  ['n', -9],
-  ['u', -6],
-  ['m', -3],
-  ['', 0],
-  ['k', 3],
-  ['M', 6],
-  ['G', 9],
-  ['T', 12],
-  ['P', 15],
-  ['E', 18],
-]);
-const BINARY_SUFFIXES = new Map([
-  ['Ki', 10],
-  ['Mi', 20],
-  ['Gi', 30],
-  ['Ti', 40],
-  ['Pi', 50],
-  ['Ei', 60],
-]);
 
 function scaleOf(suffix: string): { ten: number } | { two: number } | undefined {
-  const ten = DECIMAL_SUFFIXES.get(suffix);
+  const ten = decimalExponents[suffix];
   if (ten !== undefined) return { ten };
-  const two = BINARY_SUFFIXES.get(suffix);
+  const two = binaryExponents[suffix];
   if (two !== undefined) return { two };
   const exponent = /^[eE]([+-]?[0-9]+)$/.exec(suffix)?.[1];
   if (exponent === undefined) return undefined;

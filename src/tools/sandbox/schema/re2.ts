@@ -1,18 +1,11 @@
 import { notEmulatedError } from '../status-errors.ts';
+import { memoizeRecent } from '../../../kube/memoize.ts';
 
 /**
  * Translates a Go (RE2) regular expression into an equivalent JavaScript one. Throws `Unsupported` for syntax that the
  * two engines could interpret differently.
  */
-export function compileGoRegExp(source: string): RegExp {
-  const cached = cache.get(source);
-  if (cached !== undefined) return cached;
-  const regExp = translate(source);
-  cache.set(source, regExp);
-  return regExp;
-}
-
-const cache = new Map<string, RegExp>();
+export const compileGoRegExp = memoizeRecent(2000, translate);
 
 function translate(source: string): RegExp {
   const throwUnsupported = (feature: string): never => {

@@ -1,5 +1,6 @@
 import { isRecord, type JsonObject, recordAt } from '../json.ts';
 import { type FieldError, invalidValueError } from './field-error.ts';
+import { goTypeOf } from './go-format.ts';
 
 /** The paths of a custom resource's desired (`spec`) and current (`status`) replica counts. */
 export interface CrdScalePaths {
@@ -36,15 +37,6 @@ const MAX_REPLICAS = 2 ** 31 - 1;
 
 function accessorError(path: string, value: unknown, expectedType: string): FieldError {
   const formatted = Array.isArray(value) ? `[${value.join(' ')}]` : String(value);
-  return invalidValueError(
-    path,
-    0,
-    `${path} accessor error: ${formatted} is of the type ${goType(value)}, expected ${expectedType}`,
-  );
-}
-
-function goType(value: unknown): string {
-  if (Array.isArray(value)) return '[]interface {}';
-  if (isRecord(value)) return 'map[string]interface {}';
-  return typeof value === 'number' ? 'float64' : typeof value === 'boolean' ? 'bool' : typeof value;
+  const detail = `${path} accessor error: ${formatted} is of the type ${goTypeOf(value)}, expected ${expectedType}`;
+  return invalidValueError(path, 0, detail);
 }

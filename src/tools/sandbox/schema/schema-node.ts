@@ -153,7 +153,8 @@ function formatOf(schema: JsonObject, types: readonly SchemaType[], path: string
 }
 
 function checkList(node: SchemaNode, path: string): void {
-  if (hasListTypeOnNonArray(node)) throw notEmulatedError(`x-kubernetes-list-type on a non-array field at ${path}`);
+  if (node.listType !== 'atomic' && node.types[0] !== 'array')
+    throw notEmulatedError(`x-kubernetes-list-type on a non-array field at ${path}`);
   if (!['atomic', 'set', 'map'].includes(node.listType))
     throw notEmulatedError(`x-kubernetes-list-type ${node.listType} at ${path}`);
   if (node.listType !== 'map') return;
@@ -163,10 +164,6 @@ function checkList(node: SchemaNode, path: string): void {
   };
   if (node.listKeys.length === 0 || !node.listKeys.every(hasKey))
     throw notEmulatedError(`optional list keys at ${path}`);
-}
-
-function hasListTypeOnNonArray(node: SchemaNode): boolean {
-  return node.listType !== 'atomic' && node.types[0] !== 'array';
 }
 
 const TYPES = new Set<string>(['object', 'array', 'string', 'integer', 'number', 'boolean'] satisfies SchemaType[]);

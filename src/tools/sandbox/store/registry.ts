@@ -38,8 +38,6 @@ export interface ServedResourceType {
 /** The served resource types: the built-in types and those that CustomResourceDefinitions add. */
 export class ResourceTypeRegistry {
   readonly #served = new Map<string, ServedResourceType>();
-  /** Cache for `find`. It is cleared when a type changes. */
-  #byType = new WeakMap<ResourceType, ServedResourceType>();
 
   constructor() {
     for (const type of Object.values<ResourceType>(Builtin)) {
@@ -60,13 +58,10 @@ export class ResourceTypeRegistry {
 
   /** Returns the registry entry of a resource type. Throws `NotFound` if the type is not served. */
   find(type: ResourceType): ServedResourceType {
-    const cached = this.#byType.get(type);
-    if (cached !== undefined) return cached;
     const served = this.#served.get(qualifiedResourceName(type));
     if (served === undefined || served.type.version !== type.version) {
       throw resourceNotServedError();
     }
-    this.#byType.set(type, served);
     return served;
   }
 
@@ -80,12 +75,10 @@ export class ResourceTypeRegistry {
    * objects like the real API server.
    */
   setBuiltInShapes(shapes: ReadonlyMap<ResourceType, BuiltInTypeShape>): void {
-    this.#byType = new WeakMap();
     for (const [type, shape] of shapes) {
       const served = this.find(type);
       this.#served.set(qualifiedResourceName(type), { ...served, shape });
     }
-    this.#byType = new WeakMap();
   }
 
   /** Resolves the `apiVersion` and `kind` of an owner reference to a type. */
@@ -98,7 +91,6 @@ export class ResourceTypeRegistry {
   }
 
   register(definition: KubeObject): void {
-    this.#byType = new WeakMap();
     const type = resourceTypeFromCrd(definition);
     const version = recordsAt(definition, 'spec', 'versions')[0];
     const existing = this.#served.get(qualifiedResourceName(type));
@@ -120,7 +112,6 @@ export class ResourceTypeRegistry {
   }
 
   unregister(definition: KubeObject): void {
-    this.#byType = new WeakMap();
     this.#served.delete(qualifiedResourceName(resourceTypeFromCrd(definition)));
   }
 }

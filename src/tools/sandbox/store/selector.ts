@@ -1,6 +1,7 @@
 import type { KubeObject } from '../../../kube/object.ts';
 import { badRequestError } from '../status-errors.ts';
-import { getSelectableFieldValue, isSelectableField } from './field-labels.ts';
+import { findFieldReader } from './field-labels.ts';
+import { matchesTerm } from '../../../kube/node-selector-terms.ts';
 
 export type ObjectPredicate = (object: KubeObject) => boolean;
 type Labels = Readonly<Record<string, string>>;
@@ -24,17 +25,11 @@ export function parseListSelectors(
 export function matchesLabelSelector(object: KubeObject, selector: unknown): boolean {
   const { matchLabels, matchExpressions } = (selector ?? {}) as {
     matchLabels?: Labels;
-    matchExpressions?: readonly { key: string; operator: string; values?: readonly string[] }[];
+    matchExpressions?: Parameters<typeof matchesTerm>[0];
   };
   const labels = object.metadata.labels ?? NO_LABELS;
   for (const key in matchLabels) if (labels[key] !== matchLabels[key]) return false;
-  return (matchExpressions ?? []).every(({ key, operator, values = [] }) => {
-    const value = labels[key];
-    if (operator === 'Exists') return value !== undefined;
-    if (operator === 'DoesNotExist') return value === undefined;
-    const isListed = value !== undefined && values.includes(value);
-    return operator === 'In' ? isListed : !isListed;
-  });
+  return matchesTerm(matchExpressions ?? [], labels);
 }
 
 const NO_LABELS: Labels = {};
@@ -120,13 +115,9 @@ function parseFieldSelector(kind: string, text: string): ObjectPredicate[] {
   return splitTerms(text).map((term) => {
     const [, field, operator, value] = /^([\w.]+)(==|=|!=)(.*)$/.exec(term) ?? [];
     if (field === undefined) throw badRequestError(`invalid selector: '${text}'; can't understand '${term}'`);
-    const equals = operator !== '!=';
-    if (field !== 'metadata.name' && field !== 'metadata.namespace') {
-      if (!isSelectableField(kind, field)) throw badRequestError(unknownFieldMessage(kind, field));
-      return (object) => (getSelectableFieldValue(object, field) === value) === equals;
-    }
-    const part = field === 'metadata.name' ? 'name' : 'namespace';
-    return (object) => ((object.metadata[part] ?? '') === value) === equals;
+    const read = findFieldReader(kind, field);
+    if (read === undefined) throw badRequestError(unknownFieldMessage(kind, field));
+    return (object) => (read(object) === value) === (operator !== '!=');
   });
 }
 

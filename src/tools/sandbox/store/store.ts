@@ -41,11 +41,6 @@ export class ObjectStore {
   #compactedVersion = 0;
   readonly #history: StoreEvent[] = [];
   readonly #tables = new Map<string, Table>();
-  /**
-   * Maps a `ResourceType` object directly to its entry in `#tables`. Without this cache, every call builds the resource
-   * name, and that cost showed up in CPU profiles.
-   */
-  readonly #tablesByType = new WeakMap<ResourceType, Table>();
   readonly #globalListeners = new Set<(event: StoreEvent) => void>();
   readonly #restoreListeners = new Set<() => void>();
   readonly #byUid = new Map<string, KubeObject>();
@@ -148,12 +143,10 @@ export class ObjectStore {
     if (previous === undefined) table.sortedKeys = undefined;
     else this.#unindex(table, previous);
     this.#index(table, resource, stored);
-    const version = this.#version;
+    const event = { version: this.#version, resource, object: stored };
     this.#publish(
       table,
-      previous === undefined
-        ? { version, type: 'ADDED', resource, object: stored }
-        : { version, type: 'MODIFIED', resource, object: stored, previous },
+      previous === undefined ? { ...event, type: 'ADDED' } : { ...event, type: 'MODIFIED', previous },
     );
     return stored;
   }
@@ -244,16 +237,13 @@ export class ObjectStore {
   }
 
   #table(resource: ResourceType): Table {
-    const cached = this.#tablesByType.get(resource);
-    if (cached !== undefined) return cached;
-    const name = qualifiedResourceName(resource);
-    let table = this.#tables.get(name);
-    if (table === undefined) {
-      table = { resource, objects: new Map(), sortedKeys: undefined, uncontrolled: new Map(), listeners: new Set() };
-      this.#tables.set(name, table);
-    }
-    this.#tablesByType.set(resource, table);
-    return table;
+    return this.#tables.getOrInsertComputed(qualifiedResourceName(resource), () => ({
+      resource,
+      objects: new Map(),
+      sortedKeys: undefined,
+      uncontrolled: new Map(),
+      listeners: new Set(),
+    }));
   }
 
   #index(table: Table, resource: ResourceType, object: KubeObject): void {

@@ -61,10 +61,7 @@ export function parseDeleteOptionsBody({ contentType, text }: RequestBody): Json
   checkMediaType(contentType);
   let options: JsonObject;
   try {
-    options =
-      mediaTypeOf(contentType) === 'application/yaml'
-        ? parseYamlObject(text)
-        : parseJsonObjectWithGoErrors(text, GO_TYPE_META_STRUCT);
+    options = parseByMediaType(contentType, text);
   } catch (error) {
     throw badRequestError(`couldn't get version/kind; json parse error: ${messageOf(error)}`);
   }
@@ -82,9 +79,7 @@ const GO_TYPE_META_STRUCT = `struct { APIVersion string "json:\\"apiVersion,omit
 function parseBodyRecord({ contentType, text }: RequestBody, { kind }: ResourceType): JsonObject {
   checkMediaType(contentType);
   try {
-    return mediaTypeOf(contentType) === 'application/yaml'
-      ? parseYamlObject(text)
-      : parseJsonObjectWithGoErrors(text, GO_TYPE_META_STRUCT);
+    return parseByMediaType(contentType, text);
   } catch (error) {
     const detail = `couldn't get version/kind; json parse error: ${messageOf(error)} (${excerpt(text)})`;
     throw badRequestError(`the object provided is unrecognized (must be of type ${kind}): ${detail}`);
@@ -121,7 +116,8 @@ function checkCustomType(value: JsonObject, requestedType: ResourceType, text: s
   throw invalidFieldsError({ ...requestedType, kind }, metadata?.name ?? '', [{ field: 'kind', message }]);
 }
 
-function parseYamlObject(text: string): JsonObject {
+function parseByMediaType(contentType: string | undefined, text: string): JsonObject {
+  if (mediaTypeOf(contentType) !== 'application/yaml') return parseJsonObjectWithGoErrors(text, GO_TYPE_META_STRUCT);
   const value = parseYaml(text, { maxAliasCount: 100 }) as unknown;
   if (value === null) return {};
   if (!isRecord(value)) throw new SyntaxError('the body is not an object');

@@ -1,7 +1,7 @@
-import { formatTimestamp } from '../../api/deletion.ts';
 import type { JsonObject } from '../../json.ts';
 import { badRequestError } from '../../status-errors.ts';
 import { PROTOBUF_FIELDS } from './protobuf-fields.ts';
+import { toKubernetesTime } from '../../../../kube/time.ts';
 
 export const PROTOBUF_MEDIA_TYPE = 'application/vnd.kubernetes.protobuf';
 
@@ -102,7 +102,7 @@ function decodeValue(type: string, wireValue: WireValue): unknown {
 function decodeTime(bytes: Buffer, hasMicroseconds: boolean): string | null {
   const { 1: seconds, 2: nanos = 0n } = Object.fromEntries(readWireFields(bytes)) as Record<number, bigint>;
   if (seconds === undefined) return null;
-  const text = formatTimestamp(Number(seconds) * 1000);
+  const text = toKubernetesTime(Number(seconds) * 1000);
   return hasMicroseconds ? text.replace('Z', `.${String(nanos / 1000n).padStart(6, '0')}Z`) : text;
 }
 

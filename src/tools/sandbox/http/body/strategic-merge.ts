@@ -1,5 +1,5 @@
 import { mergeTopologyOfField, type MergeTopology } from '../../apply/topology.ts';
-import { isRecord, type JsonObject } from '../../json.ts';
+import { isRecord, type JsonObject, recordsAt } from '../../json.ts';
 import { badRequestError, notEmulatedError } from '../../status-errors.ts';
 
 /**
@@ -39,7 +39,7 @@ function mergeRecord(live: JsonObject, patch: JsonObject, topology: MergeTopolog
     if (key.startsWith('$')) throw notEmulatedError(`the strategic merge patch directive ${key}`);
     const inner = mergeTopologyOfField(topology, key);
     if (value === null) delete merged[key];
-    else if (Array.isArray(value)) merged[key] = mergeList(merged[key], value, inner);
+    else if (Array.isArray(value)) merged[key] = mergeList(recordsAt(merged, key), value, inner);
     else if (isRecord(value)) merged[key] = mergeRecord(isRecord(merged[key]) ? merged[key] : {}, value, inner);
     else merged[key] = value;
   }
@@ -47,26 +47,25 @@ function mergeRecord(live: JsonObject, patch: JsonObject, topology: MergeTopolog
     if (!key.startsWith('$setElementOrder/')) continue;
     const field = key.slice(key.indexOf('/') + 1);
     if (Array.isArray(merged[field]) && Array.isArray(order))
-      merged[field] = orderMergedList(merged[field], order, listAt(live, field), mergeTopologyOfField(topology, field));
+      merged[field] = orderMergedList(
+        merged[field],
+        order,
+        recordsAt(live, field),
+        mergeTopologyOfField(topology, field),
+      );
   }
   return merged;
 }
 
-function mergeList(live: unknown, patch: readonly unknown[], topology: MergeTopology): unknown[] {
-  const liveItems: readonly unknown[] = Array.isArray(live) ? live : [];
+function mergeList(live: readonly unknown[], patch: readonly unknown[], topology: MergeTopology): unknown[] {
   if (topology.set === true)
-    return orderMergedList(
-      [...liveItems, ...patch.filter((item) => !liveItems.includes(item))],
-      patch,
-      liveItems,
-      topology,
-    );
+    return orderMergedList([...live, ...patch.filter((item) => !live.includes(item))], patch, live, topology);
   const key = mergeKeyOf(topology);
   if (key === undefined) return [...patch];
   if (patch.some((item) => isRecord(item) && item['$patch'] === 'replace')) {
     return patch.filter((item) => !(isRecord(item) && item['$patch'] === 'replace'));
   }
-  const merged = [...liveItems];
+  const merged = [...live];
   for (const item of patch) {
     if (!isRecord(item)) throw badRequestError('items of a list with a merge key must be objects');
     const index = merged.findIndex((other) => isRecord(other) && other[key] === item[key]);
@@ -78,12 +77,7 @@ function mergeList(live: unknown, patch: readonly unknown[], topology: MergeTopo
       merged[index] = mergeRecord(merged[index] as JsonObject, item, topology.items ?? {});
     }
   }
-  return orderMergedList(merged, patch, liveItems, topology);
-}
-
-function listAt(record: JsonObject, field: string): readonly unknown[] {
-  const list = record[field];
-  return Array.isArray(list) ? list : [];
+  return orderMergedList(merged, patch, live, topology);
 }
 
 /**

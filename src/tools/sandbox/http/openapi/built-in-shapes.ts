@@ -13,46 +13,42 @@ import {
  */
 export async function loadBuiltInShapes(types: readonly ResourceType[]): Promise<Map<ResourceType, BuiltInTypeShape>> {
   const models = await loadKubernetesClientModels();
-  const shapeCache = new Map<string, BuiltInTypeShape>();
+  const library: ShapeLibrary = { models, structs: new Map() };
   const shapes = new Map<ResourceType, BuiltInTypeShape>();
   for (const type of types) {
     const model = findClientModelName(type, models);
-    if (model !== undefined) shapes.set(type, structShape(model, models, shapeCache));
+    if (model !== undefined) shapes.set(type, structShape(model, library));
   }
   return shapes;
 }
 
-function structShape(
-  model: string,
-  models: KubernetesClientModels,
-  shapeCache: Map<string, BuiltInTypeShape>,
-): BuiltInTypeShape {
-  const cached = shapeCache.get(model);
+interface ShapeLibrary {
+  readonly models: KubernetesClientModels;
+  readonly structs: Map<string, BuiltInTypeShape>;
+}
+
+function structShape(model: string, library: ShapeLibrary): BuiltInTypeShape {
+  const cached = library.structs.get(model);
   if (cached !== undefined) return cached;
   const properties = new Map<string, BuiltInTypeShape>();
   const shape: BuiltInTypeShape = { ...EMPTY, name: goTypeName(model), types: ['object'], properties, zeroValue: {} };
   // Cache the shape before its fields are resolved, because some types are recursive.
-  shapeCache.set(model, shape);
-  for (const { baseName, type, format } of models.get(model)?.getAttributeTypeMap() ?? []) {
+  library.structs.set(model, shape);
+  for (const { baseName, type, format } of library.models.get(model)?.getAttributeTypeMap() ?? []) {
     const isAny = QUANTITY_FIELD_NAMES.has(baseName) || UNTYPED_FIELDS.has(baseName);
-    properties.set(baseName, isAny ? untypedShape(type) : fieldShape(type, format, models, shapeCache));
+    properties.set(baseName, isAny ? untypedShape(type) : fieldShape(type, format, library));
   }
   return shape;
 }
 
-function fieldShape(
-  type: string,
-  format: string,
-  models: KubernetesClientModels,
-  shapeCache: Map<string, BuiltInTypeShape>,
-): BuiltInTypeShape {
+function fieldShape(type: string, format: string, library: ShapeLibrary): BuiltInTypeShape {
   const list = /^Array<(.*)>$/.exec(type)?.[1];
   if (list !== undefined) {
-    const items = fieldShape(list, format, models, shapeCache);
+    const items = fieldShape(list, format, library);
     return { ...EMPTY, name: `[]${items.name}`, types: ['array'], items, zeroValue: null };
   }
   const values = /^\{ \[key: string\]: (.*); \}$/.exec(type)?.[1];
-  if (values !== undefined) return mapShape(fieldShape(values, format, models, shapeCache));
+  if (values !== undefined) return mapShape(fieldShape(values, format, library));
   switch (type) {
     case 'string':
       return format === 'byte' ? BYTES : { ...EMPTY, name: 'string', types: ['string'], zeroValue: '' };
@@ -63,7 +59,7 @@ function fieldShape(
         ? { ...EMPTY, name: format, types: ['integer'], zeroValue: 0 }
         : { ...EMPTY, name: 'float64', types: ['number'], zeroValue: 0 };
     default:
-      return models.has(type) && !UNTYPED_MODELS.has(type) ? structShape(type, models, shapeCache) : ANY;
+      return library.models.has(type) && !UNTYPED_MODELS.has(type) ? structShape(type, library) : ANY;
   }
 }
 

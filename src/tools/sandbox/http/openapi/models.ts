@@ -9,16 +9,10 @@ interface Model {
   getAttributeTypeMap(): readonly { baseName: string; type: string; format: string }[];
 }
 
-let modelsPromise: Promise<KubernetesClientModels> | undefined;
-
 // Loads the model classes of `@kubernetes/client-node` on first use. The library is large, and only processes that
 // serve HTTP need it. `npm start` replaces its index module with a subset that has no models.
-export function loadKubernetesClientModels(): Promise<KubernetesClientModels> {
-  modelsPromise ??= import('@kubernetes/client-node/dist/gen/models/all.js').then(extractModels);
-  return modelsPromise;
-}
-
-function extractModels(library: object): KubernetesClientModels {
+export async function loadKubernetesClientModels(): Promise<KubernetesClientModels> {
+  const library: object = await import('@kubernetes/client-node/dist/gen/models/all.js');
   const isModel = (entry: [string, unknown]): entry is [string, Model] =>
     typeof entry[1] === 'function' && 'getAttributeTypeMap' in entry[1];
   return new Map(Object.entries(library).filter(isModel));

@@ -45,27 +45,14 @@ function schemaNameOf({ group, version, kind }: ResourceType): string {
 function toPublishedSchema(schema: unknown): OpenApiSchema {
   if (!isRecord(schema)) return {};
   const { properties, items, additionalProperties, ...rest } = schema;
-  const isEmbedded = schema['x-kubernetes-embedded-resource'] === true;
-  const fields = isRecord(properties) || isEmbedded ? { properties: publishedProperties(properties, isEmbedded) } : {};
+  const fields = Object.entries(recordAt(properties)).map(([name, field]) => [name, toPublishedSchema(field)]);
   return {
     ...rest,
-    ...(isEmbedded ? { required: [...new Set([...asStringArray(rest['required']), 'kind', 'apiVersion'])] } : {}),
     ...(schema['x-kubernetes-int-or-string'] === true && rest['anyOf'] === undefined ? INT_OR_STRING : {}),
-    ...fields,
+    ...(isRecord(properties) ? { properties: Object.fromEntries(fields) } : {}),
     ...(items === undefined ? {} : { items: toPublishedSchema(items) }),
     ...(isRecord(additionalProperties) ? { additionalProperties: toPublishedSchema(additionalProperties) } : {}),
-    ...(typeof additionalProperties === 'boolean' ? { additionalProperties } : {}),
   };
 }
 
 const INT_OR_STRING = { anyOf: [{ type: 'integer' }, { type: 'string' }] };
-
-function publishedProperties(properties: unknown, isEmbedded: boolean): OpenApiSchema {
-  const fields: OpenApiSchema = {};
-  for (const [name, field] of Object.entries(recordAt(properties))) fields[name] = toPublishedSchema(field);
-  return isEmbedded ? { ...fields, ...TYPE_META_PROPERTIES, metadata: OBJECT_META_SCHEMA } : fields;
-}
-
-function asStringArray(value: unknown): string[] {
-  return Array.isArray(value) ? (value as string[]) : [];
-}

@@ -16,7 +16,7 @@ const FIELD = /^\.?((?:[^.[\\]|\\.)+)/;
 const QUOTED = /^\[(?:'([^']*)'|"([^"]*)")\]/;
 const INDEX = /^\[(-?\d+)\]/;
 const WILDCARD = /^(?:\[\*\]|\.\*)/;
-const FILTER = /^\[\?\(\s*@((?:[^()'"=!<>\s]|\\.)+)\s*(?:(==|!=|<=|>=|<|>)\s*("[^"]*"|'[^']*'|[^\s()]+)\s*)?\)\]/;
+const FILTER = /^\[\?\(\s*@((?:[^()'"=!<>\s]|\\.)+)\s*(?:(==|!=)\s*("[^"]*"|'[^']*'|[^\s()]+)\s*)?\)\]/;
 
 function parseSteps(path: string): Step[] | undefined {
   const steps: Step[] = [];
@@ -68,7 +68,7 @@ function filterStep(path: string, operator: string | undefined, literal = ''): S
   const matchesFilter = (item: unknown): boolean => {
     if (!isRecord(item)) return false;
     const value = read(item);
-    return value !== undefined && (operator === undefined || compare(value, operator, expected));
+    return value !== undefined && (operator === undefined || (value === expected) === (operator === '=='));
   };
   return (value) => childrenOf(value).filter(matchesFilter);
 }
@@ -77,14 +77,4 @@ function parseLiteral(text: string): unknown {
   if (text === 'true' || text === 'false') return text === 'true';
   const quoted = /^(["'])(.*)\1$/.exec(text);
   return quoted === null ? Number(text) : quoted[2];
-}
-
-function compare(value: unknown, operator: string, expected: unknown): boolean {
-  if (operator === '!=') return value !== expected;
-  if (operator === '==') return value === expected;
-  if (typeof value !== typeof expected || (typeof value !== 'number' && typeof value !== 'string')) return false;
-  const other = expected as typeof value;
-  if (operator === '<') return value < other;
-  if (operator === '<=') return value <= other;
-  return operator === '>' ? value > other : value >= other;
 }

@@ -1,98 +1,72 @@
 import type { KubeObject } from '../../../../kube/object.ts';
-import { recordAt, recordsAt } from '../../json.ts';
+import { recordAt, recordsAt, valueAt } from '../../json.ts';
 import {
   AGE_COLUMN,
-  formatObjectAge,
   tableColumn,
-  numberOrZero,
   formatLabelsCell,
   NAME_COLUMN,
   NONE_CELL,
   type TablePrintersByKind,
   stringOrEmpty,
   wideTableColumn,
+  textAt,
+  numberAt,
 } from './table-printer.ts';
 
 export const NETWORK_PRINTERS: TablePrintersByKind = {
   Node: {
     columns: [
       NAME_COLUMN,
-      tableColumn('Status'),
-      tableColumn('Roles'),
+      tableColumn('Status', nodeStatusText),
+      tableColumn('Roles', rolesOf),
       AGE_COLUMN,
-      tableColumn('Version'),
-      wideTableColumn('Internal-IP'),
-      wideTableColumn('External-IP'),
-      wideTableColumn('OS-Image'),
-      wideTableColumn('Kernel-Version'),
-      wideTableColumn('Container-Runtime'),
+      tableColumn('Version', textAt('status.nodeInfo.kubeletVersion')),
+      wideTableColumn('Internal-IP', (node) => addressOf(node, 'InternalIP')),
+      wideTableColumn('External-IP', (node) => addressOf(node, 'ExternalIP')),
+      wideTableColumn('OS-Image', textAt('status.nodeInfo.osImage')),
+      wideTableColumn('Kernel-Version', textAt('status.nodeInfo.kernelVersion')),
+      wideTableColumn('Container-Runtime', textAt('status.nodeInfo.containerRuntimeVersion')),
     ],
-    cells: (node, now) => {
-      const info = recordAt(node, 'status', 'nodeInfo');
-      const addressCells = [addressOf(node, 'InternalIP'), addressOf(node, 'ExternalIP')];
-      const systemCells = ['osImage', 'kernelVersion', 'containerRuntimeVersion'].map((key) =>
-        stringOrEmpty(info[key]),
-      );
-      return [
-        node.metadata.name,
-        nodeStatusText(node),
-        rolesOf(node),
-        formatObjectAge(node, now),
-        stringOrEmpty(info['kubeletVersion']),
-        ...addressCells,
-        ...systemCells,
-      ];
-    },
   },
   EndpointSlice: {
-    columns: [NAME_COLUMN, tableColumn('AddressType'), tableColumn('Ports'), tableColumn('Endpoints'), AGE_COLUMN],
-    cells: (slice, now) => {
-      const ports = formatTruncatedList(
-        recordsAt(slice, 'ports').map(({ port }) => String(numberOrZero(port))),
-        '<unset>',
-      );
-      const addresses = formatTruncatedList(
-        recordsAt(slice, 'endpoints').flatMap((endpoint) => endpoint['addresses'] as string[]),
-        '<unset>',
-      );
-      return [slice.metadata.name, stringOrEmpty(slice['addressType']), ports, addresses, formatObjectAge(slice, now)];
-    },
+    columns: [
+      NAME_COLUMN,
+      tableColumn('AddressType', textAt('addressType')),
+      tableColumn('Ports', (slice) => formatTruncatedList(recordsAt(slice, 'ports').map(numberAt('port')))),
+      tableColumn('Endpoints', (slice) =>
+        formatTruncatedList(recordsAt(slice, 'endpoints').flatMap(({ addresses }) => addresses)),
+      ),
+      AGE_COLUMN,
+    ],
   },
   Ingress: {
     columns: [
       NAME_COLUMN,
-      tableColumn('Class'),
-      tableColumn('Hosts'),
-      tableColumn('Address'),
-      tableColumn('Ports'),
+      tableColumn('Class', textAt('spec.ingressClassName', NONE_CELL)),
+      tableColumn('Hosts', ingressHosts),
+      tableColumn('Address', ingressAddresses),
+      tableColumn('Ports', (ingress) => (valueAt(ingress, 'spec.tls') === undefined ? '80' : '80, 443')),
       AGE_COLUMN,
     ],
-    cells: (ingress, now) => {
-      const { ingressClassName = NONE_CELL, tls } = recordAt(ingress, 'spec');
-      const hosts = recordsAt(ingress, 'spec', 'rules').flatMap(({ host }) =>
-        host === undefined ? [] : [stringOrEmpty(host)],
-      );
-      const loadBalancerIngress = recordsAt(ingress, 'status', 'loadBalancer', 'ingress');
-      const addresses = loadBalancerIngress.map(({ ip, hostname }) => stringOrEmpty(ip ?? hostname)).join();
-      const ports = tls === undefined ? '80' : '80, 443';
-      return [
-        ingress.metadata.name,
-        ingressClassName,
-        formatTruncatedList(hosts, '*'),
-        addresses,
-        ports,
-        formatObjectAge(ingress, now),
-      ];
-    },
   },
   NetworkPolicy: {
-    columns: [NAME_COLUMN, tableColumn('Pod-Selector'), AGE_COLUMN],
-    cells: (policy, now) => {
-      const { matchLabels } = recordAt(policy, 'spec', 'podSelector');
-      return [policy.metadata.name, formatLabelsCell(matchLabels), formatObjectAge(policy, now)];
-    },
+    columns: [
+      NAME_COLUMN,
+      tableColumn('Pod-Selector', (policy) => formatLabelsCell(recordAt(policy, 'spec', 'podSelector', 'matchLabels'))),
+      AGE_COLUMN,
+    ],
   },
 };
+
+function ingressHosts(ingress: KubeObject): string {
+  const hosts = recordsAt(ingress, 'spec', 'rules').flatMap(({ host }) => host ?? []);
+  return formatTruncatedList(hosts, '*');
+}
+
+function ingressAddresses(ingress: KubeObject): string {
+  const entries = recordsAt(ingress, 'status', 'loadBalancer', 'ingress');
+  return entries.map(({ ip, hostname }) => ip ?? hostname).join();
+}
 
 function nodeStatusText(node: KubeObject): string {
   const ready = recordsAt(node, 'status', 'conditions').find(({ type }) => type === 'Ready');
@@ -113,7 +87,7 @@ function addressOf(node: KubeObject, type: string): string {
 }
 
 /** Formats the first three items, followed by the number of remaining items. */
-function formatTruncatedList(list: readonly string[], emptyText: string): string {
+function formatTruncatedList(list: readonly unknown[], emptyText = '<unset>'): string {
   if (list.length === 0) return emptyText;
   const rest = list.length > 3 ? ` + ${list.length - 3} more...` : '';
   return list.slice(0, 3).join() + rest;

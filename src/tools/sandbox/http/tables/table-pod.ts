@@ -1,10 +1,9 @@
 import type { KubeObject } from '../../../../kube/object.ts';
-import { isSidecar } from '../../controllers/pods.ts';
+import { isSidecar, hasCondition, isTerminating, isPodFinished } from '../../controllers/pods.ts';
 import { isRecord, type JsonObject, recordAt, recordsAt } from '../../json.ts';
 import { formatTimestampAge } from './duration.ts';
 import {
   AGE_COLUMN,
-  formatObjectAge,
   tableColumn,
   numberOrZero,
   NAME_COLUMN,
@@ -12,42 +11,35 @@ import {
   type TablePrinter,
   stringOrEmpty,
   wideTableColumn,
+  textAt,
 } from './table-printer.ts';
 
 export const POD_PRINTER: TablePrinter = {
   columns: [
     NAME_COLUMN,
-    tableColumn('Ready'),
-    tableColumn('Status'),
-    tableColumn('Restarts'),
+    tableColumn('Ready', readyText),
+    tableColumn('Status', (pod) => summarizePod(pod).reason),
+    tableColumn('Restarts', restartsText),
     AGE_COLUMN,
-    wideTableColumn('IP'),
-    wideTableColumn('Node'),
-    wideTableColumn('Nominated Node'),
-    wideTableColumn('Readiness Gates'),
+    wideTableColumn('IP', textAt('status.podIP', NONE_CELL)),
+    wideTableColumn('Node', textAt('spec.nodeName', NONE_CELL)),
+    wideTableColumn('Nominated Node', textAt('status.nominatedNodeName', NONE_CELL)),
+    // The sandbox rejects Pods with readiness gates.
+    wideTableColumn('Readiness Gates', () => NONE_CELL),
   ],
-  cells: podCells,
   conditions: podConditions,
 };
 
-function podCells(pod: KubeObject, now: number): unknown[] {
-  const spec = recordAt(pod, 'spec');
-  const status = recordAt(pod, 'status');
-  const summary = summarizePod(pod);
-  const sidecars = recordsAt(spec, 'initContainers').filter(isSidecar).length;
-  return [
-    pod.metadata.name,
-    `${summary.ready}/${recordsAt(spec, 'containers').length + sidecars}`,
-    summary.reason,
-    summary.restarts > 0 && summary.lastRestart !== ''
-      ? `${summary.restarts} (${formatTimestampAge(summary.lastRestart, now)} ago)`
-      : `${summary.restarts}`,
-    formatObjectAge(pod, now),
-    stringOrEmpty(recordsAt(status, 'podIPs')[0]?.['ip']) || NONE_CELL,
-    stringOrEmpty(spec['nodeName']) || NONE_CELL,
-    stringOrEmpty(status['nominatedNodeName']) || NONE_CELL,
-    gatesText(pod),
-  ];
+function readyText(pod: KubeObject): string {
+  const sidecars = recordsAt(pod, 'spec', 'initContainers').filter(isSidecar);
+  return `${summarizePod(pod).ready}/${recordsAt(pod, 'spec', 'containers').length + sidecars.length}`;
+}
+
+function restartsText(pod: KubeObject, now: number): string {
+  const { restarts, lastRestart } = summarizePod(pod);
+  return restarts > 0 && lastRestart !== ''
+    ? `${restarts} (${formatTimestampAge(lastRestart, now)} ago)`
+    : `${restarts}`;
 }
 
 interface PodSummary {
@@ -66,17 +58,11 @@ const EMPTY_SUMMARY: PodSummary = { reason: '', ready: 0, restarts: 0, lastResta
  */
 function summarizePod(pod: KubeObject): PodSummary {
   const status = recordAt(pod, 'status');
-  const isGated = conditionsOf(pod).some(({ type, reason }) => type === 'PodScheduled' && reason === 'SchedulingGated');
-  const fallbackReason = isGated
-    ? 'SchedulingGated'
-    : stringOrEmpty(status['reason']) || stringOrEmpty(status['phase']);
   const init = summarizeInitContainers(pod);
-  const isInitialized = init.reason === '' || hasCondition(pod, 'Initialized');
+  const isInitialized = init.reason === '' || hasCondition(pod['status'], 'Initialized');
   const summary = isInitialized ? summarizeContainers(pod, init) : init;
-  const reason = summary.reason || fallbackReason;
-  if (pod.metadata.deletionTimestamp === undefined) return { ...summary, reason };
-  if (status['reason'] === 'NodeLost') return { ...summary, reason: 'Unknown' };
-  return isTerminalPhase(pod) ? { ...summary, reason } : { ...summary, reason: 'Terminating' };
+  if (isTerminating(pod) && !isPodFinished(pod)) return { ...summary, reason: 'Terminating' };
+  return { ...summary, reason: summary.reason || stringOrEmpty(status['reason'] || status['phase']) };
 }
 
 interface InitContainerSummary extends PodSummary {
@@ -128,7 +114,7 @@ function summarizeContainers(pod: KubeObject, init: InitContainerSummary): PodSu
     }
   }
   if (summary.reason !== 'Completed' || !isRunning) return summary;
-  return { ...summary, reason: hasCondition(pod, 'Ready') ? 'Running' : 'NotReady' };
+  return { ...summary, reason: hasCondition(pod['status'], 'Ready') ? 'Running' : 'NotReady' };
 }
 
 function addRestarts(summary: PodSummary, container: JsonObject): PodSummary {
@@ -142,24 +128,6 @@ function addRestarts(summary: PodSummary, container: JsonObject): PodSummary {
 
 function exitText({ signal, exitCode }: JsonObject): string {
   return numberOrZero(signal) === 0 ? `ExitCode:${numberOrZero(exitCode)}` : `Signal:${numberOrZero(signal)}`;
-}
-
-function conditionsOf(pod: KubeObject): readonly JsonObject[] {
-  return recordsAt(pod, 'status', 'conditions');
-}
-
-function hasCondition(pod: KubeObject, expectedType: unknown): boolean {
-  return conditionsOf(pod).some(({ type, status }) => type === expectedType && status === 'True');
-}
-
-function gatesText(pod: KubeObject): string {
-  const gates = recordsAt(pod, 'spec', 'readinessGates');
-  if (gates.length === 0) return NONE_CELL;
-  return `${gates.filter(({ conditionType }) => hasCondition(pod, conditionType)).length}/${gates.length}`;
-}
-
-function isTerminalPhase(pod: KubeObject): boolean {
-  return podConditions(pod).length > 0;
 }
 
 /**

@@ -1,15 +1,16 @@
 import type { KubeObject } from '../../../../kube/object.ts';
-import { recordAt } from '../../json.ts';
+import { valueAt } from '../../json.ts';
 import {
   AGE_COLUMN,
-  formatObjectAge,
   tableColumn,
   NAME_COLUMN,
   type TablePrintersByKind,
   stringArrayOrEmpty,
-  stringOrEmpty,
   wideTableColumn,
+  textAt,
 } from './table-printer.ts';
+import { isTerminating } from '../../controllers/pods.ts';
+import { DEFAULT_STORAGE_CLASS_ANNOTATION } from '../../api/admission.ts';
 
 const UNSET = '<unset>';
 
@@ -17,54 +18,27 @@ export const STORAGE_PRINTERS: TablePrintersByKind = {
   PersistentVolumeClaim: {
     columns: [
       NAME_COLUMN,
-      tableColumn('Status'),
-      tableColumn('Volume'),
-      tableColumn('Capacity'),
-      tableColumn('Access Modes'),
-      tableColumn('StorageClass'),
-      tableColumn('VolumeAttributesClass'),
+      tableColumn('Status', (claim) => (isTerminating(claim) ? 'Terminating' : textAt('status.phase')(claim))),
+      tableColumn('Volume', textAt('spec.volumeName')),
+      tableColumn('Capacity', textAt('status.capacity.storage')),
+      tableColumn('Access Modes', formatAccessModes),
+      tableColumn('StorageClass', textAt('spec.storageClassName')),
+      tableColumn('VolumeAttributesClass', textAt('spec.volumeAttributesClassName', UNSET)),
       AGE_COLUMN,
-      wideTableColumn('VolumeMode'),
+      wideTableColumn('VolumeMode', textAt('spec.volumeMode', UNSET)),
     ],
-    cells: pvcCells,
   },
   StorageClass: {
     columns: [
-      NAME_COLUMN,
-      tableColumn('Provisioner'),
-      tableColumn('ReclaimPolicy'),
-      tableColumn('VolumeBindingMode'),
-      tableColumn('AllowVolumeExpansion'),
+      { ...NAME_COLUMN, cell: formatClassName },
+      tableColumn('Provisioner', textAt('provisioner')),
+      tableColumn('ReclaimPolicy', textAt('reclaimPolicy')),
+      tableColumn('VolumeBindingMode', textAt('volumeBindingMode')),
+      tableColumn('AllowVolumeExpansion', ({ allowVolumeExpansion }) => allowVolumeExpansion === true),
       AGE_COLUMN,
-    ],
-    cells: (object, now) => [
-      object.metadata.name + (isDefaultStorageClass(object) ? ' (default)' : ''),
-      stringOrEmpty(object['provisioner']),
-      stringOrEmpty(object['reclaimPolicy'] ?? 'Delete'),
-      stringOrEmpty(object['volumeBindingMode'] ?? 'Immediate'),
-      object['allowVolumeExpansion'] === true,
-      formatObjectAge(object, now),
     ],
   },
 };
-
-function pvcCells(object: KubeObject, now: number): unknown[] {
-  const spec = recordAt(object, 'spec');
-  const status = recordAt(object, 'status');
-  const isBound = stringOrEmpty(spec['volumeName']) !== '';
-  const phase = object.metadata.deletionTimestamp === undefined ? stringOrEmpty(status['phase']) : 'Terminating';
-  return [
-    object.metadata.name,
-    phase,
-    stringOrEmpty(spec['volumeName']),
-    isBound ? stringOrEmpty(recordAt(status, 'capacity')['storage']) || '0' : '',
-    isBound ? formatAccessModes(stringArrayOrEmpty(status['accessModes'])) : '',
-    stringOrEmpty(object.metadata.annotations?.['volume.beta.kubernetes.io/storage-class'] ?? spec['storageClassName']),
-    stringOrEmpty(spec['volumeAttributesClassName']) || UNSET,
-    formatObjectAge(object, now),
-    stringOrEmpty(spec['volumeMode']) || UNSET,
-  ];
-}
 
 const ACCESS_MODES: Readonly<Record<string, string>> = {
   ReadWriteOnce: 'RWO',
@@ -73,15 +47,14 @@ const ACCESS_MODES: Readonly<Record<string, string>> = {
   ReadWriteOncePod: 'RWOP',
 };
 
-function formatAccessModes(modes: readonly string[]): string {
+function formatAccessModes(claim: KubeObject): string {
+  const modes = stringArrayOrEmpty(valueAt(claim, 'status.accessModes'));
   return Object.entries(ACCESS_MODES)
     .filter(([mode]) => modes.includes(mode))
     .map(([, short]) => short)
     .join();
 }
 
-function isDefaultStorageClass({ metadata }: KubeObject): boolean {
-  return ['storageclass.kubernetes.io/is-default-class', 'storageclass.beta.kubernetes.io/is-default-class'].some(
-    (annotation) => metadata.annotations?.[annotation] === 'true',
-  );
+function formatClassName({ metadata: { name, annotations } }: KubeObject): string {
+  return annotations?.[DEFAULT_STORAGE_CLASS_ANNOTATION] === 'true' ? `${name} (default)` : name;
 }

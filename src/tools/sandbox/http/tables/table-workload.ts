@@ -1,9 +1,8 @@
 import type { KubeObject } from '../../../../kube/object.ts';
-import { type JsonObject, recordAt, recordsAt } from '../../json.ts';
+import { type JsonObject, recordAt, recordsAt, valueAt } from '../../json.ts';
 import { formatHumanDuration } from './duration.ts';
 import {
   AGE_COLUMN,
-  formatObjectAge,
   tableColumn,
   numberOrZero,
   NAME_COLUMN,
@@ -12,145 +11,83 @@ import {
   stringArrayOrEmpty,
   stringOrEmpty,
   wideTableColumn,
+  textAt,
+  numberAt,
+  type TableColumn,
+  formatLabelsCell,
 } from './table-printer.ts';
+import { hasCondition, isTerminating } from '../../controllers/pods.ts';
+import { desiredReplicasOf } from '../../controllers/replicas.ts';
 
-const CONTAINER_COLUMNS = [wideTableColumn('Containers'), wideTableColumn('Images')];
+const CONTAINER_COLUMNS = [containerColumn('Containers', 'name'), containerColumn('Images', 'image')];
+const WIDE_COLUMNS = [...CONTAINER_COLUMNS, wideTableColumn('Selector', selectorText)];
+const READY_COLUMN = tableColumn(
+  'Ready',
+  (object) => `${numberAt('status.readyReplicas')(object)}/${desiredReplicasOf(object)}`,
+);
 
 export const WORKLOAD_PRINTERS: TablePrintersByKind = {
   Deployment: {
     columns: [
       NAME_COLUMN,
-      tableColumn('Ready'),
-      tableColumn('Up-to-date'),
-      tableColumn('Available'),
+      READY_COLUMN,
+      tableColumn('Up-to-date', numberAt('status.updatedReplicas')),
+      tableColumn('Available', numberAt('status.availableReplicas')),
       AGE_COLUMN,
-      ...CONTAINER_COLUMNS,
-      wideTableColumn('Selector'),
+      ...WIDE_COLUMNS,
     ],
-    cells: (object, now) => {
-      const { readyReplicas, updatedReplicas, availableReplicas } = recordAt(object, 'status');
-      const ready = `${numberOrZero(readyReplicas)}/${desiredReplicas(object)}`;
-      const statusCells = [
-        ready,
-        numberOrZero(updatedReplicas),
-        numberOrZero(availableReplicas),
-        formatObjectAge(object, now),
-      ];
-      return [object.metadata.name, ...statusCells, ...containerCells(object), selectorText(object)];
-    },
   },
-  StatefulSet: {
-    columns: [NAME_COLUMN, tableColumn('Ready'), AGE_COLUMN, ...CONTAINER_COLUMNS],
-    cells: (object, now) => {
-      const ready = `${numberOrZero(recordAt(object, 'status')['readyReplicas'])}/${desiredReplicas(object)}`;
-      return [object.metadata.name, ready, formatObjectAge(object, now), ...containerCells(object)];
-    },
-  },
+  StatefulSet: { columns: [NAME_COLUMN, READY_COLUMN, AGE_COLUMN, ...CONTAINER_COLUMNS] },
   ReplicaSet: {
     columns: [
       NAME_COLUMN,
-      tableColumn('Desired', 'integer'),
-      tableColumn('Current', 'integer'),
-      tableColumn('Ready', 'integer'),
+      tableColumn('Desired', desiredReplicasOf, 'integer'),
+      tableColumn('Current', numberAt('status.replicas'), 'integer'),
+      tableColumn('Ready', numberAt('status.readyReplicas'), 'integer'),
       AGE_COLUMN,
-      ...CONTAINER_COLUMNS,
-      wideTableColumn('Selector'),
+      ...WIDE_COLUMNS,
     ],
-    cells: (object, now) => {
-      const { replicas, readyReplicas } = recordAt(object, 'status');
-      const statusCells = [
-        desiredReplicas(object),
-        numberOrZero(replicas),
-        numberOrZero(readyReplicas),
-        formatObjectAge(object, now),
-      ];
-      return [object.metadata.name, ...statusCells, ...containerCells(object), selectorText(object)];
-    },
   },
   DaemonSet: {
     columns: [
       NAME_COLUMN,
-      tableColumn('Desired', 'integer'),
-      tableColumn('Current', 'integer'),
-      tableColumn('Ready', 'integer'),
-      tableColumn('Up-to-date', 'integer'),
-      tableColumn('Available', 'integer'),
-      tableColumn('Node Selector'),
+      tableColumn('Desired', numberAt('status.desiredNumberScheduled'), 'integer'),
+      tableColumn('Current', numberAt('status.currentNumberScheduled'), 'integer'),
+      tableColumn('Ready', numberAt('status.numberReady'), 'integer'),
+      tableColumn('Up-to-date', numberAt('status.updatedNumberScheduled'), 'integer'),
+      tableColumn('Available', numberAt('status.numberAvailable'), 'integer'),
+      tableColumn('Node Selector', (set) =>
+        formatLabelsCell(recordAt(set, 'spec', 'template', 'spec', 'nodeSelector')),
+      ),
       AGE_COLUMN,
-      ...CONTAINER_COLUMNS,
-      wideTableColumn('Selector'),
+      ...WIDE_COLUMNS,
     ],
-    cells: (object, now) => {
-      const status = recordAt(object, 'status');
-      const counts = [
-        'desiredNumberScheduled',
-        'currentNumberScheduled',
-        'numberReady',
-        'updatedNumberScheduled',
-        'numberAvailable',
-      ].map((name) => numberOrZero(status[name]));
-      const nodeLabels = Object.entries(recordAt(object, 'spec', 'template', 'spec', 'nodeSelector'));
-      const nodeSelectorText = nodeLabels.map(([key, value]) => `${key}=${stringOrEmpty(value)}`).join() || NONE_CELL;
-      return [
-        object.metadata.name,
-        ...counts,
-        nodeSelectorText,
-        formatObjectAge(object, now),
-        ...containerCells(object),
-        selectorText(object),
-      ];
-    },
   },
   PodDisruptionBudget: {
     columns: [
       NAME_COLUMN,
-      tableColumn('Min Available'),
-      tableColumn('Max Unavailable'),
-      tableColumn('Allowed Disruptions', 'integer'),
+      tableColumn('Min Available', (budget) => String(valueAt(budget, 'spec.minAvailable') ?? 'N/A')),
+      tableColumn('Max Unavailable', (budget) => String(valueAt(budget, 'spec.maxUnavailable') ?? 'N/A')),
+      tableColumn('Allowed Disruptions', numberAt('status.disruptionsAllowed'), 'integer'),
       AGE_COLUMN,
     ],
-    cells: (object, now) => {
-      const { minAvailable = 'N/A', maxUnavailable = 'N/A' } = recordAt(object, 'spec');
-      const allowed = numberOrZero(recordAt(object, 'status')['disruptionsAllowed']);
-      return [
-        object.metadata.name,
-        String(minAvailable),
-        String(maxUnavailable),
-        allowed,
-        formatObjectAge(object, now),
-      ];
-    },
   },
   Job: {
     columns: [
       NAME_COLUMN,
-      tableColumn('Status'),
-      tableColumn('Completions'),
-      tableColumn('Duration'),
+      tableColumn('Status', jobStatus),
+      tableColumn('Completions', completions),
+      tableColumn('Duration', jobDuration),
       AGE_COLUMN,
-      ...CONTAINER_COLUMNS,
-      wideTableColumn('Selector'),
+      ...WIDE_COLUMNS,
     ],
-    cells: (object, now) => {
-      const statusCells = [
-        jobStatus(object),
-        completions(object),
-        jobDuration(object, now),
-        formatObjectAge(object, now),
-      ];
-      return [object.metadata.name, ...statusCells, ...containerCells(object), selectorText(object)];
-    },
   },
 };
 
-function desiredReplicas(object: KubeObject): number {
-  return numberOrZero(recordAt(object, 'spec')['replicas']);
-}
-
-/** Returns the cells of the Containers and Images columns. Each cell is a comma-separated list. */
-function containerCells(object: KubeObject): [string, string] {
-  const all = recordsAt(object, 'spec', 'template', 'spec', 'containers');
-  return [all.map(({ name }) => stringOrEmpty(name)).join(), all.map(({ image }) => stringOrEmpty(image)).join()];
+/** Returns a column that lists one field of each container. */
+function containerColumn(name: string, field: string): TableColumn {
+  const listContainers = (object: KubeObject) => recordsAt(object, 'spec', 'template', 'spec', 'containers');
+  return wideTableColumn(name, (object) => listContainers(object).map(textAt(field)).join());
 }
 
 function selectorText(object: KubeObject): string {
@@ -182,14 +119,11 @@ function termText({ key, operator, values }: JsonObject): string {
 }
 
 /** Job states in order of precedence. The Status column shows the first one that applies. */
-const JOB_STATES = ['Complete', 'Failed', 'Terminating', 'Suspended', 'FailureTarget', 'SuccessCriteriaMet'];
+const JOB_STATES = ['Complete', 'Failed', 'Terminating', 'FailureTarget', 'SuccessCriteriaMet'];
 
 function jobStatus(job: KubeObject): string {
-  const conditions = recordsAt(job, 'status', 'conditions');
-  const isInState = (state: string): boolean =>
-    state === 'Terminating'
-      ? job.metadata.deletionTimestamp !== undefined
-      : conditions.some(({ type, status }) => type === state && status === 'True');
+  const isInState = (state: string) =>
+    state === 'Terminating' ? isTerminating(job) : hasCondition(job['status'], state);
   return JOB_STATES.find(isInState) ?? 'Running';
 }
 

@@ -4,7 +4,7 @@ import { CORE_PRINTERS } from './table-core.ts';
 import { crdTablePrinter } from './table-custom.ts';
 import { NETWORK_PRINTERS } from './table-network.ts';
 import { POD_PRINTER } from './table-pod.ts';
-import { tableColumn, NAME_COLUMN, type TablePrinter, type TablePrintersByKind } from './table-printer.ts';
+import { tableColumn, NAME_COLUMN, type TablePrinter, type TablePrintersByKind, textAt } from './table-printer.ts';
 import { STORAGE_PRINTERS } from './table-storage.ts';
 import { WORKLOAD_PRINTERS } from './table-workload.ts';
 
@@ -30,16 +30,16 @@ export function buildKubectlTable(
   objects: readonly KubeObject[],
   options: TableOptions,
 ): object {
-  const { columns, cells, conditions } = printerFor(served);
+  const { columns, conditions } = printerFor(served);
   return {
     kind: 'Table',
     apiVersion: 'meta.k8s.io/v1',
     metadata: options.metadata,
-    columnDefinitions: options.withoutColumns === true ? null : columns,
+    columnDefinitions: options.withoutColumns === true ? null : columns.map(({ cell: _, ...definition }) => definition),
     rows: objects.map((object) => {
       const rowConditions = conditions?.(object) ?? [];
       return {
-        cells: cells(object, options.now),
+        cells: columns.map(({ cell }) => cell(object, options.now)),
         ...(rowConditions.length === 0 ? {} : { conditions: rowConditions }),
         object: rowObject(served, object, options.includeObject),
       };
@@ -57,8 +57,7 @@ const BUILT_IN_PRINTERS: TablePrintersByKind = {
 
 /** The fallback table printer, for kinds without a specific printer. It shows the name and the creation time. */
 const DEFAULT_PRINTER: TablePrinter = {
-  columns: [NAME_COLUMN, tableColumn('Created At', 'date')],
-  cells: ({ metadata }) => [metadata.name, metadata.creationTimestamp ?? null],
+  columns: [NAME_COLUMN, tableColumn('Created At', textAt('metadata.creationTimestamp'), 'date')],
 };
 
 function printerFor(served: ServedResourceType): TablePrinter {
