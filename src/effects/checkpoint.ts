@@ -2,8 +2,7 @@ import { refOf, Builtin, type KubeObject } from '../kube/object.ts';
 import type { EffectContext } from './context.ts';
 
 /**
- * Stores the signed checkpoint (the operator's record of completed work) in an annotation of an operator-managed
- * Secret.
+ * Stores the signed checkpoint in an annotation of an operator-managed Secret.
  * @throws ApiError `NotFound` if the Secret was deleted, or `Conflict` if it was replaced or modified after it was
  * read. A delayed write therefore cannot overwrite a newer checkpoint.
  */

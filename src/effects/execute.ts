@@ -3,7 +3,7 @@ import { applyObject } from './apply.ts';
 import { createObject } from './create.ts';
 import { createGeneratedSecret } from './generate.ts';
 import type { EffectResult, EffectContext } from './context.ts';
-import { relabelObject } from './readopt.ts';
+import { readoptObject } from './readopt.ts';
 import { deleteObject } from './delete.ts';
 import { rotateSecret } from './rotate.ts';
 
@@ -15,10 +15,11 @@ const operations: {
   create: createObject,
   apply: applyObject,
   generate: createGeneratedSecret,
-  relabel: relabelObject,
+  relabel: ({ type, object }, ctx) => readoptObject(type, object, ctx),
   rotate: rotateSecret,
   delete: deleteObject,
-  patch: patchObject,
+  patch: async ({ type, ref, patch }, { client, updateCache, signal }) =>
+    updateCache(type, await client.mergePatch(type, ref, patch, { signal })),
 };
 
 /**
@@ -30,11 +31,4 @@ export async function executeAction<Verb extends Action['verb']>(
   ctx: EffectContext,
 ): Promise<EffectResult> {
   return (await operations[action.verb](action, ctx)) === 'skipped' ? 'skipped' : 'done';
-}
-
-async function patchObject(
-  action: Extract<Action, { verb: 'patch' }>,
-  { client, updateCache, signal }: EffectContext,
-): Promise<void> {
-  updateCache(action.type, await client.mergePatch(action.type, action.ref, action.patch, { signal }));
 }

@@ -18,17 +18,9 @@ export async function addFinalizer(
   if (canSkipAddingFinalizer(operator, cr, operatorNamespace)) return;
   const { resourceVersion, uid } = cr.metadata;
   const finalizers = await getAllFinalizers(type, cr, client, signal);
-  const finalizerPatch = finalizers.includes(operator.finalizer)
-    ? {}
-    : { finalizers: [...finalizers, operator.finalizer] };
-  const patch = {
-    metadata: {
-      uid,
-      resourceVersion,
-      annotations: { [operator.annotations.operator]: operatorNamespace },
-      ...finalizerPatch,
-    },
-  };
+  const added = !finalizers.includes(operator.finalizer) && { finalizers: [...finalizers, operator.finalizer] };
+  const annotations = { [operator.annotations.operator]: operatorNamespace };
+  const patch = { metadata: { uid, resourceVersion, annotations, ...added } };
   updateCache(type, await client.mergePatch(type, refOf(cr), patch, { signal }));
 }
 

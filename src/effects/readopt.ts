@@ -4,20 +4,8 @@ import { isOwned, metadataPatch, unownedObjectMessage } from '../machines/engine
 import type { EffectContext } from './context.ts';
 
 /**
- * Restores the labels of an operator-owned object, so that the cache includes it again. The object's content stays
- * unchanged. Does nothing if the object is missing.
- * @throws NameConflictError if the object is not owned by the operator.
- */
-export async function relabelObject(
-  action: { type: ResourceType; object: KubeObject },
-  ctx: EffectContext,
-): Promise<void> {
-  await readoptObject(action.type, action.object, ctx);
-}
-
-/**
- * Reads an object from the API server and restores its ownership metadata. Returns false if the object does not exist
- * or is terminating.
+ * Reads an object from the API server and restores its ownership metadata, so that the cache includes it again. Returns
+ * false if the object does not exist or is terminating.
  * @throws NameConflictError if the object is not owned by the operator.
  */
 export async function readoptObject(type: ResourceType, desired: KubeObject, ctx: EffectContext): Promise<boolean> {

@@ -1,6 +1,6 @@
-import { ApiError, isApiError, TerminalError } from '../kube/errors.ts';
-import { Builtin, getBase64Data, type KubeObject, type Secret } from '../kube/object.ts';
-import type { ExternalRef, FileTemplates, SecretValueDigests } from '../machines/engine/managed-resource.ts';
+import { ignoreApiError, ApiError, TerminalError } from '../kube/errors.ts';
+import { withAnnotations, Builtin, getBase64Data, type KubeObject, type Secret } from '../kube/object.ts';
+import type { ExternalRef, SecretValueDigests, ObjectContent } from '../machines/engine/managed-resource.ts';
 import { namespacedDigest } from '../machines/engine/digest.ts';
 import { renderTemplate, listSecretRefs, type SecretValueRef } from '../machines/engine/secret-template.ts';
 import type { EffectContext } from './context.ts';
@@ -12,10 +12,7 @@ import { secretContentDigest } from '../machines/engine/render-context.ts';
  * @throws ApiError `Conflict` if a password changed after the action was planned, so that the action is planned again.
  * @throws TerminalError if a Secret or key is missing, or a value is not UTF-8.
  */
-export async function renderObjectFiles(
-  action: { object: KubeObject; files?: FileTemplates; secretDigests?: SecretValueDigests; dataSource?: ExternalRef },
-  ctx: EffectContext,
-): Promise<KubeObject> {
+export async function renderObjectFiles(action: Omit<ObjectContent, 'type'>, ctx: EffectContext): Promise<KubeObject> {
   const { object, files, secretDigests = {}, dataSource } = action;
   if (dataSource !== undefined) return { ...object, data: await readSourceData(dataSource, ctx) };
   if (files === undefined) return object;
@@ -35,24 +32,18 @@ export async function renderObjectFiles(
     digests[name] = digest(data[name]);
   }
   ctx.onRender?.(object, files);
-  const annotations = {
-    ...object.metadata.annotations,
-    [ctx.operator.annotations.content]: secretContentDigest({ digest }, { digests }),
-  };
-  return { ...object, metadata: { ...object.metadata, annotations }, data };
+  const content = secretContentDigest({ digest }, { digests });
+  return { ...withAnnotations(object, { [ctx.operator.annotations.content]: content }), data };
 }
 
 /** @throws ApiError `Conflict` if the source was deleted after the action was planned. */
 async function readSourceData({ type, ref }: ExternalRef, { client, signal, updateCache }: EffectContext) {
-  try {
-    const source = await client.get(type, ref, { signal });
-    // The copy would otherwise look edited until the watch delivers a newer source.
-    updateCache(type, source);
-    return getBase64Data(source);
-  } catch (error) {
-    if (!isApiError(error, 'NotFound')) throw error;
-    throw new ApiError('Conflict', `${type.kind}/${ref.name} was deleted during reconciliation`, { cause: error });
-  }
+  const source = await ignoreApiError(client.get(type, ref, { signal }), 'NotFound');
+  if (source === undefined)
+    throw new ApiError('Conflict', `${type.kind}/${ref.name} was deleted during reconciliation`);
+  // The copy would otherwise look edited until the watch delivers a newer source.
+  updateCache(type, source);
+  return getBase64Data(source);
 }
 
 async function readSecretValues(
@@ -63,7 +54,10 @@ async function readSecretValues(
 ): Promise<Map<string, string>> {
   const values = new Map<string, string>();
   for (const name of new Set(refs.map((ref) => ref.secret))) {
-    const secret = await readSecret(name, namespace, ctx);
+    // The cache does not store Secret data.
+    const request = ctx.client.get(Builtin.Secret, { namespace, name }, { signal: ctx.signal });
+    const secret = await ignoreApiError(request, 'NotFound');
+    if (secret === undefined) throw new TerminalError(`Secret/${name} does not exist. Create the Secret`);
     const data = secret.data ?? {};
     for (const { key } of refs.filter((ref) => ref.secret === name)) {
       const value = data[key];
@@ -89,20 +83,5 @@ function decodeUtf8(base64: string, secret: string, key: string): string {
     throw new TerminalError(`The key '${key}' of ${secret} is not valid UTF-8. Store the value as UTF-8 text`, {
       cause: error,
     });
-  }
-}
-
-/** Reads a Secret from the API server, because the cache does not store Secret data. */
-async function readSecret(
-  name: string,
-  namespace: string,
-  { client, signal }: Pick<EffectContext, 'client' | 'signal'>,
-): Promise<Secret> {
-  try {
-    return await client.get(Builtin.Secret, { namespace, name }, { signal });
-  } catch (error) {
-    if (isApiError(error, 'NotFound'))
-      throw new TerminalError(`Secret/${name} does not exist. Create the Secret`, { cause: error });
-    throw error;
   }
 }

@@ -18,14 +18,11 @@ export type SourceSecretData = Readonly<Record<string, Readonly<Record<string, s
  * signing.
  */
 export function listSourceSecrets(keys: SecretGenerators): readonly SecretVersionRef[] {
-  const sources = Object.values(keys).map((generator) =>
-    generator.generate === 'certificate'
-      ? generator.issuer
-      : 'privateKey' in generator
-        ? generator.privateKey
-        : undefined,
-  );
-  return [...new Set(sources)].filter((source) => source !== undefined);
+  const sources = Object.values(keys).flatMap((generator) => {
+    if (generator.generate === 'certificate') return generator.issuer ?? [];
+    return 'privateKey' in generator ? generator.privateKey : [];
+  });
+  return [...new Set(sources)];
 }
 
 /** Generates a value for every key. The values are base64-encoded, as in the `data` of a Secret. */

@@ -44,11 +44,8 @@ export class DependencyGraph {
 
   /** Reads the cell that `group` and `key` identify. `create` is called if the graph has no such cell. */
   get<Value>(group: unknown, key: unknown, create: () => Cell<Value>): Value {
-    let table = this.#tables.get(group);
-    if (table === undefined) this.#tables.set(group, (table = new Map()));
-    let cell = table.get(key) as Cell<Value> | undefined;
-    if (cell === undefined) table.set(key, (cell = create()));
-    return this.read(cell);
+    const table = this.#tables.getOrInsertComputed(group, () => new Map());
+    return this.read(table.getOrInsertComputed(key, create) as Cell<Value>);
   }
 
   /** Returns the current value, and records the cell as a dependency of the running computation. */

@@ -107,23 +107,6 @@ export type ErrorClass = 'transient' | 'conflict' | 'terminal';
 /** Classifies an error for the reconcile loop. Unknown errors are transient. */
 export function classifyError(error: unknown): ErrorClass {
   if (error instanceof TerminalError) return 'terminal';
-  if (!(error instanceof ApiError)) return 'transient';
-  switch (error.reason) {
-    case 'Conflict':
-    case 'AlreadyExists':
-    case 'NotFound':
-      return 'conflict';
-    case 'Invalid':
-    case 'BadRequest':
-    case 'Unsupported':
-      return 'terminal';
-    case 'Expired':
-    case 'Forbidden':
-    case 'Unauthorized':
-    case 'TooManyRequests':
-    case 'ServerError':
-    case 'Timeout':
-    case 'Network':
-      return 'transient';
-  }
+  if (isApiError(error, 'Conflict', 'AlreadyExists', 'NotFound')) return 'conflict';
+  return isApiError(error, 'Invalid', 'BadRequest', 'Unsupported') ? 'terminal' : 'transient';
 }

@@ -127,19 +127,22 @@ export function apiVersionOf(type: ResourceType): string {
 
 /** Returns the cluster-unique resource name that kubectl uses, such as `deployments.apps` or `secrets`. */
 export function qualifiedResourceName(type: ResourceType): string {
-  let name = resourceNames.get(type);
-  if (name === undefined)
-    resourceNames.set(type, (name = type.group === '' ? type.plural : `${type.plural}.${type.group}`));
-  return name;
+  // Every cache read needs the name.
+  return resourceNames.getOrInsertComputed(type, formatResourceName);
 }
 
-/** Memoizes `qualifiedResourceName`, which is called on every cache read. */
 const resourceNames = new WeakMap<ResourceType, string>();
+const formatResourceName = ({ group, plural }: ResourceType): string => (group === '' ? plural : `${plural}.${group}`);
 
 /** Returns the namespace and name of an object. */
 export function refOf(object: KubeObject): ObjectRef {
   const { name, namespace } = object.metadata;
   return namespace === undefined ? { name } : { namespace, name };
+}
+
+/** Returns a copy of the object with more annotations. They replace those with the same keys. */
+export function withAnnotations(object: KubeObject, added: Readonly<Record<string, string>>): KubeObject {
+  return { ...object, metadata: { ...object.metadata, annotations: { ...object.metadata.annotations, ...added } } };
 }
 
 function builtin<T extends KubeObject>(

@@ -3,6 +3,11 @@ export function toKubernetesTime(ms: number): string {
   return new Date(ms).toISOString().replace(/\.\d+Z$/, 'Z');
 }
 
+/** Formats milliseconds since the epoch as a metav1.MicroTime. The API server requires exactly six fractional digits. */
+export function microTime(ms: number): string {
+  return new Date(ms).toISOString().replace('Z', '000Z');
+}
+
 /** Matches the Go durations that consist of whole hours, minutes and seconds, such as `90s` or `1h30m`. */
 export const durationPattern = /^([0-9]{1,6}[hms]){1,3}$/;
 

@@ -1,7 +1,7 @@
 import { createHmac, createSecretKey } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import type { KubeClient } from '../kube/client.ts';
-import { isApiError, isNamespaceTerminatingError } from '../kube/errors.ts';
+import { ignoreApiError, isApiError, isNamespaceTerminatingError } from '../kube/errors.ts';
 import { Builtin, type KubeObject } from '../kube/object.ts';
 import { type Clock, type Random, sleep } from '../kube/clock.ts';
 import { Reflector } from './cache/reflector.ts';
@@ -29,16 +29,16 @@ export async function loadDigestFunction(
   const send: RequestRunner = retry === undefined ? (request) => request() : createRetryingRunner({ ...retry, signal });
   const ref = { namespace, name: operator.digestKeySecret };
   for (;;) {
-    try {
-      const secret = await send(() => client.get(Builtin.Secret, ref, { signal }));
+    const secret = await ignoreApiError(
+      send(() => client.get(Builtin.Secret, ref, { signal })),
+      'NotFound',
+    );
+    if (secret !== undefined) {
       const key = Buffer.from(secret.data?.['key'] ?? '', 'base64');
-      if (key.length < 32)
-        throw new Error(
-          `Secret ${namespace}/${operator.digestKeySecret} does not contain a key of at least 32 bytes. The operator needs this key to recognize the objects that it created. Restore the Secret from a backup, or delete the Secret to generate a new key`,
-        );
-      return createDigestFunction(key);
-    } catch (error) {
-      if (!isApiError(error, 'NotFound')) throw error;
+      if (key.length >= 32) return createDigestFunction(key);
+      throw new Error(
+        `Secret ${namespace}/${operator.digestKeySecret} does not contain a key of at least 32 bytes. The operator needs this key to recognize the objects that it created. Restore the Secret from a backup, or delete the Secret to generate a new key`,
+      );
     }
     const key = Buffer.from(random.bytes(32)).toString('base64');
     const metadata = { ...ref, labels: { 'app.kubernetes.io/part-of': operator.name } };

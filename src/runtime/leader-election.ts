@@ -3,6 +3,7 @@ import { ApiError, isApiError } from '../kube/errors.ts';
 import { apiVersionOf, Builtin, type ObjectRef, type Lease } from '../kube/object.ts';
 import { sleep, type Clock, type Random } from '../kube/clock.ts';
 import { isNewerResourceVersion } from './cache/store.ts';
+import { microTime } from '../kube/time.ts';
 
 /**
  * Elects at most one leader among several processes with a Lease, following the rules of client-go:
@@ -275,8 +276,3 @@ const TIMING = {
 
 /** The maximum random delay that is added between attempts to acquire the Lease, as a fraction of `retryMs`. */
 const JITTER = 0.2;
-
-/** Formats a time as metav1.MicroTime. The API server requires exactly six fractional digits. */
-function microTime(ms: number): string {
-  return new Date(ms).toISOString().replace('Z', '000Z');
-}

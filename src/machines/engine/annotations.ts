@@ -88,10 +88,7 @@ export const annotationKeys = <Additional>(group: string, additional: Additional
      * new data, so a failed rotation leaves the request pending.
      */
     rotatedFor: `${group}/rotated-for`,
-    /**
-     * On one Secret of a custom resource: a copy of the checkpoint (the operator's record of completed work). This copy
-     * survives if the status is lost.
-     */
+    /** On one Secret of a custom resource: a copy of the checkpoint. This copy survives if the status is lost. */
     record: `${group}/checkpoint`,
     /**
      * On a Pod template: a keyed digest of the Pods' configuration. If the original key is lost, the workload gets this

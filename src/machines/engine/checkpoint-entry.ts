@@ -2,7 +2,6 @@
 
 import * as z from 'zod';
 import { parseJson, type Checkpoint, type CheckpointPatch } from './checkpoint.ts';
-import type { ResourceObservation } from './managed-resource.ts';
 
 /**
  * How long an entry exists unless its writer removes it.
@@ -49,23 +48,6 @@ export function clearResourceEntries({ entries }: Checkpoint): EntryUpdates {
   return Object.fromEntries(
     Object.keys(entries).flatMap((key) => (key.startsWith('resource/') ? [[key, undefined]] : [])),
   );
-}
-
-/** Adds entries to a patch. */
-export function addEntries(patch: CheckpointPatch | undefined, entries: EntryUpdates): CheckpointPatch {
-  return { ...patch, entries: { ...patch?.entries, ...entries } };
-}
-
-/** Adds entries that the operator saves with the observation. */
-export function withEntries(observation: ResourceObservation, entries: EntryUpdates): ResourceObservation {
-  return { ...observation, checkpointPatch: addEntries(observation.checkpointPatch, entries) };
-}
-
-/** Adds entries that the operator saves before it runs the observation's `create` or `apply` action. */
-export function withWriteAheadEntries(observation: ResourceObservation, entries: EntryUpdates): ResourceObservation {
-  const { action } = observation;
-  if (action?.verb !== 'create' && action?.verb !== 'apply') return observation;
-  return { ...observation, action: { ...action, writeAhead: addEntries(action.writeAhead, entries) } };
 }
 
 /** The writes of other clients to generated Secrets that the engine has handled, each as `<Secret ID> <time>`. */

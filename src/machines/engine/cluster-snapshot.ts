@@ -15,7 +15,7 @@ export interface ClusterSnapshot {
   /** Computes a digest with the operator's secret key. This function is operator-wide and not scoped to a namespace. */
   readonly digest: KeyedDigestFn;
   readonly checkpoint: Checkpoint;
-  /** The checkpoint (the operator's record of completed work) as stored in the custom resource's status. */
+  /** The checkpoint as stored in the custom resource's status. */
   readonly statusCheckpoint: Checkpoint | undefined;
   /** Returns the images with which the given custom resource has completed a rollout. */
   readonly deployedImages: (cr: KubeObject) => readonly string[];
@@ -37,7 +37,7 @@ export interface ClusterSnapshot {
   /** True if the CRD of this kind is being deleted, which deletes all resources of the kind. */
   readonly crdTerminating: boolean;
   readonly getCustomResource: (kind: string, name: string) => KubeObject | undefined;
-  /** Events that report an invalid signature on the Secret's checkpoint (the record of completed work). */
+  /** Events that report an invalid signature on the Secret's checkpoint. */
   readonly unsignedCheckpointEvents?: readonly EventSpec[];
   /** Set while the accepted revision is observed: the `checksSpec` resources, as observed with the newest spec. */
   readonly newestChecks?: readonly ObservedResource[];

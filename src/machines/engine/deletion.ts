@@ -5,6 +5,7 @@ import {
   type Action,
   type ResourceObservation,
   type EventSpec,
+  type ObservedResource,
 } from './managed-resource.ts';
 import { observeWithImagePolicy } from './images.ts';
 import type { KindDefinition } from './kind.ts';
@@ -16,9 +17,9 @@ import {
   type MachineInput,
   type StepStatus,
 } from './machine/machine-input.ts';
-import { getControllerRef, isOwnedOrAdoptable, buildManagedMetadata } from './ownership.ts';
-import { transferOwnershipToParent, willBeRecreated } from './recreation.ts';
-import type { RenderContext } from './render-context.ts';
+import { buildManagedObject, getControllerRef, isOwnedOrAdoptable } from './ownership.ts';
+import { setOwners, transferOwnershipToParent, willBeRecreated } from './recreation.ts';
+import { getLiveObject, type RenderContext } from './render-context.ts';
 import { readStoredStatus, type StoredResource } from './status/stored-status.ts';
 import type { ReferringResource, ClusterSnapshot } from './cluster-snapshot.ts';
 
@@ -26,10 +27,7 @@ import type { ReferringResource, ClusterSnapshot } from './cluster-snapshot.ts';
 export interface DeletionPlan {
   readonly steps: MachineInput['deletion'];
   readonly actions: Partial<Record<DeletionStep, readonly Action[]>>;
-  readonly cleanupJobs: readonly {
-    readonly managed: ManagedResource<unknown>;
-    readonly observation: ResourceObservation;
-  }[];
+  readonly cleanupJobs: readonly Pick<ObservedResource, 'managed' | 'observation'>[];
   readonly events: readonly EventSpec[];
   readonly checkpointPatch?: CheckpointPatch;
 }
@@ -47,13 +45,12 @@ export function planDeletion(
   scope: RenderContext<unknown>,
   snapshot: ClusterSnapshot,
 ): DeletionPlan {
-  const findOwned = (managed: ManagedResource<unknown>) => findOwnedObjects(scope, managed);
   if (willBeRecreated(kind, scope, snapshot)) return planRecreation(kind, scope);
   if (isOrphaned(kind, scope)) return planOrphanDeletion(scope);
-  if (snapshot.crdTerminating) return planCrdDeletion(kind, scope, findOwned);
+  if (snapshot.crdTerminating) return planCrdDeletion(kind, scope);
   const unreferenced = unreferencedStatus(scope, snapshot.referrer);
   const policy = scope.cr.spec.deletionPolicy;
-  const resources = lastNestedResources(kind, findOwned);
+  const resources = lastNestedResources(kind, scope);
   if (policy !== 'Delete') {
     const kept = createStepStatus(
       'done',
@@ -73,18 +70,16 @@ export function planDeletion(
   }
   const running = [
     ...resources,
-    ...kind.managedResources.filter((managed) => podOwnerKinds.includes(managed.type.kind)).flatMap(findOwned),
+    ...findOwned(scope, kind.managedResources, ({ type }) => podOwnerKinds.includes(type.kind)),
   ];
   const cleanupJobs = (kind.plan.cleanUp ?? []).map((managed) => ({
     managed,
     observation: observeWithImagePolicy(kind, scope, managed),
   }));
   const cleanupObservations = cleanupJobs.map(({ observation }) => observation);
-  const data = kind.managedResources
-    .filter((managed) => managed.retain && managed.verb !== 'require')
-    .flatMap(findOwned);
+  const data = findOwned(scope, kind.managedResources, ({ retain, verb }) => retain && verb !== 'require');
   const cleanupStatus = aggregateStep(cleanupObservations, undefined, kind.operator.runbook);
-  const startedJobs = findUnrecordedJobs(kind, scope, findOwned);
+  const startedJobs = findUnrecordedJobs(kind, scope);
   return {
     steps: {
       Unreferenced: unreferenced,
@@ -117,7 +112,7 @@ function migrationStatus(kind: KindDefinition, scope: RenderContext<unknown>): S
   if (pod === undefined) return undefined;
   const involvedObject = { kind: 'Pod', name: pod.metadata.name };
   const message = `${scope.kind}/${scope.name} will be deleted when the database migration in Pod/${involvedObject.name} has finished`;
-  return { progress: 'working', healthy: false, reason: 'Terminating', message, involvedObject };
+  return terminatingStatus(message, involvedObject);
 }
 
 function unreferencedStatus(scope: RenderContext<unknown>, referrer: ReferringResource | undefined): StepStatus {
@@ -152,21 +147,21 @@ function planRecreation(kind: KindDefinition, scope: RenderContext<unknown>): De
     ? []
     : listRecreatableObjects(kind, scope).filter(({ object }) => getControllerRef(object) !== undefined);
   const message = `${scope.kind}/${scope.name} was deleted, but ${parent?.kind}/${parent?.name} still needs it. The operator recreates it with its existing data. To remove ${scope.kind}/${scope.name} permanently, change the spec of its owner so that it is no longer needed, or delete the owner`;
-  return {
-    steps: skipRemovalSteps(
-      owned.length === 0 ? createStepStatus('done', explanation) : createStepStatus('working', explanation),
-      explanation,
-    ),
-    actions: { Stopped: owned.map(({ type, object }) => transferOwnershipToParent(cr, type, object)) },
-    cleanupJobs: [],
-    events: [{ type: 'Normal', reason: 'Recreating', message }],
-  };
+  const actions = owned.map(({ type, object }) => transferOwnershipToParent(cr, type, object));
+  const stopped = createStepStatus(owned.length === 0 ? 'done' : 'working', explanation);
+  return planWithoutRemoval(explanation, { type: 'Normal', reason: 'Recreating', message }, stopped, actions);
 }
 
-/** Marks every deletion step except `Stopped` as done, so that nothing is removed. */
-function skipRemovalSteps(stopped: StepStatus, explanation: string): MachineInput['deletion'] {
-  const left = createStepStatus('done', explanation);
-  return { Unreferenced: left, Stopped: stopped, CleanedUp: left, Removed: left };
+/** Returns a plan that removes nothing. Only the step `Stopped` can have work. */
+function planWithoutRemoval(
+  explanation: string,
+  event: EventSpec,
+  stopped?: StepStatus,
+  actions?: readonly Action[],
+): DeletionPlan {
+  const done = createStepStatus('done', explanation);
+  const steps = { Unreferenced: done, Stopped: stopped ?? done, CleanedUp: done, Removed: done };
+  return { steps, actions: { ...(actions && { Stopped: actions }) }, cleanupJobs: [], events: [event] };
 }
 
 /**
@@ -183,13 +178,7 @@ function isOrphaned(kind: KindDefinition, scope: RenderContext<unknown>): boolea
 function planOrphanDeletion(scope: RenderContext<unknown>): DeletionPlan {
   const explanation = `${scope.kind}/${scope.name} is being deleted with --cascade=orphan`;
   const message = `${scope.kind}/${scope.name} is being deleted with --cascade=orphan, so its workloads keep running and its data is kept. If you create a new ${scope.kind} with the same name, it adopts the workloads and the data`;
-  const event: EventSpec = { type: 'Normal', reason: 'Orphaned', message };
-  return {
-    steps: skipRemovalSteps(createStepStatus('done', explanation), explanation),
-    actions: {},
-    cleanupJobs: [],
-    events: [event],
-  };
+  return planWithoutRemoval(explanation, { type: 'Normal', reason: 'Orphaned', message });
 }
 
 /**
@@ -197,72 +186,47 @@ function planOrphanDeletion(scope: RenderContext<unknown>): DeletionPlan {
  * survive, so the plan removes the owner references from the resource's objects. The operator re-adopts the objects
  * when the CRD and the resource are recreated.
  */
-function planCrdDeletion(
-  kind: KindDefinition,
-  scope: RenderContext<unknown>,
-  findOwned: (managed: ManagedResource<unknown>) => OwnedObject[],
-): DeletionPlan {
+function planCrdDeletion(kind: KindDefinition, scope: RenderContext<unknown>): DeletionPlan {
   const name = `${kind.type.plural}.${kind.operator.group}`;
   const explanation = `CustomResourceDefinition/${name} is being deleted`;
-  const owned = kind.managedResources.flatMap(findOwned).filter(({ object }) => getControllerRef(object) !== undefined);
+  const owned = findOwned(scope, kind.managedResources).filter(({ object }) => getControllerRef(object) !== undefined);
   const [first] = owned;
-  const stopped: StepStatus =
-    first === undefined
-      ? createStepStatus('done', explanation)
-      : {
-          progress: 'working',
-          healthy: false,
-          reason: 'CRDDeleted',
-          message: `Removing the owner reference from ${first.object.kind}/${first.object.metadata.name} so that it is not garbage collected`,
-          involvedObject: { kind: first.object.kind, name: first.object.metadata.name },
-        };
+  const stopped: StepStatus | undefined = first && {
+    progress: 'working',
+    healthy: false,
+    reason: 'CRDDeleted',
+    message: `Removing the owner reference from ${first.object.kind}/${first.object.metadata.name} so that it is not garbage collected`,
+    involvedObject: { kind: first.object.kind, name: first.object.metadata.name },
+  };
   const message =
     `Kubernetes is deleting ${scope.kind}/${scope.name} because its CRD (${name}) is being deleted. Its workloads and data are kept. ` +
     'To manage them again, reapply the CRD and then the custom resource';
-  return {
-    steps: skipRemovalSteps(stopped, explanation),
-    actions: { Stopped: owned.map((entry) => removeOwnerReference(entry, explanation)) },
-    cleanupJobs: [],
-    events: [{ type: 'Warning', reason: 'CRDDeleted', message }],
-  };
+  const actions = owned.map((entry) => removeOwnerReference(entry, explanation));
+  return planWithoutRemoval(explanation, { type: 'Warning', reason: 'CRDDeleted', message }, stopped, actions);
 }
 
 /** Returns the action that removes the controller reference, so that the object outlives the custom resource. */
 function removeOwnerReference({ type, object }: OwnedObject, why: string): Action {
-  const { uid, resourceVersion, ownerReferences = [] } = object.metadata;
-  const others = ownerReferences.filter(({ controller }) => controller !== true);
-  const patch = { metadata: { uid, resourceVersion, ownerReferences: others } };
-  return {
-    verb: 'patch',
-    type,
-    ref: refOf(object),
-    patch,
-    why: `removing the owner reference to protect ${object.kind}/${object.metadata.name} from garbage collection, because ${why}`,
-  };
+  const others = object.metadata.ownerReferences?.filter(({ controller }) => controller !== true) ?? [];
+  const reason = `removing the owner reference to protect ${object.kind}/${object.metadata.name} from garbage collection, because ${why}`;
+  return setOwners(type, object, others, reason);
 }
 
 /** Returns the owned objects that hold no data and are not terminating. */
 export function listRecreatableObjects(kind: KindDefinition, scope: RenderContext<unknown>): readonly OwnedObject[] {
-  return kind.managedResources
-    .filter(({ retain }) => !retain)
-    .flatMap((managed) => findOwnedObjects(scope, managed))
-    .filter(({ object }) => object.metadata.deletionTimestamp === undefined);
+  const recreatable = findOwned(scope, kind.managedResources, ({ retain }) => !retain);
+  return recreatable.filter(({ object }) => object.metadata.deletionTimestamp === undefined);
 }
 
 /**
- * Returns the existing Jobs that need cleanup but are missing from the checkpoint (the record of completed work). Such
- * a Job may already have done its work. The caller must record the Job before deleting it, because a deleted Job leaves
- * no other trace.
+ * Returns the existing Jobs that need cleanup but are missing from the checkpoint. Such a Job may already have done its
+ * work. The caller must record the Job before deleting it, because a deleted Job leaves no other trace.
  */
-function findUnrecordedJobs(
-  kind: KindDefinition,
-  scope: RenderContext<unknown>,
-  findOwned: (managed: ManagedResource<unknown>) => OwnedObject[],
-) {
+function findUnrecordedJobs(kind: KindDefinition, scope: RenderContext<unknown>) {
   return (kind.plan.cleanUp ?? []).flatMap(({ undoes }) => {
     const managed = kind.managedResources.find(({ id }) => id === undoes);
     if (undoes === undefined || managed === undefined || scope.checkpoint.jobs[undoes] !== undefined) return [];
-    return findOwned(managed).map(({ object: job }) => ({
+    return findOwned(scope, [managed]).map(({ object: job }) => ({
       id: undoes,
       job,
       inputs: parseJobInputs(job.metadata.annotations?.[kind.operator.annotations.key]) ?? {},
@@ -299,41 +263,35 @@ export interface OwnedObject {
   readonly type: ResourceType;
   readonly object: StoredResource;
   /** For a nested custom resource: the `deletionPolicy` that it must have when it is deleted. */
-  readonly policy?: string;
+  readonly policy: string | undefined;
 }
 
 /**
  * Returns the child custom resources to delete next. They belong to the last reconcile step that still has children.
  * Deletion therefore reverses the order of creation.
  */
-function lastNestedResources(
-  kind: KindDefinition,
-  findOwned: (managed: ManagedResource<unknown>) => OwnedObject[],
-): readonly OwnedObject[] {
-  return (
-    Object.values(kind.plan.steps)
-      .map((step) => step.resources.filter(({ type }) => type.group === kind.operator.group).flatMap(findOwned))
-      .findLast((found) => found.length > 0) ?? []
+function lastNestedResources({ plan, operator }: KindDefinition, scope: RenderContext<unknown>): OwnedObject[] {
+  const children = Object.values(plan.steps).map(({ resources }) =>
+    findOwned(scope, resources, ({ type }) => type.group === operator.group),
   );
+  return children.findLast((found) => found.length > 0) ?? [];
 }
 
-function findOwnedObjects(scope: RenderContext<unknown>, managed: ManagedResource<unknown>): OwnedObject[] {
-  return expandInstances([managed], scope).flatMap((instance) => {
-    const object = scope.lookup.get(instance.type, { namespace: scope.namespace, name: instance.name(scope) });
+function findOwned(
+  scope: RenderContext<unknown>,
+  resources: readonly ManagedResource<unknown>[],
+  selects: (managed: ManagedResource<unknown>) => boolean = () => true,
+): OwnedObject[] {
+  return expandInstances(resources.filter(selects), scope).flatMap((instance) => {
+    const object = getLiveObject(scope, instance);
     if (object === undefined) return [];
-    const desired = {
-      apiVersion: '',
-      kind: instance.type.kind,
-      metadata: buildManagedMetadata(scope, instance, instance.id),
-    };
+    const desired = buildManagedObject(scope, instance, instance.id);
     const belongsToResource =
       isOwnedOrAdoptable(scope, instance, object, desired) ||
       instance.isRecreatedByStatefulSet?.(scope, object) === true;
     const policy = instance.deletionPolicy?.(scope.cr.spec);
     const isCustomResource = instance.type.group === scope.operator.group;
-    return belongsToResource
-      ? [{ type: instance.type, object, isCustomResource, ...(policy === undefined ? {} : { policy }) }]
-      : [];
+    return belongsToResource ? { type: instance.type, object, isCustomResource, policy } : [];
   });
 }
 
@@ -353,14 +311,11 @@ function removalStatus(remaining: readonly OwnedObject[], stoppedOrRemoved: stri
   const waitingFor = first.object.status?.waitingFor;
   const detail = first.isCustomResource && typeof waitingFor === 'string' ? `: ${waitingFor}` : '';
   const message = `Waiting for ${involvedObject.kind}/${involvedObject.name} to be deleted${detail}`;
-  return {
-    progress: 'working',
-    healthy: false,
-    reason: 'Terminating',
-    message,
-    involvedObject,
-    ...(stalled && { stalled: true }),
-  };
+  return { ...terminatingStatus(message, involvedObject), ...(stalled && { stalled: true }) };
+}
+
+function terminatingStatus(message: string, involvedObject: ResourceObservation['involvedObject']): StepStatus {
+  return { progress: 'working', healthy: false, reason: 'Terminating', message, involvedObject };
 }
 
 function removalActions({ type, object, policy, isCustomResource }: OwnedObject): Action[] {

@@ -26,9 +26,7 @@ const maxCachedDigests = 5000;
 export function memoizedDigest(digest: KeyedDigestFn, name: string): string {
   let digests = digestCaches.get(digest);
   if (digests === undefined || digests.size >= maxCachedDigests) digestCaches.set(digest, (digests = new Map()));
-  let result = digests.get(name);
-  if (result === undefined) digests.set(name, (result = digest(name)));
-  return result;
+  return digests.getOrInsertComputed(name, digest);
 }
 
 const recentDigests = memoizeByIdentity((digest: KeyedDigestFn) => memoizeRecent(64, digest));

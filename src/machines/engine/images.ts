@@ -10,9 +10,10 @@ import {
   type PendingAction,
 } from './managed-resource.ts';
 import type { KindDefinition } from './kind.ts';
-import type { RenderContext } from './render-context.ts';
+import { getLiveObject, type RenderContext } from './render-context.ts';
 import type { OperatorConfig } from './operator-definition.ts';
 import { applyGates, observeResource, targetOf } from './gate.ts';
+import { getControllerRef } from './ownership.ts';
 
 /**
  * Observes a managed object behind its own gates, and blocks its creation or update if it uses an image outside the allow list.
@@ -68,7 +69,7 @@ function findRejectedImage(kind: KindDefinition, { scope, managed, action }: Pen
 export function describeToleratedImage(kind: KindDefinition, scope: RenderContext<unknown>): string | undefined {
   for (const managed of expandInstances(kind.managedResources, scope)) {
     if (!workloadKinds.includes(managed.type.kind)) continue;
-    const live = scope.lookup.get(managed.type, { namespace: scope.namespace, name: managed.name(scope) });
+    const live = getLiveObject(scope, managed);
     const image = podTemplateImages(live).find(
       (each) => !isImageAllowed(each, scope.settings) && wasImageDeployed(kind, scope, each),
     );
@@ -103,7 +104,7 @@ function describeImageField(kind: KindDefinition, scope: RenderContext<unknown>,
   const other = dependencyObjects(kind, scope).find((object) => object.spec?.image === image);
   const isSetInOwnSpec = scope.cr.spec.image === image;
   const source = other === undefined || isSetInOwnSpec ? scope.cr : other;
-  const controller = source.metadata.ownerReferences?.find(({ controller: isController }) => isController === true);
+  const controller = getControllerRef(source);
   const objectName = `${source.kind}/${source.metadata.name}`;
   return controller === undefined
     ? `spec.image of ${objectName}`

@@ -2,13 +2,13 @@
 
 import * as z from 'zod';
 import { toKubernetesTime, durationToSeconds } from '../../kube/time.ts';
-import { containsPatch, type Checkpoint, type CheckpointPatch } from './checkpoint.ts';
+import { mergeCheckpointPatches, containsPatch, type Checkpoint, type CheckpointPatch } from './checkpoint.ts';
 import type { MachineInput } from './machine/machine-input.ts';
-import type { ManagedResource, ResourceObservation } from './managed-resource.ts';
+import { completedAs, type ManagedResource, type ResourceObservation } from './managed-resource.ts';
 import type { RenderContext } from './render-context.ts';
 import { readStoredStatus } from './status/stored-status.ts';
 import { truncateMessage } from './status/truncate.ts';
-import { addEntries, clearResourceEntries, defineEntry, type EntryUpdates } from './checkpoint-entry.ts';
+import { clearResourceEntries, defineEntry, type EntryUpdates } from './checkpoint-entry.ts';
 
 /** Makes a kind run once. Use `defineOperation` to declare it. */
 export interface Operation<Spec> {
@@ -150,14 +150,17 @@ export function selectStepResources(
     return replaceWith({ health: 'failed', completed: false, stalled: true, reason, message });
   }
   if (outcome !== undefined || stage < getStage(scope))
-    return replaceWith({ health: 'ready', completed: true, reason: 'Succeeded', message: 'This step has completed' });
+    return replaceWith({ ...completedAs('Succeeded', 'This step has completed') });
   if (stage === 0) return resources;
   // The first action of a stage can undo the result of an earlier stage, so the stage is saved before the action runs.
-  const { entries } = enterStage(operation, scope, stage);
+  const patch = enterStage(operation, scope, stage);
   return resources.map((resource) =>
     mapObservation(resource, ({ action, ...observation }) => {
       if (action === undefined) return observation;
-      return { ...observation, action: { ...action, writeAhead: addEntries(action.writeAhead, entries) } };
+      return {
+        ...observation,
+        action: { ...action, writeAhead: mergeCheckpointPatches(action.writeAhead ?? {}, patch) },
+      };
     }),
   );
 }

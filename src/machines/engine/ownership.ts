@@ -1,7 +1,7 @@
 import { apiVersionOf, type KubeObject, type ObjectMeta } from '../../kube/object.ts';
 import { pruneProtectionAnnotations, Label } from './annotations.ts';
 import type { ManagedResource, ResourceObservation } from './managed-resource.ts';
-import { isRecordedInStatus, isSignedForOtherObject, ownershipSignature } from './signature.ts';
+import { isRecordedInStatus, isSignedForOtherObject, ownershipSignature, readSignature } from './signature.ts';
 import type { RenderContext, OversizedObject } from './render-context.ts';
 import { readStatusCheckpoint } from './status/stored-status.ts';
 import type { OperatorDefinition } from './operator-definition.ts';
@@ -67,8 +67,8 @@ export function selectorLabels(scope: { kind: string; name: string }, component:
 export function isOwned(operator: OperatorDefinition, live: KubeObject, desired: KubeObject): boolean {
   const controller = getControllerRef(live);
   if (controller !== undefined) return controller.uid === desired.metadata.ownerReferences?.[0]?.uid;
-  const signature = desired.metadata.annotations?.[operator.annotations.signature];
-  return signature !== undefined && live.metadata.annotations?.[operator.annotations.signature] === signature;
+  const signature = readSignature(operator, desired);
+  return signature !== undefined && readSignature(operator, live) === signature;
 }
 
 /** Returns the owner reference that has `controller: true`, if there is one. */
@@ -91,7 +91,7 @@ export function isOwnedOrAdoptable<Spec>(
   if (isAdoptionAuthorized(scope.operator, scope.cr, live)) return true;
   return (
     managed.retain &&
-    !isSignedForOtherObject(scope.operator, live, desired) &&
+    !isSignedForOtherObject(scope.operator, live, readSignature(scope.operator, desired)) &&
     isRecordedInStatus(scope.operator, scope.statusCheckpoint, managed.id, live)
   );
 }
@@ -120,10 +120,7 @@ export function isTrustedSecret<Spec>(
   if (cr === undefined) return false;
   if (isAdoptionAuthorized(scope.operator, cr, live)) return true;
   const stored = isOwner ? scope.statusCheckpoint : readStatusCheckpoint(cr);
-  const isSignedForOther = isSignedForOtherObject(scope.operator, live, {
-    ...live,
-    metadata: { name, annotations: { [scope.operator.annotations.signature]: signature } },
-  });
+  const isSignedForOther = isSignedForOtherObject(scope.operator, live, signature);
   return !isSignedForOther && isRecordedInStatus(scope.operator, stored, name.slice(owner.length + 1), live);
 }
 
@@ -141,7 +138,7 @@ function findOtherLiveOwner<Spec>(
   if (owner === excludedOwner || scope.getCustomResource(kind, name) === undefined) return undefined;
   const { sign, namespace } = scope;
   const signature = ownershipSignature({ sign, namespace, kind, name }, live.kind, live.metadata.name);
-  return live.metadata.annotations?.[scope.operator.annotations.signature] === signature ? owner : undefined;
+  return readSignature(scope.operator, live) === signature ? owner : undefined;
 }
 
 /** Returns true if an object with this name exists and is owned or adoptable. */
@@ -170,11 +167,8 @@ export function findOwnershipConflict<Spec>(
   if (isOwnedOrAdoptable(scope, managed, live, desired))
     return observeOversized(live as Partial<OversizedObject>, involvedObject);
   const controller = getControllerRef(live);
-  const belongsToPredecessor =
-    controller?.kind === scope.kind &&
-    controller.name === scope.name &&
-    live.metadata.annotations?.[scope.operator.annotations.signature] ===
-      desired.metadata.annotations?.[scope.operator.annotations.signature];
+  const isSameSignature = readSignature(scope.operator, live) === readSignature(scope.operator, desired);
+  const belongsToPredecessor = controller?.kind === scope.kind && controller.name === scope.name && isSameSignature;
   if (belongsToPredecessor) {
     const message = `${involvedObject.kind}/${involvedObject.name} belongs to a deleted ${scope.kind} that was also named ${scope.name}. The operator recreates the object after Kubernetes has garbage collected it`;
     return { health: 'absent', completed: false, reason: 'Terminating', message, involvedObject };
@@ -229,8 +223,8 @@ export function unownedObjectMessage(operator: OperatorDefinition, live: KubeObj
   const advice =
     `To let the operator manage ${objectName}, ${annotate} this custom resource with '${adoptAnnotation}' and ${objectName} with '${consentAnnotation}'. ` +
     'Alternatively, delete the object (which destroys any data in it), or use a different name for this custom resource';
-  const signature = live.metadata.annotations?.[operator.annotations.signature];
-  if (signature === undefined || isSignedForOtherObject(operator, live, desired)) {
+  const signature = readSignature(operator, live);
+  if (signature === undefined || isSignedForOtherObject(operator, live, readSignature(operator, desired))) {
     return `${objectName} already exists and has no valid ownership signature. The operator adds this signature as an annotation to the objects that it creates. ${advice}`;
   }
   return `${objectName} already exists, but its ownership annotation was signed with a different key than this operator's. Either another installation of the operator created the object, or this operator's key (Secret/${operator.digestKeySecret}) was lost. ${advice}`;

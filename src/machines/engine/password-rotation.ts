@@ -1,13 +1,14 @@
 import * as z from 'zod';
 import type { KubeObject } from '../../kube/object.ts';
 import type { ManagedResource, ResourceObservation, ActionGate } from './managed-resource.ts';
-import { cachedPerContext, type RenderContext } from './render-context.ts';
+import { getLiveObject, cachedPerContext, type RenderContext } from './render-context.ts';
 import { dependencyNotReady, isServingWithHeldChange, isSettled } from './status/dependencies.ts';
 import { defineWorkflow, type Workflow } from './workflow.ts';
 import { isPauseRequest } from './annotations.ts';
-import { defineEntry, withEntries } from './checkpoint-entry.ts';
+import { defineEntry } from './checkpoint-entry.ts';
 import { observeResource } from './gate.ts';
 import { withRunOrder } from './workflow-gates.ts';
+import { applyReport } from './report.ts';
 
 /** The condition type that reports a requested rotation that has not started. */
 export const ROTATION_PENDING = 'RotationPending';
@@ -123,7 +124,7 @@ export function reportPasswordRotation(
   if (!isGeneratedFor(scope, managed, request)) return observation;
   // The Pods have restarted with the new password. Record the request as finished, so that a later Pod failure does not
   // move the workflow back to `RestartingPods`.
-  return withEntries(observation, rolledOutEntry.write(request));
+  return applyReport(observation, { checkpointPatch: { entries: rolledOutEntry.write(request) } });
 }
 
 /**
@@ -141,7 +142,7 @@ function isRequestedRotation({ action }: ResourceObservation): boolean {
 }
 
 function isGeneratedFor<Spec>(scope: RenderContext<Spec>, secret: ManagedResource<Spec>, request: string): boolean {
-  const live = scope.lookup.get(secret.type, { namespace: scope.namespace, name: secret.name(scope) });
+  const live = getLiveObject(scope, secret);
   return live?.metadata.annotations?.[scope.operator.annotations.rotatedFor] === request;
 }
 

@@ -2,7 +2,7 @@ import { refOf, type KubeObject, type ResourceType } from '../../kube/object.ts'
 import type { ManagedResource, Action, ResourceObservation } from './managed-resource.ts';
 import { parseSpec, type KindDefinition } from './kind.ts';
 import { getControllerRef } from './ownership.ts';
-import type { RenderContext } from './render-context.ts';
+import { getLiveObject, type RenderContext } from './render-context.ts';
 import { readStatusCheckpoint } from './status/stored-status.ts';
 import type { ClusterSnapshot } from './cluster-snapshot.ts';
 
@@ -53,19 +53,12 @@ export function completeOwnershipTransfer(
 ): ResourceObservation {
   const parent = getControllerRef(scope.cr);
   if (parent === undefined || observation.action !== undefined || managed.retain) return observation;
-  const object = scope.lookup.get(managed.type, { namespace: scope.namespace, name: managed.name(scope) });
+  const object = getLiveObject(scope, managed);
   if (object === undefined || getControllerRef(object)?.uid !== scope.cr.metadata.uid) return observation;
   const owners = ownersExcept(object, [parent.uid]);
   if (owners.length === object.metadata.ownerReferences?.length) return observation;
-  return {
-    ...observation,
-    action: setOwners(
-      managed.type,
-      object,
-      owners,
-      `removing the temporary owner reference, because the recreated ${scope.kind}/${scope.name} owns ${object.kind}/${object.metadata.name} again`,
-    ),
-  };
+  const why = `removing the temporary owner reference, because the recreated ${scope.kind}/${scope.name} owns ${object.kind}/${object.metadata.name} again`;
+  return { ...observation, action: setOwners(managed.type, object, owners, why) };
 }
 
 /**
@@ -95,13 +88,13 @@ function ownersExcept({ metadata }: KubeObject, uids: readonly (string | undefin
   return (metadata.ownerReferences ?? []).filter(({ uid }) => !uids.includes(uid));
 }
 
-function setOwners(type: ResourceType, object: KubeObject, ownerReferences: readonly object[], why: string): Action {
+export function setOwners(
+  type: ResourceType,
+  object: KubeObject,
+  ownerReferences: readonly object[],
+  why: string,
+): Action {
   const { uid, resourceVersion } = object.metadata;
-  return {
-    verb: 'patch',
-    type,
-    ref: refOf(object),
-    patch: { metadata: { uid, resourceVersion, ownerReferences } },
-    why,
-  };
+  const patch = { metadata: { uid, resourceVersion, ownerReferences } };
+  return { verb: 'patch', type, ref: refOf(object), patch, why };
 }

@@ -23,8 +23,8 @@ export interface CachedSecret extends KubeObject, Pick<Secret, 'type' | 'immutab
   /** The time at which a client other than the operator last wrote the data. */
   externallyModifiedAt?: string;
   /**
-   * Set if a restore from backup wrote the Secret's checkpoint annotation (the record of completed work). The
-   * annotation may then be older than the copy in the custom resource's status.
+   * Set if a restore from backup wrote the Secret's checkpoint annotation. The annotation may then be older than the
+   * copy in the custom resource's status.
    */
   hasRestoredCheckpoint?: true;
   /**
@@ -204,8 +204,8 @@ export interface RenderContext<Spec> {
    */
   readonly checkpoint: Checkpoint;
   /**
-   * The status's copy of the checkpoint (the record of completed work). Normally only the operator can write this copy.
-   * Undefined if there is no status.
+   * The status's copy of the checkpoint. Normally only the operator can write this copy. Undefined if there is no
+   * status.
    */
   readonly statusCheckpoint: Checkpoint | undefined;
   /** Returns the images with which the given custom resource has completed a rollout. */
@@ -269,10 +269,8 @@ export function setResultStore(scope: RenderContext<unknown>, store: ResultStore
 function createDefaultStore(scope: RenderContext<unknown>): ResultStore {
   const tables = new Map<unknown, Map<unknown, unknown>>();
   const store: ResultStore = (compute, key) => {
-    let results = tables.get(compute);
-    if (results === undefined) tables.set(compute, (results = new Map()));
-    if (!results.has(key)) results.set(key, compute(scope, key));
-    return results.get(key) as ReturnType<typeof compute>;
+    const results = tables.getOrInsertComputed(compute, () => new Map());
+    return results.getOrInsertComputed(key, () => compute(scope, key)) as ReturnType<typeof compute>;
   };
   setResultStore(scope, store);
   return store;
@@ -323,6 +321,14 @@ export function matchesSecretDigest(
   recordedDigest: string,
 ): boolean {
   return isSameInputValue(recordedDigest, digests[key]);
+}
+
+/** Returns the cached object of a managed resource. */
+export function getLiveObject<Spec, T extends KubeObject>(
+  scope: RenderContext<Spec>,
+  { type, name }: { readonly type: ResourceType<T>; readonly name: (scope: RenderContext<Spec>) => string },
+): Cached<T> | undefined {
+  return scope.lookup.get(type, { namespace: scope.namespace, name: name(scope) });
 }
 
 /** Returns `<cr>-<suffix>`, or the name of the custom resource if the suffix is empty. */

@@ -42,16 +42,15 @@ const listAnnotationFormats = ({
   ],
 ];
 
+type AnnotatedKind = Pick<KindOutline, 'managedResources' | 'type' | 'operator'>;
+
 /** Returns the valid targets of the `rotate` annotation for a kind, such as `db-password`. */
 export function listRotationTargets({ managedResources }: Pick<KindOutline, 'managedResources'>): string[] {
   return [...new Set(managedResources.flatMap(({ rotationTargets = [] }) => rotationTargets))];
 }
 
 /** Returns warning Events for annotations that are ignored because they are invalid. Each message includes the fix. */
-export function invalidAnnotationEvents(
-  kind: Pick<KindOutline, 'managedResources' | 'type' | 'operator'>,
-  { metadata }: KubeObject,
-): EventSpec[] {
+export function invalidAnnotationEvents(kind: AnnotatedKind, { metadata }: KubeObject): EventSpec[] {
   const { managedResources, type } = kind;
   const { annotations = {} } = metadata;
   const rotationError = validateRotationRequest(kind, annotations[kind.operator.annotations.rotate]);
@@ -72,12 +71,7 @@ export function invalidAnnotationEvents(
   });
 }
 
-function validateRotationRequest(
-  kind: Pick<KindOutline, 'managedResources' | 'type' | 'operator'>,
-  request: string | undefined,
-): string | undefined {
-  // Return early if there is no `rotate` annotation, which is the common case. This avoids listing the rotation targets
-  // in every reconcile.
+function validateRotationRequest(kind: AnnotatedKind, request: string | undefined): string | undefined {
   if (request === undefined) return undefined;
   const targets = listRotationTargets(kind);
   if (targets.includes(request.split('=')[0] ?? '') && !hasMultipleRotationTargets(request)) return undefined;

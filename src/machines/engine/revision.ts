@@ -10,6 +10,7 @@ import type { StoredResource } from './status/stored-status.ts';
 import { compressJson, decompressJson } from '../../kube/compressed-json.ts';
 import type { OperatorDefinition } from './operator-definition.ts';
 import { getControllerRef } from './ownership.ts';
+import type { RenderContext } from './render-context.ts';
 
 /** A longer spec is compressed. If it stays longer, it has no copy, because the cache truncates long annotations. */
 const maxCopyLength = 8192;
@@ -64,13 +65,7 @@ export function findRevision(operator: OperatorDefinition, cr: StoredResource): 
 }
 
 /** Returns true if the spec that is being observed is the one in the revision. */
-export function isAcceptedSpec({
-  operator,
-  cr,
-}: {
-  operator: OperatorDefinition;
-  cr: CustomResource<unknown>;
-}): boolean {
+export function isAcceptedSpec({ operator, cr }: Pick<RenderContext<unknown>, 'operator' | 'cr'>): boolean {
   return findRevision(operator, cr)?.spec === serializeSpec(cr.spec);
 }
 

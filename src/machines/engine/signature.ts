@@ -30,14 +30,16 @@ export function checkpointSignature({ sign, namespace, kind, name }: SigningCont
   return signRecord(sign, `checkpoint of ${namespace}/${kind}/${name}: ${text}`);
 }
 
+export function readSignature({ annotations }: OperatorDefinition, { metadata }: KubeObject): string | undefined {
+  return metadata.annotations?.[annotations.signature];
+}
+
 /**
- * Returns true if the ownership signature of `live` uses the operator's current key but differs from the signature of
- * `desired`. Such a signature was made for another object or custom resource.
+ * Returns true if the ownership signature of `live` uses the operator's current key but differs from `expected`. Such a
+ * signature was made for another object or custom resource.
  */
-export function isSignedForOtherObject(operator: OperatorDefinition, live: KubeObject, desired: KubeObject): boolean {
-  const [actual, expected] = [live, desired].map(
-    ({ metadata }) => metadata.annotations?.[operator.annotations.signature],
-  );
+export function isSignedForOtherObject(operator: OperatorDefinition, live: KubeObject, expected?: string): boolean {
+  const actual = readSignature(operator, live);
   return actual !== undefined && !isSameInputValue(actual, expected);
 }
 

@@ -1,4 +1,4 @@
-import { refOf, type KubeObject, type ResourceType } from '../../kube/object.ts';
+import { Builtin, refOf, type KubeObject, type ResourceType } from '../../kube/object.ts';
 import type { Action } from '../engine/managed-resource.ts';
 
 type DeleteAction = Extract<Action, { verb: 'delete' }>;
@@ -11,4 +11,9 @@ export function buildDeleteAction(
   why: string,
 ): DeleteAction {
   return { verb: 'delete', type, ref: refOf(live), uid: live.metadata.uid ?? '', propagation, why };
+}
+
+/** A Pod that has become ready in the meantime must be replaced in the normal rollout order. */
+export function deleteUnchangedPod(pod: KubeObject, why: string): DeleteAction {
+  return { ...buildDeleteAction(Builtin.Pod, pod, 'Background', why), resourceVersion: pod.metadata.resourceVersion };
 }

@@ -1,5 +1,5 @@
 import { findForeignFields, type ForeignFields, type FieldPolicy } from '../../kube/foreign-fields.ts';
-import { Builtin, refOf, type KubeObject, type ResourceType } from '../../kube/object.ts';
+import { withAnnotations, Builtin, refOf, type KubeObject, type ResourceType } from '../../kube/object.ts';
 import { KubernetesLabel } from '../engine/annotations.ts';
 import type { Action, ResourceObservation } from '../engine/managed-resource.ts';
 import type { CachedSecret, RenderContext } from '../engine/render-context.ts';
@@ -126,24 +126,11 @@ function repairWithBackoff<Spec>(
       requeueAt: next,
     };
   }
-  return { action: withAnnotations(action, live, { [scope.operator.annotations.restored]: annotation }) };
+  return { action: annotateRepair(action, live, { [scope.operator.annotations.restored]: annotation }) };
 }
 
-function withAnnotations(
-  action: RepairAction,
-  live: KubeObject,
-  extraAnnotations: Readonly<Record<string, string>>,
-): Action {
-  if (action.verb === 'apply') {
-    const { metadata } = action.object;
-    return {
-      ...action,
-      object: {
-        ...action.object,
-        metadata: { ...metadata, annotations: { ...metadata.annotations, ...extraAnnotations } },
-      },
-    };
-  }
+function annotateRepair(action: RepairAction, live: KubeObject, extraAnnotations: Record<string, string>): Action {
+  if (action.verb === 'apply') return { ...action, object: withAnnotations(action.object, extraAnnotations) };
   const { metadata, ...rest } = action.patch as { metadata?: { annotations?: object } };
   const annotations = { ...metadata?.annotations, ...extraAnnotations };
   return { ...action, patch: { ...rest, metadata: { ...metadata, uid: live.metadata.uid, annotations } } };

@@ -3,7 +3,12 @@
 import * as z from 'zod';
 import { refOf, type KubeObject, type ResourceType } from '../../kube/object.ts';
 import { defineKind, type CrdDefinition, type ReconcilePlan, type TypedKind } from '../engine/kind.ts';
-import type { Action, ManagedResource, ResourceObservation } from '../engine/managed-resource.ts';
+import {
+  completedAs,
+  type Action,
+  type ManagedResource,
+  type ResourceObservation,
+} from '../engine/managed-resource.ts';
 import { getOperationTimes, type Operation } from '../engine/operation.ts';
 import type { RenderContext } from '../engine/render-context.ts';
 import { generatedSecret } from './data/secret.ts';
@@ -121,8 +126,7 @@ export function task<Spec>(options: {
   const observe = (scope: RenderContext<Spec>): ResourceObservation => {
     const progress = next(scope);
     const involvedObject = { kind: type.kind, name: name(scope) };
-    if (progress === undefined)
-      return { health: 'ready', completed: true, reason: 'Succeeded', message: done, involvedObject };
+    if (progress === undefined) return { ...completedAs('Succeeded', done), involvedObject };
     if ('blocked' in progress) return blockedAt('inputs', progress.blocked);
     const message = `The operator is ${'why' in progress ? progress.why : 'working'}`;
     // The changed object has another owner, so the arrival of the change in the cache triggers no reconcile.

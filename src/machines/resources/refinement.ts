@@ -2,7 +2,7 @@
 
 import { blockedAt } from '../engine/gate.ts';
 import {
-  unneeded,
+  notNeeded,
   type ManagedResource,
   type Report,
   type ResourceObservation,
@@ -47,8 +47,8 @@ export function skipWhile<Spec>(
   const observe = (scope: RenderContext<Spec>): ResourceObservation => {
     const report = findReason(scope);
     if (report === undefined) return resource.observe(scope);
-    const [{ message }, involvedObject] = [report, { kind: resource.type.kind, name: resource.name(scope) }];
-    return applyReport({ ...unneeded, health: 'ready', completed: true, message, involvedObject }, report);
+    const involvedObject = { kind: resource.type.kind, name: resource.name(scope) };
+    return applyReport({ ...notNeeded(report.message), involvedObject }, report);
   };
   return { ...resource, observe };
 }

@@ -1,6 +1,6 @@
 import type { Cached } from '../../machines/engine/render-context.ts';
-import type { KubeClient } from '../../kube/client.ts';
 import {
+  omitUndefined,
   Builtin,
   refOf,
   qualifiedResourceName,
@@ -8,11 +8,10 @@ import {
   type ObjectRef,
   type ResourceType,
 } from '../../kube/object.ts';
-import type { Clock, Random } from '../../kube/clock.ts';
 import { Label } from '../../machines/engine/annotations.ts';
 import type { ExternalRef, ExternalWatch, ObjectQuery } from '../../machines/engine/managed-resource.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
-import { ExternalObjectCache } from './external-objects.ts';
+import { ExternalObjectCache, type ExternalObjectCacheOptions } from './external-objects.ts';
 import { Reflector } from './reflector.ts';
 import type { VersionRegression } from './etcd-restore.ts';
 import { Store, type StoreChange } from './store.ts';
@@ -186,11 +185,10 @@ export class Caches {
    * Records a name conflict: an unowned object has a name that the custom resource `key` needs. The operator watches
    * the object until it is deleted.
    */
-  trackNameConflict(key: string, { metadata: { namespace, name }, ...object }: KubeObject): void {
+  trackNameConflict(key: string, object: KubeObject): void {
     const type = this.#reflectors.find((candidate) => candidate.type.kind === object.kind)?.type;
     if (type === undefined) return;
-    const ref = namespace === undefined ? { name } : { namespace, name };
-    this.#nameConflicts.set(key, [...this.#remainingConflicts(key), { type, ref }]);
+    this.#nameConflicts.set(key, [...this.#remainingConflicts(key), { type, ref: refOf(object) }]);
   }
 
   /**
@@ -228,17 +226,8 @@ export class Caches {
   }
 
   #add(type: ResourceType, labelSelector: string | undefined, indexers: Indexers): void {
-    const {
-      client,
-      clock,
-      random,
-      transform,
-      isPossiblyOwned,
-      hasValidSignature,
-      namespace,
-      onError,
-      onVersionRegression,
-    } = this.#options;
+    const { kinds: _, transform, isPossiblyOwned, hasValidSignature, namespace, ...shared } = this.#options;
+    const { onError } = shared;
     const trim = transform(type);
     // Limit how many objects without a valid ownership signature are cached. Any client can copy the operator's labels
     // and owner references, and could fill the cache that way.
@@ -258,13 +247,7 @@ export class Caches {
             onHandlerError: onError,
           });
     this.#stores.set(qualifiedResourceName(type), store);
-    const selection = {
-      ...(labelSelector === undefined ? {} : { labelSelector }),
-      ...(namespace === undefined ? {} : { namespace }),
-    };
-    this.#reflectors.push(
-      new Reflector({ client, clock, random, store, type, ...selection, onError, onVersionRegression }),
-    );
+    this.#reflectors.push(new Reflector({ ...shared, store, type, ...omitUndefined({ labelSelector, namespace }) }));
   }
 
   #store(type: ResourceType): Store | undefined {
@@ -272,19 +255,14 @@ export class Caches {
   }
 }
 
-export interface CachesOptions {
-  readonly client: KubeClient;
-  readonly clock: Clock;
-  readonly random: Random;
+export interface CachesOptions extends ExternalObjectCacheOptions {
   readonly kinds: readonly KindDefinition[];
   /** The namespace to watch, or undefined for all namespaces. */
   readonly namespace: string | undefined;
-  readonly transform: (type: ResourceType) => (object: KubeObject) => KubeObject;
   /** Returns true if an object with the operator's label may belong to the operator and should be cached. */
   readonly isPossiblyOwned: (object: KubeObject) => boolean;
   /** Returns true if the object has a valid ownership signature. */
   readonly hasValidSignature: (object: KubeObject) => boolean;
-  readonly onError: (error: unknown) => void;
   /**
    * Called when the API server returns older data than before, as happens after an etcd restore. `regression`
    * identifies the object whose version went backward, if there is one.

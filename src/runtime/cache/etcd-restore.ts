@@ -1,9 +1,9 @@
 import type { Logger } from 'pino';
 import type { KubeClient } from '../../kube/client.ts';
-import { isApiError } from '../../kube/errors.ts';
-import { qualifiedResourceName, type KubeObject, type ObjectRef, type ResourceType } from '../../kube/object.ts';
+import { refOf, qualifiedResourceName, type KubeObject, type ObjectRef, type ResourceType } from '../../kube/object.ts';
 import { sleep, type Clock } from '../../kube/clock.ts';
 import { isNewerResourceVersion } from './store.ts';
+import { ignoreApiError } from '../../kube/errors.ts';
 
 /** Identifies an object that the API server returned with an older resourceVersion than before. */
 export interface VersionRegression {
@@ -126,12 +126,8 @@ export class EtcdRestoreDetector {
     const { client, signal } = this.#options;
     const { type, ref } = regression;
     const versionOf = async (isCached: boolean): Promise<string | undefined> => {
-      try {
-        return (await client.get(type, ref, { allowStale: isCached, signal })).metadata.resourceVersion;
-      } catch (error) {
-        if (isApiError(error, 'NotFound')) return undefined;
-        throw error;
-      }
+      const object = await ignoreApiError(client.get(type, ref, { allowStale: isCached, signal }), 'NotFound');
+      return object?.metadata.resourceVersion;
     };
     try {
       const cached = await versionOf(true);
@@ -185,13 +181,8 @@ export function withVersionRegressionCheck(
     const { resourceVersion: version, namespace, name } = object.metadata;
     if (cachedVersion !== undefined && version !== undefined && isNewerResourceVersion(cachedVersion, version)) {
       const objectName = `${qualifiedResourceName(type)} ${namespace === undefined ? name : `${namespace}/${name}`}`;
-      onRegression(
-        `${objectName} has resourceVersion ${version}, which is older than the previously observed ${cachedVersion}`,
-        {
-          type,
-          ref: refOf(ref),
-        },
-      );
+      const reason = `${objectName} has resourceVersion ${version}, which is older than the previously observed ${cachedVersion}`;
+      onRegression(reason, { type, ref: refOf(object) });
     }
     return object;
   };
@@ -205,8 +196,4 @@ export function withVersionRegressionCheck(
     mergePatch: (type, ref, patch, options) => checked(type, ref, () => client.mergePatch(type, ref, patch, options)),
     delete: (type, ref, options) => client.delete(type, ref, options),
   };
-}
-
-function refOf({ namespace, name }: ObjectRef): ObjectRef {
-  return namespace === undefined ? { name } : { namespace, name };
 }

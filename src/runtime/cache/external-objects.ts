@@ -1,7 +1,13 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { KubeClient } from '../../kube/client.ts';
 import { isApiError } from '../../kube/errors.ts';
-import { qualifiedResourceName, type KubeObject, type ObjectRef, type ResourceType } from '../../kube/object.ts';
+import {
+  omitUndefined,
+  qualifiedResourceName,
+  type KubeObject,
+  type ObjectRef,
+  type ResourceType,
+} from '../../kube/object.ts';
 import { sleep, type Clock, type Random } from '../../kube/clock.ts';
 import type { ExternalWatch, ObjectQuery } from '../../machines/engine/managed-resource.ts';
 import { Reflector } from './reflector.ts';
@@ -158,8 +164,7 @@ export class ExternalObjectCache {
         onError(error);
       },
       onVersionRegression,
-      ...(namespace === undefined ? {} : { namespace }),
-      ...(fieldSelector === undefined ? {} : { fieldSelector }),
+      ...omitUndefined({ namespace, fieldSelector }),
       ...(isWatched ? {} : { pollIntervalMs: () => this.#pollIntervalMs(requesterNamespace) }),
     });
     const controller = new AbortController();
@@ -196,9 +201,7 @@ export class ExternalObjectCache {
   }
 
   #count(predicate: (tracked: TrackedObject) => boolean): number {
-    let count = 0;
-    for (const tracked of this.#tracked.values()) if (predicate(tracked)) count++;
-    return count;
+    return [...this.#tracked.values()].filter(predicate).length;
   }
 }
 

@@ -1,6 +1,6 @@
 import type { KubeClient, WatchEvent } from '../../kube/client.ts';
 import { ApiError, isApiError } from '../../kube/errors.ts';
-import { qualifiedResourceName, type KubeObject, type ResourceType } from '../../kube/object.ts';
+import { omitUndefined, qualifiedResourceName, type KubeObject, type ResourceType } from '../../kube/object.ts';
 import { sleep, type Clock, type Random } from '../../kube/clock.ts';
 import { AdaptivePageSize } from './page-size.ts';
 import { isNewerResourceVersion, type Store } from './store.ts';
@@ -316,11 +316,7 @@ export class Reflector<T extends KubeObject = KubeObject> {
 
   #selection(): { namespace?: string; labelSelector?: string; fieldSelector?: string } {
     const { namespace, labelSelector, fieldSelector } = this.#options;
-    return {
-      ...(namespace !== undefined && { namespace }),
-      ...(labelSelector !== undefined && { labelSelector }),
-      ...(fieldSelector !== undefined && { fieldSelector }),
-    };
+    return omitUndefined({ namespace, labelSelector, fieldSelector });
   }
 }
 

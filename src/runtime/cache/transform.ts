@@ -250,8 +250,8 @@ export function lastExternalDataWriteTime(
 }
 
 /**
- * Returns true if the Secret's checkpoint annotation (the operator's persisted record of progress) was last written by
- * another client. That happens when the Secret is restored from a backup.
+ * Returns true if the Secret's checkpoint annotation was last written by another client. That happens when the Secret
+ * is restored from a backup.
  */
 function hasRestoredCheckpoint(
   operator: OperatorDefinition,
@@ -363,53 +363,44 @@ function isValidSecretValue(key: string, value: string, isManaged: boolean): boo
 
 function trimPod(operator: OperatorDefinition, pod: KubeObject & Pick<Pod, 'spec' | 'status'>): CachedPod {
   const { spec, status = {} } = pod;
-  const { name, namespace, uid, resourceVersion, labels, creationTimestamp, deletionTimestamp } = trimMetadata(
-    operator,
-    pod,
-  ).metadata;
-  const certificates = pod.metadata.annotations?.[operator.annotations.certificates]?.slice(
-    0,
-    maxCertificateAnnotation,
-  );
-  const config = pod.metadata.annotations?.[operator.annotations.config]?.slice(0, maxDigestLength);
+  const trimmed = trimMetadata(operator, pod).metadata;
+  const { name, namespace, uid, resourceVersion, labels, creationTimestamp, deletionTimestamp } = trimmed;
+  const { annotations: all = {} } = pod.metadata;
+  const certificates = all[operator.annotations.certificates]?.slice(0, maxCertificateAnnotation);
+  const config = all[operator.annotations.config]?.slice(0, maxDigestLength);
   const annotations =
     (certificates ?? config) === undefined
       ? undefined
-      : omitUndefined({ [operator.annotations.certificates]: certificates, [operator.annotations.config]: config });
-  const metadata = Object.fromEntries(
-    Object.entries({
-      name,
-      namespace,
-      uid,
-      resourceVersion,
-      labels,
-      annotations,
-      creationTimestamp,
-      deletionTimestamp,
-      deletionGracePeriodSeconds: pod.metadata.deletionGracePeriodSeconds,
-    }).filter(([, value]) => value !== undefined),
-  );
+      : {
+          ...(certificates !== undefined && { [operator.annotations.certificates]: certificates }),
+          ...(config !== undefined && { [operator.annotations.config]: config }),
+        };
+  const metadata = {
+    name,
+    ...omitUndefined({ namespace, uid, resourceVersion, labels, annotations, creationTimestamp, deletionTimestamp }),
+    ...omitUndefined({ deletionGracePeriodSeconds: pod.metadata.deletionGracePeriodSeconds }),
+  };
   const nodeAddress = hostNetworkAddress(pod);
-  const trimContainers = (statuses: readonly Wire<V1ContainerStatus>[], containers?: readonly Wire<V1Container>[]) =>
-    withSpecImages(statuses, containers).map((each) => withResults(operator, pod, each));
+  // The container runtime may report any other name for the image in the spec.
+  const trimContainers = (statuses?: readonly Wire<V1ContainerStatus>[], containers?: readonly Wire<V1Container>[]) =>
+    statuses?.map((each) => {
+      const image = containers?.find((container) => container.name === each.name)?.image;
+      return withResults(operator, pod, image === undefined ? each : { ...each, image });
+    });
   const view: CachedPod = {
     apiVersion: 'v1',
     kind: 'Pod',
-    metadata: metadata as unknown as KubeObject['metadata'],
+    metadata,
     ...podPlacement(spec),
     ...(deletionTimestamp !== undefined && getControllerRef(pod) === undefined && { isDetached: true }),
     status: {
-      ...(status.phase === undefined ? {} : { phase: status.phase }),
-      ...(status.reason === undefined ? {} : { reason: status.reason }),
-      ...(status.message === undefined ? {} : { message: status.message }),
+      ...omitUndefined({ phase: status.phase, reason: status.reason, message: status.message }),
       ...nodeAddress,
       conditions: (status.conditions ?? []).filter(({ type }) => type === 'PodScheduled' || type === 'Ready'),
-      ...(status.initContainerStatuses === undefined
-        ? {}
-        : { initContainerStatuses: trimContainers(status.initContainerStatuses, spec?.initContainers) }),
-      ...(status.containerStatuses === undefined
-        ? {}
-        : { containerStatuses: trimContainers(status.containerStatuses, spec?.containers) }),
+      ...omitUndefined({
+        initContainerStatuses: trimContainers(status.initContainerStatuses, spec?.initContainers),
+        containerStatuses: trimContainers(status.containerStatuses, spec?.containers),
+      }),
     },
   };
   if (JSON.stringify(view).length <= maxPodBytes) return view;
@@ -430,15 +421,4 @@ function podPlacement(spec: Pod['spec']): Pick<CachedPod, 'nodeName' | 'targetNo
   const required = spec?.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution;
   const target = required?.nodeSelectorTerms[0]?.matchFields?.[0]?.values?.[0];
   return target === undefined ? {} : { targetNodeName: truncateName(target) };
-}
-
-/**
- * Replaces the image in each container status with the image from the spec. The container runtime may report any other
- * name for the same image.
- */
-function withSpecImages(statuses: readonly Wire<V1ContainerStatus>[], containers: readonly Wire<V1Container>[] = []) {
-  return statuses.map((status) => {
-    const image = containers.find(({ name }) => name === status.name)?.image;
-    return image === undefined ? status : { ...status, image };
-  });
 }

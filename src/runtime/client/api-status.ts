@@ -77,31 +77,23 @@ function messageOf(
   return `${subject.description}: ${message.length > MAX_MESSAGE_LENGTH ? `${message.slice(0, MAX_MESSAGE_LENGTH)}…` : message}`;
 }
 
+const reasonsByCode: Readonly<Record<number, ApiErrorReason>> = {
+  401: 'Unauthorized',
+  403: 'Forbidden',
+  404: 'NotFound',
+  405: 'Unsupported',
+  406: 'Unsupported',
+  408: 'Timeout',
+  409: 'Conflict',
+  410: 'Expired',
+  415: 'Unsupported',
+  422: 'Invalid',
+  429: 'TooManyRequests',
+  501: 'Unsupported',
+  504: 'Timeout',
+};
+
 function reasonOf(code: number, reason: string | undefined): ApiErrorReason {
-  switch (code) {
-    case 401:
-      return 'Unauthorized';
-    case 403:
-      return 'Forbidden';
-    case 404:
-      return 'NotFound';
-    case 405:
-    case 406:
-    case 415:
-    case 501:
-      return 'Unsupported';
-    case 409:
-      return reason === 'AlreadyExists' ? 'AlreadyExists' : 'Conflict';
-    case 410:
-      return 'Expired';
-    case 422:
-      return 'Invalid';
-    case 429:
-      return 'TooManyRequests';
-    case 408:
-    case 504:
-      return 'Timeout';
-    default:
-      return code >= 400 && code < 500 ? 'BadRequest' : 'ServerError';
-  }
+  if (code === 409 && reason === 'AlreadyExists') return reason;
+  return reasonsByCode[code] ?? (code >= 400 && code < 500 ? 'BadRequest' : 'ServerError');
 }

@@ -6,6 +6,7 @@ import { delimiter, dirname, join, resolve } from 'node:path';
 import { KubeConfig, type User } from '@kubernetes/client-node';
 import type { Clock } from '../../kube/clock.ts';
 import { KubeCredentials, type RequestCredentials } from './credentials.ts';
+import { omitUndefined } from '../../kube/object.ts';
 
 /**
  * Loads the API server's address and credentials. As in kubectl, the sources are tried in this order: the `kubeconfig`
@@ -217,8 +218,5 @@ async function readCredentials(config: KubeConfig, tokenFile: string | undefined
   if (auth) headers['Authorization'] ??= `Basic ${Buffer.from(auth).toString('base64')}`;
   // A token file usually ends with a newline, which is invalid in a header.
   if (tokenFile) headers['Authorization'] = `Bearer ${readFileSync(tokenFile, 'utf8').trim()}`;
-  const tls = Object.entries({ ca, cert, key, servername, rejectUnauthorized }).filter(
-    ([, value]) => value !== undefined,
-  );
-  return { headers, tls: Object.fromEntries(tls) };
+  return { headers, tls: omitUndefined({ ca, cert, key, servername, rejectUnauthorized }) };
 }

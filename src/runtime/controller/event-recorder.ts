@@ -3,6 +3,7 @@ import { isApiError } from '../../kube/errors.ts';
 import { apiVersionOf, Builtin, type KubeObject } from '../../kube/object.ts';
 import type { Clock } from '../../kube/clock.ts';
 import type { EventSpec } from '../../machines/engine/managed-resource.ts';
+import { microTime } from '../../kube/time.ts';
 
 interface EventSeries {
   readonly namespace: string;
@@ -98,9 +99,4 @@ export interface EventRecorderOptions {
   /** The name of this process. It is unique among the operator's replicas. */
   readonly identity: string;
   readonly onError: (error: unknown) => void;
-}
-
-/** Formats epoch milliseconds as a metav1.MicroTime. */
-function microTime(ms: number): string {
-  return new Date(ms).toISOString().replace('Z', '000Z');
 }

@@ -1,4 +1,4 @@
-import { isApiError } from '../../kube/errors.ts';
+import { ignoreApiError, isApiError } from '../../kube/errors.ts';
 import { Builtin, refOf, type KubeObject } from '../../kube/object.ts';
 import { listRecreatableObjects } from '../../machines/engine/deletion.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
@@ -20,14 +20,9 @@ async function isCrdTerminating(
   signal: AbortSignal,
 ): Promise<boolean> {
   if (cr.metadata.deletionTimestamp === undefined) return false;
-  try {
-    const name = `${kind.type.plural}.${kind.operator.group}`;
-    const definition = await effectContext.client.get(Builtin.CustomResourceDefinition, { name }, { signal });
-    return definition.metadata.deletionTimestamp !== undefined;
-  } catch (error) {
-    if (isApiError(error, 'Forbidden')) return false;
-    throw error;
-  }
+  const name = `${kind.type.plural}.${kind.operator.group}`;
+  const request = effectContext.client.get(Builtin.CustomResourceDefinition, { name }, { signal });
+  return (await ignoreApiError(request, 'Forbidden'))?.metadata.deletionTimestamp !== undefined;
 }
 
 /**
@@ -50,14 +45,11 @@ export async function stillOwnsManagedResources(
   // No API request is needed if the cache already shows that the custom resource owns none of its objects.
   if (managed.length > 0 && owned.length === 0) return false;
   for (const { type, object } of owned) {
-    try {
-      const live = await effectContext.client.get(type, refOf(object), { signal });
-      if (getControllerRef(live)?.uid === cr.metadata.uid) return true;
-      caches.upsert(type, live);
-      return false;
-    } catch (error) {
-      if (!isApiError(error, 'NotFound')) throw error;
-    }
+    const live = await ignoreApiError(effectContext.client.get(type, refOf(object), { signal }), 'NotFound');
+    if (live === undefined) continue;
+    if (getControllerRef(live)?.uid === cr.metadata.uid) return true;
+    caches.upsert(type, live);
+    return false;
   }
   return true;
 }
@@ -91,13 +83,8 @@ async function readParent(
 ): Promise<KubeObject | undefined> {
   const parent = cr.metadata.deletionTimestamp === undefined ? undefined : findParentRef(kinds, cr);
   if (parent === undefined) return undefined;
-  try {
-    const live = await effectContext.client.get(parent.type, parent.ref, { signal });
-    return live.metadata.uid === parent.uid ? live : undefined;
-  } catch (error) {
-    if (isApiError(error, 'NotFound')) return undefined;
-    throw error;
-  }
+  const live = await ignoreApiError(effectContext.client.get(parent.type, parent.ref, { signal }), 'NotFound');
+  return live?.metadata.uid === parent.uid ? live : undefined;
 }
 
 /**
@@ -139,17 +126,12 @@ export async function isCachedResourceCurrent(
   cr: KubeObject,
   signal: AbortSignal,
 ): Promise<boolean> {
-  try {
-    const live = await effectContext.client.get(kind.type, refOf(cr), { signal });
-    if (live.metadata.uid === cr.metadata.uid && live.metadata.resourceVersion === cr.metadata.resourceVersion) {
-      return true;
-    }
-    // Cache the live object as an external change, not as the operator's own write. An external change must trigger a
-    // reconcile regardless of backoff.
-    caches.upsert(kind.type, live);
-    return false;
-  } catch (error) {
-    if (isApiError(error, 'NotFound')) return false;
-    throw error;
-  }
+  const live = await ignoreApiError(effectContext.client.get(kind.type, refOf(cr), { signal }), 'NotFound');
+  if (live === undefined) return false;
+  if (live.metadata.uid === cr.metadata.uid && live.metadata.resourceVersion === cr.metadata.resourceVersion)
+    return true;
+  // Cache the live object as an external change, not as the operator's own write. An external change must trigger a
+  // reconcile regardless of backoff.
+  caches.upsert(kind.type, live);
+  return false;
 }

@@ -1,7 +1,6 @@
 import type { V1ContainerStatus, V1ContainerState } from '@kubernetes/client-node';
 import type { CachedPod } from '../../machines/engine/render-context.ts';
 import type { KubeClient } from '../../kube/client.ts';
-import { isApiError } from '../../kube/errors.ts';
 import { memoizeByIdentity } from '../../kube/memoize.ts';
 import { Builtin, type KubeObject, type Wire } from '../../kube/object.ts';
 import { sleep, type Clock } from '../../kube/clock.ts';
@@ -11,6 +10,7 @@ import { lastExternalDataWriteTime } from '../cache/transform.ts';
 import { secretSearchTerms, redactSecrets } from './redact-secrets.ts';
 import type { OperatorDefinition } from '../../machines/engine/operator-definition.ts';
 import type { Termination } from '../../machines/engine/termination.ts';
+import { ignoreApiError } from '../../kube/errors.ts';
 
 /**
  * The maximum length of a log tail in a status. It leaves room for the rest of the message, so the last lines are not
@@ -137,19 +137,19 @@ export class PodLogRedactor {
     if (this.#client === undefined) return { values, changes };
     let [totalLength, termCount] = [0, 0];
     for (const name of secrets()) {
-      try {
-        const secret = await this.#client.get(Builtin.Secret, { namespace, name }, { signal });
-        changes.push({ name, at: changedAt(this.#operator, secret) });
-        const data = Object.values(secret.data ?? {}).slice(0, maxValuesPerSecret);
-        for (const encoded of data.filter(({ length }) => length <= maxValueLength)) {
-          const value = Buffer.from(encoded, 'base64').toString('utf8');
-          totalLength += value.length;
-          termCount += secretSearchTerms(value).length;
-          if (totalLength > maxTotalLength || termCount > maxSearchTerms) return undefined;
-          values.push(value);
-        }
-      } catch (error) {
-        if (!isApiError(error, 'NotFound')) throw error;
+      const secret = await ignoreApiError(
+        this.#client.get(Builtin.Secret, { namespace, name }, { signal }),
+        'NotFound',
+      );
+      if (secret === undefined) continue;
+      changes.push({ name, at: changedAt(this.#operator, secret) });
+      const data = Object.values(secret.data ?? {}).slice(0, maxValuesPerSecret);
+      for (const encoded of data.filter(({ length }) => length <= maxValueLength)) {
+        const value = Buffer.from(encoded, 'base64').toString('utf8');
+        totalLength += value.length;
+        termCount += secretSearchTerms(value).length;
+        if (totalLength > maxTotalLength || termCount > maxSearchTerms) return undefined;
+        values.push(value);
       }
     }
     return { values, changes };

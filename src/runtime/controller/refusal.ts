@@ -16,6 +16,7 @@ import { withoutFieldWriters } from '../history/changes.ts';
 import { recordHistory } from '../history/record.ts';
 import type { ReconcileContext } from './context.ts';
 import type { ReconcileResult } from './reconcile-state.ts';
+import { toKubernetesTime } from '../../kube/time.ts';
 
 const transitionReasons = {
   InvalidSpec: 'The spec is invalid',
@@ -36,7 +37,7 @@ export async function reportRefusal(
   const previousStatus = cr.status ?? {};
   const { generation = 0 } = cr.metadata;
   const timestamp = new Date(context.clock.now()).toISOString();
-  const lastTransitionTime = timestamp.replace(/\.\d+Z$/, 'Z');
+  const lastTransitionTime = toKubernetesTime(Date.parse(timestamp));
   const condition = (type: string, status: string) => ({
     type,
     status,

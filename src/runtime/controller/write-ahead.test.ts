@@ -11,7 +11,8 @@ import { deletionPolicyField } from '../../machines/openstack/config/spec-fields
 import { generatedSecret, passwordGenerator } from '../../machines/resources/data/secret.ts';
 import { serviceResource } from '../../machines/resources/network/service.ts';
 import { Annotation, openStackOperator } from '../../machines/openstack/operator.ts';
-import { defineEntry, withEntries, withWriteAheadEntries } from '../../machines/engine/checkpoint-entry.ts';
+import { defineEntry } from '../../machines/engine/checkpoint-entry.ts';
+import { applyReport } from '../../machines/engine/report.ts';
 
 const spec = z.strictObject({ deletionPolicy: deletionPolicyField });
 type Spec = z.output<typeof spec>;
@@ -22,7 +23,8 @@ const service = serviceResource<Spec>({ id: 'service', workloadId: 'server', por
 /** A Service whose creation has a write-ahead entry. Its observation records the same entry in memory. */
 const serviceWithWriteAhead: ManagedResource<Spec> = {
   ...service,
-  observe: (scope) => withEntries(withWriteAheadEntries(service.observe(scope), entry), entry),
+  observe: (scope) =>
+    applyReport(service.observe(scope), { writeAhead: { entries: entry }, checkpointPatch: { entries: entry } }),
 };
 
 it.each([

@@ -1,6 +1,6 @@
 /** Passes the IDs of changes and incidents from one custom resource to another (ADR 6). */
 
-import type { KubeObject } from '../../kube/object.ts';
+import { withAnnotations, type KubeObject } from '../../kube/object.ts';
 import type { Action } from '../../machines/engine/managed-resource.ts';
 import type { OperatorDefinition } from '../../machines/engine/operator-definition.ts';
 import { getControllerRef } from '../../machines/engine/ownership.ts';
@@ -30,9 +30,7 @@ export function withChangeID(operator: OperatorDefinition, cr: KubeObject, actio
   const isRepair = action.verb === 'create' ? action.isRecreation === true : action.cause !== 'desiredState';
   const id = isRepair ? undefined : getChangeID(cr, action);
   if (id === undefined) return action;
-  const { metadata } = action.object;
-  const annotations = { ...metadata.annotations, [operator.annotations.change]: id };
-  return { ...action, object: { ...action.object, metadata: { ...metadata, annotations } } };
+  return { ...action, object: withAnnotations(action.object, { [operator.annotations.change]: id }) };
 }
 
 type Reference = { readonly kind: string; readonly name: string } | undefined;

@@ -6,17 +6,9 @@ import type { WorkflowStatus } from '../status/workflow-status.ts';
 import type { Runbook } from '../status/runbook-entry.ts';
 import { isPauseRequest } from '../annotations.ts';
 
+export const stepProgressValues = ['todo', 'working', 'done', 'failed', 'lost', 'blocked'] as const;
 /** The progress of a step. Guards use this value to decide whether the step is complete. */
-export type StepProgress = 'todo' | 'working' | 'done' | 'failed' | 'lost' | 'blocked';
-
-export const stepProgressValues = [
-  'todo',
-  'working',
-  'done',
-  'failed',
-  'lost',
-  'blocked',
-] as const satisfies StepProgress[];
+export type StepProgress = (typeof stepProgressValues)[number];
 
 /** The combined status of a step's Kubernetes objects. It also names the object that determines the status. */
 export interface StepStatus {
@@ -51,16 +43,15 @@ export interface StepStatus {
   readonly namespaceTerminating?: boolean;
 }
 
+export const lifecyclePhases = ['live', 'paused', 'deleting'] as const;
 /** Whether a custom resource is being reconciled, is paused or is being deleted. */
-export type LifecyclePhase = 'live' | 'paused' | 'deleting';
+export type LifecyclePhase = (typeof lifecyclePhases)[number];
 
 /** Returns the lifecycle phase of a custom resource. */
 export function lifecycleOf({ annotations }: OperatorDefinition, { metadata }: KubeObject): LifecyclePhase {
   if (metadata.deletionTimestamp !== undefined) return 'deleting';
   return isPauseRequest(metadata.annotations?.[annotations.paused]) ? 'paused' : 'live';
 }
-
-export const lifecyclePhases = ['live', 'paused', 'deleting'] as const satisfies LifecyclePhase[];
 
 /** The steps of a deletion, in order. Each name describes what is true when the step is done. */
 export const deletionSteps = ['Unreferenced', 'Stopped', 'CleanedUp', 'Removed'] as const;
@@ -201,17 +192,10 @@ function combineObservations(
     if (unhealthy !== undefined && unhealthy.health !== 'ready')
       return { ...statusDetails(unhealthy), progress: 'done', healthy: false };
     if (dependencyStatus !== undefined) return { ...dependencyStatus, progress: 'done', healthy: false };
-    if (unhealthy !== undefined) {
-      const why = unhealthy.action !== undefined && 'why' in unhealthy.action ? `; ${unhealthy.action.why}` : '';
-      return {
-        ...statusDetails(unhealthy),
-        progress: 'done',
-        healthy: false,
-        reason: 'Drifted',
-        message: `${unhealthy.message}${why}`,
-      };
-    }
-    return undefined;
+    if (unhealthy === undefined) return undefined;
+    const why = unhealthy.action !== undefined && 'why' in unhealthy.action ? `; ${unhealthy.action.why}` : '';
+    const message = `${unhealthy.message}${why}`;
+    return { ...statusDetails(unhealthy), progress: 'done', healthy: false, reason: 'Drifted', message };
   }
   if (incomplete.health === 'failed' || incomplete.health === 'lost')
     return { ...statusDetails(incomplete), progress: incomplete.health, healthy: false };

@@ -72,13 +72,7 @@ export function buildStatus(
   const cause = blocker && buildCause(kind, cr, blocker, observed, now);
   const { activeWorkflows: workflows = [], lifecycle } = observed.machineInput;
   const waitingFor = blocker && truncateMessage(blocker.message);
-  const { progressTime, overdue } = assessWait(
-    kind,
-    cr,
-    observed,
-    { observedGeneration: generation, cause, waitingFor },
-    now,
-  );
+  const { progressTime, overdue } = assessWait(kind, cr, observed, { cause, waitingFor }, now);
   const stalled = stalledCondition(observed, failure, overdue);
   const health = assessHealth(kind, {
     state: decision.state,
@@ -90,13 +84,8 @@ export function buildStatus(
     isRetrying: Object.keys(observed.attempts).length > 0,
   });
   const progress = describeProgress(kind, observed.machineInput, health, blocker);
-  const desiredConditions = buildConditions(
-    kind,
-    observed,
-    blocker,
-    stalled,
-    healthCondition(health, progress, blocker),
-  );
+  const change = healthCondition(health, progress, blocker);
+  const desiredConditions = buildConditions(kind, observed, blocker, stalled, change);
   return {
     conditions: desiredConditions.map(({ requeueAt: _, ...condition }) => {
       const old = previous?.conditions.find((candidate) => candidate.type === condition.type);
@@ -137,19 +126,14 @@ function assessWait(
   kind: KindDefinition,
   cr: KubeObject,
   { machineInput, awaited = [] }: ObservedState,
-  {
-    cause,
-    ...status
-  }: { observedGeneration: number; cause: NotReadyCause | undefined; waitingFor: string | undefined },
+  { cause, waitingFor }: { cause: NotReadyCause | undefined; waitingFor: string | undefined },
   now: number,
 ): { progressTime?: string; overdue?: Blocker } {
-  const message = status.waitingFor ?? describeWorkflowWait(kind, machineInput.activeWorkflows ?? []);
+  const message = waitingFor ?? describeWorkflowWait(kind, machineInput.activeWorkflows ?? []);
   if (message === undefined || !hasUnfinishedWork(machineInput)) return {};
-  const progressTime = getProgressTime(
-    readStoredStatus(cr),
-    { ...status, cause, workflows: machineInput.activeWorkflows },
-    now,
-  );
+  const observedGeneration = cr.metadata.generation ?? 0;
+  const current = { observedGeneration, cause, waitingFor, workflows: machineInput.activeWorkflows };
+  const progressTime = getProgressTime(readStoredStatus(cr), current, now);
   if (now < (getWaitDeadline({ cause, progressTime, awaited }) ?? Infinity)) return { progressTime };
   return { progressTime, overdue: describeOverdueWait(cr, message, awaited) };
 }
@@ -317,60 +301,34 @@ function buildConditions(
   health: ConditionInput | undefined,
 ): ConditionInput[] {
   const { lifecycle } = observed.machineInput;
-  const ready: ConditionInput =
-    lifecycle === 'deleting'
-      ? {
-          type: 'Ready',
-          status: 'False',
-          reason: blocker?.reason ?? 'Deleting',
-          message: blocker?.message ?? 'This custom resource is being deleted',
-        }
-      : blocker === undefined
-        ? { type: 'Ready', status: 'True', reason: goalState(kind), message: describeGoal(kind, observed) }
-        : { type: 'Ready', status: 'False', reason: blocker.reason, message: blocker.message };
+  const { availability, toleratedImageMessage } = observed;
+  const deleting = { reason: 'Deleting', message: 'This custom resource is being deleted' };
+  const unready = blocker ?? (lifecycle === 'deleting' ? deleting : undefined);
+  const goal = { reason: goalState(kind), message: describeGoal(kind, observed) };
   // Following the kstatus convention, the Reconciling condition is present only while it is true. It is also true while
   // a workflow runs on a Ready resource, so that GitOps tools wait for the workflow.
-  const work = blocker ?? health;
-  const reconciling: ConditionInput[] =
-    work !== undefined && lifecycle === 'live' && stalled.status === 'False'
-      ? [{ type: 'Reconciling', status: 'True', reason: work.reason, message: work.message }]
-      : [];
-  const paused: ConditionInput[] =
-    lifecycle === 'paused'
-      ? [
-          {
-            type: 'Paused',
-            status: 'True',
-            reason: 'PauseRequested',
-            message: `Reconciliation is paused. To resume it, remove the annotation ${kind.operator.annotations.paused}`,
-          },
-        ]
-      : [];
-  const imagesAllowed: ConditionInput[] =
-    observed.toleratedImageMessage === undefined
-      ? []
-      : [
-          {
-            type: 'ImagesAllowed',
-            status: 'False',
-            reason: 'ImageNotAllowed',
-            message: observed.toleratedImageMessage,
-          },
-        ];
-  const { available: isAvailable, reason, message } = observed.availability;
-  const available: ConditionInput = { type: 'Available', status: isAvailable ? 'True' : 'False', reason, message };
+  const work = lifecycle === 'live' && stalled.status === 'False' ? (blocker ?? health) : undefined;
+  const pauseMessage = `Reconciliation is paused. To resume it, remove the annotation ${kind.operator.annotations.paused}`;
   return [
-    ready,
+    toCondition('Ready', unready === undefined, unready ?? goal),
     // An operation serves no requests.
-    ...(kind.plan.operation ? [] : [available]),
-    ...(health === undefined ? [] : [health]),
-    ...reconciling,
+    kind.plan.operation ? undefined : toCondition('Available', availability.available, availability),
+    health,
+    work && toCondition('Reconciling', true, work),
     stalled,
-    ...paused,
-    ...imagesAllowed,
+    lifecycle === 'paused'
+      ? toCondition('Paused', true, { reason: 'PauseRequested', message: pauseMessage })
+      : undefined,
+    toleratedImageMessage === undefined
+      ? undefined
+      : toCondition('ImagesAllowed', false, { reason: 'ImageNotAllowed', message: toleratedImageMessage }),
     ...(observed.conditions ?? []),
     ...kind.stepNames.map((name) => stepCondition(kind, name, observed)),
-  ];
+  ].filter((condition) => condition !== undefined);
+}
+
+function toCondition(type: string, isTrue: boolean, { reason, message }: Blocker): ConditionInput {
+  return { type, status: isTrue ? 'True' : 'False', reason, message };
 }
 
 /**
@@ -379,25 +337,13 @@ function buildConditions(
  */
 function stepCondition(kind: KindDefinition, name: string, observed: ObservedState): ConditionInput {
   const step = observed.machineInput.steps[name];
-  if (step === undefined)
-    return {
-      type: name,
-      status: 'Unknown',
-      reason: 'Unknown',
-      message: 'The operator has not evaluated this condition yet',
-    };
-  if (step.progress === 'done' && step.healthy)
-    return { type: name, status: 'True', reason: 'Done', message: step.message };
+  const notEvaluated = 'The operator has not evaluated this condition yet';
+  if (step === undefined) return { type: name, status: 'Unknown', reason: 'Unknown', message: notEvaluated };
+  if (step.progress === 'done' && step.healthy) return toCondition(name, true, { ...step, reason: 'Done' });
   const incomplete = kind.stepNames.find((other) => observed.machineInput.steps[other]?.progress !== 'done');
-  if (step.progress === 'todo' && incomplete !== undefined && incomplete !== name) {
-    return {
-      type: name,
-      status: 'False',
-      reason: 'Waiting',
-      message: `Waiting for the ${incomplete} condition to become True`,
-    };
-  }
-  return { type: name, status: 'False', reason: step.reason, message: step.message };
+  const isWaiting = step.progress === 'todo' && incomplete !== undefined && incomplete !== name;
+  const waiting = { reason: 'Waiting', message: `Waiting for the ${incomplete} condition to become True` };
+  return toCondition(name, false, isWaiting ? waiting : step);
 }
 
 /**

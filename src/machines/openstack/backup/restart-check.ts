@@ -12,19 +12,14 @@ import type { StoredResource } from '../../engine/status/stored-status.ts';
 import { truncateMessage } from '../../engine/status/truncate.ts';
 import { Annotation } from '../../openstack/operator.ts';
 import { findEnvProblem, listMountedFileCopies } from '../../resources/pods/overrides.ts';
-import {
-  allNodes,
-  findWorkingPod,
-  isCheckSkipped,
-  listNodes,
-  requestDryRun,
-} from '../../resources/workloads/change-checks.ts';
+import { allNodes, isCheckSkipped, listNodes, requestDryRun } from '../../resources/workloads/change-checks.ts';
 import { listCloudOverrides } from '../config/cloud-overrides.ts';
 import { describeObject, getControlPlane, listPodsOf, listServices, waitFor, type DataKinds } from './cloud.ts';
 import type { RestoreScope as Scope, RestoreSpec } from './restore-spec.ts';
 import { listDeploymentsToStop } from './service-pause.ts';
 import { withReport } from '../../resources/refinement.ts';
 import type { BlockedResult } from '../../resources/jobs/job-options.ts';
+import { isServing } from '../../resources/pods/pods.ts';
 
 const holdReasons = [...heldChangeReasons, 'ExtraConfigInvalid', 'PolicyInvalid', 'InvalidSpec'];
 
@@ -38,7 +33,7 @@ const listDryRuns = cachedPerContext((scope: Scope, kinds: DataKinds) =>
     return listDeploymentsToStop(scope, service).flatMap((deployment) => {
       const { template, selector } = deployment.spec ?? {};
       const component = selector?.matchLabels?.[Label.component];
-      const pod = findWorkingPod(pods.filter(({ metadata }) => metadata.labels?.[Label.component] === component));
+      const pod = pods.find((each) => each.metadata.labels?.[Label.component] === component && isServing(each));
       if (pod === undefined || template === undefined) return [];
       return { service, deployment, template, ...requestDryRun(scope, deployment, pod, template) };
     });

@@ -8,11 +8,17 @@ import { asWorkload, Builtin, omitUndefined, type DaemonSet, type KubeObject } f
 import { defineEntryPerResource } from '../../engine/checkpoint-entry.ts';
 import type { Action, ManagedResource, ActionGate, Wait, Report } from '../../engine/managed-resource.ts';
 import { cachedPerContext, hasPassed, type CachedPod, type RenderContext } from '../../engine/render-context.ts';
-import { findPodFailure, isPodTerminating, listComponentPods } from '../../resources/pods/pods.ts';
+import {
+  nodeNamesOf,
+  isPodReady,
+  findPodFailure,
+  isPodTerminating,
+  listComponentPods,
+} from '../../resources/pods/pods.ts';
 import { allNodes, isCheckSkipped, reportHeldChange } from '../../resources/workloads/change-checks.ts';
 import { formatNodeList } from '../../resources/workloads/daemon-set-rollout.ts';
-import { getDaemonSetPods, isPodNodeDown, nodeNamesOf } from '../../resources/workloads/daemon-set.ts';
-import { isServing, soakedAt, toNodeCount, brokenAt } from '../../resources/workloads/rollout-budget.ts';
+import { getDaemonSetPods, isPodNodeDown } from '../../resources/workloads/daemon-set.ts';
+import { soakedAt, toNodeCount, brokenAt } from '../../resources/workloads/rollout-budget.ts';
 import { isAffinityChanged, isMoving, movingDigest } from './group-rollout.ts';
 import { matchesTerm, toTerm } from '../../../kube/node-selector-terms.ts';
 import { observeResource, withGates } from '../../engine/gate.ts';
@@ -121,7 +127,7 @@ function readMove<Spec>(
   const otherPods = allPods.filter((pod) => !ownPods.has(pod));
   // If the checkpoint is lost during a move, wait for every node that may have moved without success.
   const recorded = moveEntry(id).read(scope.checkpoint) ?? {
-    batch: hasStarted ? nodeNamesOf(otherPods.filter((pod) => !isServing(pod))) : [],
+    batch: hasStarted ? nodeNamesOf(otherPods.filter((pod) => !isPodReady(pod))) : [],
     isCanary: true,
   };
   const batch = recorded.batch.filter((node) => leaving.has(node));
@@ -156,7 +162,7 @@ function planMove<Spec>(
   const { id, live, working, releasable, otherPods } = move;
   const needsSoak = moves.some((each) => each.working.length > 0);
   const isBatchDone = ({ batch, isCanary, otherPods: pods }: Move): boolean => {
-    const isMoved = (pod: CachedPod) => (isCanary && needsSoak ? hasPassed(scope, soakedAt(pod)) : isServing(pod));
+    const isMoved = (pod: CachedPod) => (isCanary && needsSoak ? hasPassed(scope, soakedAt(pod)) : isPodReady(pod));
     // The containers of an unreachable node keep their last status.
     return batch.every((node) =>
       pods.some((pod) => pod.nodeName === node && isMoved(pod) && !isPodNodeDown(scope, pod)),

@@ -12,13 +12,9 @@ import {
   type DaemonSetPods,
 } from '../../resources/workloads/daemon-set-rollout.ts';
 import { getDaemonSetPods, type NodeRolloutState } from '../../resources/workloads/daemon-set.ts';
-import {
-  canaryPassesAt,
-  isServing,
-  listUpdatedPods,
-  readRolloutBudget,
-} from '../../resources/workloads/rollout-budget.ts';
+import { canaryPassesAt, listUpdatedPods, readRolloutBudget } from '../../resources/workloads/rollout-budget.ts';
 import { hasSettledTemplate } from '../../resources/workloads/rollout-losses.ts';
+import { isPodReady } from '../../resources/pods/pods.ts';
 
 /** Kubernetes detects a lost node within this time. A node that was already broken then no longer delays other groups. */
 const detectionMs = 120_000;
@@ -73,7 +69,7 @@ const readCached = cachedPerContext(
     const stateIfReady = () => (hasPassed(scope, deadline) ? 'UpdatingNodes' : 'VerifyingCanary');
     return {
       ...common,
-      state: updated.some(isServing) ? stateIfReady() : 'UpdatingCanary',
+      state: updated.some(isPodReady) ? stateIfReady() : 'UpdatingCanary',
       canaryDeadline: hasTooManyUnreachableNodes(pods) ? 0 : deadline,
       isRolling,
       isInProgress: isRolling && updated.length < pods.reachable.length,
@@ -87,7 +83,7 @@ function getCanaryDeadline(
   updated: readonly CachedPod[],
 ): number {
   const isSkipped = isCheckSkipped(scope, 'canary');
-  if (updated.some(isServing)) return isSkipped ? 0 : canaryPassesAt(updated, pods);
+  if (updated.some(isPodReady)) return isSkipped ? 0 : canaryPassesAt(updated, pods);
   if (updated.length === 0) return isRolling && pods.total > pods.unreachableNodes.length ? Infinity : 0;
   const brokenBefore = brokenNodesEntry(id).read(scope.checkpoint) ?? [];
   const hasWorked = updated.some((pod) => !brokenBefore.includes(nodeOfPod(pod) ?? ''));

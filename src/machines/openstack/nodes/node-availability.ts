@@ -4,8 +4,8 @@ import type { ConditionInput } from '../../engine/kind.ts';
 import type { CachedPod, RenderContext } from '../../engine/render-context.ts';
 import { MAX_LISTED_NODES, type NodesStatus } from '../../engine/status/nodes.ts';
 import { describeUnreachableNodes, formatNodeList } from '../../resources/workloads/daemon-set-rollout.ts';
-import { getDaemonSetPods, isPodNodeDown, nodeNamesOf } from '../../resources/workloads/daemon-set.ts';
-import { isPodReady, listComponentPods } from '../../resources/pods/pods.ts';
+import { getDaemonSetPods, isPodNodeDown } from '../../resources/workloads/daemon-set.ts';
+import { nodeNamesOf, isPodReady, listComponentPods } from '../../resources/pods/pods.ts';
 import { findNodeGroupOverlap } from './node-groups.ts';
 import { observeResource } from '../../engine/gate.ts';
 

@@ -3,9 +3,9 @@
 import * as z from 'zod';
 import type { ManagedResource } from '../../engine/managed-resource.ts';
 import type { CachedPod, RenderContext } from '../../engine/render-context.ts';
-import { isPodTerminating, listComponentPods } from '../../resources/pods/pods.ts';
+import { nodeNamesOf, isPodTerminating, listComponentPods } from '../../resources/pods/pods.ts';
 import { formatNodeList } from '../../resources/workloads/daemon-set-rollout.ts';
-import { isPodNodeDown, nodeNamesOf } from '../../resources/workloads/daemon-set.ts';
+import { isPodNodeDown } from '../../resources/workloads/daemon-set.ts';
 import type { UnusableNodes } from './node-availability.ts';
 import { nodeGroupOf } from './node-groups.ts';
 import { withReport } from '../../resources/refinement.ts';

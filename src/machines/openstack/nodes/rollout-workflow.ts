@@ -10,10 +10,10 @@ import {
 import { cachedPerContext, hasPassed, type RenderContext } from '../../engine/render-context.ts';
 import { defineWorkflow, type Workflow } from '../../engine/workflow.ts';
 import { nodeRolloutName, type NodeRolloutState } from '../../resources/workloads/daemon-set.ts';
-import { isServing } from '../../resources/workloads/rollout-budget.ts';
 import { isAffinityChanged, readGroupRollout, type GroupRollout } from './group-rollout.ts';
 import { targetOf, waitFor, waitingFor, observeResource } from '../../engine/gate.ts';
 import { applyWorkflowGates } from '../../engine/workflow-gates.ts';
+import { isPodReady } from '../../resources/pods/pods.ts';
 
 /**
  * Defines the workflow for the node agents of a kind. An agent has one DaemonSet, or one for each node group. The
@@ -90,7 +90,7 @@ export function defineNodeRollout<Spec>(
       const other = listOtherRollouts(pending).find(({ state }) => state === 'MovingNodes');
       // The update may repair a node that has failed in its new group, and the move waits for that node.
       const { reachable = [] } = readGroupRollout(scope, managed)?.pods ?? {};
-      const mayRepair = reachable.some((pod) => pod.nodeName !== undefined && !isServing(pod));
+      const mayRepair = reachable.some((pod) => pod.nodeName !== undefined && !isPodReady(pod));
       return other && !mayRepair ? `the nodes that leave DaemonSet/${other.group.name(scope)}` : undefined;
     }),
   );
@@ -158,5 +158,5 @@ function startsRollout<Spec>(
   if (action?.verb !== 'apply' || action.type !== Builtin.DaemonSet || action.cause !== 'desiredState') return false;
   const rollout = readGroupRollout(scope, group);
   if (rollout === undefined || isAffinityChanged(action.object, rollout.live)) return false;
-  return !rollout.isRolling && rollout.pods.reachable.some(isServing);
+  return !rollout.isRolling && rollout.pods.reachable.some(isPodReady);
 }

@@ -1,7 +1,9 @@
 import type { CachedPod } from '../../engine/render-context.ts';
 import type { KubeObject, StatefulSet } from '../../../kube/object.ts';
-import { KubernetesLabel } from '../../engine/annotations.ts';
 import {
+  isServing,
+  revisionOf,
+  isPodTerminating,
   hasAnyPodStarted,
   isPodReady,
   isNodeUnreachable,
@@ -9,7 +11,12 @@ import {
   findPodFailure,
   type PodFailure,
 } from '../pods/pods.ts';
-import { type RolloutStatus, statefulSetRolloutStatus, specReplicas } from '../workloads/rollout.ts';
+import {
+  isGenerationObserved,
+  type RolloutStatus,
+  statefulSetRolloutStatus,
+  specReplicas,
+} from '../workloads/rollout.ts';
 
 /**
  * Functions that inspect the members of a quorum-based cluster, such as Galera. The guards of the `Membership` workflow
@@ -170,11 +177,6 @@ function areAllPodsHealthy(
   );
 }
 
-/** Returns true if the Pod is ready and its node is reachable. */
-export function isServing(pod: CachedPod): boolean {
-  return isPodReady(pod) && !isNodeUnreachable(pod);
-}
-
 /** Returns the Pod with this ordinal. */
 export function memberAt(pods: readonly CachedPod[], ordinal: number): CachedPod | undefined {
   return pods.find((pod) => ordinalOf(pod) === ordinal);
@@ -277,16 +279,12 @@ function isJoining(pod: CachedPod): boolean {
 
 function outdatedPods(live: StatefulSet, pods: readonly CachedPod[]): readonly CachedPod[] {
   const { updateRevision } = live.status ?? {};
-  return pods.filter(({ metadata: { labels, deletionTimestamp } }) => {
-    const revision = labels?.[KubernetesLabel.revision];
-    return deletionTimestamp === undefined && updateRevision !== undefined && revision !== updateRevision;
-  });
+  return pods.filter(
+    (pod) => !isPodTerminating(pod) && updateRevision !== undefined && revisionOf(pod) !== updateRevision,
+  );
 }
 
-function isGenerationObserved(live: StatefulSet): boolean {
-  return ((live.status ?? {}).observedGeneration ?? 0) >= (live.metadata.generation ?? 0);
-}
-
-function ordinalOf({ metadata: { name } }: KubeObject): number {
+/** Returns the ordinal of a StatefulSet's Pod or PVC. */
+export function ordinalOf({ metadata: { name } }: KubeObject): number {
   return Number(name.slice(name.lastIndexOf('-') + 1));
 }

@@ -1,11 +1,10 @@
 /** Records which members of a cluster have missed writes, because they were absent while another member was serving. */
 
 import * as z from 'zod';
-import { defineEntryPerResource, withEntries } from '../../engine/checkpoint-entry.ts';
-import type { ResourceObservation } from '../../engine/managed-resource.ts';
+import { defineEntryPerResource } from '../../engine/checkpoint-entry.ts';
 import type { CachedPod, RenderContext } from '../../engine/render-context.ts';
-import { podReadinessTimes } from '../pods/pods.ts';
-import { isServing } from './cluster-members.ts';
+import { isServing, podReadinessTimes } from '../pods/pods.ts';
+import type { Report } from '../../engine/managed-resource.ts';
 
 /**
  * A shorter absence does not count. When all members fail together, the Pod on a failed node appears ready for about a
@@ -43,31 +42,28 @@ export function getOutdatedClaimUid<Spec>(
 }
 
 /**
- * Adds the absence of a member to the observation of its volume. The caller must have checked that a current copy
+ * Reports the absence of the member that uses a volume. The caller must have checked that a current copy
  * exists, because only then does a ready member have all writes.
  */
-export function withAbsenceRecord<Spec>(
+export function recordAbsence<Spec>(
   scope: RenderContext<Spec>,
-  observation: ResourceObservation,
   volumeId: string,
   data: { readonly dataID: string; readonly members: readonly (DataCopy & { readonly pod: CachedPod | undefined })[] },
-): ResourceObservation {
+): Report | undefined {
   const { dataID, members } = data;
   const entry = absenceEntry(volumeId);
   const stored = entry.read(scope.checkpoint);
   const member = members.find((each) => each.volumeId === volumeId);
   const serving = members.flatMap(({ pod }) => (pod !== undefined && isServing(pod) ? [pod] : []));
   const isAbsent = member !== undefined && !serving.some((pod) => pod === member.pod);
-  if (isAbsent && member.isOutdated) return observation;
-  if (!isAbsent || serving.length === 0)
-    return stored === undefined ? observation : withEntries(observation, entry.write(undefined));
+  if (isAbsent && member.isOutdated) return undefined;
+  if (!isAbsent || serving.length === 0) return stored && { checkpointPatch: { entries: entry.write(undefined) } };
   // The stored time survives the deletion of the Pod. The Pod's own time covers a period without the operator.
   const absentSince =
     stored?.uid === member.uid ? stored.since : member.pod && podReadinessTimes(member.pod, false).since;
   const servingSince = Math.min(...serving.map((pod) => podReadinessTimes(pod, true).since ?? scope.now));
   const since = Math.max(absentSince ?? scope.now, servingSince);
   const isOutdated = scope.now >= since + outdatedAfterMs;
-  const recorded = withEntries(observation, entry.write({ dataID, uid: member.uid, since, isOutdated }));
-  if (isOutdated) return recorded;
-  return { ...recorded, requeueAt: Math.min(observation.requeueAt ?? Infinity, since + outdatedAfterMs) };
+  const entries = entry.write({ dataID, uid: member.uid, since, isOutdated });
+  return { checkpointPatch: { entries }, ...(!isOutdated && { requeueAt: since + outdatedAfterMs }) };
 }

@@ -1,16 +1,28 @@
 import { Builtin } from '../../../kube/object.ts';
 import { unkeyedHash } from '../../engine/digest.ts';
-import type { ManagedResource, ResourceObservation } from '../../engine/managed-resource.ts';
+import {
+  completedAs,
+  type ManagedResource,
+  type ResourceObservation,
+  type Report,
+} from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import type { UndeterminedState } from '../applied-resource.ts';
 import { currentClusterSize, liveReplicas, memberAt } from './cluster-members.ts';
 import { isPodReady, listComponentPods } from '../pods/pods.ts';
 import { getQuorumClusterState, type QuorumCluster } from './membership.ts';
-import { getOutdatedClaimUid, withAbsenceRecord, type DataCopy } from './outdated-copies.ts';
+import { getOutdatedClaimUid, recordAbsence, type DataCopy } from './outdated-copies.ts';
 import { requiredClaimCount } from '../workloads/stateful-set.ts';
-import { listStatefulSetClaims, maxMembers, verifyVolumeDataID, perReplicaVolumes } from '../data/volume.ts';
+import {
+  listStatefulSetClaims,
+  maxMembers,
+  verifyVolumeDataID,
+  perReplicaVolumes,
+  type StatefulSetVolumeOptions,
+} from '../data/volume.ts';
+import { applyReport } from '../../engine/report.ts';
 
-export type ReplicatedVolumeOptions<Spec> = Parameters<typeof perReplicaVolumes<Spec>>[0] & {
+export type ReplicatedVolumeOptions<Spec> = StatefulSetVolumeOptions<Spec> & {
   /** The StatefulSet that runs the cluster's Pods. */
   readonly statefulSet: QuorumCluster<Spec>;
   /**
@@ -36,23 +48,16 @@ export function clusterMemberVolumes<Spec>(options: ReplicatedVolumeOptions<Spec
  */
 export function replicatedVolumes<Spec>(options: ReplicatedVolumeOptions<Spec>): ManagedResource<Spec> {
   const volumes = clusterMemberVolumes(options);
-  return {
-    ...volumes,
-    instances: (scope) =>
-      isLostWhileStopped(scope, options)
-        ? [
-            {
-              ...volumes,
-              id: `${options.id}-0`,
-              observe: (memberScope) => observeLostWhileStopped(memberScope, volumes),
-            },
-          ]
-        : (volumes.instances?.(scope) ?? []).map((volume) => ({
-            ...volume,
-            observe: (memberScope) =>
-              trackAbsence(memberScope, options, volume.id, observeMemberVolume(memberScope, options, volume)),
-          })),
+  const instances = (scope: RenderContext<Spec>): ManagedResource<Spec>[] => {
+    if (isLostWhileStopped(scope, options))
+      return [{ ...volumes, id: `${options.id}-0`, observe: (each) => observeLostWhileStopped(each, volumes) }];
+    return (volumes.instances?.(scope) ?? []).map((volume) => ({
+      ...volume,
+      observe: (each) =>
+        applyReport(observeMemberVolume(each, options, volume), trackAbsence(each, options, volume.id)),
+    }));
   };
+  return { ...volumes, instances };
 }
 
 /**
@@ -141,13 +146,12 @@ function trackAbsence<Spec>(
   scope: RenderContext<Spec>,
   options: ReplicatedVolumeOptions<Spec>,
   volumeId: string,
-  observation: ResourceObservation,
-): ResourceObservation {
+): Report | undefined {
   const dataID = getRecordedDataID(scope, options);
-  if (dataID === undefined || !hasCurrentCopy(scope, options)) return observation;
+  if (dataID === undefined || !hasCurrentCopy(scope, options)) return undefined;
   const pods = listComponentPods(scope, options.component);
   const members = listCopies(scope, options).map((copy) => ({ ...copy, pod: memberAt(pods, copy.ordinal) }));
-  return withAbsenceRecord(scope, observation, volumeId, { dataID, members });
+  return recordAbsence(scope, volumeId, { dataID, members });
 }
 
 function observeMemberVolume<Spec>(
@@ -160,14 +164,14 @@ function observeMemberVolume<Spec>(
   // Forget the volume of a Pod that a scale-down removed. Its data is out of date, so it no longer counts as a copy.
   if (
     liveReplicas(cluster) > 0 &&
-    ordinalOf(options, volume.id) >= currentClusterSize(cluster) &&
+    Number(volume.id.slice(options.id.length + 1)) >= currentClusterSize(cluster) &&
     volume.id in scope.checkpoint.volumes
   )
     return { ...observation, checkpointPatch: { volumes: { [volume.id]: undefined } } };
   if (observation.dataRisk === 'terminatingVolume' && hasSurvivingCopy(scope, options)) {
     const claimName = volume.name(scope);
     const message = `PersistentVolumeClaim/${claimName} is being deleted. Kubernetes keeps the PVC until its Pod is deleted. The replacement Pod then automatically copies the data from the other cluster members`;
-    return { health: 'ready', completed: true, reason: 'Bound', message, involvedObject: observation.involvedObject };
+    return { ...completedAs('Bound', message), involvedObject: observation.involvedObject };
   }
   const uid = observation.checkpointPatch?.volumes?.[volume.id];
   if (uid === undefined) return observation;
@@ -219,20 +223,13 @@ function recordCopyWhenReady<Spec>(
   const hasKnownData = hasCurrentCopy(scope, options);
   const recordedUid = scope.checkpoint.volumes[volume.id];
   const { [volume.id]: _1, ...volumes } = result.checkpointPatch?.volumes ?? {};
-  if (!hasKnownData || !isMemberReady(scope, options, volume))
+  const podName = volume.name(scope).slice('data-'.length);
+  const pods = listComponentPods(scope, options.component);
+  if (!hasKnownData || !pods.some((pod) => pod.metadata.name === podName && isPodReady(pod)))
     return { ...result, checkpointPatch: { ...result.checkpointPatch, volumes } };
   if (recordedUid === undefined) return result;
   const message = `${claimLabel} is a new volume (UID ${uid}). The Pod that uses it automatically copies the data from the other cluster members`;
   return { ...result, events: [...(result.events ?? []), { type: 'Normal', reason: 'VolumeReplaced', message }] };
-}
-
-function isMemberReady<Spec>(
-  scope: RenderContext<Spec>,
-  options: ReplicatedVolumeOptions<Spec>,
-  volume: ManagedResource<Spec>,
-): boolean {
-  const name = volume.name(scope).slice('data-'.length);
-  return listComponentPods(scope, options.component).some((pod) => pod.metadata.name === name && isPodReady(pod));
 }
 
 const memberOrdinals = [...Array(maxMembers).keys()];
@@ -255,10 +252,6 @@ function hasCurrentCopy<Spec>(scope: RenderContext<Spec>, options: ReplicatedVol
 function hasSurvivingCopy<Spec>(scope: RenderContext<Spec>, options: ReplicatedVolumeOptions<Spec>): boolean {
   const { holdsData } = getQuorumClusterState(scope, options.statefulSet);
   return listCopies(scope, options).some(({ ordinal, isOutdated }) => !isOutdated && holdsData(ordinal));
-}
-
-function ordinalOf<Spec>(options: ReplicatedVolumeOptions<Spec>, id: string): number {
-  return Number(id.slice(options.id.length + 1));
 }
 
 function getClaimUid<Spec>(

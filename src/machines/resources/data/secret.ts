@@ -1,11 +1,11 @@
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import {
-  type Action,
+  notNeeded,
+  completedAs,
   type ManagedResource,
   type ResourceObservation,
   type SecretGenerator,
   type SecretGenerators,
-  unneeded,
 } from '../../engine/managed-resource.ts';
 import { findOwnershipConflict, isTrustedSecret, buildManagedObject } from '../../engine/ownership.ts';
 import {
@@ -108,9 +108,7 @@ export function generatedSecret<Spec>(options: GeneratedSecretOptions<Spec>): Ma
     type: Builtin.Secret,
     verb: 'generate',
     retain: options.retain ?? true,
-    ...(options.rotate === undefined
-      ? {}
-      : { rotationTargets: [options.rotate.target, ...(options.rotate.separateKeys ?? [])] }),
+    ...(options.rotate && { rotationTargets: [options.rotate.target, ...(options.rotate.separateKeys ?? [])] }),
     rotationRestarts: options.rotate?.restarts,
     previousPasswordKey: options.rotate?.previousKey,
     encryptsData: options.encryptsData,
@@ -128,17 +126,8 @@ function observeGeneratedSecret<Spec>(
 ): ResourceObservation {
   const name = resource.name(scope);
   const involvedObject = { kind: 'Secret', name };
-  if (options.isUnused?.(scope.cr.spec, scope) === true) {
-    const message = `Secret/${name} is not needed`;
-    return {
-      health: 'ready',
-      completed: true,
-      ...unneeded,
-      message,
-      involvedObject,
-      ...declinedRotation(scope, options, name),
-    };
-  }
+  if (options.isUnused?.(scope.cr.spec, scope) === true)
+    return { ...notNeeded(`Secret/${name} is not needed`), involvedObject, ...declinedRotation(scope, options, name) };
   const keys = typeof options.keys === 'function' ? options.keys(scope.cr.spec, scope) : options.keys;
   const object = buildManagedObject(scope, resource, resource.id);
   const live = scope.lookup.get(Builtin.Secret, { namespace: scope.namespace, name });
@@ -152,16 +141,16 @@ function observeGeneratedSecret<Spec>(
     (reason === undefined ? findDamagedValue(keys, live) : undefined) ??
     (options.encryptsData && digestChanges.events ? findReplacedKey(scope, live) : undefined);
   if (damage !== undefined) return { health: 'failed', stalled: true, involvedObject, ...damage };
-  const { postponed, ...rotation }: RotationPlan =
+  const planned: Partial<ResourceObservation> =
     reason === undefined
-      ? postpone(scope, options, planRotation(scope, options, keys, live))
+      ? planRotation(scope, options, keys, live)
       : { action: rotateAction(scope, live, renewed, reason) };
+  // A postponed request is not recorded as handled either, because its outcome can still change.
+  const isPostponed = reason === undefined && options.rotate?.isPostponed?.(scope) === true;
+  const rotation: typeof planned = isPostponed ? {} : planned;
   const repair = repairSecretMetadata(scope, live, object);
   const observation: ResourceObservation = {
-    health: 'ready',
-    completed: true,
-    reason: 'Exists',
-    message: `Secret/${name} exists`,
+    ...completedAs('Exists', `Secret/${name} exists`),
     involvedObject,
     ...(requeueAt === Infinity ? {} : { requeueAt }),
     ...digestChanges,
@@ -171,20 +160,9 @@ function observeGeneratedSecret<Spec>(
     // If both a rotation and a metadata repair are due, execute the rotation.
     ...(rotation.action && { action: rotation.action }),
   };
-  if (postponed === undefined) return observation;
+  if (!isPostponed || planned.action === undefined) return observation;
   const gate = { name: 'rotation-order', until: () => (repair.action ? { instead: repair.action } : {}) };
-  return applyGates([gate], targetOf(scope, resource), { ...observation, action: postponed });
-}
-
-type RotationPlan = Partial<ResourceObservation> & { readonly postponed?: Action | undefined };
-
-/** A postponed request is not recorded as handled either, because its outcome can still change. */
-function postpone<Spec>(
-  scope: RenderContext<Spec>,
-  { rotate }: GeneratedSecretOptions<Spec>,
-  plan: RotationPlan,
-): RotationPlan {
-  return rotate?.isPostponed?.(scope) === true ? { postponed: plan.action } : plan;
+  return applyGates([gate], targetOf(scope, resource), { ...observation, action: planned.action });
 }
 
 /** Plans the generation of a missing Secret. If existing data depends on the lost value, reports the loss instead. */
@@ -302,8 +280,8 @@ function isGeneratedKey(keys: SecretGenerators, key: string): boolean {
 const rotationMarkerKey = '@rotated';
 
 /**
- * Returns true if the Secret's rotation time is later than the one in the checkpoint (the record of completed work). An
- * earlier time returns false: it means that the Secret was restored from a backup, not rotated.
+ * Returns true if the Secret's rotation time is later than the one in the checkpoint. An earlier time returns false: it
+ * means that the Secret was restored from a backup, not rotated.
  */
 function hasUnrecordedRotation<Spec>(scope: RenderContext<Spec>, id: string, live: CachedSecret): boolean {
   const recorded = scope.checkpoint.digests[`${id}/${rotationMarkerKey}`] ?? '';
@@ -344,20 +322,10 @@ function observeDigestChanges<Spec>(
     ? hasUnrecordedRotation(scope, id, live)
     : rotatedAt !== scope.checkpoint.digests[markerPath];
   const clearedDigests = Object.fromEntries(recordedDigests.map(([path]) => [path, undefined]));
-  return {
-    checkpointPatch: { digests: { ...clearedDigests, ...digests, [markerPath]: rotatedAt } },
-    ...(changed.length === 0 || isRotatedByOperator
-      ? {}
-      : {
-          events: [
-            {
-              type: 'Warning',
-              reason: 'SecretChanged',
-              message: `Secret/${name} was modified outside the operator. Changed keys: ${changed.map((key) => `'${key}'`).join(', ')}`,
-            },
-          ],
-        }),
-  };
+  const checkpointPatch = { digests: { ...clearedDigests, ...digests, [markerPath]: rotatedAt } };
+  if (changed.length === 0 || isRotatedByOperator) return { checkpointPatch };
+  const message = `Secret/${name} was modified outside the operator. Changed keys: ${changed.map((key) => `'${key}'`).join(', ')}`;
+  return { checkpointPatch, events: [{ type: 'Warning', reason: 'SecretChanged', message }] };
 }
 
 function planRotation<Spec>(
@@ -422,22 +390,13 @@ export function rotateAction<Spec>(
   { operator, namespace, now }: RenderContext<Spec>,
   { metadata }: CachedSecret,
   keys: SecretGenerators,
-  reason: string,
+  why: string,
 ) {
   const { name, uid = '' } = metadata;
   const previous = metadata.annotations?.[operator.annotations.rotatedAt];
   // Add 1 ms if the time equals that of the previous rotation, because each rotation is identified by its timestamp.
   const at = new Date(Date.parse(previous ?? '') === now ? now + 1 : now).toISOString();
-  return {
-    verb: 'rotate',
-    type: Builtin.Secret,
-    ref: { namespace, name },
-    uid,
-    keys,
-    at,
-    previous,
-    why: reason,
-  } as const;
+  return { verb: 'rotate', type: Builtin.Secret, ref: { namespace, name }, uid, keys, at, previous, why } as const;
 }
 
 /** Declares a watch on a Secret that the operator only reads. The resource that uses it must report invalid contents. */
@@ -456,10 +415,7 @@ export function watchedSecret<Spec>(
       return name === undefined ? [] : [{ type: Builtin.Secret, ref: { namespace: scope.namespace, name } }];
     },
     observe: ({ kind, name }) => ({
-      health: 'ready',
-      completed: true,
-      ...unneeded,
-      message: `The operator reads certificates from Secret/${name}. No action is needed`,
+      ...notNeeded(`The operator reads certificates from Secret/${name}. No action is needed`),
       involvedObject: { kind, name },
     }),
   };
@@ -488,44 +444,33 @@ export function userSecret<Spec>(options: {
     requiredKey: options.key,
     observe: (scope) => {
       const name = options.name(scope.cr.spec, scope);
-      if (name === undefined) {
+      if (name === undefined)
         return {
-          health: 'ready',
-          completed: true,
-          ...unneeded,
-          message: `spec.${options.field} is not set`,
+          ...notNeeded(`spec.${options.field} is not set`),
           involvedObject: { kind: scope.kind, name: scope.name },
         };
-      }
       const involvedObject = { kind: 'Secret', name };
       const live = scope.lookup.get(Builtin.Secret, { namespace: scope.namespace, name });
-      if (live === undefined && scope.lookup.isExistenceUnknown(Builtin.Secret, { namespace: scope.namespace, name })) {
-        const message = `Secret/${name} (spec.${options.field}) has not been read yet, or the operator lacks permission to read it. If this persists, check the operator's log`;
-        return { health: 'blocked', completed: false, reason: 'SecretUnreadable', message, involvedObject };
-      }
-      if (live === undefined) {
-        const message = `Secret/${name} (spec.${options.field}) does not exist. Create it with the key '${options.key}'`;
-        return { health: 'blocked', completed: false, reason: 'SecretNotFound', message, involvedObject };
-      }
-      if (live.digests[options.key] === undefined) {
-        const message = `Secret/${name} (spec.${options.field}) has no key '${options.key}'. Add the key to the Secret`;
-        return { health: 'blocked', completed: false, reason: 'SecretKeyNotFound', message, involvedObject };
-      }
+      const blocked = (reason: string, problem: string): ResourceObservation => {
+        const message = `Secret/${name} (spec.${options.field})${problem}`;
+        return { health: 'blocked', completed: false, reason, message, involvedObject };
+      };
+      const unreadable =
+        " has not been read yet, or the operator lacks permission to read it. If this persists, check the operator's log";
+      if (live === undefined)
+        return scope.lookup.isExistenceUnknown(Builtin.Secret, { namespace: scope.namespace, name })
+          ? blocked('SecretUnreadable', unreadable)
+          : blocked('SecretNotFound', ` does not exist. Create it with the key '${options.key}'`);
+      if (live.digests[options.key] === undefined)
+        return blocked('SecretKeyNotFound', ` has no key '${options.key}'. Add the key to the Secret`);
       if (hasKnownFormat && live.invalidKeys?.includes(options.key) === true) {
         const problem =
           options.key === 'ca.crt' || options.key.endsWith('.pem')
             ? `is not in PEM format, or is truncated. Store the complete ${options.key === 'ca.crt' ? 'certificates' : 'key'} with the BEGIN and END lines`
             : 'is empty or contains a line break. Store the value without a trailing newline, for example with printf or echo -n';
-        const message = `Secret/${name} (spec.${options.field}): the key '${options.key}' ${problem}`;
-        return { health: 'blocked', completed: false, stalled: true, reason: 'SecretInvalid', message, involvedObject };
+        return { ...blocked('SecretInvalid', `: the key '${options.key}' ${problem}`), stalled: true };
       }
-      return {
-        health: 'ready',
-        completed: true,
-        reason: 'Exists',
-        message: `Secret/${name} has the key '${options.key}'`,
-        involvedObject,
-      };
+      return { ...completedAs('Exists', `Secret/${name} has the key '${options.key}'`), involvedObject };
     },
   };
 }

@@ -3,6 +3,7 @@ import { Builtin, refOf, type KubeObject, type PersistentVolumeClaim } from '../
 import { toStoredMilliValue, type Quantity } from '../../../kube/quantity.ts';
 import { parseDataAcceptance } from '../../engine/annotations.ts';
 import {
+  completedAs,
   type ManagedResource,
   type Action,
   type ResourceObservation,
@@ -16,12 +17,12 @@ import {
   metadataPatch,
   buildManagedObject,
 } from '../../engine/ownership.ts';
-import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
+import { getLiveObject, managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { findObjectDifference } from '../applied-resource.ts';
-import { liveReplicas } from '../clustering/cluster-members.ts';
+import { liveReplicas, ordinalOf } from '../clustering/cluster-members.ts';
 import { detectForeignFields, correctDrift } from '../drift.ts';
 import { optionalResource } from '../optional-resource.ts';
-import { defineEntryPerResource, withEntries, type EntryUpdates } from '../../engine/checkpoint-entry.ts';
+import { defineEntryPerResource, type EntryUpdates } from '../../engine/checkpoint-entry.ts';
 import { withGates } from '../../engine/gate.ts';
 import { applyReport } from '../../engine/report.ts';
 
@@ -66,24 +67,23 @@ export interface VolumeOptions<Spec> {
   readonly contentDescription?: string;
 }
 
+export interface StatefulSetVolumeOptions<Spec> extends VolumeOptions<Spec> {
+  readonly statefulSetName: (scope: RenderContext<Spec>) => string;
+  readonly replicas: (spec: Spec) => number;
+}
+
+function replicaClaim<Spec>(options: StatefulSetVolumeOptions<Spec>, ordinal: number): ManagedResource<Spec> {
+  const { statefulSetName } = options;
+  return claimResource(options, (scope) => `data-${statefulSetName(scope)}-${ordinal}`, statefulSetName);
+}
+
 /**
  * Declares the PVC of a StatefulSet with one replica. The operator creates the PVC first, because the StatefulSet would
  * adopt any PVC with that name. If the PVC is deleted later, the StatefulSet controller recreates it together with the
  * Pod.
  */
-export function singleReplicaVolume<Spec>(
-  options: VolumeOptions<Spec> & {
-    /** The name of the StatefulSet. */
-    readonly statefulSetName: (scope: RenderContext<Spec>) => string;
-    readonly replicas: (spec: Spec) => number;
-  },
-): ManagedResource<Spec> {
-  const resource = claimResource(
-    options,
-    (scope) => `data-${options.statefulSetName(scope)}-0`,
-    options.statefulSetName,
-  );
-  return withGates(resource, {
+export function singleReplicaVolume<Spec>(options: StatefulSetVolumeOptions<Spec>): ManagedResource<Spec> {
+  return withGates(replicaClaim(options, 0), {
     name: 'replicas',
     until: ({ scope, action }) => (action.verb === 'create' && options.replicas(scope.cr.spec) === 0 ? {} : undefined),
   });
@@ -175,36 +175,20 @@ const maxReplicas = 32;
  * the rest of the resource's data.
  */
 export function perReplicaVolumes<Spec>(
-  options: VolumeOptions<Spec> & {
-    readonly statefulSetName: (scope: RenderContext<Spec>) => string;
-    readonly replicas: (spec: Spec) => number;
-  },
+  options: StatefulSetVolumeOptions<Spec>,
   count = (scope: RenderContext<Spec>): number => options.replicas(scope.cr.spec),
 ): ManagedResource<Spec> {
+  const message = 'This PVC is not needed, because it belongs to a replica beyond the current size of the StatefulSet';
   const volumes = Array.from({ length: maxReplicas }, (_, ordinal) =>
-    optionalResource(
-      claimResource(
-        { ...options, id: `${options.id}-${ordinal}` },
-        (scope) => `data-${options.statefulSetName(scope)}-${ordinal}`,
-        options.statefulSetName,
-      ),
-      (scope) =>
-        ordinal < count(scope)
-          ? undefined
-          : {
-              ...unneeded,
-              message:
-                'This PVC is not needed, because it belongs to a replica beyond the current size of the StatefulSet',
-            },
+    optionalResource(replicaClaim({ ...options, id: `${options.id}-${ordinal}` }, ordinal), (scope) =>
+      ordinal < count(scope) ? undefined : { ...unneeded, message },
     ),
   );
   return {
-    ...claimResource(options, (scope) => `data-${options.statefulSetName(scope)}-0`, options.statefulSetName),
+    ...replicaClaim(options, 0),
     instances: (scope) => {
-      const exists = (volume: ManagedResource<Spec>): boolean =>
-        scope.lookup.get(volume.type, { namespace: scope.namespace, name: volume.name(scope) }) !== undefined;
       const needed = count(scope);
-      return volumes.filter((volume, ordinal) => ordinal < needed || exists(volume));
+      return volumes.filter((volume, ordinal) => ordinal < needed || getLiveObject(scope, volume) !== undefined);
     },
   };
 }
@@ -233,12 +217,10 @@ function claimResource<Spec>(
       const name = options.storage(scope.cr.spec).storageClassName;
       return name === undefined ? [] : [{ type: Builtin.StorageClass, ref: { name } }];
     },
-    ...(statefulSetName === undefined
-      ? {}
-      : {
-          isRecreatedByStatefulSet: (scope, live) =>
-            isRecreatedFromTemplate(scope, options, live, buildManagedObject(scope, resource, options.component)),
-        }),
+    ...(statefulSetName && {
+      isRecreatedByStatefulSet: (scope, live) =>
+        isRecreatedFromTemplate(scope, options, live, buildManagedObject(scope, resource, options.component)),
+    }),
     observe: (scope) => observeClaim(scope, resource, options, statefulSetName?.(scope)),
   };
   return resource;
@@ -273,30 +255,25 @@ function observeClaim<Spec>(
   const object = buildManagedObject(scope, resource, options.component);
   const recorded = options.definesDataID === true ? scope.checkpoint.dataID : scope.checkpoint.volumes[options.id];
   const desiredClass = storage.storageClassName;
-  const isBound = claimPhase(live) === 'Bound';
+  const isBound = live?.status?.phase === 'Bound';
   if (!isBound && desiredClass !== undefined && isStorageClassMissing(scope, desiredClass)) {
     const message = `StorageClass/${desiredClass} does not exist, but the storageClassName field of ${scope.kind}/${scope.name} refers to it. Create the StorageClass`;
-    return {
-      health: 'blocked',
-      completed: false,
-      reason: 'StorageClassNotFound',
-      message,
-      involvedObject: { kind: 'StorageClass', name: desiredClass },
-    };
+    const involvedObject = { kind: 'StorageClass', name: desiredClass };
+    return { health: 'blocked', completed: false, reason: 'StorageClassNotFound', message, involvedObject };
   }
-  const isUsedBySet = setName !== undefined && ordinalOfClaim(name) < statefulSetReplicas(scope, setName);
+  const isUsedBySet = setName !== undefined && ordinalOf(object) < statefulSetReplicas(scope, setName);
   if (live === undefined) return observeMissingClaim(object, storage, recorded !== undefined, isUsedBySet);
   const conflict = findOwnershipConflict(scope, resource, live, object);
   // A PVC that is not recorded yet, such as the retained one of a removed member, receives the data of the others.
   const desired = recorded === live.metadata.uid ? specified : storage;
   const observation = observeExistingClaim(scope, options, desired, live, object, recorded);
-  if (conflict === undefined) return entries === undefined ? observation : withEntries(observation, entries);
+  if (conflict === undefined) return applyReport(observation, entries && { checkpointPatch: { entries } });
   // A StatefulSet recreates only the PVCs of its current replicas. Any other PVC must have been recognized earlier.
   const [entry, uid = ''] = [recreatedClaimEntry(options.id), live.metadata.uid];
   const wasRecognized = isBound && entry.read(scope.checkpoint) === uid;
   if (!(isUsedBySet || wasRecognized) || !isRecreatedFromTemplate(scope, options, live, object)) return conflict;
   // The first PVC may need the user's confirmation before it is signed, so save its UID in the meantime.
-  if (ordinalOfClaim(name) === 0) return withEntries(observation, entry.write(uid));
+  if (ordinalOf(object) === 0) return applyReport(observation, { checkpointPatch: { entries: entry.write(uid) } });
   // Sign any other PVC even while it is pending, because a scale-down may remove its replica before it is bound. Do not
   // resize it yet, because Kubernetes rejects that for a pending PVC.
   return { ...observation, ...planClaimUpdate(scope, live, object, { size: storageRequestOf(live) ?? storage.size }) };
@@ -314,8 +291,11 @@ function observeExistingClaim<Spec>(
   if (unusable !== undefined) return unusable;
   const involvedObject = { kind: 'PersistentVolumeClaim', name: live.metadata.name };
   const claimLabel = `PersistentVolumeClaim/${live.metadata.name}`;
-  const observation = {
-    ...observeBoundClaim(claimLabel, involvedObject, live),
+  const message = describeResizeFailure(claimLabel, live);
+  const observation: ResourceObservation = {
+    ...completedAs('Bound', `${claimLabel} is bound`),
+    ...(message !== undefined && { health: 'progressing', stalled: true, reason: 'VolumeResizeFailed', message }),
+    involvedObject,
     ...planClaimUpdate(scope, live, object, storage),
   };
   const volume = { claimLabel, uid: live.metadata.uid ?? '', involvedObject };
@@ -351,7 +331,7 @@ function checkClaimUsable(
 ): ResourceObservation | undefined {
   const involvedObject = { kind: 'PersistentVolumeClaim', name: live.metadata.name };
   const claimLabel = `PersistentVolumeClaim/${live.metadata.name}`;
-  const phase = claimPhase(live) ?? 'Pending';
+  const phase = live.status?.phase ?? 'Pending';
   if (phase === 'Lost') {
     const message = `${claimLabel} is in phase Lost because its PersistentVolume no longer exists. Restore the PersistentVolume, or delete the PVC to start with an empty volume`;
     return { health: 'failed', completed: false, stalled: true, reason: 'VolumeLost', message, involvedObject };
@@ -364,13 +344,8 @@ function checkClaimUsable(
   if (live.metadata.deletionTimestamp === undefined) return undefined;
   const message = `${claimLabel} is being deleted, which cannot be undone. Its data will be lost when the Pod that uses it is deleted. Back up the data now`;
   const terminating = { reason: 'VolumeTerminating', dataRisk: 'terminatingVolume', stalled: true } as const;
-  return {
-    health: 'progressing',
-    completed: recordedUid === live.metadata.uid,
-    ...terminating,
-    message,
-    involvedObject,
-  };
+  const completed = recordedUid === live.metadata.uid;
+  return { health: 'progressing', completed, ...terminating, message, involvedObject };
 }
 
 /** Plans the expansion of the volume, or else the repair of its metadata. */
@@ -518,34 +493,6 @@ function withoutStatefulSetOwner<Spec>(
 /** Returns `spec.replicas` of a StatefulSet, or 0 if it does not exist. */
 function statefulSetReplicas<Spec>({ lookup, namespace }: RenderContext<Spec>, name: string): number {
   return liveReplicas({ live: lookup.get(Builtin.StatefulSet, { namespace, name }) });
-}
-
-function ordinalOfClaim(name: string): number {
-  return Number(name.slice(name.lastIndexOf('-') + 1));
-}
-
-function observeBoundClaim(
-  claimLabel: string,
-  involvedObject: ResourceObservation['involvedObject'],
-  live: PersistentVolumeClaim,
-): ResourceObservation {
-  const resizeFailure = describeResizeFailure(claimLabel, live);
-  if (resizeFailure !== undefined) {
-    const message = resizeFailure;
-    return {
-      health: 'progressing',
-      completed: true,
-      stalled: true,
-      reason: 'VolumeResizeFailed',
-      message,
-      involvedObject,
-    };
-  }
-  return { health: 'ready', completed: true, reason: 'Bound', message: `${claimLabel} is bound`, involvedObject };
-}
-
-function claimPhase(live: PersistentVolumeClaim | undefined): string | undefined {
-  return (live?.status ?? {}).phase;
 }
 
 function storageRequestOf(live: PersistentVolumeClaim): string | undefined {

@@ -1,5 +1,5 @@
 import { Builtin, ofType, type KubeObject, type Service } from '../../../kube/object.ts';
-import type { ManagedResource } from '../../engine/managed-resource.ts';
+import { completedAs, type ManagedResource } from '../../engine/managed-resource.ts';
 import { buildManagedObject, selectorLabels } from '../../engine/ownership.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { serverSideAppliedResource } from '../applied-resource.ts';
@@ -92,18 +92,15 @@ export function serviceResource<Spec>(options: {
     // Kubernetes and the load balancer controller fill in further fields, such as the node ports.
     ...(options.loadBalancer && { withDefaults: (_: unknown, live: unknown) => live }),
     assessHealth: (scope, live) => {
-      const {
-        metadata: { name },
-        spec,
-      } = live;
+      const { name } = live.metadata;
       if (options.loadBalancer && getLoadBalancerAddress(live) === undefined) {
         const message = `No load balancer has assigned an address to Service/${name}. Check ${options.loadBalancer.field}, and that the cluster has a load balancer implementation`;
         // The workloads do not need the address, so later steps continue.
         return { health: 'progressing', completed: true, reason: 'AddressPending', message };
       }
       // An operator outside the cluster cannot detect the family. The only other symptom would be failing probes.
-      if (spec?.ipFamilies?.[0] !== 'IPv6' || usesIPv6(scope))
-        return { health: 'ready', completed: true, reason: 'Exists', message: `Service/${name} exists` };
+      if (live.spec?.ipFamilies?.[0] !== 'IPv6' || usesIPv6(scope))
+        return completedAs('Exists', `Service/${name} exists`);
       const message = `Service/${name} uses IPv6, but the operator configures the servers for IPv4. Start the operator with --ip-family=IPv6`;
       return { health: 'failed', completed: false, stalled: true, reason: 'IPFamilyMismatch', message };
     },

@@ -28,15 +28,8 @@ export function retryPodCreation(
   // A timestamp in the future must not postpone the retry. The patch overwrites it.
   if (last <= now && now - last < podCreationRetryMs) return { requeueAt: last + podCreationRetryMs };
   const patch = { metadata: { annotations: { [operator.annotations.askedAgain]: new Date(now).toISOString() } } };
-  return {
-    action: {
-      verb: 'patch',
-      type,
-      ref: refOf(live),
-      patch,
-      why: 'changing an annotation on the workload, so that Kubernetes tries again to create the missing Pod',
-    },
-  };
+  const why = 'changing an annotation on the workload, so that Kubernetes tries again to create the missing Pod';
+  return { action: { verb: 'patch', type, ref: refOf(live), patch, why } };
 }
 
 /**

@@ -11,7 +11,7 @@ import {
   type ReconcilePlan,
   type TypedKind,
 } from '../../engine/kind.ts';
-import { unneeded, type ManagedResource } from '../../engine/managed-resource.ts';
+import { notNeeded, type ManagedResource } from '../../engine/managed-resource.ts';
 import type { PodOverride } from '../../engine/pod-override.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { isAcceptedSpec } from '../../engine/revision.ts';
@@ -151,8 +151,7 @@ function overrideCheck<Spec>(source: OverrideSource<Spec>, components: readonly 
         target === undefined
           ? findEnvProblem(scope, source.all(scope.cr.spec))
           : { reason: 'OverrideInvalid', message: `spec.overrides: the target ${target}`, stalled: true };
-      if (problem === undefined)
-        return { involvedObject, health: 'ready', completed: true, ...unneeded, message: 'spec.overrides is valid' };
+      if (problem === undefined) return { involvedObject, ...notNeeded('spec.overrides is valid') };
       // A fault that arises in the accepted spec, such as a revoked variable, must not stop the repair of other objects.
       const isTolerated = isAcceptedSpec(scope);
       return { involvedObject, health: 'blocked', completed: isTolerated, isTolerated, ...problem };

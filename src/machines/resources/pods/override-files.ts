@@ -2,7 +2,12 @@
 
 import { asWorkload, Builtin, type KubeObject, type Secret, type Workload } from '../../../kube/object.ts';
 import { Label } from '../../engine/annotations.ts';
-import { unneeded, type ManagedResource, type ResourceObservation } from '../../engine/managed-resource.ts';
+import {
+  completedAs,
+  unneeded,
+  type ManagedResource,
+  type ResourceObservation,
+} from '../../engine/managed-resource.ts';
 import { buildManagedObject } from '../../engine/ownership.ts';
 import { fileCopyComponent, type FileSource, type PodOverride } from '../../engine/pod-override.ts';
 import type { CachedSecret, RenderContext } from '../../engine/render-context.ts';
@@ -39,10 +44,7 @@ function appliedCopy(id: string, source?: FileSource): ManagedResource<unknown> 
       const [copy, origin] = [live, original].map((each) => `${each?.kind}/${each?.metadata.name}`);
       const isSame = digestFiles(scope, live) === digestFiles(scope, original);
       return {
-        health: 'ready',
-        completed: true,
-        reason: 'Exists',
-        message: `${copy} has the files of ${origin}`,
+        ...completedAs('Exists', `${copy} has the files of ${origin}`),
         ...(!isSame && { hiddenDrift: `the files in ${copy} differ from those in ${origin}` }),
         ...(isLastApplied(scope.operator, live, desired) && removeExtraKeys(scope, live, original?.digests ?? {})),
       };

@@ -13,6 +13,7 @@ import type { Resources } from '../../engine/pod-override.ts';
 import { launchCommand, readinessPort, withProcessTimeout } from './launch.ts';
 import { scratchVolumeSource } from './scratch-volumes.ts';
 import { trustCABundle } from './ca-bundle.ts';
+import { omitUndefined } from '../../../kube/object.ts';
 
 /** The Pod settings for a whole custom resource. `PodOverride` has those for single Pods. */
 export interface PodScheduling {
@@ -193,6 +194,7 @@ export function restrictedPodSpec(
 ): V1PodSpec {
   const { initContainers = [], sidecars = [], nativeSidecars = [] } = options;
   const { sysctls, servers, env: defaultEnv, caBundle } = scope.podDefaults();
+  const { nodeSelector, tolerations, priorityClassName } = options.scheduling ?? {};
   const env = selectDefaultEnv(defaultEnv, options);
   const volumes = new Map<string, V1Volume>();
   const volumeNames = new Map<string, string>();
@@ -231,13 +233,7 @@ export function restrictedPodSpec(
       ...(restartPolicy === 'Always' && sysctls !== undefined ? { sysctls } : {}),
     },
     ...(scope.settings.pullSecret === undefined ? {} : { imagePullSecrets: [{ name: scope.settings.pullSecret }] }),
-    ...(options.scheduling?.nodeSelector === undefined ? {} : { nodeSelector: options.scheduling.nodeSelector }),
-    ...(options.scheduling?.tolerations === undefined
-      ? {}
-      : { tolerations: toPodTolerations(options.scheduling.tolerations) }),
-    ...(options.scheduling?.priorityClassName === undefined
-      ? {}
-      : { priorityClassName: options.scheduling.priorityClassName }),
+    ...omitUndefined({ nodeSelector, tolerations: tolerations && toPodTolerations(tolerations), priorityClassName }),
     ...(options.nextTo ? { affinity: sameNodeAffinity(options.nextTo) } : preferredNodes(scope.operator)),
     ...(startedFirst.length === 0 ? {} : { initContainers: startedFirst }),
     containers,
@@ -306,15 +302,9 @@ function buildContainer(options: AdditionalContainer, volumeMounts: V1VolumeMoun
     image: options.image,
     command: [...options.command],
     ...(options.env === undefined ? {} : { env: Object.entries(options.env).map(envVar) }),
-    ...(options.ports === undefined
-      ? {}
-      : {
-          ports: Object.entries(options.ports).map(([name, containerPort]) => ({
-            name,
-            containerPort,
-            protocol: 'TCP',
-          })),
-        }),
+    ...(options.ports && {
+      ports: Object.entries(options.ports).map(([name, containerPort]) => ({ name, containerPort, protocol: 'TCP' })),
+    }),
     ...containerResourcesFor(options),
     ...(options.startup === undefined ? {} : { startupProbe: withProcessTimeout(options.startup) }),
     ...(options.readiness === undefined ? {} : { readinessProbe: withProcessTimeout(options.readiness) }),
@@ -413,13 +403,8 @@ function declareVolumes(
     return name;
   };
   return mounts.map((mount, index): V1VolumeMount => {
-    if ('volume' in mount) {
-      return {
-        name: mount.volume,
-        mountPath: mount.path,
-        ...(mount.subPath === undefined ? {} : { subPath: mount.subPath }),
-      };
-    }
+    if ('volume' in mount)
+      return { name: mount.volume, mountPath: mount.path, ...omitUndefined({ subPath: mount.subPath }) };
     if ('claim' in mount) {
       const name = declare('claim', mount.claim, index, { persistentVolumeClaim: { claimName: mount.claim } });
       return { name, mountPath: mount.path };
@@ -455,11 +440,6 @@ export const passedCheckReadiness = {
   servesReadiness: true,
 } satisfies Partial<ContainerOptions>;
 
-/** Returns an HTTP probe. Kubernetes treats the status codes 200–399 as success. */
-function httpProbe(httpGet: NonNullable<V1Probe['httpGet']>, timing: Partial<V1Probe> = {}): V1Probe {
-  return { httpGet, timeoutSeconds: 5, ...timing };
-}
-
 /**
  * Returns the startup, readiness and liveness probes of an HTTP API. The API has five minutes to start, becomes unready
  * after 30 s of failures, and is restarted after three minutes of failures.
@@ -473,13 +453,12 @@ export function httpProbes(
   livenessPath = readinessPath,
   scheme: 'HTTP' | 'HTTPS' = 'HTTP',
 ): Pick<ContainerOptions, 'startup' | 'readiness' | 'liveness'> {
+  // Kubernetes treats the status codes 200–399 as success.
+  const probe = (path: string): V1Probe => ({ httpGet: { path, port, scheme }, timeoutSeconds: 5 });
   return {
-    startup: httpProbe({ path: readinessPath, port, scheme }, { periodSeconds: 1, failureThreshold: 300 }),
-    readiness: httpProbe({ path: readinessPath, port, scheme }, { periodSeconds: 5, failureThreshold: 6 }),
-    liveness: httpProbe(
-      { path: livenessPath, port, scheme },
-      { periodSeconds: 10, failureThreshold: 18, timeoutSeconds: 10 },
-    ),
+    startup: { ...probe(readinessPath), periodSeconds: 1, failureThreshold: 300 },
+    readiness: { ...probe(readinessPath), periodSeconds: 5, failureThreshold: 6 },
+    liveness: { ...probe(livenessPath), periodSeconds: 10, failureThreshold: 18, timeoutSeconds: 10 },
   };
 }
 

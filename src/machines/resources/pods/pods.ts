@@ -4,6 +4,7 @@ import { Builtin, type KubeObject, type Wire } from '../../../kube/object.ts';
 import { KubernetesLabel, Label } from '../../engine/annotations.ts';
 import { hasPassed, type RenderContext, type CachedPod } from '../../engine/render-context.ts';
 import type { Termination } from '../../engine/termination.ts';
+import { selectorLabels } from '../../engine/ownership.ts';
 
 /** A problem with a Pod, as a condition reason and message. */
 export interface PodFailure {
@@ -43,11 +44,7 @@ export function findMainContainerFailure(pod: CachedPod): { readonly finishedAt:
 
 /** Returns the cached Pods of one component of the custom resource. */
 export function listComponentPods<Spec>(scope: RenderContext<Spec>, component: string): readonly CachedPod[] {
-  return scope.lookup.pods(scope.namespace, {
-    [Label.name]: scope.kind.toLowerCase(),
-    [Label.instance]: scope.name,
-    [Label.component]: component,
-  });
+  return scope.lookup.pods(scope.namespace, selectorLabels(scope, component));
 }
 
 /**
@@ -379,38 +376,33 @@ function describeExit(terminated: Partial<Wire<V1ContainerStateTerminated>>): st
   return `exited with code ${terminated.exitCode ?? 'unknown'}${reasonSuffix}${log === undefined || log === '' ? '' : `: ${log}`}`;
 }
 
-/**
- * Returns a failing Pod of an outdated revision. The operator must delete this Pod, because a StatefulSet would wait
- * forever for it to become ready.
- */
-export function findFailingOutdatedPod(
-  pods: readonly CachedPod[],
-  revision: string | undefined,
-): CachedPod | undefined {
-  return pods.find((pod) => isPodOutdated(pod, revision) && findPodFailure([pod]) !== undefined);
-}
-
 /** Returns true if the Pod of a StatefulSet is known to have another revision than `revision`. */
 export function isPodOutdated(pod: CachedPod, revision: string | undefined): boolean {
-  const podRevision = pod.metadata.labels?.[KubernetesLabel.revision];
-  return revision !== undefined && podRevision !== undefined && podRevision !== revision;
+  return revision !== undefined && (revisionOf(pod) ?? revision) !== revision;
 }
+
+export const revisionOf = (pod: KubeObject): string | undefined => pod.metadata.labels?.[KubernetesLabel.revision];
 
 /** Returns true if the workload is short of ready Pods while one of its Pods is terminating. */
 export function isDegradedByPodDeletion(pods: readonly CachedPod[], desiredReplicas: number): boolean {
-  const hasTerminatingPod = pods.some(({ metadata }) => metadata.deletionTimestamp !== undefined);
-  return hasTerminatingPod && pods.filter(isPodReady).length < desiredReplicas;
+  return pods.some(isPodTerminating) && pods.filter(isPodReady).length < desiredReplicas;
 }
 
-/** Returns the sorted names of the nodes on which one of these Pods is ready. */
-export function nodesWithReadyPods(pods: readonly CachedPod[]): string[] {
-  const names = pods.filter(isPodReady).map((pod) => pod['nodeName']);
-  return [...new Set(names.filter((name) => typeof name === 'string'))].sort();
+/** Returns the sorted names of the nodes that these Pods are bound to. */
+export function nodeNamesOf(pods: readonly CachedPod[]): string[] {
+  return [...new Set(pods.flatMap(({ nodeName }) => nodeName ?? []))].sort();
 }
+
+export const nodesWithReadyPods = (pods: readonly CachedPod[]): string[] => nodeNamesOf(pods.filter(isPodReady));
 
 /** Returns true if all containers of the Pod are ready and the Pod is not terminating. */
 export function isPodReady(pod: CachedPod): boolean {
   return areContainersReady(pod) && pod.metadata.deletionTimestamp === undefined;
+}
+
+/** Returns true if the Pod is ready and its node is reachable. */
+export function isServing(pod: CachedPod): boolean {
+  return isPodReady(pod) && !isNodeUnreachable(pod);
 }
 
 function areContainersReady(pod: CachedPod): boolean {

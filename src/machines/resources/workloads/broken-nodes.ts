@@ -5,9 +5,9 @@ import { Label } from '../../engine/annotations.ts';
 import { defineEntryPerResource } from '../../engine/checkpoint-entry.ts';
 import { hasPassed, type CachedPod, type RenderContext } from '../../engine/render-context.ts';
 import { readStatusCheckpoint } from '../../engine/status/stored-status.ts';
-import { isNodeUnreachable, isPodReady, isPodTerminating, listComponentPods } from '../pods/pods.ts';
+import { nodeNamesOf, isNodeUnreachable, isPodReady, isPodTerminating, listComponentPods } from '../pods/pods.ts';
 import { isPodMissing, nodeOfPod, rollingDaemonSetStatus, type DaemonSetPods } from './daemon-set-rollout.ts';
-import { brokenAt, isServing, listUpdatedPods } from './rollout-budget.ts';
+import { brokenAt, listUpdatedPods } from './rollout-budget.ts';
 import { hasSettledTemplate } from './rollout-losses.ts';
 
 type Scope = RenderContext<unknown>;
@@ -46,7 +46,7 @@ export function listBrokenNodes(
   const isUnchanged = hasSettledTemplate(scope, id, live);
   const kept = recorded.filter((node) => {
     const pod = pods.reachable.find((each) => nodeOfPod(each) === node);
-    return pod === undefined ? isPodMissing(pods) : !(isUnchanged && isServing(pod));
+    return pod === undefined ? isPodMissing(pods) : !(isUnchanged && isPodReady(pod));
   });
   const isOlderFault = !rollingDaemonSetStatus(live, pods).rolling && (isUnchanged ?? hasPendingChange());
   const inherited = startsAfter && brokenNodesEntry(startsAfter.id).read(getCheckpoint(scope, startsAfter.dependency));
@@ -74,14 +74,13 @@ export function observeDependents(
   if (requiredBy === undefined || live === undefined) return undefined;
   const dependents = listComponentPods(scope, requiredBy).filter((pod) => !isNodeUnreachable(pod));
   const unready = dependents.filter((pod) => !isPodReady(pod));
-  const nodesOf = (each: readonly CachedPod[]) => [...new Set(each.flatMap((pod) => pod.nodeName ?? []))].sort();
   const recorded = dependentsEntry(id).read(scope.checkpoint)?.brokenBefore ?? [];
   const { rolling } = rollingDaemonSetStatus(live, pods);
   const isBroken = (pod: CachedPod) => recorded.includes(pod.nodeName ?? '') || hasPassed(scope, brokenAt(pod));
-  const brokenBefore = rolling ? recorded : nodesOf(unready.filter(isBroken)).slice(0, maxBrokenNodes);
+  const brokenBefore = rolling ? recorded : nodeNamesOf(unready.filter(isBroken)).slice(0, maxBrokenNodes);
   // If no dependent Pod works, the rollout has nothing to protect and may be the repair.
-  const updated = rolling && dependents.some(isServing) ? nodesOf(listUpdatedPods(live, pods)) : [];
-  const failed = nodesOf(unready)
+  const updated = rolling && dependents.some(isPodReady) ? nodeNamesOf(listUpdatedPods(live, pods)) : [];
+  const failed = nodeNamesOf(unready)
     .filter((node) => updated.includes(node) && !brokenBefore.includes(node))
     .slice(0, maxBrokenNodes);
   return brokenBefore.length + failed.length === 0 ? undefined : { brokenBefore, failed };
@@ -102,6 +101,6 @@ export function hasOnlyBrokenNodes(scope: Scope, agent: AgentIds, live: DaemonSe
   return (
     unready.length > 0 &&
     unready.every((pod) => broken.includes(nodeOfPod(pod) ?? '')) &&
-    ofAllGroups.filter(isServing).length * 2 >= ofAllGroups.length
+    ofAllGroups.filter(isPodReady).length * 2 >= ofAllGroups.length
   );
 }

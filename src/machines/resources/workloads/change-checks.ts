@@ -18,7 +18,14 @@ import { getControllerRef } from '../../engine/ownership.ts';
 import type { skippableChecks } from '../../engine/request-annotations.ts';
 import { hasPassed, type CachedPod, type RenderContext } from '../../engine/render-context.ts';
 import { wasSpecHeld } from '../../engine/revision.ts';
-import { hasPodFinished, hasTerminalPhase, isNodeUnreachable, isPodReady, isPodTerminating } from '../pods/pods.ts';
+import {
+  isServing,
+  hasPodFinished,
+  hasTerminalPhase,
+  isNodeUnreachable,
+  isPodReady,
+  isPodTerminating,
+} from '../pods/pods.ts';
 import { specReplicas } from './rollout.ts';
 import { unkeyedHash } from '../../engine/digest.ts';
 import { truncateMessage } from '../../engine/status/truncate.ts';
@@ -159,11 +166,6 @@ function removesSetting(before: PodTemplate, after: PodTemplate): boolean {
   return findFirstDifference(settingsOf(before), settingsOf(after)) !== undefined;
 }
 
-/** Returns a Pod that serves requests, if there is one. */
-export function findWorkingPod(pods: readonly CachedPod[]): CachedPod | undefined {
-  return pods.find((pod) => isPodReady(pod) && !isPodTerminating(pod) && !isNodeUnreachable(pod));
-}
-
 /**
  * Requests a dry run of a Pod with this template in place of `old`, which is undefined if the workload has no Pod. The
  * verdict is undefined until the operator has processed the returned `pendingDiagnosis`. A change of `obstacles` discards
@@ -208,7 +210,7 @@ function checkReplacement(
 ): CheckResult {
   if (template === undefined || areDryRunsSkipped(scope)) return {};
   const obstacles = listObstacles(scope, template);
-  const working = findWorkingPod(pods.filter(({ nodeName = '' }) => obstacles.has(nodeName))) ?? findWorkingPod(pods);
+  const working = pods.find((pod) => obstacles.has(pod.nodeName ?? '') && isServing(pod)) ?? pods.find(isServing);
   if (working === undefined && (scope.isSpecChecked === true || !wasSpecHeld(scope.operator, scope.cr))) return {};
   const old = working ?? pods.find((pod) => !hasPodFinished(pod));
   const { pendingDiagnosis, verdict } = requestDryRun(scope, live, old, template, [...obstacles.values()].sort());
@@ -234,7 +236,7 @@ function checkReplacement(
  */
 export function checkMemberReplacement(scope: Scope, live: Workload, member: CachedPod): CheckResult {
   const template = live.spec?.template;
-  if (template === undefined || findWorkingPod([member]) === undefined || areDryRunsSkipped(scope)) return {};
+  if (template === undefined || !isServing(member) || areDryRunsSkipped(scope)) return {};
   const { pendingDiagnosis, verdict } = requestDryRun(scope, live, member, template);
   if (verdict === undefined) return { pendingDiagnosis, wait: {} };
   return { pendingDiagnosis, wait: holdForVerdict(scope, live, verdict) ?? waitForNode(scope, live, verdict) };

@@ -1,8 +1,7 @@
 import type { CachedPod } from '../../engine/render-context.ts';
 import type { DaemonSet } from '../../../kube/object.ts';
-import { KubernetesLabel } from '../../engine/annotations.ts';
-import { isPodTerminating, isPodReady } from '../pods/pods.ts';
-import { daemonSetRolloutStatus, type RolloutStatus } from './rollout.ts';
+import { revisionOf, isPodTerminating, isPodReady } from '../pods/pods.ts';
+import { isGenerationObserved, daemonSetRolloutStatus, type RolloutStatus } from './rollout.ts';
 
 /** The Pods of one DaemonSet, split by the state of their nodes. */
 export interface DaemonSetPods {
@@ -30,14 +29,14 @@ export function isPodMissing({ reachable, unreachable, total }: DaemonSetPods): 
 export function rollingDaemonSetStatus(live: DaemonSet, pods: DaemonSetPods): RolloutStatus {
   const { reachable, unreachable, unreachableNodes, total } = pods;
   const status: Partial<DaemonSet['status']> = live.status ?? {};
-  const isObserved = (status.observedGeneration ?? 0) >= (live.metadata.generation ?? 0);
-  if (unreachable.length === 0 || !isObserved) return { ...daemonSetRolloutStatus(live), pods: reachable };
+  if (unreachable.length === 0 || !isGenerationObserved(live))
+    return { ...daemonSetRolloutStatus(live), pods: reachable };
 
   const { desiredNumberScheduled = 0, updatedNumberScheduled = 0, numberAvailable = 0 } = status;
   // Ignore terminating Pods when comparing revisions. The DaemonSet controller deletes an unavailable outdated Pod
   // immediately, but on a lost node that Pod stays terminating.
   const running = [...reachable, ...unreachable].filter((pod) => !isPodTerminating(pod));
-  const revisions = new Set(running.map(({ metadata }) => metadata.labels?.[KubernetesLabel.revision]));
+  const revisions = new Set(running.map(revisionOf));
   const rolling =
     pods.lostInRollout.length > 0 ||
     revisions.size > 1 ||
@@ -60,21 +59,17 @@ export function onDeleteDaemonSetStatus(
   { reachable, unreachable, unreachableNodes, total }: DaemonSetPods,
 ): RolloutStatus {
   const status: Partial<DaemonSet['status']> = live.status ?? {};
-  const { observedGeneration = 0, desiredNumberScheduled = 0, updatedNumberScheduled = 0 } = status;
-  if (observedGeneration < (live.metadata.generation ?? 0) || total === 0)
-    return { ...daemonSetRolloutStatus(live), pods: reachable };
+  const { desiredNumberScheduled = 0, updatedNumberScheduled = 0 } = status;
+  if (!isGenerationObserved(live) || total === 0) return { ...daemonSetRolloutStatus(live), pods: reachable };
 
-  const ready = reachable.filter((pod) => isPodReady(pod) && !isPodTerminating(pod)).length;
+  const ready = reachable.filter(isPodReady).length;
   const outdated = desiredNumberScheduled - updatedNumberScheduled;
-  const clauses = [
-    `${ready} of ${total} nodes ready`,
-    ...(outdated > 0
-      ? [
-          `outdated Pods: ${outdated} (delete each one to update it, because the DaemonSet uses the OnDelete update strategy)`,
-        ]
-      : []),
-    ...(unreachable.length > 0 ? [describeUnreachableNodes(unreachableNodes)] : []),
-  ];
+  const clauses = [`${ready} of ${total} nodes ready`];
+  if (outdated > 0)
+    clauses.push(
+      `outdated Pods: ${outdated} (delete each one to update it, because the DaemonSet uses the OnDelete update strategy)`,
+    );
+  if (unreachable.length > 0) clauses.push(describeUnreachableNodes(unreachableNodes));
   return {
     complete: ready + unreachableNodes.length >= total,
     rolling: false,

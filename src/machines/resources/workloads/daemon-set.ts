@@ -1,6 +1,12 @@
 import { memoizeByIdentity } from '../../../kube/memoize.ts';
 import { Builtin, type DaemonSet } from '../../../kube/object.ts';
-import type { Action, ExternalWatch, ManagedResource, ResourceObservation } from '../../engine/managed-resource.ts';
+import type {
+  Action,
+  ExternalWatch,
+  ManagedResource,
+  ResourceObservation,
+  Report,
+} from '../../engine/managed-resource.ts';
 import {
   managedResourceName,
   type RenderContext,
@@ -14,7 +20,15 @@ import {
   onDeleteDaemonSetStatus,
   type DaemonSetPods,
 } from './daemon-set-rollout.ts';
-import { isPodReady, isNodeUnreachable, findUnreadyPod, listWorkloadPods, findPodFailure } from '../pods/pods.ts';
+import {
+  isServing,
+  nodeNamesOf,
+  isPodReady,
+  isNodeUnreachable,
+  findUnreadyPod,
+  listWorkloadPods,
+  findPodFailure,
+} from '../pods/pods.ts';
 import { compareNodeSet } from './node-set.ts';
 import {
   computeRolloutBudget,
@@ -22,7 +36,6 @@ import {
   brokenAt,
   getSoakEnd,
   isRolloutPaused,
-  isServing,
   countSkippedNodes,
   findPodToReplace,
   type RolloutBudgetInput,
@@ -37,9 +50,9 @@ import {
 } from './broken-nodes.ts';
 import { recordSettledRollout, findPodsLostInRollout } from './rollout-losses.ts';
 import { workloadResource, type WorkloadOptions } from './workload.ts';
-import { withEntries } from '../../engine/checkpoint-entry.ts';
-import { buildDeleteAction } from '../delete-action.ts';
 import { isCheckSkipped } from './change-checks.ts';
+import { applyReport } from '../../engine/report.ts';
+import { deleteUnchangedPod } from '../delete-action.ts';
 
 /** The fields of a custom resource that apply to all of its DaemonSets. */
 export interface DaemonSpec {
@@ -143,7 +156,7 @@ export function daemonSetResource<Spec>(options: DaemonSetOptions<Spec>): Manage
       dependents: observeDependents(scope, options, live, pods),
       nextBrokenAt: Math.min(...pods.reachable.map(brokenAt).filter((time) => !hasPassed(scope, time))),
       isPaused: isPaused || skipsNodes,
-      pausedUntil: isPaused ? soakEnd : undefined,
+      pausedUntil: isPaused ? soakEnd : Infinity,
       replacement: next && replaceWithinBudget(next, pods, budget),
     };
   });
@@ -154,15 +167,9 @@ export function daemonSetResource<Spec>(options: DaemonSetOptions<Spec>): Manage
   return {
     ...resource,
     observe: (scope) => {
-      const {
-        brokenNodes,
-        dependents,
-        nextBrokenAt,
-        replacement,
-        isPaused,
-        pausedUntil = Infinity,
-      } = readRollout(scope);
-      const observation = withNodeDiagnosis(scope, options, resource.observe(scope));
+      const { brokenNodes, dependents, nextBrokenAt, replacement, isPaused, pausedUntil } = readRollout(scope);
+      const planned = resource.observe(scope);
+      const observation = applyReport(planned, diagnoseNodes(scope, options, planned));
       const soak = pausedUntil !== Infinity && {
         message: `${observation.message}; the other nodes follow if the first one stays ready`,
       };
@@ -170,19 +177,15 @@ export function daemonSetResource<Spec>(options: DaemonSetOptions<Spec>): Manage
         dependents?.failed[0] !== undefined && {
           message: `${observation.message}; the other nodes wait, because ${options.requiredBy} has been unready on ${formatNodeList(dependents.failed)} since the update`,
         };
-      const requeueAt = Math.min(observation.requeueAt ?? Infinity, pausedUntil, nextBrokenAt || Infinity);
-      return withEntries(
-        {
-          ...(observation.health === 'progressing' && replacement && { action: replacement }),
-          ...observation,
-          ...soak,
-          ...failure,
-          ...(requeueAt !== Infinity && { requeueAt }),
-        },
-        {
-          ...brokenEntry.write(brokenNodes.length === 0 ? undefined : brokenNodes),
-          ...dependentsEntry(options.id).write(dependents),
-        },
+      const entries = {
+        ...brokenEntry.write(brokenNodes.length === 0 ? undefined : brokenNodes),
+        ...dependentsEntry(options.id).write(dependents),
+      };
+      const requeueAt = Math.min(pausedUntil, nextBrokenAt || Infinity);
+      const fallback = observation.health === 'progressing' && replacement && { action: replacement };
+      return applyReport(
+        { ...fallback, ...observation },
+        { ...soak, ...failure, requeueAt, checkpointPatch: { entries } },
       );
     },
     hasPendingChange: needsUpdate,
@@ -192,9 +195,11 @@ export function daemonSetResource<Spec>(options: DaemonSetOptions<Spec>): Manage
 
 /** Returns the deletion of an outdated Pod, or undefined if the budget does not allow another unavailable node. */
 function replaceWithinBudget(pod: CachedPod, { reachable, total }: DaemonSetPods, budget: number): Action | undefined {
-  if (isServing(pod) && total - reachable.filter(isServing).length >= budget) return undefined;
-  const why = 'replacing the outdated Pod, because the rollout skips a node that was already broken';
-  return { ...buildDeleteAction(Builtin.Pod, pod, 'Background', why), resourceVersion: pod.metadata.resourceVersion };
+  if (isPodReady(pod) && total - reachable.filter(isPodReady).length >= budget) return undefined;
+  return deleteUnchangedPod(
+    pod,
+    'replacing the outdated Pod, because the rollout skips a node that was already broken',
+  );
 }
 
 /** Records the user's limit on the DaemonSet. A new limit is then a change, so it allows another canary. */
@@ -218,7 +223,7 @@ export function getDaemonSetPods<Spec>(
   const reachable = unreachable.length === 0 ? pods : pods.filter((pod) => !isPodNodeDown(scope, pod));
   const { desiredNumberScheduled = 0 } = live?.status ?? {};
   // Also count the nodes that have a Pod. `desiredNumberScheduled` omits a node as soon as it loses its label.
-  const occupied = new Set(pods.map(({ nodeName }) => nodeName).filter((name) => name !== undefined)).size;
+  const occupied = nodeNamesOf(pods).length;
   return {
     reachable,
     unreachable,
@@ -227,11 +232,6 @@ export function getDaemonSetPods<Spec>(
     failedDependents: dependentsEntry(id).read(scope.checkpoint)?.failed ?? [],
     total: live === undefined ? 0 : Math.max(desiredNumberScheduled, occupied),
   };
-}
-
-/** Returns the sorted names of the nodes that these Pods are bound to. */
-export function nodeNamesOf(pods: readonly CachedPod[]): string[] {
-  return [...new Set(pods.map((pod) => pod.nodeName).filter((name) => typeof name === 'string'))].sort();
 }
 
 /**
@@ -247,7 +247,7 @@ export function isPodNodeDown<Spec>({ lookup }: RenderContext<Spec>, pod: Cached
   return status?.conditions?.some((condition) => condition.type === 'Ready' && condition.status !== 'True') === true;
 }
 
-const isReadyAndReachable = memoizeByIdentity((pod: CachedPod) => isPodReady(pod) && !isNodeUnreachable(pod));
+const isReadyAndReachable = memoizeByIdentity(isServing);
 
 /** A DaemonSet with more Pods shares one watch of all Nodes, instead of opening a watch for each unready Pod. */
 const maxPodsForSingleWatches = 16;
@@ -271,25 +271,19 @@ const BINDING_POLL_MS = 10_000;
 const NETWORK_POLICY_HINT =
   'a NetworkPolicy may be blocking connections from these host-network Pods to the OpenStack control plane. Check that spec.networkPolicy.nodeCIDRs includes the node addresses. On Cilium, also set policyCIDRMatchMode=nodes';
 
-/**
- * Adds causes and remedies to a DaemonSet's health report. They cover problems of host-network Pods that are tied to
- * one node.
- */
-function withNodeDiagnosis<Spec>(
+/** Reports the causes and remedies for problems of host-network Pods that are tied to one node. */
+function diagnoseNodes<Spec>(
   scope: RenderContext<Spec>,
   options: DaemonSetOptions<Spec>,
-  observation: ResourceObservation,
-): ResourceObservation {
-  if (observation.health !== 'progressing') return observation;
-  if (observation.reason === 'PodStuckTerminating') return { ...observation, reason: 'NodePodStuckTerminating' };
+  { health, reason, message }: ResourceObservation,
+): Report | undefined {
+  if (health !== 'progressing') return undefined;
+  if (reason === 'PodStuckTerminating') return { reason: 'NodePodStuckTerminating' };
   const pods = listOwnPods(scope, options).filter((pod) => !isPodNodeDown(scope, pod));
   const hasPolicies = (scope.cr.spec as DaemonSpec).networkPolicy !== undefined && options.isNodeLocal !== true;
   const isBinding = pods.some((pod) => pod.nodeName === undefined && findPodFailure([pod]) === undefined);
   return {
-    ...observation,
-    ...(hasPolicies && findUnreadyPod(pods) !== undefined
-      ? { message: `${observation.message}; ${NETWORK_POLICY_HINT}` }
-      : {}),
-    ...(isBinding ? { requeueAt: Math.min(observation.requeueAt ?? Infinity, scope.now + BINDING_POLL_MS) } : {}),
+    ...(hasPolicies && findUnreadyPod(pods) && { message: `${message}; ${NETWORK_POLICY_HINT}` }),
+    ...(isBinding && { requeueAt: scope.now + BINDING_POLL_MS }),
   };
 }

@@ -32,12 +32,8 @@ export function podDisruptionBudget<Spec>(options: {
       },
     }),
   });
+  const message = 'The operator creates no PodDisruptionBudget for a workload with fewer than two replicas';
   return optionalResource(nonBlockingResource(resource), (scope) =>
-    options.replicas(scope.cr.spec) > 1
-      ? undefined
-      : {
-          ...unneeded,
-          message: 'The operator creates no PodDisruptionBudget for a workload with fewer than two replicas',
-        },
+    options.replicas(scope.cr.spec) > 1 ? undefined : { ...unneeded, message },
   );
 }

@@ -2,7 +2,7 @@
 import type { DaemonSet } from '../../../kube/object.ts';
 import { KubernetesLabel, templateGenerationAnnotation } from '../../engine/annotations.ts';
 import type { CachedPod } from '../../engine/render-context.ts';
-import { isPodReady, isPodTerminating, podReadinessTimes } from '../pods/pods.ts';
+import { revisionOf, isPodReady, isPodTerminating, podReadinessTimes } from '../pods/pods.ts';
 import {
   hasTooManyUnreachableNodes,
   isPodMissing,
@@ -41,7 +41,7 @@ const unreadyGraceMs = 120_000;
 
 /** Returns the time at which a Pod has passed as a canary, in milliseconds since the epoch. It is Infinity if unready. */
 export function soakedAt(pod: CachedPod): number {
-  return isServing(pod) ? (podReadinessTimes(pod).since ?? 0) + soakMs : Infinity;
+  return isPodReady(pod) ? (podReadinessTimes(pod).since ?? 0) + soakMs : Infinity;
 }
 
 /** Returns the time from which a Pod counts as broken, in milliseconds since the epoch. It is Infinity if ready. */
@@ -64,7 +64,7 @@ export function getSoakEnd({ live, pods, brokenBefore }: RolloutBudgetInput): nu
   );
   const isCanary = (pod: CachedPod) => !brokenBefore.includes(nodeOfPod(pod) ?? '');
   const isBeingReplaced = [...updated, ...outdated.filter(isPodTerminating)].some(isCanary) || isPodMissing(pods);
-  if (!isBeingReplaced || !outdated.some(isServing)) return undefined;
+  if (!isBeingReplaced || !outdated.some(isPodReady)) return undefined;
   return canaryPassesAt(updated, pods);
 }
 
@@ -72,10 +72,6 @@ export function getSoakEnd({ live, pods, brokenBefore }: RolloutBudgetInput): nu
 export function canaryPassesAt(updated: readonly CachedPod[], { failedDependents }: DaemonSetPods): number {
   return Math.min(...updated.filter(({ nodeName = '' }) => !failedDependents.includes(nodeName)).map(soakedAt));
 }
-
-/** Returns true if the Pod is ready and is not being deleted. */
-export const isServing = (pod: CachedPod): boolean => isPodReady(pod) && !isPodTerminating(pod);
-const revisionOf = (pod: CachedPod) => pod.metadata.labels?.[KubernetesLabel.revision];
 
 /**
  * Returns the `maxUnavailable` of a DaemonSet. A rollout stops one working Pod (the canary), and widens to the user's
@@ -102,9 +98,9 @@ export function computeRolloutBudget(input: RolloutBudgetInput): number {
   const limitForRedundancy = limitFor(groups);
   // A node that was broken before the change must not take the place of the canary.
   if (input.hasPendingChange())
-    return Math.min(limitForRedundancy, 1 + unreachable + pods.reachable.filter((pod) => !isServing(pod)).length);
+    return Math.min(limitForRedundancy, 1 + unreachable + pods.reachable.filter((pod) => !isPodReady(pod)).length);
 
-  const updated = listUpdatedPods(live, pods).filter(isServing);
+  const updated = listUpdatedPods(live, pods).filter(isPodReady);
   const [first] = updated;
   if (first === undefined) return Math.min(limitForRedundancy, Math.max(canary, Number(readRolloutBudget(live)) || 0));
   // Return to the canary at the end, so that `kubectl rollout restart` also starts with one node.
@@ -117,7 +113,7 @@ export function computeRolloutBudget(input: RolloutBudgetInput): number {
  * a node recovered, Kubernetes would use its share of the budget for a working Pod.
  */
 export function countSkippedNodes({ live, pods, brokenBefore, hasPendingChange }: RolloutBudgetInput): number {
-  const isWorking = (node: string) => pods.reachable.some((pod) => nodeOfPod(pod) === node && isServing(pod));
+  const isWorking = (node: string) => pods.reachable.some((pod) => nodeOfPod(pod) === node && isPodReady(pod));
   const { length } = brokenBefore.filter((node) => !isWorking(node) && !pods.unreachableNodes.includes(node));
   if (live === undefined || length === 0 || pods.lostInRollout.length > 0) return 0;
   const isUnfinished = isObserved(live) ? listOutdatedPods(live, pods).length > 0 : isRolloutPaused(live);
@@ -131,7 +127,7 @@ export function findPodToReplace({ live, pods, hasPendingChange }: RolloutBudget
   if (live === undefined || !isObserved(live) || hasPendingChange()) return undefined;
   return listOutdatedPods(live, pods)
     .filter((pod) => !isPodTerminating(pod))
-    .sort((a, b) => Number(isServing(a)) - Number(isServing(b)) || (a.metadata.name < b.metadata.name ? -1 : 1))[0];
+    .sort((a, b) => Number(isPodReady(a)) - Number(isPodReady(b)) || (a.metadata.name < b.metadata.name ? -1 : 1))[0];
 }
 
 /** Returns the reachable Pods that may have another revision than the DaemonSet. */
@@ -141,7 +137,7 @@ function listOutdatedPods(live: DaemonSet, pods: DaemonSetPods): readonly Cached
   if (!rollingDaemonSetStatus(live, pods).rolling) return [];
   // After a revert, older Pods can have the current revision. Only the first new Pod shows which revision that is.
   const { updatedNumberScheduled = 0 } = live.status ?? {};
-  return updatedNumberScheduled === 0 ? pods.reachable : pods.reachable.filter((pod) => !isServing(pod));
+  return updatedNumberScheduled === 0 ? pods.reachable : pods.reachable.filter((pod) => !isPodReady(pod));
 }
 
 /** Returns the reachable Pods that were created from the current template. */

@@ -6,7 +6,7 @@ import { sortKeysDeep } from '../../engine/checkpoint.ts';
 import { defineEntryPerResource, type EntryUpdates } from '../../engine/checkpoint-entry.ts';
 import { unkeyedHash } from '../../engine/digest.ts';
 import type { CachedPod, RenderContext } from '../../engine/render-context.ts';
-import { isNodeUnreachable, podReadinessTimes } from '../pods/pods.ts';
+import { revisionOf, isNodeUnreachable, podReadinessTimes } from '../pods/pods.ts';
 import type { DaemonSetPods } from './daemon-set-rollout.ts';
 
 type Scope = Pick<RenderContext<unknown>, 'checkpoint' | 'lookup'>;
@@ -30,7 +30,6 @@ const settledEntry = defineEntryPerResource(
 
 const generationOf = ({ metadata }: CachedPod) => Number(metadata.labels?.[KubernetesLabel.templateGeneration]);
 const templateGenerationOf = ({ metadata }: DaemonSet) => Number(metadata.annotations?.[templateGenerationAnnotation]);
-const revisionOf = ({ metadata }: CachedPod) => metadata.labels?.[KubernetesLabel.revision];
 const hashTemplate = ({ spec }: DaemonSet): string =>
   unkeyedHash(JSON.stringify(spec?.template ?? {}, (_, value: unknown) => sortKeysDeep(value)));
 

@@ -2,7 +2,7 @@ import { isSameImage } from '../../../kube/difference.ts';
 import type { V1DeploymentCondition, V1DeploymentStatus } from '@kubernetes/client-node';
 import type { EntryUpdates } from '../../engine/checkpoint-entry.ts';
 import type { CachedPod } from '../../engine/render-context.ts';
-import type { WithPodTemplate, Deployment, DaemonSet, StatefulSet, Wire } from '../../../kube/object.ts';
+import type { WithPodTemplate, Deployment, DaemonSet, StatefulSet, Wire, Workload } from '../../../kube/object.ts';
 
 /** The progress of a workload's rollout, derived from the workload status. */
 export interface RolloutStatus {
@@ -58,7 +58,7 @@ export function deploymentRolloutStatus(live: Deployment): RolloutStatus {
   const status = live.status ?? {};
   const desired = specReplicas(live);
   const { replicas = 0, updatedReplicas = 0, availableReplicas = 0 } = status;
-  const isObserved = (status.observedGeneration ?? 0) >= (live.metadata.generation ?? 0);
+  const isObserved = isGenerationObserved(live);
   const complete = isObserved && [updatedReplicas, replicas, availableReplicas].every((count) => count === desired);
   const failedCondition = findFailedCondition(status.conditions);
   const progress = status.conditions?.find(({ type }) => type === 'Progressing')?.reason ?? '';
@@ -125,7 +125,7 @@ export function statefulSetRolloutStatus(live: StatefulSet, hasOutdatedPods?: bo
   const status: Partial<StatefulSet['status']> = live.status ?? {};
   const desired = specReplicas(live);
   const { readyReplicas = 0, updatedReplicas = 0, replicas = 0 } = status;
-  const isObserved = (status.observedGeneration ?? 0) >= (live.metadata.generation ?? 0);
+  const isObserved = isGenerationObserved(live);
   const isChanged = status.updateRevision !== status.currentRevision;
   const mayHaveOutdatedPods = isChanged && updatedReplicas < Math.min(replicas, desired);
   return {
@@ -142,7 +142,7 @@ export function statefulSetRolloutStatus(live: StatefulSet, hasOutdatedPods?: bo
 export function daemonSetRolloutStatus(live: DaemonSet): RolloutStatus {
   const status: Partial<DaemonSet['status']> = live.status ?? {};
   const { desiredNumberScheduled: desired = 0, updatedNumberScheduled = 0, numberAvailable = 0 } = status;
-  const isObserved = (status.observedGeneration ?? 0) >= (live.metadata.generation ?? 0);
+  const isObserved = isGenerationObserved(live);
   return {
     complete: isObserved && updatedNumberScheduled === desired && numberAvailable === desired,
     rolling: !isObserved || updatedNumberScheduled < desired,
@@ -158,6 +158,10 @@ export function daemonSetRolloutStatus(live: DaemonSet): RolloutStatus {
 function formatNodeSelector(live: DaemonSet): string {
   const labels = Object.entries(live.spec?.template.spec?.nodeSelector ?? {});
   return labels.map(([key, value]) => `${key}=${value}`).join(' and ');
+}
+
+export function isGenerationObserved({ metadata, status }: Workload): boolean {
+  return (status?.observedGeneration ?? 0) >= (metadata.generation ?? 0);
 }
 
 export function specReplicas(live: WithPodTemplate): number {

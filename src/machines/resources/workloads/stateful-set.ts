@@ -7,10 +7,11 @@ import type {
   ResourceObservation,
   ActionGate,
   GateSubject,
+  Report,
 } from '../../engine/managed-resource.ts';
 import { selectorLabels } from '../../engine/ownership.ts';
 import { type RenderContext, type CachedPod } from '../../engine/render-context.ts';
-import { buildDeleteAction } from '../delete-action.ts';
+import { deleteUnchangedPod, buildDeleteAction } from '../delete-action.ts';
 import { withOptimisticLock } from '../optimistic-lock.ts';
 import { persistentVolumeClaimSpec, findMissingClaim, findReplicaStorage, type StorageSpec } from '../data/volume.ts';
 import { findPodWithUnusableCertificate } from '../pods/pod-certificates.ts';
@@ -31,18 +32,10 @@ import {
   type MembershipPlan,
   type QuorumCluster,
 } from '../clustering/membership.ts';
-import {
-  listComponentPods,
-  findFailingOutdatedPod,
-  findUnreadyPod,
-  isPodOutdated,
-  podReadinessTimes,
-} from '../pods/pods.ts';
+import { findPodFailure, listComponentPods, findUnreadyPod, isPodOutdated, podReadinessTimes } from '../pods/pods.ts';
 import { checkMemberReplacement } from './change-checks.ts';
 import { statefulSetRolloutStatus } from './rollout.ts';
 import { hasRolledOut, workloadResource, type ReplicatedWorkloadOptions } from './workload.ts';
-import type { OperatorDefinition } from '../../engine/operator-definition.ts';
-import { withEntries, withWriteAheadEntries } from '../../engine/checkpoint-entry.ts';
 import { applyGates, targetOf } from '../../engine/gate.ts';
 import { applyReport } from '../../engine/report.ts';
 
@@ -97,24 +90,12 @@ export function statefulSetResource<Spec>(options: StatefulSetOptions<Spec>): Ma
         targetOf(scope, resource),
         (plan === undefined ? resource : locked).observe(scope),
       );
-      const observation =
-        plan === undefined
-          ? afterClaims
-          : withEntries(
-              withQuorumCheck(withRecordedSize(afterClaims, options.id, plan), live, pods),
-              recordUnconfirmedCopies(scope, options.id, plan.cluster),
-            );
-      if (
-        live === undefined ||
-        observation.health === 'absent' ||
-        observation.health === 'failed' ||
-        observation.health === 'blocked'
-      )
-        return observation;
+      const observation = plan === undefined ? afterClaims : withClusterState(scope, afterClaims, options.id, plan);
+      if (live === undefined || ['absent', 'failed', 'blocked'].includes(observation.health)) return observation;
       const recreation = recreateForImmutableFields(live, storageOf(scope).size, isQuorumCluster(scope));
       const action =
         (recreation && afterSavingSize(recreation, options.id, plan)) ??
-        replaceUnusableCertificate(scope.operator, live, pods, scope.now) ??
+        replaceUnusableCertificate(scope, live, pods) ??
         replaceFailingPod(live, pods);
       if (action !== undefined) return { ...observation, action };
       return plan?.replace === undefined
@@ -124,19 +105,30 @@ export function statefulSetResource<Spec>(options: StatefulSetOptions<Spec>): Ma
   };
 }
 
-/**
- * Adds the cluster size to the state that the operator persists. A new size is saved before the StatefulSet is scaled.
- */
-function withRecordedSize(
+/** Records the size and the unconfirmed copies of a cluster. Without a quorum, it is unavailable despite ready Pods. */
+function withClusterState<Spec>(
+  scope: RenderContext<Spec>,
   observation: ResourceObservation,
   id: string,
-  { cluster, replicas: next }: MembershipPlan,
+  plan: MembershipPlan,
 ): ResourceObservation {
+  const { live, pods } = plan.cluster;
+  const outage = live !== undefined &&
+    !hasQuorum(live, pods) && {
+      ...(observation.health === 'progressing' && findUnreachableMembers(live, pods)),
+      impact: { available: false },
+    };
+  const checkpointPatch = { entries: recordUnconfirmedCopies(scope, id, plan.cluster) };
+  return applyReport(applyReport(observation, recordSize(id, plan)), { ...outage, checkpointPatch });
+}
+
+/** A new size is saved before the StatefulSet is scaled. */
+function recordSize(id: string, { cluster, replicas: next }: MembershipPlan): Report | undefined {
   const replicas = liveReplicas(cluster);
-  if (next === 0 && replicas === 0) return observation;
-  const entry = clusterSizeEntry(id).write(next || currentClusterSize(cluster));
+  if (next === 0 && replicas === 0) return undefined;
+  const patch = { entries: clusterSizeEntry(id).write(next || currentClusterSize(cluster)) };
   const isCurrent = next === replicas || (replicas === 0 && cluster.recorded === undefined);
-  return isCurrent ? withEntries(observation, entry) : withWriteAheadEntries(observation, entry);
+  return isCurrent ? { checkpointPatch: patch } : { writeAhead: patch };
 }
 
 /**
@@ -152,20 +144,6 @@ function afterSavingSize(deletion: Action, id: string, plan: MembershipPlan | un
 /** Returns the number of PVCs that a cluster needs now. During a scale-down, this exceeds the replicas in the spec. */
 export function requiredClaimCount(cluster: QuorumClusterState): number {
   return cluster.desired === 0 ? 0 : Math.max(cluster.desired, currentClusterSize(cluster));
-}
-
-/** Marks a cluster without quorum as unavailable, even if some of its Pods are ready. */
-function withQuorumCheck(
-  observation: ResourceObservation,
-  live: StatefulSet | undefined,
-  pods: readonly CachedPod[],
-): ResourceObservation {
-  if (live === undefined || hasQuorum(live, pods)) return observation;
-  return {
-    ...observation,
-    ...(observation.health === 'progressing' ? findUnreachableMembers(live, pods) : {}),
-    available: false,
-  };
 }
 
 /**
@@ -208,33 +186,20 @@ function recreateForImmutableFields(live: StatefulSet, size: Quantity, isQuorumC
         ? 'clustering requires podManagementPolicy: Parallel, and that field is immutable'
         : undefined;
   if (why === undefined) return undefined;
-  return buildDeleteAction(
-    Builtin.StatefulSet,
-    live,
-    'Orphan',
-    `recreating the StatefulSet because ${why}. The existing Pods keep running`,
-  );
+  const message = `recreating the StatefulSet because ${why}. The existing Pods keep running`;
+  return buildDeleteAction(Builtin.StatefulSet, live, 'Orphan', message);
 }
 
-function replaceUnusableCertificate(
-  operator: OperatorDefinition,
-  live: StatefulSet,
-  pods: readonly CachedPod[],
-  now: number,
-): Action | undefined {
-  const pod = findPodWithUnusableCertificate(operator, live, pods, now);
+function replaceUnusableCertificate(scope: RenderContext<unknown>, live: StatefulSet, pods: readonly CachedPod[]) {
+  const pod = findPodWithUnusableCertificate(scope.operator, live, pods, scope.now);
   const why =
     'replacing the Pod because its TLS certificate has expired or was signed by a previous CA, so the updated cluster members reject the certificate';
   return pod === undefined ? undefined : buildDeleteAction(Builtin.Pod, pod, 'Background', why);
 }
 
-/** A Pod that has become ready in the meantime must be replaced in the normal rollout order. */
-function deleteUnchangedPod(pod: CachedPod, why: string): Action {
-  return { ...buildDeleteAction(Builtin.Pod, pod, 'Background', why), resourceVersion: pod.metadata.resourceVersion };
-}
-
+/** A StatefulSet would wait forever for a failing Pod of an outdated revision to become ready. */
 function replaceFailingPod(live: StatefulSet, pods: readonly CachedPod[]): Action | undefined {
-  const pod = findFailingOutdatedPod(pods, live.status?.updateRevision);
+  const pod = pods.find((each) => isPodOutdated(each, live.status?.updateRevision) && findPodFailure([each]));
   const why = 'replacing the outdated Pod, because it is failing and blocks the rollout of the StatefulSet';
   return pod && deleteUnchangedPod(pod, why);
 }
@@ -280,7 +245,7 @@ function replaceUnreadyPod(
   const hasStarted = pod.status?.containerStatuses?.every(({ started }) => started === true) === true;
   // Poll, because the success of a startup probe does not trigger a reconcile.
   if (!hasStarted || now < (podReadinessTimes(pod).since ?? now) + unreadyGraceMs)
-    return { ...observation, requeueAt: Math.min(observation.requeueAt ?? Infinity, now + 30_000) };
+    return applyReport(observation, { requeueAt: now + 30_000 });
   const why = 'replacing the outdated Pod, because it stays unready and blocks the rollout of the StatefulSet';
   return { ...observation, action: deleteUnchangedPod(pod, why) };
 }

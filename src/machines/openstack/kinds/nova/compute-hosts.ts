@@ -1,7 +1,7 @@
 import { cachedPerContext, type RenderContext } from '../../../engine/render-context.ts';
 import { listLabeledNodes } from '../../nodes/node-agent.ts';
-import { listComponentPods, nodesWithReadyPods } from '../../../resources/pods/pods.ts';
-import { isPodNodeDown, nodeNamesOf } from '../../../resources/workloads/daemon-set.ts';
+import { nodeNamesOf, listComponentPods, nodesWithReadyPods } from '../../../resources/pods/pods.ts';
+import { isPodNodeDown } from '../../../resources/workloads/daemon-set.ts';
 
 /** The component name of the nova-compute Pods on real hypervisors. */
 export const computeNodeId = 'compute-node';

@@ -19,15 +19,10 @@ import { nameForGroup, nodeGroupOf } from '../../nodes/node-groups.ts';
 import { listBrokenNodes } from '../../../resources/workloads/broken-nodes.ts';
 import { isCheckSkipped } from '../../../resources/workloads/change-checks.ts';
 import { nodeOfPod } from '../../../resources/workloads/daemon-set-rollout.ts';
-import { getDaemonSetPods, isPodNodeDown, nodeNamesOf } from '../../../resources/workloads/daemon-set.ts';
-import {
-  isServing,
-  readRolloutBudget,
-  brokenAt,
-  isRolloutPaused,
-} from '../../../resources/workloads/rollout-budget.ts';
+import { getDaemonSetPods, isPodNodeDown } from '../../../resources/workloads/daemon-set.ts';
+import { readRolloutBudget, brokenAt, isRolloutPaused } from '../../../resources/workloads/rollout-budget.ts';
 import { workloadImage } from '../../../resources/workloads/rollout.ts';
-import { listComponentPods } from '../../../resources/pods/pods.ts';
+import { nodeNamesOf, isPodReady, listComponentPods } from '../../../resources/pods/pods.ts';
 import { listGatewayPods, openVSwitchAgent, ovnControllerId, type NodeNetworkSpec } from './node-network.ts';
 import { waitFor } from '../../../engine/gate.ts';
 
@@ -129,7 +124,7 @@ function isUrgent<Spec>(gateways: Gateways<Spec>, name: 'openVSwitch' | 'control
 function mayUpdateControllers<Spec>(gateways: Gateways<Spec>): boolean {
   const { openVSwitch, controller } = gateways;
   if (isUrgent(gateways, 'controller')) return true;
-  return controller.isOutdated && controller.pods.every(isServing) && openVSwitch.isSettled;
+  return controller.isOutdated && controller.pods.every(isPodReady) && openVSwitch.isSettled;
 }
 
 function mayUpdateOpenVSwitch<Spec>(gateways: Gateways<Spec>, scope: RenderContext<Spec>): boolean {
@@ -140,7 +135,7 @@ function mayUpdateOpenVSwitch<Spec>(gateways: Gateways<Spec>, scope: RenderConte
   const isUpgrade = openVSwitch.rollouts.some(
     ({ group, live }) => !isSameImage(group.desiredImage?.(scope) ?? '', workloadImage(live)),
   );
-  const isSteady = !controller.rollouts.some(canProgress) && controller.pods.filter(isServing).length >= count;
+  const isSteady = !controller.rollouts.some(canProgress) && controller.pods.filter(isPodReady).length >= count;
   return isUpgrade && (controller.broken > 0 || isSteady);
 }
 
@@ -220,7 +215,7 @@ function readGateways<Spec extends NodeNetworkSpec>(
       rollouts,
       pods,
       isOutdated: rollouts.some(({ group, isInProgress }) => isInProgress || group.hasPendingChange?.(scope)),
-      isSettled: !rollouts.some(({ isRolling }) => isRolling) && pods.filter(isServing).length >= count,
+      isSettled: !rollouts.some(({ isRolling }) => isRolling) && pods.filter(isPodReady).length >= count,
       broken: pods.filter((pod) => hasPassed(scope, brokenAt(pod))).length,
     };
   };

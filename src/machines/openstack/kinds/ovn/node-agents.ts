@@ -6,8 +6,8 @@ import { ovnControllerLivenessCommand } from '../../nodes/ovn-liveness-probes.ts
 import { renderKollaConfigJsonFiles, kollaPodSpec, type KollaContainer, type HostMount } from '../../pods/kolla-pod.ts';
 import type { ImageSpec } from '../../upgrade/releases.ts';
 import { reloadsCertificatesEnv } from '../../../resources/pods/pod-certificates.ts';
-import { isPodReady } from '../../../resources/pods/pods.ts';
-import { daemonSetResource, nodeNamesOf } from '../../../resources/workloads/daemon-set.ts';
+import { nodeNamesOf, isPodReady } from '../../../resources/pods/pods.ts';
+import { daemonSetResource } from '../../../resources/workloads/daemon-set.ts';
 import { nodeRoleLabel, privilegedNodeAgent } from '../../nodes/node-agent.ts';
 import { relatedServiceImage } from '../../pods/images.ts';
 import { chassisSecretName, ovnTlsArgs } from '../../nodes/ovn-client.ts';

@@ -15,8 +15,8 @@ import {
 } from '../../nodes/node-groups.ts';
 import { mtuField, providerNetworkNameField } from '../../nodes/ovn-client.ts';
 import { celValidations, patternStringField, schedulingFields } from '../../config/spec-fields.ts';
-import { isPodNodeDown, nodeNamesOf } from '../../../resources/workloads/daemon-set.ts';
-import { isPodReady, listComponentPods } from '../../../resources/pods/pods.ts';
+import { isPodNodeDown } from '../../../resources/workloads/daemon-set.ts';
+import { nodeNamesOf, isPodReady, listComponentPods } from '../../../resources/pods/pods.ts';
 
 const interfaceNameField = patternStringField(
   15,
