@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { build } from 'esbuild';
@@ -14,6 +14,7 @@ async function bundle(expression: string, program: string): Promise<string | und
   const importLine = `import { asset, pythonProgram } from '${resolve('src/machines/engine/asset.ts')}';`;
   writeFileSync(join(folder, 'main.ts'), `${importLine}\nexport default ${expression};\n`);
   for (const name of ['program.sh', 'program.py']) writeFileSync(join(folder, name), program);
+  cpSync('src/pods', join(folder, 'pods'), { recursive: true });
   const { outputFiles } = await build({
     absWorkingDir: folder,
     entryPoints: ['main.ts'],

@@ -30,9 +30,9 @@ const imports: Readonly<Record<string, string>> = {
 
 /** The layers of `src/machines/openstack`, from the bottom. A folder may import only the rows before its own. */
 const openStackLayers = [
-  ['runbook', 'tls', 'upgrade', 'restore-state.ts', 'legacy-results.ts'],
+  ['patches', 'runbook', 'tls', 'upgrade', 'restore-state.ts', 'legacy-results.ts'],
   ['pods'],
-  ['config', 'patches'],
+  ['config'],
   ['operator.ts'],
   ['clients', 'clustering', 'nodes'],
   ['database'],

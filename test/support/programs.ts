@@ -1,5 +1,4 @@
 /** Runs the Python programs of Pods on this host, with only the files that a Pod would have. */
-import type { V1PodTemplateSpec } from '@kubernetes/client-node';
 import { chmodSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll } from 'vitest';
@@ -21,7 +20,10 @@ afterAll(() => {
  * Writes the programs of a Pod as the kubelet does: each top-level name is a link into a hidden directory. Returns a
  * function that applies `rewrite` and then points the paths of programs at these files.
  */
-export function mountPrograms(template: V1PodTemplateSpec, rewrite: Rewriter = (text) => text): Rewriter {
+export function mountPrograms(
+  template: Parameters<typeof listProjectedFiles>[0],
+  rewrite: Rewriter = (text) => text,
+): Rewriter {
   // Some tests hide /tmp, and some run as another user.
   const volume = mkdtempSync('/var/tmp/programs-');
   chmodSync(volume, 0o755);

@@ -1,5 +1,5 @@
 /** Loads the Python and shell programs that run in Pods. The build replaces the calls (`scripts/inline-assets.ts`). */
-// oxlint-disable-next-line no-restricted-imports -- The files are source code, and the build inlines them.
+/* oxlint-disable no-restricted-imports -- The files are source code, and the build inlines them. */
 import { existsSync, globSync, readFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -30,10 +30,19 @@ function findImportRoot(file: string): string {
   return existsSync(join(folder, '__init__.py')) ? findImportRoot(folder) : folder;
 }
 
-/** Maps the path of each Python file in a container to the source file. A Pod has all of them in one directory. */
-let sourceFiles: ReadonlyMap<string, string> | undefined;
-
 const toEntry = (file: string): [string, string] => [relative(findImportRoot(file), file), file];
+
+const filesBySourceTree = new Map<string, ReadonlyMap<string, string>>();
+
+/** Returns all Python files of the source tree around `folder`, by their paths in a container. */
+function listSourceFiles(folder: string): ReadonlyMap<string, string> {
+  if (existsSync(join(folder, 'pods/__init__.py')))
+    return filesBySourceTree.getOrInsertComputed(
+      folder,
+      () => new Map(globSync('**/*.py', { cwd: folder }).map((file) => toEntry(join(folder, file)))),
+    );
+  return folder === dirname(folder) ? new Map() : listSourceFiles(dirname(folder));
+}
 
 /** Returns the paths at which the modules that a Python source imports would be, with those of their packages. */
 function listImportedPaths(source: string): string[] {
@@ -47,8 +56,7 @@ function listImportedPaths(source: string): string[] {
 
 /** Maps paths in a container to source files: first the program, and then the modules that it needs. */
 export function findProgramFiles(program: string): Map<string, string> {
-  const src = join(import.meta.dirname, '../..');
-  sourceFiles ??= new Map(globSync('**/*.py', { cwd: src }).map((file) => toEntry(join(src, file))));
+  const sourceFiles = listSourceFiles(dirname(program));
   const files = new Map([toEntry(program)]);
   for (const [name, file] of files) {
     for (const path of [join(dirname(name), '__init__.py'), ...listImportedPaths(readFileSync(file, 'utf8'))]) {

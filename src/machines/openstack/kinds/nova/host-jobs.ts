@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { pythonProgram } from '../../../engine/asset.ts';
+import { pythonProgram, shellCommand, asset } from '../../../engine/asset.ts';
 import { type ManagedResource, unneeded, type Report } from '../../../engine/managed-resource.ts';
 import { isJobRunInvalidated, invalidateJobRun, parseJobInputs, type JobInputs } from '../../../engine/checkpoint.ts';
 import { cachedPerContext, managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
@@ -27,10 +27,12 @@ import {
   hostNameField,
 } from './host-list.ts';
 import type { PythonProgram } from '../../../engine/programs.ts';
-import { discoverHostsCommand } from './manage.ts';
 import { defineResult } from '../../../resources/pods/result.ts';
 import { withReport, skipWhile } from '../../../resources/refinement.ts';
 import { getLiveJob, readJobInputs } from '../../../resources/jobs/live-job.ts';
+
+export const manageBatchScript = pythonProgram(import.meta.url, 'scripts/manage_batch.py');
+const discoverHostsCommand = shellCommand(asset(import.meta.url, 'scripts/discover_hosts.sh'), manageBatchScript);
 
 /** Options for the Jobs that map and deregister compute hosts. Hosts are identified by their Nova host names. */
 interface ComputeHostJobOptions<Spec> {

@@ -7,17 +7,13 @@ import { kollaVenvBinary } from '../../pods/service-container.ts';
 import { withCellCheck } from './cell-check.ts';
 import type { NovaSpec } from './spec.ts';
 import { novaUpgradeCheckScript } from './upgrade.ts';
-import { pythonProgram, shellCommand, asset } from '../../../engine/asset.ts';
+import { shellCommand, asset } from '../../../engine/asset.ts';
+import { manageBatchScript } from './host-jobs.ts';
 
 export const novaImage = (scope: RenderContext<NovaSpec>): string => imageFor(scope, 'nova-api');
 
-const manageBatchScript = pythonProgram(import.meta.url, 'scripts/manage_batch.py');
 export const migrateSchemasCommand = shellCommand(
   asset(import.meta.url, 'scripts/migrate_schemas.sh'),
-  manageBatchScript,
-);
-export const discoverHostsCommand = shellCommand(
-  asset(import.meta.url, 'scripts/discover_hosts.sh'),
   manageBatchScript,
 );
 
