@@ -18,6 +18,7 @@ import { launchedCommand } from '../support/launched-command.ts';
 import { fakeLogReader } from '../support/pod-log.ts';
 import { isReady, namespace } from '../support/test-cluster.ts';
 import { MariaDBTestServer } from './mariadb-server.ts';
+import { hostCommand } from '../support/programs.ts';
 
 const fixtures = join(import.meta.dirname, 'backup-formats');
 const privateKey = readFileSync(join(fixtures, 'private.pem'), 'utf8');
@@ -43,7 +44,7 @@ function runPod(pod: KubeObject): PodBehavior {
     STORAGE: JSON.stringify({ path: path('storage') }),
   };
   for (const { env = [], ...container } of [...initContainers, ...containers]) {
-    const [program = '', ...args] = launchedCommand(container);
+    const [program = '', ...args] = hostCommand(launchedCommand(container));
     const variables = Object.fromEntries(env.map(({ name, value }) => [name, value]));
     const { status, stdout, stderr } = spawnSync(
       program.endsWith('python3') ? (process.env['TEST_PYTHON'] ?? '') : program,
