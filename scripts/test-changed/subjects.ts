@@ -57,6 +57,7 @@ export const subjects: readonly (readonly [sources: string, ...tests: string[]])
   [`${kinds}/{cinder,glance}/**`, 'e2e/storage/{change-location,control-plane}'],
   [`${kinds}/{designate,octavia}/**`, 'e2e/site/site'],
   [`${kinds}/keystone/**`, 'e2e/keystone/keystone'],
+  [`${kinds}/*/{patches.ts,scripts/*.py}`, 'programs/{patched-services,runtime-patches}'],
   [`${kinds}/*/scripts/verify_*.py`, 'programs/verify'],
   [`${kinds}/manila/**`, 'e2e/smoke/reference-cloud'],
   [`${kinds}/mariadb/**`, 'galera-sim/*', 'e2e/{day2/mariadb-upgrade,day2/root-password,ha/galera*,smoke/galera}'],

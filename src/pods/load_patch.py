@@ -1,4 +1,4 @@
-"""Checks, applies and logs runtime patches. `RuntimePatch` in registry.ts describes the keys of a patch.
+"""Checks, applies and logs runtime patches. `RuntimePatch` in patch.ts describes the keys of a patch.
 
 This code runs before eventlet patches the standard library, so it must not import `logging` or `threading`.
 """

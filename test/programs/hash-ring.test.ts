@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { supportedReleases } from '../../src/machines/openstack/upgrade/releases.ts';
 import { pythonPathForRelease } from './package-options.ts';
 import { runSubprocess } from './subprocess.ts';
-import { loaderSource } from '../support/programs.ts';
+import { patchSource } from '../support/patches.ts';
 
 /** Replaces the only API process, and prints the process that gets the next event, before and after the patch. */
 const replaceProcess = `
@@ -30,7 +30,7 @@ it.each(Object.keys(supportedReleases))('Neutron %s assigns no OVN event to a st
     pythonPathForRelease(release),
     '-c',
     replaceProcess,
-    loaderSource(['neutron-hash-ring']),
+    patchSource('neutron-hash-ring'),
   ]);
   expect(result).toMatchObject({ stdout: 'old new\n' });
 });

@@ -7,10 +7,10 @@ import { supportedReleases } from '../../src/machines/openstack/upgrade/releases
 import { httpProxyEnv } from '../../src/machines/resources/network/http-proxy.ts';
 import { pythonPathForRelease } from './package-options.ts';
 import { runSubprocess } from './subprocess.ts';
-import { loaderSource } from '../support/programs.ts';
+import { patchSource } from '../support/patches.ts';
 
 /** The proxy refuses the tunnel, so only the first download returns data. */
-const program = `${loaderSource(['glance-http-proxy'])}
+const program = `${patchSource('glance-http-proxy')}
 import contextlib, socket
 import glance.async_.flows._internal_plugins, glance.common.config
 from glance.common.scripts import utils

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { computeLauncher } from '../../src/machines/openstack/kinds/nova/compute-launcher.ts';
-import { runtimePatches, type PatchName } from '../../src/machines/openstack/patches/registry.ts';
+import { getPatch } from '../support/patches.ts';
 import { runSubprocess } from './subprocess.ts';
 import { pythonProgram } from '../../src/machines/engine/asset.ts';
 import { programSource, loaderSource } from '../support/programs.ts';
@@ -12,7 +12,7 @@ import { programSource, loaderSource } from '../support/programs.ts';
 const launcher = pythonProgram(import.meta.url, '../../src/machines/openstack/kinds/nova/scripts/run_compute.py');
 
 /** Returns the launcher of nova-compute with one patch. It omits the target check, which the fake Nova would fail. */
-const launcherWith = (name: PatchName): string => loaderSource([runtimePatches[name].source]) + programSource(launcher);
+const launcherWith = (name: string): string => loaderSource([getPatch(name).source]) + programSource(launcher);
 
 /** Runs the launcher `program` with `state` as JSON in `$STATE`. Returns its output and its heartbeat files. */
 async function runLauncher(program: string, service: string, state: object) {
@@ -203,7 +203,7 @@ it.each([
   { service: 'volume', isWorking: false, output: 'end: unready\n' },
   { service: 'scheduler', isWorking: true, output: 'end: ready\n' },
 ])('cinder-$service (working=$isWorking) becomes ready only after any capability report', async (row) => {
-  const program = `${fakeCinder}${loaderSource([runtimePatches['cinder-heartbeat'].source])}main()`;
+  const program = `${fakeCinder}${loaderSource([getPatch('cinder-heartbeat').source])}main()`;
   const result = await runLauncher(program, `cinder-${row.service}`, row);
   expect(result).toMatchObject({ code: 0, stdout: row.output, stderr: '' });
 });

@@ -8,7 +8,7 @@ import { condenseJsonLog } from '../../src/machines/openstack/config/logging.ts'
 import { supportedReleases } from '../../src/machines/openstack/upgrade/releases.ts';
 import { pythonPathForRelease } from './package-options.ts';
 import { runSubprocess } from './subprocess.ts';
-import { loaderSource } from '../support/programs.ts';
+import { patchSource } from '../support/patches.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'logging-'));
 afterAll(() => rmSync(directory, { recursive: true }));
@@ -41,7 +41,7 @@ describe.each(Object.keys(supportedReleases))('OpenStack %s', (release) => {
   });
 
   it('logs neither with the patches, and its records can be condensed and selected', async () => {
-    const log = await run(loaderSource(['log-options', 'log-context']));
+    const log = await run(patchSource('log-options', 'log-context'));
     expect(log).not.toContain('hunter');
     expect(condenseJsonLog(log)).toMatch(
       /\nERROR Cannot load "plugin"\nCRITICAL Unhandled error\nTraceback.*\nValueError: no driver\n$/s,

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { supportedReleases } from '../../src/machines/openstack/upgrade/releases.ts';
 import { pythonPathForRelease } from './package-options.ts';
 import { runSubprocess } from './subprocess.ts';
-import { loaderSource } from '../support/programs.ts';
+import { patchSource } from '../support/patches.ts';
 
 /** Prints the updates of a port binding for which Neutron sets the port to ACTIVE, before and after the patch. */
 const matchUpdates = `
@@ -34,7 +34,7 @@ print(json.dumps([before, match_all()]))
 it.each(Object.keys(supportedReleases))(
   'Neutron %s sets a port to ACTIVE when its live migration completes, and handles other updates as before',
   async (release) => {
-    const command = [pythonPathForRelease(release), '-c', matchUpdates, loaderSource(['neutron-migrated-port'])];
+    const command = [pythonPathForRelease(release), '-c', matchUpdates, patchSource('neutron-migrated-port')];
     const [before, after] = JSON.parse((await runSubprocess(command)).stdout) as object[];
     expect(before).toMatchObject({ completed: release < '2026.1', evacuated: true });
     expect(after).toEqual({ ...before, completed: true });

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { runSubprocess } from './subprocess.ts';
-import { loaderSource } from '../support/programs.ts';
+import { patchSource } from '../support/patches.ts';
 
 /**
  * Opens a missing file, which leaves an error in OpenSSL's error queue. Then uses an unconnected socket and prints
@@ -21,7 +21,7 @@ for call in (unused.read, lambda: unused.write(b"")):
 `;
 
 it.each([
-  { prelude: loaderSource(['openssl-error-queue']), queue: 'empty' },
+  { prelude: patchSource('openssl-error-queue'), queue: 'empty' },
   { prelude: '', queue: 'left' },
 ])('the OpenSSL error queue after using an eventlet socket: $queue', async ({ prelude, queue }) => {
   const { stdout, stderr } = await runSubprocess([process.env['TEST_PYTHON'] ?? '', '-'], prelude + program);

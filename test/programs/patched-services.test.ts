@@ -3,10 +3,9 @@ import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { kinds } from '../../src/machines/index.ts';
+import { services } from '../../src/machines/index.ts';
 import { patchCheckArguments } from '../../src/machines/openstack/service/patch-check.ts';
-import { isOpenStackService } from '../../src/machines/openstack/service/service-descriptor.ts';
-import { patchNames, runtimePatches } from '../../src/machines/openstack/patches/registry.ts';
+import { patchSource } from '../support/patches.ts';
 import { supportedReleases } from '../../src/machines/openstack/upgrade/releases.ts';
 import { createCephKeySecrets, testCeph } from '../support/ceph.ts';
 import { createTestCluster, namespace } from '../support/test-cluster.ts';
@@ -57,26 +56,22 @@ with unittest.mock.patch.multiple(service, db=unittest.mock.DEFAULT, rpc=unittes
     share.stop()
 os._exit(0)`;
 
+const patchesOf = (kind: string) => services.find(({ type }) => type.kind === kind)?.service.patches ?? [];
+
 const resultsIn = (log: string): Record<string, string> =>
   Object.fromEntries([...log.matchAll(/Runtime patch (\S+): (.*)/g)].map(([, name, result]) => [name, result]));
 
 describe.each(Object.keys(supportedReleases))('OpenStack %s', (release) => {
   it.each(Object.entries(setUp))('has the targets of the patches for %s', async (kind, prelude) => {
     // The patch for Memcached needs certificates, so the tests of the rendered containers cover it.
-    const names = patchNames.filter(
-      (name) => name !== 'memcached-tls' && (runtimePatches[name].kinds?.includes(kind) ?? true),
-    );
-    const imports = names.flatMap((name) => runtimePatches[name].onImport ?? []).join(', ');
-    const program = `${programSource(relaxedGc)}${prelude}\n${loaderSource(names)}import ${imports}`;
+    const patches = patchesOf(kind).filter(({ name }) => name !== 'memcached-tls');
+    const imports = patches.flatMap(({ onImport }) => onImport ?? []).join(', ');
+    const program = `${programSource(relaxedGc)}${prelude}\n${loaderSource(patches)}import ${imports}`;
     const folder = mkdtempSync(join(tmpdir(), 'patches-'));
     onTestFinished(() => rmSync(folder, { recursive: true }));
     const env = { HEARTBEAT_FILE: join(folder, 'heartbeat'), HEARTBEAT_DIRECTORY: folder };
     const { code, stderr } = await runSubprocess([pythonPathForRelease(release), '-c', program], '', env);
-    const expected = names.map((name) => {
-      const {
-        releases: [first, last],
-        neededIf,
-      } = runtimePatches[name];
+    const expected = patches.map(({ name, releases: [first, last], neededIf }) => {
       return [name, neededIf === undefined || (first <= release && release <= last) ? 'applied' : 'not needed'];
     });
     expect(code, stderr).toBe(0);
@@ -87,30 +82,25 @@ describe.each(Object.keys(supportedReleases))('OpenStack %s', (release) => {
     [[], 'started\n'],
     [['manila-finish-requests'], 'started\nfinished\n'],
   ] as const)('stops a Manila service during a request, with the patches %j', async (names, expected) => {
-    const program = `${programSource(relaxedGc)}${loaderSource(names)}${stopManilaDuringRequest}`;
+    const program = `${programSource(relaxedGc)}${patchSource(...names)}${stopManilaDuringRequest}`;
     const { stdout, stderr } = await runSubprocess([pythonPathForRelease(release), '-c', program], '');
     expect(stdout, stderr).toBe(expected);
   });
 
-  it.each(kinds.filter(isOpenStackService).map(({ type }) => type.kind))(
-    'passes the image check of %s',
-    async (kind) => {
-      // The virtual environments have no python-ldap.
-      const names = patchNames.filter(
-        (name) => name !== 'keystone-ldap-failover' && (runtimePatches[name].kinds?.includes(kind) ?? true),
-      );
-      const folder = mkdtempSync(join(tmpdir(), 'patches-'));
-      onTestFinished(() => rmSync(folder, { recursive: true }));
-      const env = { TERMINATION_LOG: join(folder, 'message') };
-      const { code, stdout, stderr } = await runSubprocess(
-        [pythonPathForRelease(release), ...hostCommand(patchCheckArguments(names))],
-        '',
-        env,
-      );
-      expect(resultsIn(stdout), stderr).toEqual(Object.fromEntries(names.map((name) => [name, 'checked'])));
-      expect([code, readResult(env.TERMINATION_LOG)]).toEqual([0, undefined]);
-    },
-  );
+  it.each(services.map(({ type }) => type.kind))('passes the image check of %s', async (kind) => {
+    // The virtual environments have no python-ldap.
+    const patches = patchesOf(kind).filter(({ name }) => name !== 'keystone-ldap-failover');
+    const folder = mkdtempSync(join(tmpdir(), 'patches-'));
+    onTestFinished(() => rmSync(folder, { recursive: true }));
+    const env = { TERMINATION_LOG: join(folder, 'message') };
+    const { code, stdout, stderr } = await runSubprocess(
+      [pythonPathForRelease(release), ...hostCommand(patchCheckArguments(patches))],
+      '',
+      env,
+    );
+    expect(resultsIn(stdout), stderr).toEqual(Object.fromEntries(patches.map(({ name }) => [name, 'checked'])));
+    expect([code, readResult(env.TERMINATION_LOG)]).toEqual([0, undefined]);
+  });
 
   describe('rendered containers', () => {
     let cloud: LocalCloud;

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { oldestAndNewestRelease, pythonPathForRelease } from './package-options.ts';
 import { runSubprocess } from './subprocess.ts';
-import { loaderSource } from '../support/programs.ts';
+import { patchSource } from '../support/patches.ts';
 
 /** Delivers one request to a running listener of oslo.messaging and one to a stopped listener. */
 const deliverRequests = `
@@ -28,7 +28,7 @@ it.each(oldestAndNewestRelease)(
     const run = async (patch: string) =>
       (await runSubprocess([pythonPathForRelease(release), '-c', patch + deliverRequests])).stdout;
     const handled = 'acknowledged before-stop\nhandled before-stop\n';
-    expect(await run(loaderSource(['rpc-requeue']))).toBe(handled);
+    expect(await run(patchSource('rpc-requeue'))).toBe(handled);
     // Remove the patch when no supported release needs it.
     expect(await run('')).toBe(`${handled}acknowledged after-stop\n`);
   },

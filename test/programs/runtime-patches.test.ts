@@ -4,14 +4,18 @@ import { basename, join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { patchCheckArguments, patchesResult } from '../../src/machines/openstack/service/patch-check.ts';
 import { disabledPatchesField } from '../../src/machines/openstack/patches/load.ts';
-import { patchNames, runtimePatches, type PatchName } from '../../src/machines/openstack/patches/registry.ts';
+import { nova } from '../../src/machines/openstack/kinds/services.ts';
+import { allPatches } from '../../scripts/patch-reference.ts';
 import { supportedReleases } from '../../src/machines/openstack/upgrade/releases.ts';
 import { runSubprocess } from './subprocess.ts';
-import { hostCommand, loaderSource } from '../support/programs.ts';
+import { getPatch, patchSource } from '../support/patches.ts';
+import { allServices } from '../support/services.ts';
+import { hostCommand } from '../support/programs.ts';
 import { readResult, validateParams } from '../support/results.ts';
 
 const python = process.env['TEST_PYTHON'] ?? '';
-const folder = 'src/machines/openstack/patches';
+const scripts = globSync('src/**/*.py');
+const findScript = (source: string) => scripts.find((path) => basename(path) === basename(source)) ?? source;
 const read = (path: string) => readFileSync(path, 'utf8');
 
 async function findChanges(sources: Record<string, string>): Promise<[name: string, change: string][]> {
@@ -20,10 +24,15 @@ async function findChanges(sources: Record<string, string>): Promise<[name: stri
   return JSON.parse(result.stdout) as [string, string][];
 }
 
-describe('the registry', () => {
+describe('the list of patches', () => {
+  it('has one patch for each name', () => {
+    for (const patch of allServices.flatMap(({ service }) => service.patches))
+      expect(patch).toEqual(getPatch(patch.name));
+  });
+
   it('contains every script that changes imported code', async () => {
-    const registry = read(`${folder}/registry.ts`);
-    const paths = globSync('src/**/*.py').filter((path) => !registry.includes(`'${path.replace(`${folder}/`, '')}'`));
+    const declared = allPatches.map(({ source }) => findScript(source));
+    const paths = scripts.filter((path) => !declared.includes(path));
     const changes = await findChanges(Object.fromEntries(paths.map((path) => [path, read(path)])));
     // These are public extension points, or affect only the operator's own programs.
     expect(changes.map(([path, change]) => `${basename(path)}: ${change}`).toSorted()).toEqual([
@@ -40,14 +49,12 @@ describe('the registry', () => {
 
   it('has a target for each attribute that a patch replaces', async () => {
     const changes = await findChanges(
-      Object.fromEntries(
-        patchNames.map((name) => [name, read(`${folder}/scripts/${basename(runtimePatches[name].source)}`)]),
-      ),
+      Object.fromEntries(allPatches.map(({ name, source }) => [name, read(findScript(source))])),
     );
     // The search must recognize every known patch.
-    expect(new Set(changes.map(([name]) => name))).toEqual(new Set(patchNames));
+    expect(new Set(changes.map(([name]) => name))).toEqual(new Set(allPatches.map(({ name }) => name)));
     const unchecked = changes.filter(([name, change]) => {
-      const checked = ['setattr', ...runtimePatches[name as PatchName].targets.join().split(/\W/)];
+      const checked = ['setattr', ...getPatch(name).targets.join().split(/\W/)];
       return !checked.includes(change.split('.').at(-1) ?? '');
     });
     expect(unchecked).toEqual([]);
@@ -55,12 +62,11 @@ describe('the registry', () => {
 
   it('was reviewed for the newest release, and has only patches that a supported release needs', () => {
     const releases = Object.keys(supportedReleases);
-    expect(patchNames.map((name) => runtimePatches[name].releases[1])).toContain(releases.at(-1));
-    expect(patchNames.filter((name) => !releases.includes(runtimePatches[name].releases[1]))).toEqual([]);
+    expect(allPatches.map((patch) => patch.releases[1])).toContain(releases.at(-1));
+    expect(allPatches.filter((patch) => !releases.includes(patch.releases[1]))).toEqual([]);
   });
 
-  it.each(patchNames)('has an upstream reference for %s, or the reason why there is none', (name) => {
-    const { upstream } = runtimePatches[name];
+  it.each(allPatches)('has an upstream reference for $name, or the reason why there is none', ({ upstream }) => {
     const link =
       /\]\(https:\/\/(bugs\.launchpad\.net\/bugs|(github\.com|opendev\.org)\/[-\w/]+\/(issues|commit))\/\w+\)/;
     if ('reference' in upstream) expect(upstream.reference).toMatch(link);
@@ -68,12 +74,15 @@ describe('the registry', () => {
   });
 
   it('has only names that the check of an image can report', () => {
-    for (const name of patchNames) expect(validateParams(patchesResult, { skipped: [name] }).skipped).toEqual([name]);
+    for (const { name } of allPatches)
+      expect(validateParams(patchesResult, { skipped: [name] }).skipped).toEqual([name]);
   });
 
   it('lets a service disable only its own patches, and none that protects credentials', () => {
     const names = ['rpc-requeue', 'nova-heartbeat', 'cinder-heartbeat', 'log-context', 'memcached-tls'];
-    expect(names.filter((name) => disabledPatchesField('Nova').safeParse([name]).success)).toEqual(names.slice(0, 2));
+    expect(names.filter((name) => disabledPatchesField(nova.service.patches).safeParse([name]).success)).toEqual(
+      names.slice(0, 2),
+    );
   });
 });
 
@@ -93,7 +102,7 @@ class Reconnect:
         ${member}
 sys.modules["ovs.reconnect"] = sys.modules[__name__]
 before = dict(vars(Reconnect.Backoff))
-${loaderSource(['neutron-ovsdb-reconnect'])}
+${patchSource('neutron-ovsdb-reconnect')}
 print("unchanged" if before == vars(Reconnect.Backoff) else "changed", end="")`;
     expect(await runSubprocess([python, '-c', program], '', { DISABLED_PATCHES: disabled })).toEqual({
       code: 0,
@@ -109,7 +118,7 @@ print("unchanged" if before == vars(Reconnect.Backoff) else "changed", end="")`;
     'keystone-totp',
     'nova-restored-instances',
   ] as const)('ends a process that lacks the target of %s, even if it catches every exception', async (name) => {
-    const { targets, offSwitch } = runtimePatches[name];
+    const { targets, offSwitch } = getPatch(name);
     const program = `import sys
 sys.modules.update({target.split(":")[0]: sys for target in sys.argv[2:]})
 try:
@@ -117,7 +126,7 @@ try:
 finally:
     print("still running")`;
     const env = { DISABLED_PATCHES: offSwitch === undefined ? '' : name };
-    expect(await runSubprocess([python, '-c', program, loaderSource([name]), ...targets], '', env)).toEqual({
+    expect(await runSubprocess([python, '-c', program, patchSource(name), ...targets], '', env)).toEqual({
       code: 22,
       stdout: '',
       stderr: expect.stringContaining(targets[0] ?? ''),
@@ -161,7 +170,7 @@ describe('the check of an image', () => {
     const command = [
       python,
       '-S',
-      ...hostCommand(patchCheckArguments(['cinder-root-helper', 'neutron-ovsdb-reconnect'])),
+      ...hostCommand(patchCheckArguments(['cinder-root-helper', 'neutron-ovsdb-reconnect'].map(getPatch))),
     ];
     const result = await runSubprocess(command, '', env);
     expect([result.code, readResult(env.TERMINATION_LOG)]).toEqual([code, expected]);

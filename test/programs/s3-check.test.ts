@@ -10,7 +10,8 @@ import { s3CheckScript } from '../../src/machines/openstack/kinds/glance/s3.ts';
 import { defaultRelease } from '../../src/machines/openstack/upgrade/releases.ts';
 import { pythonPathForRelease } from './package-options.ts';
 import { runSubprocess } from './subprocess.ts';
-import { hostProgram, loaderSource } from '../support/programs.ts';
+import { patchSource } from '../support/patches.ts';
+import { hostProgram } from '../support/programs.ts';
 import { readResult } from '../support/results.ts';
 
 const address = '127.0.0.48';
@@ -76,7 +77,7 @@ CONF.set_override("enabled_backends", {"s3": "s3"})
 stores.register_store_opts(CONF)
 CONF([])
 CONF.set_override("default_backend", "s3", "glance_store")
-${loaderSource(['glance-foreign-images'])}
+${patchSource('glance-foreign-images')}
 def use(bucket):
     options = dict(host="http://${address}:8333", access_key="test-access-key", secret_key="test-secret-key", bucket_url_format="path", bucket=bucket)
     for name, value in options.items():

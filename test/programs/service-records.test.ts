@@ -13,7 +13,7 @@ import { byTier, isGate } from '../support/tier.ts';
 import { MariaDBTestServer } from './mariadb-server.ts';
 import { pythonPathForRelease } from './package-options.ts';
 import { prepareServiceJobs } from './schema-job.ts';
-import { loaderSource } from '../support/programs.ts';
+import { patchSource } from '../support/patches.ts';
 
 const pem = '-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n';
 
@@ -23,7 +23,7 @@ afterAll(() => server.stop());
 
 /** Starts and stops a compute service with the state directory in the argument. It uses the database directly. */
 const startCompute = `import nova.cmd.compute
-${loaderSource(['nova-node-identity'])}
+${patchSource('nova-node-identity')}
 from unittest import mock
 from nova import config, objects, service
 os.environ.update(OS_DEFAULT__STATE_PATH=sys.argv[1], OS_DEFAULT__TRANSPORT_URL="fake://a:b@broker:1/",

@@ -14,7 +14,6 @@ import { checkResult, listReleases } from '../../openstack/backup/archive.ts';
 import { dbSyncJobId } from '../../openstack/database/db-sync.ts';
 import { describeRestore, findRestoreOfData } from '../restore-state.ts';
 import { Annotation } from '../../openstack/operator.ts';
-import type { PatchName } from '../../openstack/patches/registry.ts';
 import { specRelease } from '../../openstack/upgrade/releases.ts';
 import { generatedSecret, secretDigest, userSecret } from '../../resources/data/secret.ts';
 import { task, type TaskProgress } from '../../resources/operation.ts';
@@ -167,15 +166,12 @@ function checkCompatibility(scope: Scope, kinds: DataKinds): TaskProgress {
   return results.find(({ blocked }) => blocked.isFinal) ?? results[0];
 }
 
-const protectionPatches: readonly PatchName[] = ['nova-restored-instances', 'cinder-restored-volumes'];
-
-/** Without these patches, OpenStack can destroy an instance or a volume that has changed since the backup. */
+/** Without some patches, OpenStack can destroy an instance or a volume that has changed since the backup. */
 function checkProtectionPatches(scope: Scope, kinds: DataKinds): BlockedResult | undefined {
-  const services: readonly StoredResource<{ disabledPatches: readonly string[] }>[] = listServices(scope, kinds).map(
-    ({ live }) => live,
-  );
-  for (const service of services) {
-    const patch = protectionPatches.find((name) => service.spec?.disabledPatches?.includes(name));
+  for (const { kind, live } of listServices(scope, kinds)) {
+    const service: StoredResource<{ disabledPatches: readonly string[] }> = live;
+    const disabled = kind.service.patches.filter(({ name }) => service.spec?.disabledPatches?.includes(name));
+    const patch = disabled.find(({ protectsRestore }) => protectsRestore)?.name;
     if (patch === undefined) continue;
     const message = `${describeObject(service)} disables the patch ${patch}, which prevents data loss after a restore. Remove it from disabledPatches`;
     return { blocked: { ...waitFor(scope, service, message, 'RestoreUnsafe').blocked, stalled: true } };

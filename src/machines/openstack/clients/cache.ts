@@ -16,6 +16,7 @@ import type { IniSections } from '../config/secret-encodings.ts';
 import { tokenValidationTimeouts } from './timeouts.ts';
 import { usesIPv6 } from '../../resources/network/ip-family.ts';
 import { withReport } from '../../resources/refinement.ts';
+import { libraryPatches } from '../patches/library-patches.ts';
 import { encodeModules, siteModuleEnv } from '../patches/load.ts';
 
 type Scope = RenderContext<unknown>;
@@ -114,7 +115,7 @@ export function cacheClientFiles(scope: Scope): FileTemplates {
   return Object.fromEntries(pemFiles);
 }
 
-const env = { ...siteModuleEnv, CACHE_CLIENT_PATCHES: encodeModules(['memcached-tls']) };
+const env = { ...siteModuleEnv, CACHE_CLIENT_PATCHES: encodeModules([libraryPatches['memcached-tls']]) };
 
 /** Returns the mounts of `cacheClientFiles`, and the patch that uses them. A container without them gets only cache misses. */
 export function cacheClientMounts(scope: Scope): ContainerMount[] {

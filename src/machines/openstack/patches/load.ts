@@ -1,25 +1,24 @@
-/** Delivers the patches of `registry.ts` to Python processes. */
+/** Delivers runtime patches to Python processes. */
 
 import * as z from 'zod';
 import type { RenderContext } from '../../engine/render-context.ts';
-import { patchNames, runtimePatches, type PatchName } from './registry.ts';
+import { libraryPatches } from './library-patches.ts';
+import type { RuntimePatch } from './patch.ts';
 import { pythonProgram } from '../../engine/asset.ts';
 import { type PythonProgram, importableEnv } from '../../engine/programs.ts';
 
 type Env = Readonly<Record<string, string>>;
 
 /** A module that a process imports when it starts: a patch, a patch with the arguments of its `apply`, or a program. */
-export type StartupModule = PatchName | readonly [PatchName, ...string[]] | PythonProgram;
-
-const isPatchName = (name: string): name is PatchName => name in runtimePatches;
+export type StartupModule = RuntimePatch | readonly [RuntimePatch, ...string[]] | PythonProgram;
 
 /** Returns the JSON with which `pods.load_patch` imports these modules in order. It checks and logs the patches. */
 export function encodeModules(modules: readonly StartupModule[]): string {
   const entries = modules.map((module) => {
-    const [name, ...args] = typeof module === 'string' ? [module] : module;
-    if (!isPatchName(name)) return { source: name };
+    if (typeof module === 'string') return { source: module };
+    const [declared, ...args] = 'name' in module ? [module] : module;
     // Omit all prose, so that editing it restarts no Pod.
-    const { source, targets, onImport, neededIf, onFailure, offSwitch } = runtimePatches[name];
+    const { name, source, targets, onImport, neededIf, onFailure, offSwitch } = declared;
     const patch = { name, source, targets, onImport, neededIf, onFailure, offSwitch: offSwitch && 'other' };
     return args.length === 0 ? patch : { ...patch, args };
   });
@@ -34,11 +33,8 @@ export function listPreloaded<Spec>(preload: Preload<Spec> | undefined, spec: Sp
 }
 
 /** Returns the field `spec.disabledPatches` of a kind. It accepts only the patches that the kind loads. */
-export function disabledPatchesField(kind: string) {
-  const names = patchNames.filter((name) => {
-    const { kinds = [kind], offSwitch } = runtimePatches[name];
-    return kinds.includes(kind) && offSwitch === undefined;
-  });
+export function disabledPatchesField(patches: readonly RuntimePatch[]) {
+  const names = patches.filter(({ offSwitch }) => offSwitch === undefined).map(({ name }) => name);
   return z
     .array(z.enum(names))
     .max(16)
@@ -62,7 +58,15 @@ export function disabledPatchesEnv(scope: RenderContext<unknown>): Env | undefin
 }
 
 /** The patches that every API, worker and agent loads before it imports OpenStack. */
-export const serverPatches: readonly PatchName[] = ['openssl-error-queue', 'rpc-requeue', 'log-options', 'log-context'];
+export const serverPatches = (['openssl-error-queue', 'rpc-requeue', 'log-options', 'log-context'] as const).map(
+  (name) => libraryPatches[name],
+);
+
+/** Returns all patches of a service: those that every service loads, and then those that it declares. */
+export function listPatches(declared: Readonly<Record<string, RuntimePatch>> = {}): readonly RuntimePatch[] {
+  const common = [...serverPatches, libraryPatches['uwsgi-signals'], libraryPatches['memcached-tls']];
+  return [...common, ...Object.values(declared)];
+}
 
 /** The environment with which every Python interpreter of a container imports `sitecustomize.py` when it starts. */
 export const siteModuleEnv = importableEnv(pythonProgram(import.meta.url, 'scripts/sitecustomize.py'));
@@ -71,6 +75,6 @@ export const siteModuleEnv = importableEnv(pythonProgram(import.meta.url, 'scrip
  * Returns the environment that loads `serverPatches` and `others` into a worker or agent. They also apply to the
  * processes that oslo.service starts in a new interpreter.
  */
-export function sitePatchEnv(scope: RenderContext<unknown>, ...others: readonly PatchName[]): Env {
+export function sitePatchEnv(scope: RenderContext<unknown>, ...others: readonly RuntimePatch[]): Env {
   return { ...siteModuleEnv, SITE_PATCHES: encodeModules([...serverPatches, ...others]), ...disabledPatchesEnv(scope) };
 }

@@ -3,7 +3,7 @@ import { asset, shellCommand, pythonProgram } from '../../engine/asset.ts';
 import { caFilesByMountPath } from '../tls/server-tls.ts';
 import { infrequentReadiness, type ContainerMount, type ContainerOptions } from '../../resources/pods/pod-spec.ts';
 import { encodeModules } from '../patches/load.ts';
-import type { PatchName } from '../patches/registry.ts';
+import type { RuntimePatch } from '../patches/patch.ts';
 
 /** The Python virtual environment that contains the OpenStack service in a Kolla image. */
 export const kollaVenvPath = '/var/lib/kolla/venv';
@@ -22,7 +22,10 @@ const runProgramScript = pythonProgram(import.meta.url, '../service/scripts/run_
  *
  * @param patches The runtime patches to load before the program.
  */
-export function withRelaxedPythonGc(command: readonly string[], patches: readonly PatchName[] = []): readonly string[] {
+export function withRelaxedPythonGc(
+  command: readonly string[],
+  patches: readonly RuntimePatch[] = [],
+): readonly string[] {
   const [executable = ''] = command;
   if (!/-[a-z]+$/.test(executable)) return command;
   return [kollaVenvBinary('python3'), runProgramScript, encodeModules(patches), ...command];

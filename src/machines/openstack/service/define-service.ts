@@ -30,7 +30,7 @@ import type { BaseServiceSpec, ServiceSpec } from './service-spec.ts';
 import { buildStandardSteps, withHoldsAndUpgrade } from './service-steps.ts';
 import { serviceContainer, serviceWorkloads } from './service-workloads.ts';
 import { getCABundle } from '../clients/site-cas.ts';
-import { disabledPatchesEnv } from '../patches/load.ts';
+import { disabledPatchesEnv, listPatches } from '../patches/load.ts';
 
 /** The schemas of a service's own spec and status fields. */
 interface ServiceSchemas<Fields, Status> {
@@ -163,7 +163,7 @@ export function defineOpenStackService<Fields extends z.ZodRawShape = {}, Status
         ...(options.conditions?.(scope) ?? []),
         ...certificateExpiryConditions(scope),
         ...insecureOptionConditions(scope),
-        ...patchConditions(scope),
+        ...patchConditions(scope, service.patches),
       ],
       status: (scope) => ({ ...buildApiStatus(scope, url(scope)), ...options.status?.(scope) }),
     } satisfies ReconcilePlan<BaseServiceSpec> as ReconcilePlan<unknown>,
@@ -184,6 +184,7 @@ export function defineOpenStackService<Fields extends z.ZodRawShape = {}, Status
     hasAudit: (own) => options.audit !== undefined && options.audit.isEnabled?.(own as BaseServiceSpec) !== false,
     encryptedValues: options.encryptedValues,
     backendSections: options.backendSections,
+    patches: listPatches(options.patches),
     rollback: migration.rollback,
     restrictedOptions,
     controlPlane: options.controlPlane ?? {},

@@ -7,9 +7,10 @@ import type { RenderContext } from '../../engine/render-context.ts';
 import { listImageReports, type ImageInspection } from '../../resources/workloads/image-check.ts';
 import { relatedServiceImage } from '../pods/images.ts';
 import { kollaVenvBinary } from '../pods/service-container.ts';
-import type { ImageSpec } from '../upgrade/releases.ts';
-import { listDisabledPatches, listPreloaded, type Preload } from '../patches/load.ts';
-import { patchNames, runtimePatches, type PatchName } from '../patches/registry.ts';
+import type { AnyServiceOptions } from './service-options.ts';
+import type { BaseServiceSpec } from './service-spec.ts';
+import { listDisabledPatches, listPatches, listPreloaded } from '../patches/load.ts';
+import type { RuntimePatch } from '../patches/patch.ts';
 import { defineResult } from '../../resources/pods/result.ts';
 
 export const patchesConditionType = 'PatchesApplied';
@@ -22,46 +23,37 @@ export const patchesResult = defineResult({
 });
 
 /** Returns the `python3` arguments that run `check_patches.py`. */
-export function patchCheckArguments(names: readonly PatchName[]): string[] {
-  const patches = names.map((name) => {
-    const { targets, onImport, neededIf, onFailure } = runtimePatches[name];
+export function patchCheckArguments(patches: readonly RuntimePatch[]): string[] {
+  const entries = patches.map(({ name, targets, onImport, neededIf, onFailure }) => {
     // The module `uwsgi` exists only inside that server.
     return { name, targets: targets.filter((target) => !target.startsWith('uwsgi:')), onImport, neededIf, onFailure };
   });
-  return [checkScript, JSON.stringify(patches)];
-}
-
-interface InspectedService<Spec> {
-  readonly kind: string;
-  /** The name of the API's Kolla image. */
-  readonly image: string;
-  readonly api: { readonly preload?: Preload<Spec> };
+  return [checkScript, JSON.stringify(entries)];
 }
 
 /** Returns the check of the patches that a service loads in each of its images. */
-export function patchInspection<Spec extends ImageSpec>(service: InspectedService<Spec>): ImageInspection<Spec> {
-  const { kind, api } = service;
+export function patchInspection(service: AnyServiceOptions): ImageInspection<BaseServiceSpec> {
   return {
     command: (scope, image) => {
-      const preload = listPreloaded(api.preload, scope.cr.spec);
-      const names = patchNames.filter((name) => {
-        const { kinds = [kind], images, dependsOnSpec } = runtimePatches[name];
-        if (!kinds.includes(kind) || listDisabledPatches(scope).includes(name)) return false;
+      const preload = listPreloaded(service.api.preload, scope.cr.spec);
+      const patches = listPatches(service.patches).filter((patch) => {
+        const { name, images, dependsOnSpec } = patch;
+        if (listDisabledPatches(scope).includes(name)) return false;
         if (images?.some((each) => relatedServiceImage(scope, service.image, each) === image) === false) return false;
-        return dependsOnSpec !== true || preload.includes(name);
+        return dependsOnSpec !== true || preload.includes(patch);
       });
       // Some images of a service, such as libvirt, contain no OpenStack code.
-      return shellCommand('[ ! -e "$1" ] || exec "$@"', kollaVenvBinary('python3'), ...patchCheckArguments(names));
+      return shellCommand('[ ! -e "$1" ] || exec "$@"', kollaVenvBinary('python3'), ...patchCheckArguments(patches));
     },
     result: patchesResult,
   };
 }
 
 /** Returns the condition `PatchesApplied=False` if a patch is disabled or known to be skipped, and otherwise none. */
-export function patchConditions(scope: RenderContext<unknown>): ConditionInput[] {
+export function patchConditions(scope: RenderContext<unknown>, patches: readonly RuntimePatch[]): ConditionInput[] {
   const disabled = listDisabledPatches(scope);
   const reported = listImageReports(scope, patchesResult).flatMap((report) => report.skipped);
-  const skipped = patchNames.filter((patch) => reported.includes(patch) && !disabled.includes(patch));
+  const skipped = patches.map(({ name }) => name).filter((name) => reported.includes(name) && !disabled.includes(name));
   const parts = [
     ...(skipped.length > 0 ? [`its image does not match ${skipped.join(', ')}`] : []),
     ...(disabled.length > 0 ? [`disabledPatches lists ${disabled.join(', ')}`] : []),

@@ -3,6 +3,7 @@ import type { KindDefinition, TypedKind } from '../../engine/kind.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import type { RestrictedOptions } from '../config/forbidden-options.ts';
 import type { RollbackSupport } from '../upgrade/releases.ts';
+import type { RuntimePatch } from '../patches/patch.ts';
 import type { Registration } from './registration.ts';
 import type { PythonProgram } from '../../engine/programs.ts';
 
@@ -40,6 +41,8 @@ export interface ServiceDescriptor {
    * A key can contain `*`.
    */
   readonly backendSections?: Readonly<Record<string, string>> | undefined;
+  /** All runtime patches that the service can load. */
+  readonly patches: readonly RuntimePatch[];
   readonly rollback: RollbackSupport;
   readonly restrictedOptions: readonly RestrictedOptions[];
   readonly controlPlane: ControlPlaneIntegration;

@@ -33,6 +33,7 @@ import type {
 import type { BaseServiceSpec } from './service-spec.ts';
 import type { StorageClient } from './storage-check.ts';
 import type { PythonProgram } from '../../engine/programs.ts';
+import type { RuntimePatch } from '../patches/patch.ts';
 import type { Preload } from '../patches/load.ts';
 
 /** Returns the container options that replace the generated `defaults`. */
@@ -249,6 +250,8 @@ export interface ServiceOptions<Spec> extends Pick<
    * restricted.
    */
   readonly restrictedOptions: readonly RestrictedOptions[];
+  /** The patches that the service's containers load, except those of all services. See `definePatches`. */
+  readonly patches?: Readonly<Record<string, RuntimePatch>>;
   readonly controlPlane?: ControlPlaneIntegration;
   /** The requests with which the monitor tests the service. Without them, it checks only the catalog entry. */
   readonly checks?: ServiceChecks;

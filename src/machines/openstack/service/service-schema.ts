@@ -3,7 +3,7 @@
 import * as z from 'zod';
 import { extraConfigField } from '../config/extra-config.ts';
 import { commonServiceFields } from '../config/spec-fields.ts';
-import { disabledPatchesField } from '../patches/load.ts';
+import { disabledPatchesField, listPatches } from '../patches/load.ts';
 import { componentReplicasField } from './component-replicas.ts';
 import { housekeepingField } from './housekeeping.ts';
 import { identityCatalogType } from '../clients/identity.ts';
@@ -14,7 +14,7 @@ import type { AnyServiceOptions } from './service-options.ts';
 
 /** Returns the schema of a service's spec: the standard fields that apply to it, and its own `fields`. */
 export function buildServiceSpecSchema(options: AnyServiceOptions, fields: z.ZodRawShape = {}) {
-  const { kind, catalog, crd, restrictedOptions, internalApis = {}, workers = {}, agent } = options;
+  const { catalog, crd, restrictedOptions, internalApis = {}, workers = {}, agent } = options;
   const { keystoneRef: _, ...identityServiceFields } = commonServiceFields;
   const components = listComponents(options);
   const scalable = components.filter((id) => id in internalApis || workers[id]?.scaling === 'replicated');
@@ -29,7 +29,7 @@ export function buildServiceSpecSchema(options: AnyServiceOptions, fields: z.Zod
       ...(agent ? [agent.component] : []),
     ]),
     policyOverrides: policyOverridesField,
-    disabledPatches: disabledPatchesField(kind),
+    disabledPatches: disabledPatchesField(listPatches(options.patches)),
     ...(options.housekeeping && { housekeeping: housekeepingField }),
   });
 }

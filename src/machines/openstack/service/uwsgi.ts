@@ -15,6 +15,7 @@ import {
 } from '../database/database-readiness.ts';
 import { kollaVenvBinary } from '../pods/service-container.ts';
 import { iniTemplate, type IniSections } from '../config/secret-encodings.ts';
+import { libraryPatches } from '../patches/library-patches.ts';
 import { serverPatches, encodeModules } from '../patches/load.ts';
 import { withEffectiveResources, type ContainerRef } from '../../resources/pods/overrides.ts';
 import { listenAddress, type IPFamilyScope } from '../../resources/network/ip-family.ts';
@@ -27,7 +28,7 @@ const shutdownScript = pythonProgram(import.meta.url, 'scripts/uwsgi_shutdown.py
 /** The arguments with which uWSGI loads the patches and the shutdown hooks before the application. */
 export const uwsgiStartupArguments = [
   ['--pythonpath', programDirectory],
-  ['--env', `STARTUP_MODULES=${encodeModules([...serverPatches, 'uwsgi-signals', shutdownScript])}`],
+  ['--env', `STARTUP_MODULES=${encodeModules([...serverPatches, libraryPatches['uwsgi-signals'], shutdownScript])}`],
   ['--import', startupScript],
 ].flat();
 

@@ -7,7 +7,7 @@ import { instanceUserStatus, instanceUserStatusFields } from '../../ceph/instanc
 import { middlewareSections } from '../../config/component-config.ts';
 import { defineOpenStackService } from '../../service/define-service.ts';
 import { castellanRestrictedOptions } from '../../config/forbidden-options.ts';
-import { allowNodeRequests } from '../../credentials/node-user.ts';
+import { nodeRole } from '../../credentials/node-user.ts';
 import { withRelaxedPythonGc } from '../../pods/service-container.ts';
 import { infrequentReadiness, type ContainerOptions } from '../../../resources/pods/pod-spec.ts';
 import { cinderAudit } from './audit.ts';
@@ -17,21 +17,22 @@ import { cleanUpJob, volumeTypesJob } from './jobs.ts';
 import { cinderRestrictedOptions } from './restricted-options.ts';
 import { cinderFields, cinderValidationRules, type CinderSpec } from './spec.ts';
 import { cinderCeph as ceph, cinderUid as uid } from './storage.ts';
-import type { PatchName } from '../../patches/registry.ts';
+import { patches } from './patches.ts';
 
 const loadPolicyScript = pythonProgram(import.meta.url, 'scripts/load_cinder_policy.py');
-const workerPatches: PatchName[] = ['cinder-heartbeat', 'cinder-root-helper'];
+const workerPatches = [patches['cinder-heartbeat'], patches['cinder-root-helper']];
 const hasHeartbeatsScript = asset(import.meta.url, 'scripts/has_heartbeats.sh');
 
 /**
  * The requests that nova-compute sends without the token of a user: when it confirms a resize, offloads a shelved
  * instance, or completes a deletion or a reboot in the background. Source: `nova/compute/manager.py`.
+ * Each is a regular expression in which `ID` stands for a UUID. Only a GET request may have a query string.
  */
-const nodeRequests = allowNodeRequests(
+const nodeRequests = [
   '(GET|POST|PUT|DELETE) /attachments(/detail|/ID|/ID/action)?',
   'GET /volumes/ID(/encryption)?',
   'DELETE /volumes/ID',
-);
+].map((request) => request.replaceAll('ID', '[0-9a-f-]{36}'));
 
 /**
  * Returns the container settings for cinder-scheduler, cinder-volume or cinder-backup. The container is ready while
@@ -80,7 +81,12 @@ export const cinder = defineOpenStackService({
     port: cinderApiPort,
     wsgi: 'cinder.wsgi.api:application',
     healthPath: '/healthcheck',
-    preload: [loadPolicyScript, nodeRequests, 'cinder-internal-keystone', 'cinder-restored-volumes'],
+    preload: [
+      loadPolicyScript,
+      [patches['node-requests'], nodeRole, nodeRequests.join('|')],
+      patches['cinder-internal-keystone'],
+      patches['cinder-restored-volumes'],
+    ],
   },
   workers: {
     scheduler: {
@@ -129,6 +135,7 @@ export const cinder = defineOpenStackService({
     adminPaths: ['/v3/os-services', '/v3/scheduler-stats/get_pools', '/v3/volumes'],
   },
   backendSections: { [backendSection('*')]: 'backend_defaults' },
+  patches,
   restrictedOptions: [cinderRestrictedOptions, castellanRestrictedOptions],
   stepDescriptions: { Deployed: 'The Cinder API is ready, and the other Cinder services send heartbeats.' },
   steps: ({ Deployed, Bootstrapped, ...earlierSteps }, { container }) => {

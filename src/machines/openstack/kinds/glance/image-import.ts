@@ -6,7 +6,6 @@ import { ownServiceUrl } from '../../clients/api.ts';
 import type { ContainerOptions } from '../../../resources/pods/pod-spec.ts';
 import { usesFileStore, type GlanceSpec } from './spec.ts';
 import { usesIPv6 } from '../../../resources/network/ip-family.ts';
-import type { PatchName } from '../../patches/registry.ts';
 
 /** Returns the value of `enabled_import_methods`. */
 export function importMethods(spec: GlanceSpec): string {
@@ -38,9 +37,7 @@ export function importSections(spec: GlanceSpec): IniSections {
 }
 
 /** Returns true if each Pod stages images in its own scratch volume, so that only this Pod can import them. */
-const isStagedPerPod = (spec: GlanceSpec): boolean => spec.imageImport !== undefined && !usesFileStore(spec);
-
-export const importPreload = (spec: GlanceSpec): PatchName[] => (isStagedPerPod(spec) ? ['glance-stage-proxy'] : []);
+export const isStagedPerPod = (spec: GlanceSpec): boolean => spec.imageImport !== undefined && !usesFileStore(spec);
 
 /** Returns the environment with which the other Pods forward an import request to the Pod that has staged the image. */
 export function importEnv(scope: RenderContext<GlanceSpec>, port: number): ContainerOptions['env'] {

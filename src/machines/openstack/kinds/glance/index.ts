@@ -7,7 +7,7 @@ import { barbicanClientSection } from '../../clients/key-manager.ts';
 import { desiredRelease } from '../../upgrade/releases.ts';
 import { kollaVenvBinary } from '../../pods/service-container.ts';
 import { glanceRestrictedOptions } from './restricted-options.ts';
-import { importEnv, importPreload, importSections } from './image-import.ts';
+import { importEnv, importSections, isStagedPerPod } from './image-import.ts';
 import { glanceS3, s3ApiEnv, s3Files, s3Policy } from './s3.ts';
 import { glanceFields, glanceRules, glanceUid, usesFileStore } from './spec.ts';
 import {
@@ -21,6 +21,7 @@ import {
 import { glanceEgressPolicy } from './egress.ts';
 import { cacheConfigSection } from '../../clients/cache.ts';
 import { pythonProgram } from '../../../engine/asset.ts';
+import { patches } from './patches.ts';
 
 const port = 9292;
 
@@ -66,10 +67,10 @@ export const glance = defineOpenStackService({
     healthPath: '/healthcheck',
     hasLongTransfers: true,
     preload: (spec) => [
-      'access-rules',
-      ...(spec.httpProxy ? (['glance-http-proxy'] as const) : []),
-      ...((spec.rbd ?? spec.s3) ? (['glance-foreign-images'] as const) : []),
-      ...importPreload(spec),
+      patches['access-rules'],
+      ...(spec.httpProxy ? [patches['glance-http-proxy']] : []),
+      ...((spec.rbd ?? spec.s3) ? [patches['glance-foreign-images']] : []),
+      ...(isStagedPerPod(spec) ? [patches['glance-stage-proxy']] : []),
     ],
     mountedFiles: (scope) => ({ ...storeMountedFiles(scope), ...s3Policy.mountedFiles(scope.cr.spec) }),
     container: (scope, defaults) => {
@@ -108,6 +109,7 @@ export const glance = defineOpenStackService({
   },
   checks: { script: pythonProgram(import.meta.url, 'scripts/glance_checks.py') },
   backendSections: { file: 'glance_store', rbd: 'glance_store' },
+  patches,
   restrictedOptions: [glanceRestrictedOptions, castellanRestrictedOptions],
   steps: ({ SecretsReady, ...steps }) => ({
     SecretsReady: {

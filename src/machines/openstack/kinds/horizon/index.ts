@@ -31,7 +31,7 @@ import { horizonSpec, type HorizonSpec } from './spec.ts';
 import { openStackOperator } from '../../operator.ts';
 import { egressNetworkPolicy } from '../../../resources/network/egress-policy.ts';
 import { patchConditions } from '../../service/patch-check.ts';
-import { disabledPatchesEnv } from '../../patches/load.ts';
+import { disabledPatchesEnv, listPatches } from '../../patches/load.ts';
 import { httpProxySecrets, withHttpProxy } from '../../clients/http-proxy.ts';
 import { caBundleSecrets, getCABundle } from '../../clients/site-cas.ts';
 import { defineKindWithOverrides } from '../../../resources/pods/override-check.ts';
@@ -62,6 +62,7 @@ const service: ServiceDescriptor = {
     script: pythonProgram(import.meta.url, 'scripts/horizon_checks.py'),
     smokeTest: { step: 'sign-in', order: 7, script: pythonProgram(import.meta.url, 'scripts/verify_horizon.py') },
   },
+  patches: listPatches(),
   restrictedOptions: [],
   controlPlane: {
     readsPublicUrl: true,
@@ -195,7 +196,7 @@ const kind = defineKindWithOverrides(
         ],
       },
     },
-    conditions: (scope) => [...certificateExpiryConditions(scope), ...patchConditions(scope)],
+    conditions: (scope) => [...certificateExpiryConditions(scope), ...patchConditions(scope, service.patches)],
     status: (scope) => buildApiStatus(scope, ownServiceUrl(scope, workload, port)),
   },
 );

@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { commonServiceFields, dependencyRefField, patternStringField } from '../../config/spec-fields.ts';
-import { disabledPatchesField } from '../../patches/load.ts';
+import { disabledPatchesField, listPatches } from '../../patches/load.ts';
 import { celValidations, durationField } from '../../../resources/field-validation.ts';
 import { brandingField } from './branding.ts';
 import { horizonPlugins, pluginRef } from './plugins.ts';
@@ -21,7 +21,7 @@ const pluginRefFields = Object.fromEntries(
 /** The spec of Horizon. It has no database and no Keystone user, because it acts with the token of each user. */
 export const horizonSpec = z.strictObject({
   ...sharedFields,
-  disabledPatches: disabledPatchesField('Horizon'),
+  disabledPatches: disabledPatchesField(listPatches()),
   cinderRef: optionalRefField('Cinder').describe(
     'Name of a Cinder resource in the same namespace. Horizon shows the panel for volume backups if that resource sets spec.backup.',
   ),

@@ -6,7 +6,6 @@ import type { ExtraConfigEntry } from '../../config/oslo-config.ts';
 import type { IniSections } from '../../config/secret-encodings.ts';
 import { durationField } from '../../../resources/field-validation.ts';
 import { durationToSeconds } from '../../../../kube/time.ts';
-import type { PatchName } from '../../patches/registry.ts';
 
 const integerField = (max: number) => z.int().min(1).max(max);
 
@@ -65,12 +64,6 @@ export function hasAccountPolicy({ passwordPolicy, lockoutPolicy, extraConfig }:
     (passwordPolicy ?? lockoutPolicy) !== undefined ||
     extraConfig.some(({ section }) => section.toLowerCase() === 'security_compliance')
   );
-}
-
-/** Returns the patches that the API loads for these fields before it accepts requests. */
-export function accountSecurityPreload(spec: AccountSecuritySpec): PatchName[] {
-  const patches: PatchName[] = hasAccountPolicy(spec) ? ['keystone-password-exemption'] : [];
-  return spec.totpEnabled === true ? [...patches, 'keystone-totp'] : patches;
 }
 
 /** Returns the sections of `keystone.conf` for these fields. */

@@ -23,7 +23,7 @@ import type { ContainerMount, ContainerOptions } from '../../../resources/pods/p
 import { generatedSecret, passwordGenerator, secretDigest, userSecret } from '../../../resources/data/secret.ts';
 import { apiCABundleEnv } from '../../tls/api-tls.ts';
 import { caFilePath } from '../../tls/server-tls.ts';
-import { accountSecurityFields, accountSecurityPreload, accountSecuritySections } from './account-security.ts';
+import { accountSecurityFields, accountSecuritySections, hasAccountPolicy } from './account-security.ts';
 import {
   credentialKeyDirectory,
   credentialKeys,
@@ -32,15 +32,7 @@ import {
 } from './credential-keys.ts';
 import { identityChecks } from './identity-check.ts';
 import { ldapField } from './ldap-spec.ts';
-import {
-  ldapCheck,
-  ldapConfigSections,
-  ldapFiles,
-  ldapMountedFiles,
-  ldapPreload,
-  ldapSecrets,
-  withLdapTimeout,
-} from './ldap.ts';
+import { ldapCheck, ldapConfigSections, ldapFiles, ldapMountedFiles, ldapSecrets, withLdapTimeout } from './ldap.ts';
 import { withLoginCheck } from './login-check.ts';
 import { objectStoreField } from '../../service/object-store-spec.ts';
 import { objectStoreCheck, objectStoreFiles, objectStorePolicy } from './object-store.ts';
@@ -58,6 +50,7 @@ import { keystoneRestrictedOptions } from './restricted-options.ts';
 import { withLogLevels } from './log-levels.ts';
 import { cacheConfigSection } from '../../clients/cache.ts';
 import { pythonProgram } from '../../../engine/asset.ts';
+import { patches } from './patches.ts';
 
 /**
  * Defaults for the `[token]` section: how long a token is valid, and how long services can still fetch it after it
@@ -149,10 +142,11 @@ export const keystone = defineOpenStackService({
     workers: { minimum: 4, memoryMiB: 96 },
     preload: (spec) => [
       loadPolicyScript,
-      'access-rules',
-      'keystone-revoke-chain',
-      ...accountSecurityPreload(spec),
-      ...ldapPreload(spec),
+      patches['access-rules'],
+      patches['keystone-revoke-chain'],
+      ...(hasAccountPolicy(spec) ? [patches['keystone-password-exemption']] : []),
+      ...(spec.totpEnabled ? [patches['keystone-totp']] : []),
+      ...(spec.ldap?.length ? [patches['keystone-ldap-failover']] : []),
     ],
     mountedFiles: ({ cr }) => ({
       ...keyRotationMountedFiles,
@@ -178,7 +172,7 @@ export const keystone = defineOpenStackService({
     container: (scope, base) => ({
       // Mount the Fernet keys, because `keystone-status` loads the token provider, which exits without them.
       ...withKeyMounts(scope, base),
-      command: withRelaxedPythonGc(base.command, ['alembic-database-url']),
+      command: withRelaxedPythonGc(base.command, [patches['alembic-database-url']]),
     }),
   },
   housekeeping: ({ before }) => {
@@ -239,6 +233,7 @@ export const keystone = defineOpenStackService({
     script: pythonProgram(import.meta.url, 'scripts/keystone_checks.py'),
     adminPaths: ['/v3/services', '/v3/endpoints', '/v3/users', '/v3/projects', '/v3/role_assignments'],
   },
+  patches,
   restrictedOptions: [keystoneRestrictedOptions],
   stepDescriptions: {
     SecretsReady: 'The Secrets that contain the passwords, the Fernet keys and the configuration exist.',

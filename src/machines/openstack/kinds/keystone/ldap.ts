@@ -9,7 +9,6 @@ import { isEncryptionUndecided, type LdapDomain } from './ldap-spec.ts';
 import { iniTemplate, type IniSections } from '../../config/secret-encodings.ts';
 import { passwordsUnencrypted } from '../../config/security-risks.ts';
 import { withReport } from '../../../resources/refinement.ts';
-import type { PatchName } from '../../patches/registry.ts';
 
 export interface LdapSpec {
   readonly ldap?: readonly LdapDomain[] | undefined;
@@ -166,11 +165,6 @@ function disabledAccountOptions({ attribute, mask }: NonNullable<LdapDomain['use
 export function withLdapTimeout(spec: LdapSpec, api: ContainerOptions): ContainerOptions {
   if (listDomains(spec).length === 0) return api;
   return { ...api, env: { ...api.env, LDAPTIMEOUT: String(timeoutSeconds.request) } };
-}
-
-/** Returns the patches that the API loads for the LDAP domains before it accepts requests. */
-export function ldapPreload(spec: LdapSpec): PatchName[] {
-  return listDomains(spec).length > 0 ? ['keystone-ldap-failover'] : [];
 }
 
 /** The check behind the `LDAPAvailable` condition. */

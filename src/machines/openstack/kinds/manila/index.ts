@@ -23,14 +23,14 @@ import {
 } from '../../pods/service-container.ts';
 import { manilaRestrictedOptions } from './restricted-options.ts';
 import { pythonProgram } from '../../../engine/asset.ts';
-import type { PatchName } from '../../patches/registry.ts';
+import { patches } from './patches.ts';
 
 const uid = 42429;
 const configPath = '/etc/manila/manila.conf';
 const backend = 'cephfs';
 const defaultShareType = 'default';
 
-const workerPatches: PatchName[] = ['manila-finish-requests', 'manila-scheduler-start'];
+const workerPatches = [patches['manila-finish-requests'], patches['manila-scheduler-start']];
 const createShareTypeScript = pythonProgram(import.meta.url, 'scripts/create_share_type.py');
 
 const fields = {
@@ -181,6 +181,7 @@ export const manila = defineOpenStackService({
     },
   },
   backendSections: { [backend]: 'DEFAULT' },
+  patches,
   restrictedOptions: [manilaRestrictedOptions, castellanRestrictedOptions],
   stepDescriptions: { Deployed: 'The Manila API is ready, and manila-share has connected to CephFS and RabbitMQ.' },
   steps: ({ Deployed, Bootstrapped, ...earlierSteps }, { container }) => {

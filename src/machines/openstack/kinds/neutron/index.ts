@@ -38,6 +38,7 @@ import { withEffectiveResources } from '../../../resources/pods/overrides.ts';
 import { usesIPv6 } from '../../../resources/network/ip-family.ts';
 import { cacheConfigSection } from '../../clients/cache.ts';
 import { pythonProgram } from '../../../engine/asset.ts';
+import { patches } from './patches.ts';
 
 const loadPolicyScript = pythonProgram(import.meta.url, 'scripts/load_neutron_policy.py');
 const fillGeneveTable = [kollaVenvBinary('python3'), pythonProgram(import.meta.url, 'scripts/fill_geneve_table.py')];
@@ -123,7 +124,12 @@ export const neutron = defineOpenStackService({
     needsStartTime: true,
     workers: apiWorkerProfile,
     mountedFiles: ({ cr }) => nodePolicy.mountedFiles(cr.spec),
-    preload: [loadPolicyScript, 'neutron-ovsdb-reconnect', 'neutron-migrated-port', 'neutron-hash-ring'],
+    preload: [
+      loadPolicyScript,
+      patches['neutron-ovsdb-reconnect'],
+      patches['neutron-migrated-port'],
+      patches['neutron-hash-ring'],
+    ],
     container: (scope, { liveness }) => ({
       ...ovnClientLivenessProbe(getOvnConnectionInfo(scope), ['nb', 'sb'], liveness),
       env: { OS_NEUTRON_CONFIG_DIR: '/etc/neutron' },
@@ -176,6 +182,7 @@ export const neutron = defineOpenStackService({
   nodeFiles: metadataAgentConfigFiles,
   mountedFiles: (scope) => ovnClientCertificatePaths(getOvnConnectionInfo(scope)),
   checks: { script: pythonProgram(import.meta.url, 'scripts/neutron_checks.py'), adminPaths: ['/v2.0/agents'] },
+  patches,
   restrictedOptions: [neutronRestrictedOptions],
   stepDescriptions: {
     SecretsReady: 'The Secrets that contain the passwords, the metadata proxy secret and the configuration exist.',

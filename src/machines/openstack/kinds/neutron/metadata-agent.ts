@@ -23,6 +23,7 @@ import { metadataProxySecret } from './client.ts';
 import { iniTemplate } from '../../config/secret-encodings.ts';
 import { loggingOptions } from '../../config/logging.ts';
 import { sitePatchEnv } from '../../patches/load.ts';
+import { patches } from './patches.ts';
 
 /** The fields of the Neutron spec that the metadata agent depends on. */
 export interface MetadataAgentSpec extends ImageSpec, TlsSpec {
@@ -114,7 +115,7 @@ function agentContainer<Spec extends MetadataAgentSpec>(scope: RenderContext<Spe
     image: agentImage(scope),
     command: ['neutron-ovn-metadata-agent', '--config-file', agentConfigPath],
     files: Object.entries(keysByPath).map(([dest, key]) => ({ key, dest, owner: 'neutron' })),
-    env: sitePatchEnv(scope, 'neutron-metadata-checksums'),
+    env: sitePatchEnv(scope, patches['neutron-metadata-checksums']),
     directoryOwners: { '/var/lib/neutron': 'neutron:neutron' },
     // The agent creates network namespaces and starts processes in them.
     privileged: true,

@@ -23,6 +23,7 @@ import { defineEntry } from '../../../engine/checkpoint-entry.ts';
 import { skipWhile } from '../../../resources/refinement.ts';
 import { defineResult, reportResultScript } from '../../../resources/pods/result.ts';
 import { getLiveJob } from '../../../resources/jobs/live-job.ts';
+import { patches } from './patches.ts';
 
 export const ovnSyncJobId = 'ovn-sync';
 /** The result of a sync that could not create every object. A complete sync reports nothing. */
@@ -51,7 +52,7 @@ export function ovnDatabaseSyncJob<Spec>(
     },
     container: (scope) => {
       const base = buildContainer(scope);
-      const command = withRelaxedPythonGc(base.command, ['neutron-ovn-sync']);
+      const command = withRelaxedPythonGc(base.command, [patches['neutron-ovn-sync']]);
       return {
         ...base,
         command: ['bash', '-ec', repeatScript, 'bash', ...command],

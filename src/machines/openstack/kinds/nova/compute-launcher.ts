@@ -7,23 +7,24 @@
 import { kollaVenvBinary } from '../../pods/service-container.ts';
 import { pythonProgram } from '../../../engine/asset.ts';
 import { encodeModules } from '../../patches/load.ts';
+import { patches } from './patches.ts';
 
 const heartbeatFile = '/tmp/heartbeat';
 
-const patches = encodeModules([
-  'nova-scp-protocol',
-  'nova-queued-builds',
-  'nova-node-identity',
-  'nova-restored-instances',
-  'nova-long-tasks',
-  'nova-heartbeat',
+const computePatches = encodeModules([
+  patches['nova-scp-protocol'],
+  patches['nova-queued-builds'],
+  patches['nova-node-identity'],
+  patches['nova-restored-instances'],
+  patches['nova-long-tasks'],
+  patches['nova-heartbeat'],
 ]);
 const script = pythonProgram(import.meta.url, 'scripts/run_compute.py');
 
 export const computeLauncher = {
   /** The command that runs the wrapper. Append the nova-compute command line to it. */
   command: [kollaVenvBinary('python3'), script],
-  env: { HEARTBEAT_FILE: heartbeatFile, COMPUTE_PATCHES: patches },
+  env: { HEARTBEAT_FILE: heartbeatFile, COMPUTE_PATCHES: computePatches },
   /** Makes the wrapper derive `reserved_host_memory_mb` from the node's memory. A fake host does not use that memory. */
   hypervisorEnv: { RESERVE_HOST_MEMORY: 'true' },
   /** The probe command. It succeeds once the host can build instances. */

@@ -41,6 +41,7 @@ import { novaCeph, novaUid } from './storage.ts';
 import { checkPreviousUpgradeFinished, hasRunLaterRelease, novaUpgradeOrder } from './upgrade.ts';
 import { pythonProgram } from '../../../engine/asset.ts';
 import { getCellUuid } from './host-jobs.ts';
+import { patches } from './patches.ts';
 
 /** The Nova kind. Nova is the OpenStack Compute service, which schedules instances and runs them on compute nodes. */
 export const nova = defineOpenStackService({
@@ -88,6 +89,7 @@ export const nova = defineOpenStackService({
     script: pythonProgram(import.meta.url, 'scripts/nova_checks.py'),
     adminPaths: ['/v2.1/os-services', '/v2.1/servers'],
   },
+  patches,
   restrictedOptions: [novaRestrictedOptions, castellanRestrictedOptions],
   database: {
     baseNames: novaDatabaseNames,

@@ -7,6 +7,8 @@ import { relatedServiceImage } from '../../pods/images.ts';
 import { kollaVenvBinary, withRelaxedPythonGc } from '../../pods/service-container.ts';
 import type { ImageSpec } from '../../upgrade/releases.ts';
 import type { AdditionalContainer, ContainerMount } from '../../../resources/pods/pod-spec.ts';
+import { serverPatches } from '../../patches/load.ts';
+import { patches } from './patches.ts';
 
 /** octavia-lib has no option for this directory. */
 export const socketMount = { path: '/var/run/octavia', empty: true } as const;
@@ -31,7 +33,7 @@ export function driverAgentContainer<Spec extends ImageSpec>(
     image: relatedServiceImage(scope, 'octavia-api', 'octavia-driver-agent'),
     command: withRelaxedPythonGc(
       [kollaVenvBinary('octavia-driver-agent')],
-      ['openssl-error-queue', 'log-options', 'log-context', 'neutron-ovsdb-reconnect'],
+      [...serverPatches.filter(({ name }) => name !== 'rpc-requeue'), patches['neutron-ovsdb-reconnect']],
     ),
     env: ownConnectionsEnv,
     mounts,

@@ -21,6 +21,7 @@ import { ovnSyncConditions } from '../neutron/ovn-sync.ts';
 import { driverAgentContainer, ownConnectionsEnv, socketMount } from './driver-agent.ts';
 import { checkSameOvnNetwork, loadBalancerSyncJob, repairPendingScript } from './ovn-sync.ts';
 import { pythonProgram } from '../../../engine/asset.ts';
+import { patches } from './patches.ts';
 
 const prepareApiScript = pythonProgram(import.meta.url, 'scripts/prepare_api.py');
 const purgeScript = pythonProgram(import.meta.url, 'scripts/purge.py');
@@ -74,7 +75,7 @@ export const octavia = defineOpenStackService({
     // Octavia 2025.1 has no module `octavia.wsgi`.
     wsgi: 'octavia.api.app:setup_app()',
     healthPath: '/healthcheck',
-    preload: [prepareApiScript, 'neutron-ovsdb-reconnect', 'octavia-finish-requests', repairPendingScript],
+    preload: [prepareApiScript, ...Object.values(patches), repairPendingScript],
     container: (scope, { liveness, mounts }) => ({
       ...ovnClientLivenessProbe(getOvnConnectionInfo(scope), ['nb'], liveness),
       env: ownConnectionsEnv,
@@ -97,6 +98,7 @@ export const octavia = defineOpenStackService({
     module: 'octavia_dashboard',
     distribution: 'octavia-dashboard',
   },
+  patches,
   restrictedOptions: [
     castellanRestrictedOptions,
     {

@@ -1,0 +1,71 @@
+import { pythonProgram } from '../../../engine/asset.ts';
+import { commit, definePatches, forProbes } from '../../patches/patch.ts';
+
+export const patches = definePatches({
+  'node-requests': {
+    images: ['cinder-api'],
+    reason:
+      'The API denies the background requests of nova-compute, whose user has no `admin` role. Policy rules do not affect the project filter of database queries.',
+    upstream: { none: 'It is not a defect. Cinder expects that nova-compute has the role `admin`.' },
+    targets: ['oslo_context.context:RequestContext.from_environ(cls, environ) uses roles HTTP_X_ROLES'],
+    onFailure: 'exit',
+    source: pythonProgram(import.meta.url, 'scripts/node_requests.py'),
+  },
+  'cinder-heartbeat': {
+    reason:
+      'The Pod of a worker is ready even if its driver has failed. A new scheduler can reject all volumes for two minutes.',
+    upstream: forProbes,
+    targets: ['cinder.service:Service.report_state(self) uses is_working model_disconnected'],
+    onFailure: 'exit',
+    onImport: 'cinder.service',
+    source: pythonProgram(import.meta.url, 'scripts/cinder_heartbeat.py'),
+  },
+  'cinder-root-helper': {
+    reason: 'Cinder runs `qemu-img` through `sudo`, which fails in an unprivileged Pod. No option changes that.',
+    upstream: { none: 'It is not a defect. Cinder expects that its user can run `sudo`.' },
+    targets: ['cinder.utils:get_root_helper()'],
+    onFailure: 'exit',
+    onImport: 'cinder.utils',
+    source: pythonProgram(import.meta.url, 'scripts/run_without_sudo.py'),
+  },
+  'cinder-internal-keystone': {
+    images: ['cinder-api'],
+    reason:
+      "Cinder looks up projects through Keystone's public endpoint, which Pods may be unable to reach. No option changes that.",
+    upstream: {
+      reference: `The lookup for default volume types comes from ${commit('cinder', 'e63cb8548a')}. No report is known.`,
+    },
+    targets: ['keystoneclient.client:Client', 'cinder.api.api_utils:_keystone_client uses client Client'],
+    onFailure: 'skip',
+    source: pythonProgram(import.meta.url, 'scripts/use_internal_keystone.py'),
+  },
+  'cinder-restored-volumes': {
+    images: ['cinder-api'],
+    reason:
+      'After a restore, a user can **destroy a volume** whose [record is outdated](../operate/after-restore.md#locked-volumes). No volume status prevents every such request.',
+    upstream: { none: 'It would be a new feature. Cinder assumes that its database is never older than its storage.' },
+    targets: [
+      ...[
+        'delete(self, context, volume, force, unmanage_only, cascade)',
+        'retype(self, context, volume, new_type, migration_policy)',
+        'migrate_volume',
+        'revert_to_snapshot(self, context, volume, snapshot)',
+        'reimage',
+        'reserve_volume(self, context, volume)',
+        'initialize_connection(self, context, volume, connector)',
+        'attach',
+        '_extend(self, context, volume, new_size, attached)',
+        'extend uses _extend',
+        'extend_attached_volume uses _extend',
+        'attachment_create(self, ctxt, volume_ref, instance_uuid, connector, attach_mode)',
+        'attachment_delete(self, ctxt, attachment)',
+      ].map((method) => `cinder.volume.api:API.${method}`),
+      'cinder.backup.api:API.restore(self, context, backup_id, volume_id, name)',
+      'cinder.group.api:API.delete(self, context, group, delete_volumes)',
+      'cinder.compute.nova:novaclient(context, privileged_user, timeout, api_version)',
+    ],
+    onFailure: 'exit',
+    protectsRestore: true,
+    source: pythonProgram(import.meta.url, 'scripts/protect_restored_volumes.py'),
+  },
+});
