@@ -112,13 +112,7 @@ export default defineConfig({
     forbidPackages(['src/{entry,kube,runtime,tools}/**'], xstate),
     forbidPackages(['src/machines/**', 'src/tools/diagnosis/**'], xstate, node),
     forbidPackages(['src/machines/engine/**'], node),
-    forSources(
-      [
-        'src/machines/openstack/{clustering,monitor,patches,pods,runbook}/**',
-        'src/machines/openstack/kinds/{*.ts,{barbican,cinder,designate,glance,heat,horizon,manila,octavia,ovn}/**}',
-      ],
-      { 'project/no-observe-wrapper': 'error' },
-    ),
+    forSources(['src/machines/openstack/**'], { 'project/no-observe-wrapper': 'error' }),
   ],
   ignorePatterns: ['src/tools/web/generated', 'dist', '/lib', 'node_modules', 'cluster/go'],
 });
