@@ -44,7 +44,6 @@ import { defineEntry, type EntryUpdates } from '../../engine/checkpoint-entry.ts
 import { checkServicesCanRestart, withRestartCheck } from './restart-check.ts';
 import { checkKeySecrets } from './restore-keys.ts';
 import { listDatabaseCapacities } from './storage-size.ts';
-import { waitingFor } from '../../engine/gate.ts';
 import { withReport } from '../../resources/refinement.ts';
 import type { BlockedResult } from '../../resources/jobs/job-options.ts';
 
