@@ -51,4 +51,16 @@ export const exceptions: Readonly<Record<string, Exception>> = {
     upgradeStep: 'To keep using the ServiceAccount in such a Pod, remove the file and the flag',
     edits: [],
   },
+  'Pods mount their programs from annotations': {
+    upgradeStep: 'allow `downwardAPI` volumes and 128 KiB of annotations',
+    edits: [],
+  },
+  'version 0.3.0 cannot read the results of later Jobs': {
+    upgradeStep: 'do not roll the operator back after you have created or restored a cloud',
+    edits: [],
+  },
+  'a state of an exported machine has substates': {
+    upgradeStep: "Test it with `snapshot.matches({ Provisioning: 'Ready' })`",
+    edits: [],
+  },
 };
