@@ -24,6 +24,7 @@ afterAll(() => server.stop());
 /** Starts and stops a compute service with the state directory in the argument. It uses the database directly. */
 const startCompute = `import nova.cmd.compute
 ${patchSource('nova-node-identity')}
+import os, sys
 from unittest import mock
 from nova import config, objects, service
 os.environ.update(OS_DEFAULT__STATE_PATH=sys.argv[1], OS_DEFAULT__TRANSPORT_URL="fake://a:b@broker:1/",
