@@ -1,12 +1,11 @@
 import { requireConfirmation } from '../../src/tools/cli/command.ts';
 import { formatNames } from '../../src/tools/cli/commands/preflight/result.ts';
-import { PersistentVolume } from '../../src/tools/cli/commands/preflight/storage.ts';
 import { prompt } from '../../src/tools/cli/desktop.ts';
 import { listCustomResources } from '../../src/tools/cli/resource-entries.ts';
 import { formatResourceKey } from '../../src/tools/diagnosis/keys.ts';
 import type { KubeClient } from '../../src/kube/client.ts';
 import { ignoreApiError } from '../../src/kube/errors.ts';
-import { Builtin, refOf } from '../../src/kube/object.ts';
+import { Builtin, refOf, PersistentVolume } from '../../src/kube/object.ts';
 import type { StoredResource } from '../../src/machines/engine/status/stored-status.ts';
 import { kinds } from '../../src/machines/index.ts';
 import { openStackOperator } from '../../src/machines/openstack/operator.ts';

@@ -19,6 +19,7 @@ import { isControlledBy, groupOwnedResourcesByStep } from '../diagnosis/owned.ts
 import type { ResourceEntry } from './resource-entries.ts';
 import { getOperatorNamespace } from './operator-health.ts';
 import type { PodReport } from './pod-report.ts';
+import { memoizeByIdentity } from '../../kube/memoize.ts';
 
 /**
  * Explains the current state of a custom resource. This is the JSON output of `kubectl openstack why`. It is derived
@@ -80,6 +81,7 @@ export function diagnoseResource(
   });
   const { namespace, name, health, state, activity, workflows, since, available, failures, retryAt } = summary;
   const wasReadyUntil = summary.ready === 'True' ? undefined : findReadyEndTime(rootEntry);
+  const root = summary.ready === 'True' ? undefined : rootEntry.summary.cause;
   const changed = findLastChange(rootEntry, entries);
   return {
     kind: summary.kind,
@@ -97,14 +99,11 @@ export function diagnoseResource(
         : [{ name: step, done: condition.status === 'True', message: condition.message }];
     }),
     failures,
-    ...(retryAt === undefined ? {} : { retryAt }),
-    ...(blocker === undefined ? {} : { blockedBy: `${blocker.kind}/${blocker.name}` }),
-    ...(cause === undefined ? {} : { cause }),
-    ...(rootEntry.summary.cause === undefined || summary.ready === 'True' ? {} : { root: rootEntry.summary.cause }),
-    ...(pod === undefined ? {} : { pod }),
-    ...(wasReadyUntil === undefined ? {} : { wasReadyUntil }),
-    ...omitUndefined({ changed, outage: findOutageDuringRefusal(rootEntry) }),
-    blocks: entries.filter((other) => other !== entry && isBlockedBy(other, entry, entries)).map(kindAndName),
+    ...omitUndefined({ retryAt, blockedBy: blocker && nameOf(blocker), cause, root, pod, wasReadyUntil, changed }),
+    ...omitUndefined({ outage: findOutageDuringRefusal(rootEntry) }),
+    blocks: entries
+      .filter((other) => other !== entry && listBlockingChain(other, entries).includes(summary))
+      .map((other) => nameOf(other.summary)),
     sameCause: [],
     ...(advice === undefined || summary.ready === 'True' ? {} : { advice }),
   };
@@ -147,10 +146,7 @@ function withPodCause(summary: ResourceSummary, pod: PodReport | undefined): Res
 
 /** Follows the chain of blocking resources from `entry` and returns the last one. This is often `entry` itself. */
 export function findRootCauseEntry(entry: ResourceEntry, entries: readonly ResourceEntry[]): ResourceEntry {
-  const rootSummary = followBlockingChain(
-    entry.summary,
-    (ref) => findEntry(entries, entry.summary.namespace, ref)?.summary,
-  ).at(-1);
+  const rootSummary = listBlockingChain(entry, entries).at(-1);
   return entries.find(({ summary }) => summary === rootSummary) ?? entry;
 }
 
@@ -171,16 +167,8 @@ export function mergeDiagnosesByCause(roots: readonly ResourceDiagnosis[]): Reso
   });
 }
 
-function isBlockedBy(other: ResourceEntry, entry: ResourceEntry, entries: readonly ResourceEntry[]): boolean {
-  if (other.summary.namespace !== entry.summary.namespace) return false;
-  return followBlockingChain(
-    other.summary,
-    (ref) => findEntry(entries, other.summary.namespace, ref)?.summary,
-  ).includes(entry.summary);
-}
-
-function kindAndName({ summary }: ResourceEntry): string {
-  return `${summary.kind}/${summary.name}`;
+function listBlockingChain({ summary }: ResourceEntry, entries: readonly ResourceEntry[]): ResourceSummary[] {
+  return followBlockingChain(summary, (ref) => findEntry(entries, summary.namespace, ref)?.summary);
 }
 
 /** Returns the start of the runs that have followed or overlapped each other since the resource was last Ready. */
@@ -218,14 +206,13 @@ function findEntry(
   namespace: string,
   { kind, name }: ResourceRef,
 ): ResourceEntry | undefined {
-  const entriesByKey =
-    entryIndexCache.get(entries) ?? new Map(entries.map((entry) => [formatResourceKey(entry.summary), entry]));
-  entryIndexCache.set(entries, entriesByKey);
-  return entriesByKey.get(formatResourceKey({ kind, namespace, name }));
+  return indexEntries(entries).get(formatResourceKey({ kind, namespace, name }));
 }
 
-/** Caches the lookup index of each list of resources, because one command searches the same list many times. */
-const entryIndexCache = new WeakMap<readonly ResourceEntry[], ReadonlyMap<string, ResourceEntry>>();
+/** The index is cached, because one command searches the same list many times. */
+const indexEntries = memoizeByIdentity(
+  (entries: readonly ResourceEntry[]) => new Map(entries.map((entry) => [formatResourceKey(entry.summary), entry])),
+);
 
 /** A custom resource with its components and dependencies. This is the JSON output of `kubectl openstack trace`. */
 export interface DependencyTree {

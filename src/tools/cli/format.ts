@@ -213,14 +213,8 @@ function formatCauseChain({
 /** A label and its value. A row without a value is omitted. */
 type DetailRow = [string, string | undefined];
 
-function workflowDetailRow({
-  name,
-  state,
-  category,
-  step,
-  total,
-  message,
-}: NonNullable<ResourceDiagnosis['workflows']>[number]): DetailRow {
+function workflowDetailRow(workflow: NonNullable<ResourceDiagnosis['workflows']>[number]): DetailRow {
+  const { name, state, category, step, total, message } = workflow;
   return [`${name}:`, `${state} (${category === 'fault' ? 'fault' : `step ${step} of ${total}`}). ${message}`];
 }
 
@@ -242,11 +236,9 @@ function podDetailRows(pod: NonNullable<ResourceDiagnosis['pod']>, now: number):
 }
 
 function formatGracePeriod(at: string, now: number): string {
-  const hasExpired = Date.parse(at) <= now;
-  const endTime = hasExpired ? formatTimeWithAge(at, now) : at.slice(11);
-  return hasExpired
-    ? `The Pod still exists, although its termination grace period ended at ${endTime}.`
-    : `The Pod is terminating, and its grace period expires at ${endTime}.`;
+  return Date.parse(at) <= now
+    ? `The Pod still exists, although its termination grace period ended at ${formatTimeWithAge(at, now)}.`
+    : `The Pod is terminating, and its grace period expires at ${at.slice(11)}.`;
 }
 
 /**

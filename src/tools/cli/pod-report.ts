@@ -61,14 +61,12 @@ export async function fetchPodReport(
   };
 }
 
+const ifReadable = <T>(request: Promise<T>) => ignoreApiError(request, 'NotFound', 'Forbidden');
+
 async function findProbeFailure(client: KubeClient, namespace: string, pod: Pod): Promise<PodReport['probe']> {
   const { uid = '' } = pod.metadata;
   const events =
-    (await ignoreApiError(
-      listEventsForObject(client, { uid, namespace }, new AbortController().signal),
-      'NotFound',
-      'Forbidden',
-    )) ?? [];
+    (await ifReadable(listEventsForObject(client, { uid, namespace }, new AbortController().signal))) ?? [];
   const unreadySince = Date.parse(
     pod.status?.conditions?.find(({ type }) => type === 'Ready')?.lastTransitionTime ?? '',
   );
@@ -84,16 +82,12 @@ async function findAffectedPod(
   namespace: string,
   { kind, name }: ResourceRef,
 ): Promise<Pod | undefined> {
-  if (kind === 'Pod') return ignoreApiError(client.get(Builtin.Pod, { namespace, name }), 'NotFound', 'Forbidden');
+  if (kind === 'Pod') return ifReadable(client.get(Builtin.Pod, { namespace, name }));
   const type = workloadTypes.find((candidate) => candidate.kind === kind);
-  const workload = type && (await ignoreApiError(client.get(type, { namespace, name }), 'NotFound', 'Forbidden'));
+  const workload = type && (await ifReadable(client.get(type, { namespace, name })));
   const labels = Object.entries(workload?.spec?.selector.matchLabels ?? {}).map((pair) => pair.join('='));
   if (labels.length === 0) return undefined;
-  const list = await ignoreApiError(
-    client.list(Builtin.Pod, { namespace, labelSelector: labels.join(',') }),
-    'NotFound',
-    'Forbidden',
-  );
+  const list = await ifReadable(client.list(Builtin.Pod, { namespace, labelSelector: labels.join(',') }));
   return list?.items.find((pod) => !isPodReady(pod) && !hasTerminalPhase(pod));
 }
 
@@ -109,10 +103,10 @@ async function findUnreachableNode(
   client: KubeClient,
   name: string | undefined,
 ): Promise<PodReport['unreachableNode']> {
-  const node =
-    name === undefined ? undefined : await ignoreApiError(client.get(Builtin.Node, { name }), 'NotFound', 'Forbidden');
+  if (name === undefined) return undefined;
+  const node = await ifReadable(client.get(Builtin.Node, { name }));
   const { conditions = [] } = node?.status ?? {};
   const ready = conditions.find(({ type }) => type === 'Ready');
-  if (name === undefined || ready === undefined || ready.status === 'True') return undefined;
+  if (ready === undefined || ready.status === 'True') return undefined;
   return { name, since: ready.lastTransitionTime ?? '' };
 }

@@ -7,6 +7,7 @@ import type { KindOutline } from '../../machines/engine/kind-outline.ts';
 import { UsageError } from '../../runtime/usage-error.ts';
 import { CommandError, ExitCode, type CommandDefinition } from './command.ts';
 import type { CliEnvironment } from './environment.ts';
+import { omitUndefined } from '../../kube/object.ts';
 
 export interface Program<Kind extends KindOutline = KindDefinition> {
   /** The words that start the tool, such as `kubectl openstack`. */
@@ -119,10 +120,7 @@ async function connect<Kind extends KindOutline>(
   flags: GlobalFlags,
   args: readonly string[],
 ) {
-  const cluster = {
-    ...(flags.kubeconfig === undefined ? {} : { kubeconfig: flags.kubeconfig }),
-    ...(flags.context === undefined ? {} : { context: flags.context }),
-  };
+  const cluster = omitUndefined({ kubeconfig: flags.kubeconfig, context: flags.context });
   const kubectlFlags = Object.entries(cluster).flatMap(([name, value]) => [`--${name}`, value]);
   const connection = await cli.connect(cluster);
   const capture = async (...command: readonly string[]): Promise<string> => {

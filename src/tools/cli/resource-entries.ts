@@ -1,6 +1,6 @@
 import type { StoredResource } from '../../machines/engine/status/stored-status.ts';
 import type { KubeClient } from '../../kube/client.ts';
-import { isApiError } from '../../kube/errors.ts';
+import { ignoreApiError } from '../../kube/errors.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
 import type { KindOutline } from '../../machines/engine/kind-outline.ts';
 import { UsageError } from '../../runtime/usage-error.ts';
@@ -9,6 +9,7 @@ import { isControlledBy } from '../diagnosis/owned.ts';
 import type { CommandContext } from './command.ts';
 import { listPaginated } from './pagination.ts';
 import { maskIncompatibleStatus } from '../../machines/engine/state-version.ts';
+import { omitUndefined } from '../../kube/object.ts';
 
 /** A custom resource that was read from the cluster, with its kind definition and a summary of its status. */
 export interface ResourceEntry<Kind extends KindOutline = KindDefinition> {
@@ -42,16 +43,10 @@ async function listResourcesOfKind<Kind extends KindOutline>(
   namespace: string | undefined,
   now: number | undefined,
 ): Promise<ResourceEntry<Kind>[]> {
-  try {
-    const listOptions = { limit: 500, ...(namespace === undefined ? {} : { namespace }) };
-    const crs = await Array.fromAsync(listPaginated(client, kind.type, listOptions), (cr) =>
-      maskIncompatibleStatus(kind.operator, cr),
-    );
-    return crs.map((cr) => ({ kind, cr, summary: summarizeResource(kind, cr, now) }));
-  } catch (error) {
-    if (!isApiError(error, 'NotFound')) throw error;
-    return [];
-  }
+  const pages = listPaginated(client, kind.type, { limit: 500, ...omitUndefined({ namespace }) });
+  const stored = (await ignoreApiError(Array.fromAsync(pages), 'NotFound')) ?? [];
+  const crs = stored.map((cr) => maskIncompatibleStatus(kind.operator, cr));
+  return crs.map((cr) => ({ kind, cr, summary: summarizeResource(kind, cr, now) }));
 }
 
 /**

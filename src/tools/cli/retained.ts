@@ -1,6 +1,6 @@
 import type { KubeClient } from '../../kube/client.ts';
-import { isApiError } from '../../kube/errors.ts';
-import { Builtin, type KubeObject, type ResourceType } from '../../kube/object.ts';
+import { ignoreApiError } from '../../kube/errors.ts';
+import { Builtin, type KubeObject, type ResourceType, omitUndefined } from '../../kube/object.ts';
 import { Label } from '../../machines/engine/annotations.ts';
 import { Annotation, MANAGED_BY } from '../../machines/openstack/operator.ts';
 import { listPaginated } from './pagination.ts';
@@ -24,13 +24,8 @@ export async function listOwnerlessManagedObjects(
   client: KubeClient,
   namespace: string | undefined,
 ): Promise<KubeObject[] | undefined> {
-  try {
-    const lists = await Promise.all(managedObjectTypes.map((type) => listManagedObjects(client, type, namespace)));
-    return lists.flat().filter(({ metadata }) => (metadata.ownerReferences ?? []).length === 0);
-  } catch (error) {
-    if (isApiError(error, 'Forbidden')) return undefined;
-    throw error;
-  }
+  const lists = Promise.all(managedObjectTypes.map((type) => listManagedObjects(client, type, namespace)));
+  return (await ignoreApiError(lists, 'Forbidden'))?.flat().filter(({ metadata }) => !metadata.ownerReferences?.length);
 }
 
 /**
@@ -43,17 +38,14 @@ export async function listManagedObjects(
   namespace: string | undefined,
   selectFields: (object: KubeObject) => object = () => ({}),
 ): Promise<KubeObject[]> {
-  const objects: KubeObject[] = [];
-  const listOptions = {
-    limit: 500,
-    labelSelector: `${Label.managedBy}=${MANAGED_BY}`,
-    ...(namespace === undefined ? {} : { namespace }),
-  };
-  for await (const item of listPaginated(client, type, listOptions)) {
-    const { metadata } = item;
-    objects.push({ apiVersion: '', kind: type.kind, metadata, ...selectFields({ ...item, kind: type.kind }) });
-  }
-  return objects;
+  const options = { limit: 500, labelSelector: `${Label.managedBy}=${MANAGED_BY}`, ...omitUndefined({ namespace }) };
+  const { kind } = type;
+  return Array.fromAsync(listPaginated(client, type, options), (item) => ({
+    apiVersion: '',
+    kind,
+    metadata: item.metadata,
+    ...selectFields({ ...item, kind }),
+  }));
 }
 
 /**
@@ -63,4 +55,8 @@ export async function listManagedObjects(
 export function getAnnotatedOwner({ metadata }: KubeObject): string | undefined {
   const annotation = metadata.annotations?.[Annotation.owner];
   return annotation?.split('/').slice(0, 2).join('/');
+}
+
+export function kindAndName({ kind, metadata }: KubeObject): string {
+  return `${kind}/${metadata.name}`;
 }

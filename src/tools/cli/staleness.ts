@@ -31,34 +31,27 @@ export async function listWithStaleness<Kind extends KindOutline>(
   const operatorNamespaces = new Set(
     all.filter((entry) => !isNew(entry)).map(({ cr }) => getOperatorNamespace(operator, cr)),
   );
-  const healthByNamespace = new Map(
-    await Promise.all(
-      [...operatorNamespaces].map(
-        async (operatorNamespace) =>
-          [operatorNamespace, await checkOperatorHealth(operator, client, clock, operatorNamespace)] as const,
-      ),
-    ),
+  const checks = await Promise.all(
+    [...operatorNamespaces].map(async (name) => ({
+      name,
+      health: await checkOperatorHealth(operator, client, clock, name),
+    })),
   );
   const warnings = await Promise.all(
-    [...healthByNamespace].map(async ([operatorNamespace, operatorHealth]) => {
-      if (operatorHealth.state === 'running') return '';
-      if (operatorHealth.state === 'forbidden') return formatLeaseForbiddenWarning(operatorNamespace);
-      return formatOperatorDownWarning(
-        operatorHealth,
-        await adviceForMissingLeader(operator, client, operatorNamespace),
-        clock.now(),
-      );
+    checks.map(async ({ name, health }) => {
+      if (health.state === 'running') return '';
+      if (health.state === 'forbidden') return formatLeaseForbiddenWarning(name);
+      return formatOperatorDownWarning(health, await adviceForMissingLeader(operator, client, name), clock.now());
     }),
   );
+  const down = checks.filter(({ health }) => health.state === 'unresponsive' || health.state === 'notFound');
   const isOperatorDown = ({ cr }: ResourceEntry<Kind>): boolean =>
-    ['unresponsive', 'notFound'].includes(healthByNamespace.get(getOperatorNamespace(operator, cr))?.state ?? '');
+    down.some(({ name }) => name === getOperatorNamespace(operator, cr));
   return {
     all: all.map((entry) =>
       isOperatorDown(entry) ? { ...entry, summary: { ...entry.summary, health: 'unknown' } } : entry,
     ),
     warnings: warnings.join(''),
-    lastHeartbeat: [...healthByNamespace.values()]
-      .flatMap((operatorHealth) => (operatorHealth.state === 'running' ? [operatorHealth.renewedAt] : []))
-      .sort()[0],
+    lastHeartbeat: checks.flatMap(({ health }) => (health.state === 'running' ? health.renewedAt : [])).sort()[0],
   };
 }

@@ -70,12 +70,12 @@ export function buildLazyCrd(kind: KindDefinition, getSchema: () => object): Kub
 function buildRootSchema(kind: KindDefinition): Schema {
   const { operator, declaration, type } = kind;
   const { kind: name } = declaration;
-  const spec = toStructuralSchema(toSchema(declaration.spec), `${name}.spec`, true);
+  const spec = toStructuralSchema(toSchema(declaration.spec), `${name}.spec`);
   const status = z.object({
     ...declaration.status?.shape,
     ...(kind.plan.capabilities && { capabilities: capabilitiesField }),
   });
-  const kindStatusFields = propertiesOf(toStructuralSchema(toSchema(status), `${name}.status`, true));
+  const kindStatusFields = propertiesOf(toStructuralSchema(toSchema(status), `${name}.status`));
   const rules = declaration.rules ?? [];
   const defaultSpec = declaration.minimalSpec === undefined ? declaration.spec.safeParse({}).data : undefined;
   return {
@@ -158,7 +158,7 @@ function toSchema(schema: z.ZodObject): Schema {
  * Converts a JSON schema to a Kubernetes structural schema. It drops unknown keywords and throws on unsupported
  * constructs.
  */
-function toStructuralSchema(input: Schema, path: string, bounded: boolean): Schema {
+function toStructuralSchema(input: Schema, path: string): Schema {
   const schema = asIntOrString(input);
   if (['$ref', 'oneOf', 'anyOf', 'allOf'].some((keyword) => keyword in schema)) {
     throw new Error(
@@ -179,27 +179,26 @@ function toStructuralSchema(input: Schema, path: string, bounded: boolean): Sche
         out['properties'] = Object.fromEntries(
           Object.entries(properties as Record<string, Schema>).map(([name, value]) => [
             name,
-            toStructuralSchema(value, `${path}.${name}`, bounded),
+            toStructuralSchema(value, `${path}.${name}`),
           ]),
         );
         if (Array.isArray(required) && required.length > 0) out['required'] = required;
       } else if (additionalProperties instanceof Object) {
-        out['additionalProperties'] = toStructuralSchema(additionalProperties as Schema, `${path}.*`, bounded);
-        if (bounded && out['maxProperties'] === undefined) throw new Error(`${path}: a map must have maxProperties`);
+        out['additionalProperties'] = toStructuralSchema(additionalProperties as Schema, `${path}.*`);
+        if (out['maxProperties'] === undefined) throw new Error(`${path}: a map must have maxProperties`);
       }
       break;
     }
     case 'array':
-      if (bounded && out['maxItems'] === undefined) throw new Error(`${path}: an array must have maxItems`);
-      out['items'] = toStructuralSchema(items as Schema, `${path}[]`, bounded);
+      if (out['maxItems'] === undefined) throw new Error(`${path}: an array must have maxItems`);
+      out['items'] = toStructuralSchema(items as Schema, `${path}[]`);
       break;
     case 'string':
-      if (bounded && (out['maxLength'] ?? out['enum']) === undefined)
-        throw new Error(`${path}: a string must have maxLength`);
+      if ((out['maxLength'] ?? out['enum']) === undefined) throw new Error(`${path}: a string must have maxLength`);
       break;
     case 'integer':
     case 'number':
-      if (bounded && (out['maximum'] === undefined || out['minimum'] === undefined))
+      if (out['maximum'] === undefined || out['minimum'] === undefined)
         throw new Error(`${path}: a number must have a minimum and a maximum`);
       break;
     case 'boolean':

@@ -23,6 +23,7 @@ const object = (properties: Properties): Schema => ({ type: 'object', properties
 const fromZod = memoizeByIdentity((schema: z.ZodObject): Schema => ({
   ...z.toJSONSchema(schema, { target: 'openapi-3.0', io: 'input' }),
 }));
+const internalText = (description: string): Schema => internal(string(MAX_NAME_LENGTH), description);
 const internal = (schema: Schema, description: string): Schema => ({
   ...schema,
   description: `Internal. ${description}`,
@@ -99,20 +100,12 @@ const attempt = object({
 
 const checkpoint = (application: string) =>
   object({
-    owner: internal(
-      string(MAX_NAME_LENGTH),
-      'UID of the custom resource that this record of completed work belongs to.',
-    ),
-    provisioned: internal(
-      string(MAX_NAME_LENGTH),
-      'UID of this custom resource, once its first deployment has finished.',
-    ),
-    dataID: internal(
-      string(MAX_NAME_LENGTH),
+    owner: internalText('UID of the custom resource that this record of completed work belongs to.'),
+    provisioned: internalText('UID of this custom resource, once its first deployment has finished.'),
+    dataID: internalText(
       'Identifier of the volume or database that stores the data of this custom resource. The operator uses the identifier to detect that the volume or database was replaced.',
     ),
-    release: internal(
-      string(MAX_NAME_LENGTH),
+    release: internalText(
       `${application} release that this custom resource uses. The operator keeps using this release if spec.release is omitted.`,
     ),
     jobs: internal(
@@ -165,20 +158,11 @@ const machine = (application: string) =>
       { ...map(regionState), maxProperties: 32 },
       'XState state value, with the current state of the provisioning region and of each workflow. Each entry is the name of a state, or an object for a nested state.',
     ),
-    since: internal(
-      string(MAX_NAME_LENGTH),
-      'Time at which this custom resource entered its current reconciliation state.',
-    ),
-    servingSince: internal(
-      string(MAX_NAME_LENGTH),
-      'Time since which the service has been available without interruption.',
-    ),
-    progressTime: internal(string(MAX_NAME_LENGTH), 'Time of the last progress, while the custom resource waits.'),
-    certificateExpiry: internal(string(MAX_NAME_LENGTH), 'Expiry time of an overdue certificate.'),
-    retryAt: internal(
-      string(MAX_NAME_LENGTH),
-      'Time at which the operator next retries a failed operation, such as a Job.',
-    ),
+    since: internalText('Time at which this custom resource entered its current reconciliation state.'),
+    servingSince: internalText('Time since which the service has been available without interruption.'),
+    progressTime: internalText('Time of the last progress, while the custom resource waits.'),
+    certificateExpiry: internalText('Expiry time of an overdue certificate.'),
+    retryAt: internalText('Time at which the operator next retries a failed operation, such as a Job.'),
     attempts: internal(
       map(attempt),
       'Record of how often each Job has failed. The operator uses the record to calculate the delay before the next retry.',
@@ -187,8 +171,7 @@ const machine = (application: string) =>
       checkpoint(application),
       'Record of the work that the operator has completed for this custom resource. The operator reads the record to avoid repeating Jobs, such as database migrations.',
     ),
-    signature: internal(
-      string(MAX_NAME_LENGTH),
+    signature: internalText(
       'Cryptographic signature of the container image names in status.machine.checkpoint. The operator verifies the signature to detect whether anyone else edited those names.',
     ),
     revision: internal(

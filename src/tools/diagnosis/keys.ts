@@ -1,21 +1,15 @@
 import type { KubeObject } from '../../kube/object.ts';
 
+export type ResourceIdentity = Readonly<Record<'kind' | 'namespace' | 'name', string>>;
+
 /**
  * Returns `Kind/namespace/name`, which identifies a resource in the event stream, in links and in pagination cursors.
  */
-export function formatResourceKey({
-  kind,
-  namespace,
-  name,
-}: {
-  kind: string;
-  namespace: string;
-  name: string;
-}): string {
+export function formatResourceKey({ kind, namespace, name }: ResourceIdentity): string {
   return `${kind}/${namespace}/${name}`;
 }
 
-export function parseResourceKey(key: string): { kind: string; namespace: string; name: string } {
+export function parseResourceKey(key: string): ResourceIdentity {
   const [kind = '', namespace = '', name = ''] = key.split('/');
   return { kind, namespace, name };
 }

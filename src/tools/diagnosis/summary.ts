@@ -11,7 +11,7 @@ import {
   type CustomResourceStatus,
 } from '../../machines/engine/status/stored-status.ts';
 import { findLastSpecWriteTime } from './history/managed-fields.ts';
-import { formatResourceKey, parseResourceKey } from './keys.ts';
+import { formatResourceKey, parseResourceKey, type ResourceIdentity } from './keys.ts';
 import { isPauseRequest } from '../../machines/engine/annotations.ts';
 
 /** A one-row summary of a custom resource, derived only from its metadata and status. */
@@ -170,8 +170,8 @@ function stateSince({ state, machine, conditions }: CustomResourceStatus, ready:
  * because an invalid spec can leave the status without `status.machine`.
  */
 function readWaitingFor(cr: StoredResource): string | undefined {
-  const stored = asString(cr.status?.waitingFor);
-  return stored ?? (cr.metadata.deletionTimestamp === undefined ? undefined : 'The resource is being deleted');
+  if (typeof cr.status?.waitingFor === 'string') return cr.status.waitingFor;
+  return cr.metadata.deletionTimestamp === undefined ? undefined : 'The resource is being deleted';
 }
 
 /** Time within which a running operator is expected to reconcile a spec change. */
@@ -192,17 +192,12 @@ function unreconciledSince(cr: KubeObject, reconciledGeneration: number, now: nu
   if (reconciledGeneration >= (cr.metadata.generation ?? 1)) return Infinity;
   const at = findLastSpecWriteTime(cr) ?? (reconciledGeneration > 0 ? undefined : cr.metadata.creationTimestamp);
   if (at !== undefined) return Date.parse(at);
-  if (!firstSeenTimes.has(cr)) firstSeenTimes.set(cr, now);
-  return firstSeenTimes.get(cr) ?? now;
+  return firstSeenTimes.getOrInsert(cr, now);
 }
 
 function readRawConditions(cr: StoredResource): readonly Condition[] {
   const { conditions } = cr.status ?? {};
   return Array.isArray(conditions) ? conditions : [];
-}
-
-function asString(value: unknown): string | undefined {
-  return typeof value === 'string' ? value : undefined;
 }
 
 /**
@@ -311,10 +306,7 @@ export function sortSummaries(kinds: readonly KindOutline[], summaries: readonly
     .map(({ summary }) => summary);
 }
 
-function sortKeyOf(
-  kinds: readonly KindOutline[],
-  { kind, namespace, name }: ReturnType<typeof parseResourceKey>,
-): string {
+function sortKeyOf(kinds: readonly KindOutline[], { kind, namespace, name }: ResourceIdentity): string {
   const index = kinds.findIndex(({ type }) => type.kind === kind);
   return `${String(index < 0 ? 999 : index).padStart(3, '0')}\u0000${namespace}\u0000${name}`;
 }

@@ -9,20 +9,15 @@ import {
 import type { GraphEdge, GraphNode, StateMachineGraph } from './graph.ts';
 import { centerLabel, layoutLane, measureLabel, minLaneWidth, stateHeight } from './lane.ts';
 import { buildDisplayGraph, omitStates } from './simplify.ts';
+import { memoizeByIdentity } from '../../kube/memoize.ts';
 
 const margin = 2;
 const laneGap = 12;
 /** The length of the edges above and below the `Paused` state. */
 const lifecycleEdgeLength = 46;
 
-const diagrams = new WeakMap<KindDefinition, DiagramLayout>();
-
 /** Returns the diagram of a kind with all of its states. It is computed on first use and then cached. */
-export function getDiagram(kind: KindDefinition): DiagramLayout {
-  const diagram = diagrams.get(kind) ?? layoutStateMachine(buildDisplayGraph(kind));
-  diagrams.set(kind, diagram);
-  return diagram;
-}
+export const getDiagram = memoizeByIdentity((kind: KindDefinition) => layoutStateMachine(buildDisplayGraph(kind)));
 
 /** Returns the diagram of one resource, which omits the `skipped` workflow states unless they are in `kept`. */
 export function getResourceDiagram(

@@ -80,20 +80,11 @@ export function listVisibleSummaries(
   authorizer: Authorizer,
   filter: ResourceFilter = {},
 ): ResourceSummary[] {
-  const found = view.kinds
-    .filter(
-      ({ declaration: { kind } }) => filter.kind === undefined || kind.toLowerCase() === filter.kind.toLowerCase(),
-    )
-    .flatMap((kind) =>
-      view
-        .all(kind)
-        .filter(({ metadata }) => authorizer.canView(kind.declaration.kind, metadata.namespace ?? ''))
-        .map((cr) => summarizeResource(kind, cr, view.now())),
-    );
-  return sortSummaries(
-    view.kinds,
-    found.filter((summary) => matchesFilter(summary, filter)),
-  );
+  const kinds = view.kinds.filter(({ type }) => type.kind.toLowerCase() === (filter.kind ?? type.kind).toLowerCase());
+  const found = kinds
+    .flatMap((kind) => listVisibleOfKind(view, authorizer, kind).map((cr) => summarizeResource(kind, cr, view.now())))
+    .filter((summary) => matchesFilter(summary, filter));
+  return sortSummaries(view.kinds, found);
 }
 
 /**
@@ -127,12 +118,17 @@ export function abortSignalForRequest(request: Request): AbortSignal {
 
 /** Returns the custom resources that the user may list, in one namespace or in all namespaces. */
 export function listVisibleResources({ view }: WebContext, authorizer: Authorizer, namespace?: string): KubeObject[] {
-  return view.kinds.flatMap((kind) =>
-    view
-      .all(kind)
-      .filter(({ metadata }) => namespace === undefined || metadata.namespace === namespace)
-      .filter(({ metadata }) => authorizer.canView(kind.declaration.kind, metadata.namespace ?? '')),
-  );
+  return view.kinds.flatMap((kind) => listVisibleOfKind(view, authorizer, kind, namespace));
+}
+
+export function listVisibleOfKind(
+  view: OperatorView,
+  authorizer: Authorizer,
+  kind: KindDefinition,
+  namespace?: string,
+): KubeObject[] {
+  const isVisible = (own = ''): boolean => own === (namespace ?? own) && authorizer.canView(kind.type.kind, own);
+  return view.all(kind).filter(({ metadata }) => isVisible(metadata.namespace));
 }
 
 /** Returns the sorted names of the namespaces in which the user may list at least one existing custom resource. */

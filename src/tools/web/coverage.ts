@@ -37,18 +37,20 @@ export function hashTransitions({ edges }: { edges: readonly Record<'from' | 'to
  * entry with the same transitions. A new service with the standard transitions therefore needs no entry of its own.
  */
 export function findTransitionCoverage(kind: KindDefinition): TransitionCoverage | undefined {
-  if (coverages.has(kind)) return coverages.get(kind);
-  const entries: TransitionCoverage[] = Object.values(coverageByKind);
-  const graph = buildStateMachineGraph(kind);
-  const transitions = hashTransitions(graph);
-  const coverage =
-    entries.find(({ hash }) => hash === graph.hash) ??
-    entries.find(({ transitionsHash }) => transitionsHash === transitions);
-  coverages.set(kind, coverage);
-  return coverage;
+  return coverages.getOrInsertComputed(kind, lookUpCoverage);
 }
 
 const coverages = new WeakMap<KindDefinition, TransitionCoverage | undefined>();
+
+function lookUpCoverage(kind: KindDefinition): TransitionCoverage | undefined {
+  const entries: TransitionCoverage[] = Object.values(coverageByKind);
+  const graph = buildStateMachineGraph(kind);
+  const transitions = hashTransitions(graph);
+  return (
+    entries.find(({ hash }) => hash === graph.hash) ??
+    entries.find(({ transitionsHash }) => transitionsHash === transitions)
+  );
+}
 
 /**
  * Returns the transitions that the model tests and the workflow tests cover, as `from>to`. Returns undefined if the kind

@@ -1,10 +1,12 @@
 import * as z from 'zod';
 import { parseCustomResource } from '../../runtime/controller/snapshot.ts';
 import type { Authorizer } from './access/access.ts';
-import type { WebContext } from './context.ts';
+import { type WebContext, listVisibleOfKind } from './context.ts';
 import { ResourceSummary, summarizeResource, isBlockedBy } from '../diagnosis/summary.ts';
 import { formatResourceKey } from '../diagnosis/keys.ts';
 import { isControlledBy, getOwnedCustomKinds } from '../diagnosis/owned.ts';
+import { findVisibleResource } from './diagnosis.ts';
+import type { ResourceRef } from '../diagnosis/root-cause.ts';
 
 /** The dependency graph of custom resources. Each edge stands for a reference in a spec or for ownership. */
 export const DependencyGraph = z.object({
@@ -48,48 +50,27 @@ export function buildDependencyGraph(
   const nodes: DependencyGraph['resources'] = [];
   const edges: DependencyGraph['edges'] = [];
   for (const kind of view.kinds) {
-    for (const cr of view.all(kind)) {
-      const crNamespace = cr.metadata.namespace ?? '';
-      if (
-        !authorizer.canView(kind.declaration.kind, crNamespace) ||
-        (namespace !== undefined && crNamespace !== namespace)
-      )
-        continue;
+    const ownedKinds = getOwnedCustomKinds(kind);
+    for (const cr of listVisibleOfKind(view, authorizer, kind, namespace)) {
       const summary = summarizeResource(kind, cr, view.now());
       nodes.push({ ...summary, depth: depthOf(kind.declaration.kind) });
-      for (const child of getOwnedCustomKinds(kind).length === 0 ? [] : view.managedResources(kind, cr)) {
-        const { kind: childKind, metadata } = child;
-        if (
-          !isControlledBy(child, cr) ||
-          !getOwnedCustomKinds(kind).includes(childKind) ||
-          !authorizer.canView(childKind, crNamespace)
-        )
-          continue;
-        const to = formatResourceKey({ kind: childKind, namespace: crNamespace, name: metadata.name });
-        edges.push({
-          from: formatResourceKey(summary),
-          to,
-          blocking: isBlockedBy(summary, { kind: childKind, name: metadata.name }),
-          exists: true,
-          owned: true,
-        });
-      }
+      const addEdge = (ref: ResourceRef, exists: boolean, owned: boolean): void => {
+        if (!authorizer.canView(ref.kind, summary.namespace)) return;
+        const to = formatResourceKey({ ...ref, namespace: summary.namespace });
+        edges.push({ from: formatResourceKey(summary), to, blocking: isBlockedBy(summary, ref), exists, owned });
+      };
+
+      for (const child of ownedKinds.length === 0 ? [] : view.managedResources(kind, cr))
+        if (isControlledBy(child, cr) && ownedKinds.includes(child.kind))
+          addEdge({ kind: child.kind, name: child.metadata.name }, true, true);
+
       const parsed = parseCustomResource(kind, cr);
       if (typeof parsed === 'string') continue;
       for (const dependency of Object.values(kind.plan.dependencies ?? {})) {
-        if (!authorizer.canView(dependency.kind, crNamespace)) continue;
         const name = dependency.ref(parsed.spec);
         if (name === undefined) continue;
-        const dependencyDefinition = view.kinds.find(({ declaration }) => declaration.kind === dependency.kind);
-        edges.push({
-          from: formatResourceKey(summary),
-          to: formatResourceKey({ kind: dependency.kind, namespace: crNamespace, name }),
-          blocking: isBlockedBy(summary, { kind: dependency.kind, name }),
-          exists:
-            dependencyDefinition !== undefined &&
-            view.find(dependencyDefinition, { namespace: crNamespace, name }) !== undefined,
-          owned: false,
-        });
+        const ref = { kind: dependency.kind, name };
+        addEdge(ref, findVisibleResource(view, authorizer, summary.namespace, ref) !== undefined, false);
       }
     }
   }

@@ -19,6 +19,7 @@ import {
 import { findFailingContainer } from '../diagnosis/children.ts';
 import { getStatusMessage, summarizeResource, isBlockedBy, type ResourceSummary } from '../diagnosis/summary.ts';
 import { getOperatorOf } from '../../machines/engine/operator-definition.ts';
+import { listVisibleOfKind } from './context.ts';
 
 /** The result of a state machine guard, with the observed value and the required value. */
 export const GuardDiagnosis = z.object({
@@ -228,14 +229,9 @@ function findBlockedResources(
 ): ResourceRef[] {
   const self = { kind: kind.declaration.kind, name: cr.metadata.name };
   return view.kinds.flatMap((other) =>
-    view.all(other).flatMap((dependent) => {
-      const { namespace } = dependent.metadata;
-      if (namespace !== cr.metadata.namespace || !authorizer.canView(other.declaration.kind, namespace ?? ''))
-        return [];
-      return isBlockedBy(summarizeResource(other, dependent), self)
-        ? [{ kind: other.declaration.kind, name: dependent.metadata.name }]
-        : [];
-    }),
+    listVisibleOfKind(view, authorizer, other, cr.metadata.namespace ?? '')
+      .filter((dependent) => isBlockedBy(summarizeResource(other, dependent), self))
+      .map(({ metadata }) => ({ kind: other.declaration.kind, name: metadata.name })),
   );
 }
 

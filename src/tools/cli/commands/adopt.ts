@@ -1,5 +1,5 @@
 import type { KubeClient } from '../../../kube/client.ts';
-import { isApiError } from '../../../kube/errors.ts';
+import { ignoreApiError } from '../../../kube/errors.ts';
 import { refOf, type KubeObject, type ResourceType } from '../../../kube/object.ts';
 import { sanitizeForTerminal } from '../../../kube/sanitize.ts';
 import { readStoredStatus } from '../../../machines/engine/status/stored-status.ts';
@@ -14,9 +14,10 @@ import {
   type CommandDefinition,
 } from '../command.ts';
 import { loadResource, resourceArgument } from '../resources.ts';
-import { managedObjectTypes, listManagedObjects, getAnnotatedOwner } from '../retained.ts';
+import { managedObjectTypes, listManagedObjects, getAnnotatedOwner, kindAndName } from '../retained.ts';
 import { formatDuration, formatTable } from '../format.ts';
 import { Annotation } from '../../../machines/openstack/operator.ts';
+import { getControllerRef } from '../../../machines/engine/ownership.ts';
 
 export const adoptCommand: CommandDefinition<{ yes: boolean }> = {
   name: 'adopt',
@@ -83,11 +84,12 @@ async function findConflictingObjects(
   // Only a resource that reports a NameConflict needs manual adoption. In all other cases, the operator adds missing
   // ownership signatures itself.
   if (!conditions.some(({ reason }) => reason === 'NameConflict')) return [];
-  const reportedRefs = new Set(cause?.reason === 'NameConflict' ? [`${cause.kind}/${cause.name}`] : []);
-  const live = await Promise.all(
-    [...reportedRefs].map((ref) => readMetadata(client, listKnownTypes(cli), namespace, ref)),
-  );
-  const reported = live.flatMap((object) => object ?? []);
+  const reported: KubeObject[] = [];
+  const type = listKnownTypes(cli).find((candidate) => candidate.kind === cause?.kind);
+  if (cause?.reason === 'NameConflict' && type !== undefined) {
+    const live = await ignoreApiError(client.get(type, { namespace, name: cause.name }), 'NotFound');
+    if (live !== undefined) reported.push({ apiVersion: '', kind: type.kind, metadata: live.metadata });
+  }
   const unknownKeyIds = new Set(reported.flatMap((object) => getSigningKeyId(object) ?? []));
   const managedObjects = (
     await Promise.all(managedObjectTypes.map((type) => listManagedObjects(client, type, namespace)))
@@ -96,7 +98,7 @@ async function findConflictingObjects(
     (object) =>
       getAnnotatedOwner(object) === `${kind}/${name}` &&
       getControllerName(object) === undefined &&
-      !reportedRefs.has(kindAndName(object)) &&
+      !reported.map(kindAndName).includes(kindAndName(object)) &&
       (getSigningKeyId(object) === undefined || unknownKeyIds.has(getSigningKeyId(object) ?? '')),
   );
   return [...reported, ...related];
@@ -106,32 +108,14 @@ function listKnownTypes({ kinds }: CliEnvironment): readonly ResourceType[] {
   return kinds.flatMap((kind) => [kind, ...kind.managedResources]).map(({ type }) => type);
 }
 
-async function readMetadata(
-  client: KubeClient,
-  types: readonly ResourceType[],
-  namespace: string,
-  ref: string,
-): Promise<KubeObject | undefined> {
-  const [kind = '', name = ''] = ref.split('/');
-  const type = types.find((candidate) => candidate.kind === kind);
-  if (type === undefined) return undefined;
-  try {
-    const { metadata } = await client.get(type, { namespace, name });
-    return { apiVersion: '', kind, metadata };
-  } catch (error) {
-    if (isApiError(error, 'NotFound')) return undefined;
-    throw error;
-  }
-}
-
 /** Returns the ID of the key that created the object's ownership signature. */
 function getSigningKeyId({ metadata }: KubeObject): string | undefined {
   return metadata.annotations?.[Annotation.signature]?.split(':')[0];
 }
 
-function getControllerName({ metadata }: KubeObject): string | undefined {
-  const owner = metadata.ownerReferences?.find(({ controller }) => controller === true);
-  return owner === undefined ? undefined : `${owner.kind}/${owner.name}`;
+function getControllerName(object: KubeObject): string | undefined {
+  const owner = getControllerRef(object);
+  return owner && `${owner.kind}/${owner.name}`;
 }
 
 function formatConflictTable(conflicts: readonly KubeObject[], now: number): string {
@@ -148,8 +132,4 @@ function formatConflictTable(conflicts: readonly KubeObject[], now: number): str
     ];
   });
   return formatTable([['  CONFLICTING OBJECT', 'UID', 'AGE', 'OWNER'], ...rows]);
-}
-
-function kindAndName({ kind, metadata }: KubeObject): string {
-  return `${kind}/${metadata.name}`;
 }

@@ -11,6 +11,7 @@ import {
   abortSignalForRequest,
   listVisibleSummaries,
   type WebContext,
+  listVisibleOfKind,
 } from '../context.ts';
 import { buildCoverageOverlay } from '../../diagram/coverage.ts';
 import { findCoveredTransitions, findTransitionCoverage } from '../coverage.ts';
@@ -44,6 +45,7 @@ import {
   ResourceListResponse,
   StateMachineResponse,
 } from './schemas.ts';
+import { omitUndefined } from '../../../kube/object.ts';
 
 const ListQuery = ResourceFilter.extend({
   limit: z.coerce.number().int().min(1).max(10_000).default(100),
@@ -266,7 +268,7 @@ function describeStateMachine(
   name: string,
 ): z.infer<typeof StateMachineResponse> {
   const { kind, geometry } = requireStateMachine(context, name);
-  const visible = context.view.all(kind).filter((cr) => authorizer.canView(cr.kind, cr.metadata.namespace ?? ''));
+  const visible = listVisibleOfKind(context.view, authorizer, kind);
   const counts = countResourcesByState(kind, geometry, visible);
   const testCoverage = findTransitionCoverage(kind);
   const coverage = testCoverage && {
@@ -275,14 +277,7 @@ function describeStateMachine(
     byStatusRestore: testCoverage.byStatusRestore.length,
   };
   const { id, version, hash } = geometry;
-  return {
-    kind: id,
-    version,
-    hash,
-    states: Object.keys(counts),
-    counts,
-    ...(coverage === undefined ? {} : { coverage }),
-  };
+  return { kind: id, version, hash, states: Object.keys(counts), counts, ...omitUndefined({ coverage }) };
 }
 
 function resourceRoute(
@@ -382,15 +377,7 @@ async function handleRoute(
     response.vary('Cookie').vary('Authorization');
     if (request.fresh) return void response.status(304).end();
   }
-  const result = await route.handle({
-    context,
-    authorizer,
-    params,
-    query,
-    body,
-    request,
-    response,
-  });
+  const result = await route.handle({ context, authorizer, params, query, body, request, response });
   if (response.headersSent) return;
   if (!response.hasHeader('Cache-Control')) response.set('Cache-Control', 'no-store');
   await sendTextResponse(request, response, 'json', JSON.stringify(result));

@@ -1,6 +1,6 @@
 import { Argument, Option } from 'commander';
 import { sleep } from '../../../../kube/clock.ts';
-import { isApiError } from '../../../../kube/errors.ts';
+import { ignoreApiError } from '../../../../kube/errors.ts';
 import { Builtin, refOf, type KubeObject } from '../../../../kube/object.ts';
 import { sanitizeForTerminal } from '../../../../kube/sanitize.ts';
 import type { StoredResource } from '../../../../machines/engine/status/stored-status.ts';
@@ -47,10 +47,7 @@ export const evacuateCommand: CommandDefinition<Flags> = {
     const { cli, client, args } = context;
     const [name = ''] = args;
     // Continue if the Node has been deleted. Nova still has a record of the host, so its instances can be evacuated.
-    const node = await client.get(Builtin.Node, { name }).catch((error: unknown) => {
-      if (isApiError(error, 'NotFound')) return undefined;
-      throw error;
-    });
+    const node = await ignoreApiError(client.get(Builtin.Node, { name }), 'NotFound');
     const cloud = node?.metadata.labels?.[computeLabel];
     const keystone = findKeystoneOfNode(name, cloud, (await loadResources(context, 'text')).all, context.namespace);
     if (node?.status?.conditions?.some(({ type, status }) => type === 'Ready' && status === 'True') === true)

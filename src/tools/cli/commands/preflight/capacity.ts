@@ -1,10 +1,10 @@
 /** Checks that the nodes have room for the Deployments and StatefulSets of a cloud. */
 import type { KubeClient } from '../../../../kube/client.ts';
-import { findMisfit, sumPodRequests, type Misfit, type PodPlacement } from '../../../../kube/node-fit.ts';
+import { findMisfit, sumPodRequests, type Misfit, type PodPlacement, type Node } from '../../../../kube/node-fit.ts';
 import { Builtin, ofType, type Deployment, type KubeObject, type StatefulSet } from '../../../../kube/object.ts';
 import { formatBytes, parseQuantity } from '../../../../kube/quantity.ts';
 import { hasTerminalPhase } from '../../../../machines/resources/pods/pods.ts';
-import { isNodeReady, matchesLabelSelector, type Node } from './objects.ts';
+import { isNodeReady, matchesLabelSelector } from './objects.ts';
 import { failed, formatNames, passed, type Finding } from './result.ts';
 
 type Replicated = Deployment | StatefulSet;

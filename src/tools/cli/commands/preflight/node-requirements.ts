@@ -6,8 +6,9 @@ import { defaultGroupName, type NodeGroup } from '../../../../machines/openstack
 import { isPodReady } from '../../../../machines/resources/pods/pods.ts';
 import { CommandError } from '../../command.ts';
 import type { NodeRequirements } from './node-checks.ts';
-import { matchesLabelSelector, type Node } from './objects.ts';
-import { toTerm } from '../../../../kube/node-selector-terms.ts';
+import { matchesLabelSelector } from './objects.ts';
+import { toTerm, matchesTerm } from '../../../../kube/node-selector-terms.ts';
+import type { Node } from '../../../../kube/node-fit.ts';
 
 /** The fields of OVNNetwork, Neutron and Nova that place requirements on a node. */
 interface Resource extends KubeObject {
@@ -74,11 +75,8 @@ export function selectNodeTargets(
 
 function findNodeGroup({ metadata: { labels } }: Node, resource: Resource | undefined) {
   const { nodeGroups = [] } = resource?.spec ?? {};
-  return (
-    nodeGroups.find(
-      ({ selector }) => selector && matchesLabelSelector({ matchExpressions: toTerm(selector) }, labels),
-    ) ?? nodeGroups.find(({ name }) => name === defaultGroupName)
-  );
+  const selected = nodeGroups.find(({ selector }) => selector && matchesTerm(toTerm(selector), labels));
+  return selected ?? nodeGroups.find(({ name }) => name === defaultGroupName);
 }
 
 function hasRole(node: Node, role: NodeRole, resource: Resource | undefined): boolean {

@@ -1,13 +1,11 @@
 /** Checks that the new PersistentVolumeClaims of a cloud can get volumes. */
-import type { V1PersistentVolume } from '@kubernetes/client-node';
 import type { KubeClient } from '../../../../kube/client.ts';
 import {
   Builtin,
   ofType,
-  type ApiObject,
   type KubeObject,
   type PersistentVolumeClaim,
-  type ResourceType,
+  PersistentVolume,
 } from '../../../../kube/object.ts';
 import { formatBytes, parseQuantity } from '../../../../kube/quantity.ts';
 import { pluralize } from '../../format.ts';
@@ -23,14 +21,6 @@ export const defaultClassPlaceholder: KubeObject = {
   kind: 'StorageClass',
   metadata: { name: 'preflight-placeholder', annotations: { [defaultAnnotation]: 'true' } },
   provisioner: 'assumed',
-};
-
-export const PersistentVolume: ResourceType<ApiObject<'PersistentVolume', V1PersistentVolume>> = {
-  group: '',
-  version: 'v1',
-  kind: 'PersistentVolume',
-  plural: 'persistentvolumes',
-  namespaced: false,
 };
 
 const sizeOf = ({ spec }: PersistentVolumeClaim): number => parseQuantity(spec?.resources?.requests?.['storage']) ?? 0;

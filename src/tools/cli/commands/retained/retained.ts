@@ -1,6 +1,6 @@
 import { Argument, Option } from 'commander';
 import type { KubeClient } from '../../../../kube/client.ts';
-import { isApiError } from '../../../../kube/errors.ts';
+import { ignoreApiError } from '../../../../kube/errors.ts';
 import { Builtin, type KubeObject, refOf, ofType } from '../../../../kube/object.ts';
 import { sanitizeForTerminal } from '../../../../kube/sanitize.ts';
 import type { KindDefinition } from '../../../../machines/engine/kind.ts';
@@ -14,8 +14,9 @@ import {
   outputOption,
   toJson,
   yesOption,
+  type CommandContext,
+  type CommandDefinition,
 } from '../../command.ts';
-import type { CommandContext, CommandDefinition } from '../../command.ts';
 import { pluralize } from '../../format.ts';
 import { listManagedObjects, getAnnotatedOwner } from '../../retained.ts';
 import {
@@ -25,7 +26,7 @@ import {
   formatDataLossWarning,
   retainedObjectsHint,
 } from './format.ts';
-import { listDataConsumers } from './consumers.ts';
+import { listDataConsumers, type DataConsumer } from './consumers.ts';
 
 interface Flags {
   readonly output: 'text' | 'json';
@@ -126,12 +127,9 @@ async function deleteRetainedObjects(
 async function deleteObject(client: KubeClient, object: KubeObject): Promise<void> {
   const type = dataTypes.find(({ kind }) => kind === object.kind);
   if (type === undefined) return;
-  try {
-    await client.delete(type, refOf(object), { preconditions: { uid: uidOf(object) } });
-  } catch (error) {
-    // NotFound means that the object is already deleted. Conflict means that it was recreated and must be kept.
-    if (!isApiError(error, 'NotFound', 'Conflict')) throw error;
-  }
+  const deletion = client.delete(type, refOf(object), { preconditions: { uid: uidOf(object) } });
+  // NotFound means that the object is already deleted. Conflict means that it was recreated and must be kept.
+  await ignoreApiError(deletion, 'NotFound', 'Conflict');
 }
 
 const dataTypes = [Builtin.Secret, Builtin.PersistentVolumeClaim];
@@ -140,15 +138,9 @@ async function listRetainedObjects({ client, cli, namespace }: CommandContext): 
   const entries = await listCustomResources(client, cli.kinds, namespace);
   const lists = await Promise.all(dataTypes.map((type) => listManagedObjects(client, type, namespace, describeSize)));
   const retained = lists.flat().filter((object) => isRetained(object, entries));
-  const namespaces = [...new Set(retained.map(({ metadata }) => metadata.namespace ?? ''))];
-  const consumersByNamespace = new Map(
-    await Promise.all(
-      namespaces.map(
-        async (objectNamespace) =>
-          [objectNamespace, await listDataConsumers(client, objectNamespace, entries)] as const,
-      ),
-    ),
-  );
+  const consumersByNamespace = new Map<string, DataConsumer[]>();
+  for (const name of new Set(retained.map(({ metadata }) => metadata.namespace ?? '')))
+    consumersByNamespace.set(name, await listDataConsumers(client, name, entries));
   // Group the objects by their former owner, because one owner's Secrets and PVCs are only useful together. If one
   // object is in use, its whole group counts as in use.
   const groupKey = (object: KubeObject): string => {

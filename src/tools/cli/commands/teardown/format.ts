@@ -7,7 +7,7 @@ import { healthGlyphs } from '../../../diagnosis/health.ts';
 import { isControlledBy } from '../../../diagnosis/owned.ts';
 import { listDependencyRefs } from '../../diagnosis.ts';
 import type { ResourceEntry } from '../../resource-entries.ts';
-import { getAnnotatedOwner } from '../../retained.ts';
+import { getAnnotatedOwner, kindAndName } from '../../retained.ts';
 import type { TeardownGroup } from './order.ts';
 import { formatTable } from '../../format.ts';
 import { getOperatorNamespace } from '../../operator-health.ts';
@@ -136,8 +136,4 @@ function belongsTo(object: KubeObject, { summary }: ResourceEntry): boolean {
   return (
     object.metadata.namespace === summary.namespace && getAnnotatedOwner(object) === `${summary.kind}/${summary.name}`
   );
-}
-
-function kindAndName({ kind, metadata }: KubeObject): string {
-  return `${kind}/${metadata.name}`;
 }

@@ -1,5 +1,5 @@
 import type { KubeClient } from '../../../../kube/client.ts';
-import { isApiError } from '../../../../kube/errors.ts';
+import { isApiError, ignoreApiError } from '../../../../kube/errors.ts';
 import { refOf, type KubeObject } from '../../../../kube/object.ts';
 import { sanitizeForTerminal } from '../../../../kube/sanitize.ts';
 import { sleep } from '../../../../kube/clock.ts';
@@ -7,8 +7,15 @@ import { formatResourceKey } from '../../../diagnosis/keys.ts';
 import { listCustomResources, type ResourceEntry } from '../../resource-entries.ts';
 import { listOwnerlessManagedObjects } from '../../retained.ts';
 import { selectDeletableGroups, groupByRootResource, type TeardownGroup } from './order.ts';
-import { allNamespacesOption, requireConfirmation, ExitCode, timeoutOption, yesOption } from '../../command.ts';
-import type { CommandContext, CommandDefinition } from '../../command.ts';
+import {
+  allNamespacesOption,
+  requireConfirmation,
+  ExitCode,
+  timeoutOption,
+  yesOption,
+  type CommandContext,
+  type CommandDefinition,
+} from '../../command.ts';
 import { formatStatusChanges, pluralize } from '../../format.ts';
 import {
   formatBlockedDeletion,
@@ -124,11 +131,6 @@ async function deleteResource(client: KubeClient, { kind, cr }: ResourceEntry): 
  * permission.
  */
 async function listRemainingResources({ client, cli }: CommandContext): Promise<readonly string[] | undefined> {
-  try {
-    const all = await listCustomResources(client, cli.kinds, undefined);
-    return all.map(({ summary }) => sanitizeForTerminal(formatResourceKey(summary)));
-  } catch (error) {
-    if (isApiError(error, 'Forbidden')) return undefined;
-    throw error;
-  }
+  const all = await ignoreApiError(listCustomResources(client, cli.kinds, undefined), 'Forbidden');
+  return all?.map(({ summary }) => sanitizeForTerminal(formatResourceKey(summary)));
 }
