@@ -7,7 +7,6 @@ export interface Shape {
   readonly [field: string]: Shape;
 }
 
-/** One value in the graph. */
 export interface Cell<Value = unknown> {
   readonly compute: () => Value;
   /** An input is computed once in each revision. Its own reads are not recorded. */

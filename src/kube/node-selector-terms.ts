@@ -6,7 +6,6 @@ interface Requirement {
   readonly values?: string[];
 }
 
-/** A Kubernetes label selector. */
 export interface LabelSelector {
   readonly matchLabels?: Readonly<Record<string, string>> | undefined;
   readonly matchExpressions?:

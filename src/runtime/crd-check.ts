@@ -5,7 +5,6 @@ import { Builtin, qualifiedResourceName } from '../kube/object.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
 import type { OperatorDefinition } from '../machines/engine/operator-definition.ts';
 
-/** Returns the command that installs the operator's CRDs. */
 export function getInstallCrdsCommand({ installation }: OperatorDefinition): string {
   return installation.crds ?? installation.operator;
 }

@@ -5,7 +5,6 @@ export interface SecretCertificates {
    * verified.
    */
   readonly chain: readonly ParsedCertificate[];
-  /** All certificates in `ca.crt`. */
   readonly caCertificates: readonly ParsedCertificate[];
   /** True if `tls.key` is the private key of the first certificate in `chain`. */
   readonly hasMatchingKey: boolean;

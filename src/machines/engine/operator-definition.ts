@@ -46,7 +46,6 @@ export interface OperatorDeclaration<Annotations> {
   readonly stateVersion?: number;
   /** How to proceed with the state of an older version. Messages end with this text. */
   readonly olderStateAdvice?: string;
-  /** The default settings. */
   readonly settings: Pick<OperatorConfig, 'imagePrefix'> & Partial<OperatorConfig>;
   /** The keys of the annotations that the kinds read. The cache drops all annotations that it does not know. */
   readonly annotations?: Annotations;

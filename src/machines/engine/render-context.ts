@@ -59,7 +59,6 @@ export interface CachedPod extends KubeObject {
   >;
 }
 
-/** A Job as the cache stores it. */
 export interface CachedJob extends KubeObject, Pick<Job, 'status'> {
   /**
    * The cache keeps the Job's spec only if `spec.parallelism` is 0. The operator creates a cleanup Job with that value,

@@ -261,7 +261,6 @@ export interface CachesOptions extends ExternalObjectCacheOptions {
   readonly namespace: string | undefined;
   /** Returns true if an object with the operator's label may belong to the operator and should be cached. */
   readonly isPossiblyOwned: (object: KubeObject) => boolean;
-  /** Returns true if the object has a valid ownership signature. */
   readonly hasValidSignature: (object: KubeObject) => boolean;
   /**
    * Called when the API server returns older data than before, as happens after an etcd restore. `regression`

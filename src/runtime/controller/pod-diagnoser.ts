@@ -58,7 +58,6 @@ export class PodDiagnoser {
     return this.#find(uid)?.message;
   }
 
-  /** Returns the latest verdict on the replacement with this key. */
   verdictFor(key: string): ReplacementVerdict | undefined {
     return this.#find(key)?.verdict;
   }

@@ -62,7 +62,6 @@ export interface MachineContext {
   readonly isConfirmed?: boolean;
 }
 
-/** The parameters of each action. */
 export type ActionParams = {
   begin: undefined;
   storeInput: undefined;

@@ -83,7 +83,6 @@ export interface MachineInput {
   readonly workflows?: Readonly<Record<string, WorkflowGuardResults>> | undefined;
 }
 
-/** The results of a workflow's guards, by guard name. */
 export type WorkflowGuardResults = Readonly<Record<string, { readonly satisfied: boolean; readonly message?: string }>>;
 
 /** The status of the deletion steps for a custom resource that is not being deleted. Every step is `todo`. */

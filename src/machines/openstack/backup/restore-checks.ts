@@ -59,7 +59,6 @@ type Backup = StoredResource<CommonSpec, { readonly backupID?: string }>;
 
 const getBackup = (scope: Scope, name = ''): Backup | undefined => scope.getCustomResource('OpenStackBackup', name);
 
-/** Declares a task that concerns the control plane. */
 export function controlPlaneTask(id: string, done: string, next: (scope: Scope) => TaskProgress) {
   return task<Spec>({ id, type: controlPlaneType, name: (scope) => componentName(scope), done, next });
 }

@@ -9,7 +9,6 @@ import { apiCAFileOption } from '../tls/api-tls.ts';
 import { getKeystoneRegion, keystoneDependencyUrl } from './identity.ts';
 import type { IniSections } from '../config/secret-encodings.ts';
 
-/** Returns the `[barbican]` section. */
 export function barbicanClientSection<Spec>(scope: RenderContext<Spec>): IniSections[string] {
   const { cafile } = apiCAFileOption(scope);
   return {

@@ -121,7 +121,6 @@ export function rabbitmqCredentialsSecretName(rabbitmq: string): string {
 }
 
 export const amqpsPort = 5671;
-/** The TLS port of the RabbitMQ management API. */
 export const rabbitmqManagementTlsPort = 15671;
 export const rabbitmqMetricsPort = 15_692;
 

@@ -5,7 +5,6 @@ import { getSecretOptionValue } from './secret-options.ts';
 
 type Section = IniSections[string];
 
-/** One entry of `spec.extraConfig`. */
 export interface ExtraConfigEntry {
   readonly file: string;
   readonly section: string;

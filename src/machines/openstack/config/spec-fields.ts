@@ -197,7 +197,6 @@ export function extraMetadataFields(checkedBy: 'apiServer' | 'operator') {
 
 const componentMetadata = extraMetadataFields('operator');
 
-/** Spec fields for the metadata of Services. */
 export const serviceMetadataFields = {
   serviceLabels: componentMetadata.labels.describe('Additional labels of the Services.'),
   serviceAnnotations: componentMetadata.annotations.describe('Additional annotations of the Services.'),

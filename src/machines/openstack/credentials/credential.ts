@@ -39,7 +39,6 @@ export interface RotatableCredential<Spec> {
 
 type CredentialVerb = 'grant' | 'revoke';
 
-/** Declares the Secret of a credential. */
 export function credentialSecret<Spec>({
   id,
   keys,

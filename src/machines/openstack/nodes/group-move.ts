@@ -64,7 +64,6 @@ interface Move {
   /** The working nodes for which the new group has a pending Pod. Only they can be released. */
   readonly releasable: readonly string[];
   readonly ownPods: readonly CachedPod[];
-  /** The Pods of the other groups. */
   readonly otherPods: readonly CachedPod[];
   readonly total: number;
 }

@@ -46,7 +46,6 @@ interface PatchesSpec {
   readonly disabledPatches?: readonly string[];
 }
 
-/** Returns `spec.disabledPatches`. */
 export function listDisabledPatches({ cr }: RenderContext<unknown>): readonly string[] {
   return (cr.spec as PatchesSpec).disabledPatches ?? [];
 }

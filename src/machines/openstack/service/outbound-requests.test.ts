@@ -19,7 +19,6 @@ const secret = (name: string, owner: string | undefined, ...keys: string[]) =>
     digests: Object.fromEntries(keys.map((key) => [key, digest(key)])),
   });
 
-/** Renders one configuration file of a kind. */
 function renderConfigFile(kind: KindDefinition, name: string, spec: object = {}): string {
   const objects = [
     secret('a-db-password', undefined, 'password'),

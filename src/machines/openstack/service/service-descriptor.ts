@@ -20,7 +20,6 @@ export interface ServiceDescriptor {
   readonly registration?: Registration;
   readonly checks?: ServiceChecks | undefined;
   readonly dashboard?: DashboardPlugin | undefined;
-  /** The WSGI module of the API. */
   readonly wsgiModule: string;
   readonly usesMessaging: boolean;
   /** The spec field that makes the service use `spec.ceph`. Undefined if the service cannot use Ceph. */

@@ -11,7 +11,6 @@ export type ServiceSpec<Fields extends z.ZodRawShape> = BaseServiceSpec & {
   readonly [Name in keyof Fields]: z.output<Fields[Name]>;
 };
 
-/** The fields that the spec of every service has. */
 export type BaseServiceSpec = Omit<z.output<z.ZodObject<typeof commonServiceFields>>, 'keystoneRef'> &
   PolicySpec &
   ReplicasSpec &

@@ -121,7 +121,6 @@ export function certificateExpiryConditions(scope: RenderContext<TlsSpec>): read
   return expiry === undefined ? [] : [expiringCondition(scope, expiry)];
 }
 
-/** Schema of `status.certificate`. */
 export const certificateStatusField = z
   .object({
     caBundle: z

@@ -45,7 +45,6 @@ export interface CARolloverOptions<Spec> {
   readonly reloadDelayMs?: number;
 }
 
-/** A rollover in progress. */
 interface Rollover {
   /** The short key IDs of the old CAs. */
   readonly oldCAIDs: readonly string[];

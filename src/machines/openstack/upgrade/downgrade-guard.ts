@@ -56,7 +56,6 @@ export function preventDowngrade<Spec>(
 
 const stringList = z.array(z.string());
 
-/** The version history of a StatefulSet. */
 export const versionHistoryEntries = {
   /** The versions that the operator observed in a running Pod. */
   started: defineEntryPerResource('started', 'data', stringList),

@@ -177,7 +177,6 @@ function areAllPodsHealthy(
   );
 }
 
-/** Returns the Pod with this ordinal. */
 export function memberAt(pods: readonly CachedPod[], ordinal: number): CachedPod | undefined {
   return pods.find((pod) => ordinalOf(pod) === ordinal);
 }

@@ -210,7 +210,6 @@ function planForState(state: string, cluster: QuorumClusterState): Omit<Membersh
   }
 }
 
-/** The number of members of a cluster. */
 export const clusterSizeEntry = defineEntryPerResource('size', 'data', z.number());
 const unconfirmedCopiesEntry = defineEntryPerResource('unconfirmed-copies', 'data', z.array(z.string()));
 

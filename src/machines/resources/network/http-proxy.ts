@@ -65,7 +65,6 @@ export function httpProxyCredentials<Spec>(
   );
 }
 
-/** Returns the NetworkPolicy egress rule for a proxy. */
 export function httpProxyEgressRule({ url }: HttpProxy): object {
   const [host = '', port] = url.slice('http://'.length).split(':');
   return serverEgressRule(host, Number(port));

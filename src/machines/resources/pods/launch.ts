@@ -20,7 +20,6 @@ const serverWaitSeconds = 30;
 /** The port on which a container serves its readiness probe. */
 export const readinessPort = 18_080;
 
-/** Quotes a string as one word of a shell script. */
 export function quoteShellWord(word: string): string {
   return `'${word.replaceAll("'", String.raw`'\''`)}'`;
 }

@@ -26,7 +26,6 @@ export interface PodScheduling {
   readonly podAnnotations?: Readonly<Record<string, string>> | undefined;
 }
 
-/** The metadata of a Pod template. */
 export interface PodMetadata {
   readonly labels: Readonly<Record<string, string>>;
   readonly annotations?: Readonly<Record<string, string>>;
@@ -286,7 +285,6 @@ export function preferredNodes({
   return { affinity: { nodeAffinity: { preferredDuringSchedulingIgnoredDuringExecution: [term] } } };
 }
 
-/** Adds the affinity of `other` to that of a Pod. */
 export function withAffinity(pod: V1PodSpec, other: Pick<V1PodSpec, 'affinity'>): V1PodSpec {
   return { ...pod, affinity: { ...other.affinity, ...pod.affinity } };
 }

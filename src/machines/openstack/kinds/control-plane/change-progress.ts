@@ -43,7 +43,6 @@ const UnfinishedChange = z.object({
 });
 type UnfinishedChange = z.output<typeof UnfinishedChange>;
 
-/** The progress of one deployed component. */
 export interface ComponentProgress {
   /** The digest of the last manifest with which the component was Ready. */
   readonly readyDigest?: string | undefined;

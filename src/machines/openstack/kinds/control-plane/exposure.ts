@@ -217,7 +217,6 @@ export function getServiceExternalAddress(live: KubeObject): {
   return { address: getLoadBalancerAddress(live), port: type === 'NodePort' ? port?.nodePort : port?.port };
 }
 
-/** Returns the name of the Secret with which a live Ingress terminates TLS. */
 export function getIngressTlsSecretName(live: KubeObject | undefined): string | undefined {
   return ofType(Builtin.Ingress, live)?.spec?.tls?.[0]?.secretName;
 }

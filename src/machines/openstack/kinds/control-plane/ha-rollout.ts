@@ -173,7 +173,6 @@ export interface HaRollout {
   readonly specOverrides: (scope: Scope, kind: string, configured: object) => object;
 }
 
-/** The name of the workflow. */
 export const haRolloutName = 'HARollout';
 
 const switchingState = (kind: string): string => `Switching${kind}`;

@@ -133,7 +133,6 @@ function worstCondition(conditions: readonly ConditionInput[]): ConditionInput[]
     .slice(0, 1);
 }
 
-/** Returns the deployment phase of a component. */
 function phaseOf({ kind }: ControlPlaneComponent<Spec>) {
   if (!isOpenStackService(kind)) return 'Infrastructure';
   return kind.service.catalogType === identityCatalogType ? 'Identity' : 'CoreServices';

@@ -47,7 +47,6 @@ interface KeptVersion {
   readonly wait: ComponentWait;
 }
 
-/** The upgrade of a control plane. */
 export interface ControlPlaneUpgrade {
   readonly workflow: Workflow<ControlPlaneSpec>;
   /** Returns why a component must wait before it moves to its requested release, or undefined if it can move now. */

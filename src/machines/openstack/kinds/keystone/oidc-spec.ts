@@ -4,7 +4,6 @@ import * as z from 'zod';
 import { patternStringField, secretNameField } from '../../../resources/field-validation.ts';
 import { domainNameField, grantFields, singleLineField } from './external-identity-spec.ts';
 
-/** The ID of the identity provider in Keystone. */
 export const oidcIdentityProviderId = 'oidc';
 
 /** The ID of the federation protocol. Keystone's default `[auth] methods` include it. */
@@ -24,7 +23,6 @@ export const dashboardUrlField = patternStringField(
   'a dashboard URL must be the base URL of Horizon without a trailing slash, such as https://horizon.example.org',
 );
 
-/** The field `spec.oidc`. */
 export const oidcField = z
   .strictObject({
     issuer: patternStringField(

@@ -100,7 +100,6 @@ function findUnsavedKeys({ cr, name, checkpoint, lookup }: RenderContext<unknown
   );
 }
 
-/** Returns the `BackedUp` condition. */
 export function backedUpCondition(scope: RenderContext<{ readonly backupMaxAge: string }>): ConditionInput {
   const { cr, checkpoint, now, namespace } = scope;
   const type = 'BackedUp';

@@ -40,7 +40,6 @@ export const novaApiPorts = { api: 8774, metadata: 8775 };
 const databases = { api: 'nova_api', cell0: 'nova_cell0', cell: 'nova' };
 export const novaDatabaseNames = [databases.api, databases.cell, databases.cell0];
 
-/** Returns the name of the cell0 database on the database server. */
 export function cell0DatabaseName<Spec extends NovaConfigSpec>(scope: RenderContext<Spec>): string {
   return (
     getServiceDatabase(scope, novaDatabaseNames).names[novaDatabaseNames.indexOf(databases.cell0)] ?? databases.cell0

@@ -69,7 +69,6 @@ export const novaWorkers: Readonly<Record<string, WorkerOptions<NovaSpec>>> = {
 export const rpcServerIds = ['conductor', 'scheduler'];
 export const frontendIds = ['api', 'metadata', 'novncproxy'];
 
-/** Returns true if the spec needs the Deployment `id`. */
 export const isDeployed = (spec: NovaSpec, id: string): boolean => novaWorkers[id]?.isEnabled?.(spec) !== false;
 
 export function controlServiceEnv(scope: RenderContext<NovaSpec>, id: string, own: ContainerOptions['env']) {

@@ -346,5 +346,4 @@ export function novaApiClientContainer<Spec>(
   };
 }
 
-/** The Python program of the Job that deregisters compute hosts. */
 export const deregisterComputeHostsScript = pythonProgram(import.meta.url, 'scripts/deregister_hosts.py');

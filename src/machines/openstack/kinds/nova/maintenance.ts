@@ -38,7 +38,6 @@ const jobId = 'node-maintenance';
 const recountTimeEntry = defineEntry('recount-time', 'resource', z.number());
 const recountIntervalMs = 900_000;
 
-/** The Python program of the maintenance Job. */
 export const nodeMaintenanceScript = pythonProgram(import.meta.url, 'scripts/node_maintenance.py');
 
 function listComputeHosts(scope: Scope): readonly string[] {

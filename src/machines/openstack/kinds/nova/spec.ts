@@ -45,7 +45,6 @@ export const novaFields = {
   vendorData: vendorDataField,
 };
 
-/** The status fields that are specific to Nova. */
 export const novaStatusFields = {
   cellUUID: z.string().max(36).optional().describe('UUID of the cell in the Nova API database.'),
   computes: z

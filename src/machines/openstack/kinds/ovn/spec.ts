@@ -28,7 +28,6 @@ const databaseReplicasField = (databaseName: string) =>
       `Number of members of the OVN ${databaseName} database. To run more than 1 member, set enableRaftClustering to true. Set to 0 to stop the database and keep its data. Defaults to 1.`,
     );
 
-/** The spec of an OVNNetwork. */
 export const ovnNetworkSpecSchema = z.strictObject({
   image: imageField,
   imagePins: imagePinsField,
