@@ -13,11 +13,12 @@ export async function addFinalizer(
   type: ResourceType,
   cr: KubeObject,
   operatorNamespace: string,
-  { operator, client, updateCache, signal }: EffectContext,
+  ctx: EffectContext,
 ): Promise<void> {
+  const { operator, client, updateCache, signal } = ctx;
   if (canSkipAddingFinalizer(operator, cr, operatorNamespace)) return;
   const { resourceVersion, uid } = cr.metadata;
-  const finalizers = await getAllFinalizers(type, cr, client, signal);
+  const finalizers = await getAllFinalizers(type, cr, ctx);
   const added = !finalizers.includes(operator.finalizer) && { finalizers: [...finalizers, operator.finalizer] };
   const annotations = { [operator.annotations.operator]: operatorNamespace };
   const patch = { metadata: { uid, resourceVersion, annotations, ...added } };
@@ -38,14 +39,11 @@ export function canSkipAddingFinalizer(
 }
 
 /** Removes the operator's finalizer, which allows the deletion of the custom resource to complete. */
-export async function removeFinalizer(
-  type: ResourceType,
-  cr: KubeObject,
-  { operator, client, signal }: EffectContext,
-): Promise<void> {
+export async function removeFinalizer(type: ResourceType, cr: KubeObject, ctx: EffectContext): Promise<void> {
+  const { operator, client, signal } = ctx;
   const { resourceVersion, uid } = cr.metadata;
   if (cr.metadata.finalizers?.includes(operator.finalizer) !== true) return;
-  const finalizers = await getAllFinalizers(type, cr, client, signal);
+  const finalizers = await getAllFinalizers(type, cr, ctx);
   const patch = {
     metadata: { uid, resourceVersion, finalizers: finalizers.filter((name) => name !== operator.finalizer) },
   };
@@ -56,13 +54,8 @@ export async function removeFinalizer(
  * Returns the complete finalizer list of a custom resource. If the cache has truncated the list, it is read from the
  * API server. A patch with a truncated list would remove the finalizers of other controllers.
  */
-async function getAllFinalizers(
-  type: ResourceType,
-  cr: KubeObject,
-  client: EffectContext['client'],
-  signal: AbortSignal,
-): Promise<readonly string[]> {
+async function getAllFinalizers(type: ResourceType, cr: KubeObject, ctx: EffectContext): Promise<readonly string[]> {
   const { finalizers = [] } = cr.metadata;
   if (!finalizers.includes(OMITTED_FINALIZERS_MARKER)) return finalizers;
-  return (await client.get(type, refOf(cr), { signal })).metadata.finalizers ?? [];
+  return (await ctx.client.get(type, refOf(cr), { signal: ctx.signal })).metadata.finalizers ?? [];
 }

@@ -43,12 +43,9 @@ export async function loadDigestFunction(
     const key = Buffer.from(random.bytes(32)).toString('base64');
     const metadata = { ...ref, labels: { 'app.kubernetes.io/part-of': operator.name } };
     const newSecret = { apiVersion: 'v1', kind: 'Secret', metadata, type: 'Opaque', data: { key } };
-    try {
-      await send(() => client.create(Builtin.Secret, newSecret, { signal }));
-    } catch (error) {
-      // Another replica created the Secret first. The next iteration reads its key.
-      if (!isApiError(error, 'AlreadyExists')) throw error;
-    }
+    // If another replica has created the Secret first, the next iteration reads its key.
+    const creation = send(() => client.create(Builtin.Secret, newSecret, { signal }));
+    await ignoreApiError(creation, 'AlreadyExists');
   }
 }
 

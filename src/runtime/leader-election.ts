@@ -1,5 +1,5 @@
 import type { KubeClient } from '../kube/client.ts';
-import { ApiError, isApiError } from '../kube/errors.ts';
+import { ignoreApiError, ApiError } from '../kube/errors.ts';
 import { apiVersionOf, Builtin, type ObjectRef, type Lease } from '../kube/object.ts';
 import { sleep, type Clock, type Random } from '../kube/clock.ts';
 import { isNewerResourceVersion } from './cache/store.ts';
@@ -116,16 +116,12 @@ export class LeaderElector {
   /** Writes this process's identity to the Lease. Returns false on a conflict or if the response arrives too late. */
   async #write(lease: Lease | undefined, signal: AbortSignal): Promise<boolean> {
     const sentAt = this.#now();
-    try {
-      const written = await this.#send(this.#buildClaimedLease(lease), signal);
-      if (signal.aborted) return false;
-      this.#observe(written);
-      this.#renewedAt = sentAt;
-      return true;
-    } catch (error) {
-      if (isApiError(error, 'Conflict', 'AlreadyExists', 'NotFound')) return false;
-      throw error;
-    }
+    const request = this.#send(this.#buildClaimedLease(lease), signal);
+    const written = await ignoreApiError(request, 'Conflict', 'AlreadyExists', 'NotFound');
+    if (written === undefined || signal.aborted) return false;
+    this.#observe(written);
+    this.#renewedAt = sentAt;
+    return true;
   }
 
   #buildClaimedLease(lease: Lease | undefined): Lease {
@@ -158,13 +154,8 @@ export class LeaderElector {
     return isNew ? client.create(Builtin.Lease, lease, { signal }) : client.replace(Builtin.Lease, lease, { signal });
   }
 
-  async #read(signal?: AbortSignal): Promise<Lease | undefined> {
-    try {
-      return await this.#options.client.get(Builtin.Lease, this.#ref, signal === undefined ? {} : { signal });
-    } catch (error) {
-      if (isApiError(error, 'NotFound')) return undefined;
-      throw error;
-    }
+  #read(signal: AbortSignal): Promise<Lease | undefined> {
+    return ignoreApiError(this.#options.client.get(Builtin.Lease, this.#ref, { signal }), 'NotFound');
   }
 
   /** Releases the Lease. It is read first, because an in-flight renewal may or may not have succeeded. */

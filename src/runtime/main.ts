@@ -1,7 +1,7 @@
 import { hostname } from 'node:os';
 import type { Express } from 'express';
 import type { Clock } from '../kube/clock.ts';
-import { Builtin } from '../kube/object.ts';
+import { omitUndefined, Builtin } from '../kube/object.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
 import { HttpKubeClient } from './client/client.ts';
 import { detectIPFamily, loadKubeConfig } from './client/kubeconfig.ts';
@@ -105,8 +105,7 @@ async function runProcess(options: RunOperatorOptions): Promise<number> {
   const stopped = new AbortController();
   const election = new AbortController();
   let exitCode = 0;
-  let resolveLeadership = (): void => {};
-  const leadership = new Promise<void>((resolve) => (resolveLeadership = resolve));
+  const { promise: leadership, resolve: resolveLeadership } = Promise.withResolvers<void>();
   const elector = new LeaderElector({
     client,
     clock,
@@ -138,13 +137,12 @@ async function runProcess(options: RunOperatorOptions): Promise<number> {
     settings,
     identity: options.identity,
     ownNamespace,
-    ...(options.namespace === undefined ? {} : { namespace: options.namespace }),
+    ...omitUndefined({ namespace: options.namespace, onTransition: options.onTransition }),
     workers: options.workers,
     resyncPeriodMs: 600_000,
     log,
     hooks: createMetricsHooks(metrics),
     inspect: options.inspect,
-    ...(options.onTransition === undefined ? {} : { onTransition: options.onTransition }),
   });
   void watchAndRestoreDigestKey({
     operator: definition,

@@ -1,5 +1,5 @@
 import { Label } from '../engine/annotations.ts';
-import { type ManagedResource, unneeded, type ResourceObservation } from '../engine/managed-resource.ts';
+import type { ManagedResource, ResourceObservation } from '../engine/managed-resource.ts';
 import { optionalResource } from './optional-resource.ts';
 import { cachedPerContext, type RenderContext } from '../engine/render-context.ts';
 import { observeResource } from '../engine/gate.ts';
@@ -34,12 +34,9 @@ export function resourcePerName<Spec>(options: {
         .map((component) => component.slice(prefix.length));
       const desired = new Set(names);
       const removed = [...new Set(existing.filter((name) => !desired.has(name)))].sort();
-      const removedReason = (name: string) => () => ({
-        ...unneeded,
-        message:
-          options.removalMessage ??
-          `The entry '${name}' was removed from the spec of ${scope.kind}/${scope.name}, so its ${template.type.kind} is no longer needed`,
-      });
+      const removedReason = (name: string) => () =>
+        options.removalMessage ??
+        `The entry '${name}' was removed from the spec of ${scope.kind}/${scope.name}, so its ${template.type.kind} is no longer needed`;
       return [
         ...names.map((name) => resourceForName(scope, name)),
         ...removed.map((name) => optionalResource(resourceForName(scope, name), removedReason(name))),

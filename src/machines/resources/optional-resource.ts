@@ -1,4 +1,4 @@
-import { type ManagedResource, type ResourceObservation, unneeded } from '../engine/managed-resource.ts';
+import { notNeeded, type ManagedResource, type ResourceObservation, unneeded } from '../engine/managed-resource.ts';
 import { isOwnedOrAdoptable, buildManagedObject } from '../engine/ownership.ts';
 import type { RenderContext } from '../engine/render-context.ts';
 import { buildDeleteAction } from './delete-action.ts';
@@ -15,18 +15,19 @@ export type DisabledReason = Pick<ResourceObservation, 'reason' | 'message' | 'i
 
 /**
  * Makes a Kubernetes object optional. While `getDisabledReason` returns a reason, the operator deletes the object and
- * reconciliation continues without it.
+ * reconciliation continues without it. A string is the message of an object that is not needed.
  */
 export function optionalResource<Spec>(
   resource: ManagedResource<Spec>,
-  getDisabledReason: (scope: RenderContext<Spec>) => DisabledReason | undefined,
+  getDisabledReason: (scope: RenderContext<Spec>) => DisabledReason | string | undefined,
 ): ManagedResource<Spec> {
   const { gates } = resource;
   return {
     ...resource,
     observe: (scope) => {
       const reason = getDisabledReason(scope);
-      return reason === undefined ? resource.observe(scope) : observeDisabledResource(scope, resource, reason);
+      if (reason === undefined) return resource.observe(scope);
+      return observeDisabledResource(scope, resource, typeof reason === 'string' ? notNeeded(reason) : reason);
     },
     ...(gates && { gates: (scope) => (getDisabledReason(scope) === undefined ? gates(scope) : []) }),
   };
@@ -40,13 +41,10 @@ function observeDisabledResource<Spec>(
   const name = resource.name(scope);
   const involvedObject = { kind: resource.type.kind, name };
   const live = scope.lookup.get(resource.type, { namespace: scope.namespace, name });
-  const existsAndIsOwned =
-    live?.metadata.deletionTimestamp === undefined &&
-    live !== undefined &&
-    isOwnedOrAdoptable(scope, resource, live, buildManagedObject(scope, resource, resource.id));
   const observation: ResourceObservation = { ...disabled, health: 'ready', completed: true, involvedObject };
   // Do not delete a disabled object that holds data (`retain`), or one that this custom resource does not own.
-  if (!existsAndIsOwned || resource.retain) return observation;
+  if (resource.retain || live === undefined || live.metadata.deletionTimestamp !== undefined) return observation;
+  if (!isOwnedOrAdoptable(scope, resource, live, buildManagedObject(scope, resource, resource.id))) return observation;
   return {
     ...observation,
     action: buildDeleteAction(resource.type, live, propagation ?? 'Background', disabled.message),

@@ -139,22 +139,19 @@ export class Store<T extends KubeObject = KubeObject> {
 
   /** Applies an ADDED or MODIFIED watch event. */
   observe(object: T): void {
-    const version = versionOf(object);
-    const key = keyOf(object.metadata);
-    if (!this.#isOlderThanPendingWrite(key, version)) {
-      this.#pendingWrites.delete(key);
-      this.#transformAndPut(key, object, 'watch');
-    }
-    this.advanceWatchVersion(version);
+    this.#applyEvent(object, (key) => this.#transformAndPut(key, object, 'watch'));
   }
 
   /** Applies a DELETED watch event. `object` has the resourceVersion of the deletion. */
   observeDeleted(object: T): void {
-    const version = versionOf(object);
-    const key = keyOf(object.metadata);
+    this.#applyEvent(object, (key) => this.#remove(key, 'watch'));
+  }
+
+  #applyEvent(object: T, apply: (key: string) => void): void {
+    const [key, version] = [keyOf(object.metadata), versionOf(object)];
     if (!this.#isOlderThanPendingWrite(key, version)) {
       this.#pendingWrites.delete(key);
-      this.#remove(key, 'watch');
+      apply(key);
     }
     this.advanceWatchVersion(version);
   }

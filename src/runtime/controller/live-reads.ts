@@ -64,12 +64,12 @@ export async function getTerminationState(
   cr: KubeObject,
   signal: AbortSignal,
 ): Promise<TerminationState> {
-  const [namespaceTerminating, definitionTerminating, parent] = await Promise.all([
+  const [namespaceTerminating, crdTerminating, parent] = await Promise.all([
     isNamespaceTerminating(context, cr, signal),
     isCrdTerminating(context, kind, cr, signal),
     readParent(context, cr, signal),
   ]);
-  return { namespaceTerminating, crdTerminating: definitionTerminating, parent };
+  return { namespaceTerminating, crdTerminating, parent };
 }
 
 /**

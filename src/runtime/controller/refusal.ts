@@ -57,6 +57,8 @@ export async function reportRefusal(
   const otherConditions = previousConditions.filter(({ type }) => !replacedTypes.includes(type));
   const state = provisioningState(previousStatus.machine?.value);
   const degraded = isOperatingState(state) ? [condition('Degraded', 'True')] : [];
+  const { name } = cr.metadata;
+  const cause: NotReadyCause = { kind: cr.kind, name, reason, since: lastTransitionTime, needs: 'UserAction' };
   const status = {
     ...previousStatus,
     observedGeneration: generation,
@@ -65,13 +67,7 @@ export async function reportRefusal(
       ? { state: 'Degraded', machine: toDegradedState(previousStatus.machine, timestamp) }
       : {}),
     waitingFor: message,
-    cause: {
-      kind: cr.kind,
-      name: cr.metadata.name,
-      reason,
-      since: lastTransitionTime,
-      needs: 'UserAction',
-    } satisfies NotReadyCause,
+    cause,
   };
   const stored = readStoredStatus({ ...cr, status });
   const transitions =

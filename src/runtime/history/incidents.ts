@@ -180,20 +180,10 @@ function findUnobserved(last: Run | undefined, { previous, observed, now }: RunO
   const from = interruptedAt >= servingSince ? interruptedAt : undefined;
   if (!isNew || involvedObject === undefined || since - (from ?? 0) < reportDelayMs) return [];
   const message = `${involvedObject.kind}/${involvedObject.name} was temporarily unavailable. The operator detected the outage only after it had ended`;
-  const [startTime, endTime] = [
-    from === undefined ? undefined : new Date(from).toISOString(),
-    new Date(since).toISOString(),
-  ];
+  const startTime = from === undefined ? undefined : new Date(from).toISOString();
+  const endTime = new Date(since).toISOString();
   const cause = { ...involvedObject, reason: 'Unobserved', message };
   const disruptions = [{ ...omitUndefined({ startTime }), endTime, available: false, cause }];
-  return [
-    {
-      ...createRun(id, 'Outage', startTime ?? endTime),
-      endTime,
-      outcome: 'Recovered',
-      isReported: true,
-      message,
-      disruptions,
-    },
-  ];
+  const run = createRun(id, 'Outage', startTime ?? endTime);
+  return [{ ...run, endTime, outcome: 'Recovered', isReported: true, message, disruptions }];
 }

@@ -51,11 +51,8 @@ export function dependencyNotReady(
   if (isCurrent && ready.status === 'True') return undefined;
   const isPlanned = hasOnlyPlannedChanges(runbook, status, isDeploymentPlanned);
   if (!isCurrent) return blocked(`${objectName} is being updated`, isPlanned);
-  return blocked(
-    `${objectName} is ${describeProblem(runbook, status, ready.message)}`,
-    isPlanned,
-    Date.parse(ready.lastTransitionTime ?? ''),
-  );
+  const problem = describeProblem(runbook, status, ready.message);
+  return blocked(`${objectName} is ${problem}`, isPlanned, Date.parse(ready.lastTransitionTime ?? ''));
 }
 
 type DependencyStatus = NonNullable<StoredResource['status']>;

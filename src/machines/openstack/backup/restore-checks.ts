@@ -6,7 +6,7 @@ import { formatBytes } from '../../../kube/quantity.ts';
 import { toKubernetesTime } from '../../../kube/time.ts';
 import { Label } from '../../engine/annotations.ts';
 import type { KindDefinition } from '../../engine/kind.ts';
-import { type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
+import type { ManagedResource } from '../../engine/managed-resource.ts';
 import { buildManagedObject, getControllerRef } from '../../engine/ownership.ts';
 import { managedResourceName } from '../../engine/render-context.ts';
 import type { StoredResource } from '../../engine/status/stored-status.ts';
@@ -322,7 +322,7 @@ function undoBackup(kind: KindDefinition): ManagedResource<Spec> {
   });
   return optionalResource(
     recordOnCompletion(resource, (scope) => RestoreEntry.undo.write(getBackup(scope, name(scope))?.status?.backupID)),
-    ({ cr }) => (cr.spec.backupCurrentState ? undefined : { ...unneeded, message: 'spec.backupCurrentState is false' }),
+    ({ cr }) => (cr.spec.backupCurrentState ? undefined : 'spec.backupCurrentState is false'),
   );
 }
 

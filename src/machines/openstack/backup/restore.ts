@@ -59,7 +59,6 @@ import {
 } from './service-pause.ts';
 import { missingKeysStatusField, releaseStatusField } from '../../openstack/backup/spec.ts';
 import { defineEntry } from '../../engine/checkpoint-entry.ts';
-import { unneeded } from '../../engine/managed-resource.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
 import { inheritOverrides } from '../config/cloud-overrides.ts';
 import { getLiveJob } from '../../resources/jobs/live-job.ts';
@@ -103,9 +102,7 @@ const importJob = jobWithTimeout<Spec>({
 
 /** The user imports an external database before the restore, so all Pods up to this step can cache the previous data. */
 const importStep = recordOnCompletion(
-  optionalResource(importJob, (scope) =>
-    isKeysOnly(scope) ? { ...unneeded, message: 'The backup contains only keys' } : undefined,
-  ),
+  optionalResource(importJob, (scope) => (isKeysOnly(scope) ? 'The backup contains only keys' : undefined)),
   (scope) => (isKeysOnly(scope) ? importTimeEntry.write(getImportTime(scope) || toKubernetesTime(scope.now)) : {}),
 );
 

@@ -1,7 +1,7 @@
 /** Passes `spec.httpProxy` to the containers of a service. */
 
 import type { KubeObject } from '../../../kube/object.ts';
-import { type FileTemplates, type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
+import type { FileTemplates, ManagedResource } from '../../engine/managed-resource.ts';
 import { managedResourceName, type PodDefaults, type RenderContext } from '../../engine/render-context.ts';
 import { secretDigest } from '../../resources/data/secret.ts';
 import { httpProxyCredentials, httpProxyEnv, httpProxyOf } from '../../resources/network/http-proxy.ts';
@@ -28,9 +28,7 @@ export const proxyCredentials = httpProxyCredentials<unknown>(({ cr }) => httpPr
 export const httpProxySecrets: readonly ManagedResource<unknown>[] = [
   ...proxyCredentials,
   optionalResource(configSecret({ id, files: proxyFiles }), ({ cr }) =>
-    httpProxyOf(cr)?.secretName === undefined
-      ? { ...unneeded, message: 'spec.httpProxy.secretName is not set' }
-      : undefined,
+    httpProxyOf(cr)?.secretName === undefined ? 'spec.httpProxy.secretName is not set' : undefined,
   ),
 ];
 

@@ -1,7 +1,7 @@
 /** Passes `spec.caBundleSecretName` to the containers of a service (ADR 17). */
 
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
-import { type FileTemplates, type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
+import type { FileTemplates, ManagedResource } from '../../engine/managed-resource.ts';
 import { managedResourceName, type CABundle, type RenderContext } from '../../engine/render-context.ts';
 import type { StoredResource } from '../../engine/status/stored-status.ts';
 import { copiedUserSecret } from '../../resources/data/copied-secret.ts';
@@ -76,9 +76,7 @@ const copy = withPrecondition(
 /** The user's Secret, and the Secret `-ca-bundle` with its last valid certificates. */
 export const caBundleSecrets: readonly ManagedResource<unknown>[] = [
   copiedUserSecret(caBundleSource, hasCopy),
-  optionalResource(copy, ({ cr }) =>
-    hasCABundle(cr) ? undefined : { ...unneeded, message: `spec.${field} is not set` },
-  ),
+  optionalResource(copy, ({ cr }) => (hasCABundle(cr) ? undefined : `spec.${field} is not set`)),
 ];
 
 /** Returns the bundle of `service` for the Job of another resource, or undefined if the service has none. */

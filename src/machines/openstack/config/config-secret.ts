@@ -2,7 +2,7 @@ import type { V1PodSpec } from '@kubernetes/client-node';
 import type { TlsSpec } from '../tls/tls-spec.ts';
 import { memoizeByIdentity } from '../../../kube/memoize.ts';
 import { Builtin, type Secret } from '../../../kube/object.ts';
-import type { ManagedResource, FileTemplates } from '../../engine/managed-resource.ts';
+import { completedAs, type ManagedResource, type FileTemplates } from '../../engine/managed-resource.ts';
 import { isSameInputValue } from '../../engine/checkpoint.ts';
 import { buildManagedObject } from '../../engine/ownership.ts';
 import {
@@ -73,7 +73,7 @@ export function configSecret<Spec>(options: {
         ? {}
         : { hiddenDrift: `the configuration files in Secret/${name} were edited outside the operator` };
       const repair = isLastApplied(scope.operator, live, { object }) && removeExtraKeys(scope, live, files);
-      return { health: 'ready', completed: true, reason: 'Rendered', message, ...drift, ...repair };
+      return { ...completedAs('Rendered', message), ...drift, ...repair };
     },
   });
   return {

@@ -6,7 +6,7 @@
 import { Builtin } from '../../../kube/object.ts';
 import { isSameInputValue } from '../../engine/checkpoint.ts';
 import { unkeyedHash } from '../../engine/digest.ts';
-import { type FileTemplates, type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
+import type { FileTemplates, ManagedResource } from '../../engine/managed-resource.ts';
 import { cachedPerContext, managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import type { SecretValueRef } from '../../engine/secret-template.ts';
 import { copiedUserSecret } from '../../resources/data/copied-secret.ts';
@@ -139,7 +139,6 @@ export const secretOptionResources: readonly ManagedResource<unknown>[] = [
   },
   optionalResource(
     configSecret({ id: copiesId, files: (scope) => renderValues(scope, getSecretOptionValue), omitsTrustedCAs: true }),
-    (scope) =>
-      listSecretOptions(scope).length > 0 ? undefined : { ...unneeded, message: 'extraConfig names no Secret' },
+    (scope) => (listSecretOptions(scope).length > 0 ? undefined : 'extraConfig names no Secret'),
   ),
 ];

@@ -44,13 +44,8 @@ export const keystoneCredential = ({
     if (hasKeystoneUser(scope, keystone))
       return { ...endpointInputs, login, data: keystoneDataEntry.read(scope.checkpoint) ?? '' };
     const involvedObject = { kind: 'Job', name: managedResourceName(scope, 'endpoint-create') };
-    return {
-      blocked: {
-        reason: 'Waiting',
-        message: `The ${noun} cannot be created until Job/${involvedObject.name} has completed`,
-        involvedObject,
-      },
-    };
+    const message = `The ${noun} cannot be created until Job/${involvedObject.name} has completed`;
+    return { blocked: { reason: 'Waiting', message, involvedObject } };
   },
   container: (scope, verb) => ({
     image: dependencyImage(scope, 'identity', 'keystone'),
@@ -65,12 +60,11 @@ export const keystoneCredential = ({
     },
     mounts: [
       ...configFileMounts(scope, {}),
-      {
-        path: '/etc/catalog/service-password',
-        secret: managedResourceName(scope, 'service-password'),
+      ...Object.entries({ 'service-password': 'service-password', secret: id }).map(([file, secretId]) => ({
+        path: `/etc/catalog/${file}`,
+        secret: managedResourceName(scope, secretId),
         file: 'password',
-      },
-      { path: '/etc/catalog/secret', secret: managedResourceName(scope, id), file: 'password' },
+      })),
     ],
   }),
 });

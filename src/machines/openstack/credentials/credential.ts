@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
+import type { ManagedResource } from '../../engine/managed-resource.ts';
 import type { JobInputs } from '../../engine/checkpoint.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { generatedSecret, passwordGenerator, secretDigest } from '../../resources/data/secret.ts';
@@ -83,9 +83,6 @@ export function credentialJob<Spec>(
   return optionalResource(baseJob, (scope) =>
     isEnabled(scope.cr.spec)
       ? undefined
-      : {
-          ...unneeded,
-          message: `The credential '${id}' is not needed, because the spec of ${scope.kind}/${scope.name} does not enable it`,
-        },
+      : `The credential '${id}' is not needed, because the spec of ${scope.kind}/${scope.name} does not enable it`,
   );
 }

@@ -10,13 +10,7 @@
 import * as z from 'zod';
 import { Builtin } from '../../../kube/object.ts';
 import type { ReconcileStep } from '../../engine/kind.ts';
-import {
-  unneeded,
-  type Action,
-  type ManagedResource,
-  type SecretGenerator,
-  type SecretGenerators,
-} from '../../engine/managed-resource.ts';
+import type { Action, ManagedResource, SecretGenerator, SecretGenerators } from '../../engine/managed-resource.ts';
 import { managedResourceName, type CachedSecret, type RenderContext } from '../../engine/render-context.ts';
 import {
   databaseJobMutex,
@@ -176,7 +170,7 @@ function withRotation<S extends Spec>(
     return { checkpointPatch: { entries: activeKeysEntry(options.id).write(active) } };
   });
   const optionalJob = optionalResource(job, (scope) =>
-    isRotating(scope, options) ? undefined : { ...unneeded, message: `The ${options.label} is not being rotated` },
+    isRotating(scope, options) ? undefined : `The ${options.label} is not being rotated`,
   );
   return {
     SecretsReady: {

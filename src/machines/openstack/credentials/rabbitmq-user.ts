@@ -1,4 +1,4 @@
-import { type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
+import type { ManagedResource } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
 import { jobResource } from '../../resources/jobs/job.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
@@ -55,7 +55,7 @@ export function rabbitmqUserRemovalJob(access: BrokerAccess): ManagedResource<Me
   return optionalResource(job, (scope) =>
     scope.hasDependency('messaging') && scope.checkpoint.jobs[grantJobId] !== undefined
       ? undefined
-      : { ...unneeded, message: 'This OpenStack service has no RabbitMQ users that need to be removed' },
+      : 'This OpenStack service has no RabbitMQ users that need to be removed',
   );
 }
 

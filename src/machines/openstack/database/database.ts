@@ -169,13 +169,8 @@ export function verifyDatabaseDataID<Spec>(scope: RenderContext<Spec>): string |
   if (restore !== undefined) return { blocked: describeRestore(scope, restore) };
   const currentID = getDatabaseDataID(scope);
   if (currentID === undefined) {
-    return {
-      blocked: {
-        reason: 'DependencyNotReady',
-        message: `Waiting for ${server.kind}/${server.name} to report the ID of its data volume in its status`,
-        involvedObject,
-      },
-    };
+    const message = `Waiting for ${server.kind}/${server.name} to report the ID of its data volume in its status`;
+    return { blocked: { reason: 'DependencyNotReady', message, involvedObject } };
   }
   const { dataID } = scope.checkpoint;
   if (dataID !== undefined && dataID !== currentID) {
@@ -251,7 +246,7 @@ const earlierAcceptanceEntry = defineEntry(
 );
 
 /**
- * Returns an update to the checkpoint (the persisted record of completed Jobs), or undefined if nothing changes. The
+ * Returns an update to the checkpoint, or undefined if nothing changes. The
  * update is due when a user confirms MariaDB's data with the `accept-data` annotation.
  *
  * A restored backup can be of any age, so the update invalidates all recorded runs and the idempotent Jobs run again.
@@ -544,7 +539,7 @@ function sqlJobContainer<Spec extends DatabaseSpec>(
 
 /**
  * Declares the Secrets for the database password: an optional user-provided Secret, and the generated `-db-password`
- * Secret. The generated Secret also stores the checkpoint, the operator's record of completed Jobs.
+ * Secret. The generated Secret also stores the checkpoint.
  */
 export function databasePasswordSecrets<Spec extends DatabaseSpec>(): ManagedResource<Spec>[] {
   return [

@@ -9,7 +9,7 @@ import {
   type CheckpointPatch,
   type JobInputs,
 } from '../../engine/checkpoint.ts';
-import { type ManagedResource, unneeded, type Wait, type Report } from '../../engine/managed-resource.ts';
+import type { ManagedResource, Wait, Report } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext, cachedPerContext } from '../../engine/render-context.ts';
 import { deleteJobForRerun } from '../../resources/jobs/job-failure.ts';
 import { jobResource } from '../../resources/jobs/job.ts';
@@ -181,13 +181,11 @@ export function dbContractJob<Spec extends ImageSpec & DatabaseSpec>(
       ? { writeAhead: { jobs: { [contractJobId]: invalidateJobRun(parseJobInputs(jobInputs) ?? {}) } } }
       : undefined,
   );
-  return optionalResource(job, (scope) => {
-    if (hasContractMigration(scope.kind, desiredRelease(scope))) return undefined;
-    return {
-      ...unneeded,
-      message: `The db-contract Job is not needed, because this ${scope.kind} release has no obsolete database tables or columns to drop`,
-    };
-  });
+  return optionalResource(job, (scope) =>
+    hasContractMigration(scope.kind, desiredRelease(scope))
+      ? undefined
+      : `The db-contract Job is not needed, because this ${scope.kind} release has no obsolete database tables or columns to drop`,
+  );
 }
 
 /**

@@ -3,7 +3,7 @@
 import { Builtin } from '../../../kube/object.ts';
 import { unkeyedHash } from '../../engine/digest.ts';
 import { defineKind, type Dependency } from '../../engine/kind.ts';
-import { unneeded, type ManagedResource, type SecretGenerators } from '../../engine/managed-resource.ts';
+import type { ManagedResource, SecretGenerators } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { isSettled } from '../../engine/status/dependencies.ts';
 import type { StoredResource } from '../../engine/status/stored-status.ts';
@@ -207,9 +207,7 @@ const imagesJob = inventoryJob({
 });
 
 const onlyIf = (isNeeded: (spec: Spec) => boolean, job: ManagedResource<Spec>) =>
-  optionalResource(job, ({ cr }) =>
-    isNeeded(cr.spec) ? undefined : { ...unneeded, message: 'The spec has no entries for this Job' },
-  );
+  optionalResource(job, ({ cr }) => (isNeeded(cr.spec) ? undefined : 'The spec has no entries for this Job'));
 
 const revokeJob = jobResource<Spec>({
   id: 'revoke',

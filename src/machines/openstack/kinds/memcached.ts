@@ -29,7 +29,7 @@ import { cacheServers, memcachedHosts, memcachedSuffix } from '../clients/cache.
 import { withCertificateReload } from '../tls/certificate-reload.ts';
 import { certificateWithDedicatedCA } from '../tls/internal-certificate.ts';
 import { optionalResource, optionalWorkload } from '../../resources/optional-resource.ts';
-import { type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
+import type { ManagedResource } from '../../engine/managed-resource.ts';
 import { defineKindWithOverrides } from '../../resources/pods/override-check.ts';
 import { usesIPv6, wildcardAddress } from '../../resources/network/ip-family.ts';
 
@@ -165,9 +165,7 @@ function additionalServer(index: number): ManagedResource<Spec>[] {
     },
   });
   return [
-    optionalResource(service, ({ cr }) =>
-      isEnabled(cr.spec) ? undefined : { ...unneeded, message: `spec.replicas is less than ${index + 1}` },
-    ),
+    optionalResource(service, ({ cr }) => (isEnabled(cr.spec) ? undefined : `spec.replicas is less than ${index + 1}`)),
     optionalWorkload(deployment, isEnabled),
   ];
 }

@@ -5,7 +5,7 @@ import * as z from 'zod';
 import { Builtin } from '../../../kube/object.ts';
 import { Label } from '../../engine/annotations.ts';
 import type { CelValidationRule } from '../../engine/kind.ts';
-import { type ManagedResource, unneeded, type Report } from '../../engine/managed-resource.ts';
+import type { ManagedResource, Report } from '../../engine/managed-resource.ts';
 import { selectorLabels } from '../../engine/ownership.ts';
 import { cachedPerContext, type CachedPod, type RenderContext } from '../../engine/render-context.ts';
 import { daemonSetResource, type DaemonSetOptions, type DaemonSpec } from '../../resources/workloads/daemon-set.ts';
@@ -128,7 +128,7 @@ export function nodeGroupDaemonSets<Spec extends NodeGroupsSpec<unknown> & Daemo
     };
     return optionalResource(options.wrap({ ...explained, watches }, group), (scope) =>
       options.isEnabled?.(scope.cr.spec, group) === false
-        ? { ...unneeded, message: `The node group '${group}' does not need DaemonSet/${resource.name(scope)}` }
+        ? `The node group '${group}' does not need DaemonSet/${resource.name(scope)}`
         : undefined,
     );
   };

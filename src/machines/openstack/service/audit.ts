@@ -4,7 +4,7 @@ import * as z from 'zod';
 import { parseDataAcceptance } from '../../engine/annotations.ts';
 import type { Checkpoint } from '../../engine/checkpoint.ts';
 import type { ConditionInput } from '../../engine/kind.ts';
-import { type ManagedResource, type ResourceObservation, unneeded } from '../../engine/managed-resource.ts';
+import type { ManagedResource, ResourceObservation } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { hasJobFailed } from '../../engine/status/faults.ts';
 import { readStatusCheckpoint, type StoredResource } from '../../engine/status/stored-status.ts';
@@ -129,9 +129,7 @@ export function auditJob<Spec>(
     return { condition, checkpointPatch: { entries: repetitionEntry.write(scope.now) }, requeueAt: scope.now };
   });
   return optionalResource(reported, ({ cr, checkpoint }) =>
-    options.isEnabled?.(cr.spec) !== false && isAuditRequested(cr, checkpoint)
-      ? undefined
-      : { ...unneeded, message: 'No audit is requested' },
+    options.isEnabled?.(cr.spec) !== false && isAuditRequested(cr, checkpoint) ? undefined : 'No audit is requested',
   );
 }
 

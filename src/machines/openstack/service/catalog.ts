@@ -1,4 +1,3 @@
-import { Builtin } from '../../../kube/object.ts';
 import type { ManagedResource, FileTemplates } from '../../engine/managed-resource.ts';
 import { invalidateForNewData, type CheckpointPatch, type JobInputs } from '../../engine/checkpoint.ts';
 import { cachedPerContext, managedResourceName, type RenderContext } from '../../engine/render-context.ts';
@@ -121,7 +120,7 @@ function getKeystoneDataID<Spec>(scope: RenderContext<Spec>): string | undefined
 
 /**
  * Reruns the catalog registration Job if Keystone's database was replaced after the last run. Returns the necessary
- * update to the checkpoint (the record of completed Jobs).
+ * update to the checkpoint.
  */
 export function onKeystoneDataReplaced<Spec>(scope: RenderContext<Spec>): CheckpointPatch | undefined {
   const currentDataID = getKeystoneDataID(scope);
@@ -139,14 +138,9 @@ export function onKeystoneDataReplaced<Spec>(scope: RenderContext<Spec>): Checkp
 }
 
 function blockedOnSecret<Spec>(scope: RenderContext<Spec>, id: string): BlockedResult {
-  const secretRef = { kind: Builtin.Secret.kind, name: managedResourceName(scope, id) };
-  return {
-    blocked: {
-      reason: 'Waiting',
-      message: `${secretRef.kind}/${secretRef.name} does not exist yet`,
-      involvedObject: secretRef,
-    },
-  };
+  const name = managedResourceName(scope, id);
+  const message = `Secret/${name} does not exist yet`;
+  return { blocked: { reason: 'Waiting', message, involvedObject: { kind: 'Secret', name } } };
 }
 
 /**

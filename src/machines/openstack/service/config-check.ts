@@ -6,12 +6,7 @@
 import * as z from 'zod';
 import { omitUndefined } from '../../../kube/object.ts';
 import { isSameInputValue } from '../../engine/checkpoint.ts';
-import {
-  type ManagedResource,
-  type ResourceObservation,
-  unneeded,
-  type Report,
-} from '../../engine/managed-resource.ts';
+import type { ManagedResource, ResourceObservation, Report } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { jobResource } from '../../resources/jobs/job.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
@@ -157,9 +152,7 @@ export function checkedConfigResources<Spec extends ExtraConfigSpec>(
   });
   const whileConfigured = (resource: ManagedResource<Spec>) =>
     optionalResource(resource, (scope) =>
-      listEntries(scope).length > 0 && !isCheckSkipped(scope, 'config')
-        ? undefined
-        : { ...unneeded, message: 'extraConfig needs no check' },
+      listEntries(scope).length > 0 && !isCheckSkipped(scope, 'config') ? undefined : 'extraConfig needs no check',
     );
   const check = whileConfigured(
     withReport(

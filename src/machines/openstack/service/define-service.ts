@@ -31,6 +31,7 @@ import { buildStandardSteps, withHoldsAndUpgrade } from './service-steps.ts';
 import { serviceContainer, serviceWorkloads } from './service-workloads.ts';
 import { getCABundle } from '../clients/site-cas.ts';
 import { disabledPatchesEnv, listPatches } from '../patches/load.ts';
+import { definitionError } from '../../engine/definition-error.ts';
 
 /** The schemas of a service's own spec and status fields. */
 interface ServiceSchemas<Fields, Status> {
@@ -206,11 +207,7 @@ function capabilityHooks({ kind, storage, capabilities, predictCapabilities }: A
 function assertConsistent(options: AnyServiceOptions): void {
   const { kind } = options;
   if (kind.length > MAX_SERVICE_NAME_LENGTH)
-    throw new Error(
-      `Invalid kind definition in the operator's source code: the kind name '${kind}' must have at most ${MAX_SERVICE_NAME_LENGTH} characters`,
-    );
+    throw definitionError(`the kind name '${kind}' must have at most ${MAX_SERVICE_NAME_LENGTH} characters`);
   if (mainConfigPath(options) === '')
-    throw new Error(
-      `Invalid kind definition in the operator's source code: the 'config' option of ${kind} must list at least one configuration file`,
-    );
+    throw definitionError(`the 'config' option of ${kind} must list at least one configuration file`);
 }

@@ -8,7 +8,6 @@ import {
   expandInstances,
   type FileTemplates,
   type ManagedResource,
-  unneeded,
   type ActionGate,
 } from '../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
@@ -151,13 +150,9 @@ export function policyResources<Spec extends PolicySpec>(options: {
     ),
   );
   const whileOverridden = (resource: ManagedResource<Spec>) =>
-    optionalResource(resource, (scope) =>
-      hasOverrides(scope) ? undefined : { ...unneeded, message: 'spec.policyOverrides has no rules' },
-    );
+    optionalResource(resource, (scope) => (hasOverrides(scope) ? undefined : 'spec.policyOverrides has no rules'));
   const skippable = optionalResource(job, (scope) =>
-    isCheckSkipped(scope, 'config')
-      ? { ...unneeded, message: 'The check of spec.policyOverrides is skipped' }
-      : undefined,
+    isCheckSkipped(scope, 'config') ? 'The check of spec.policyOverrides is skipped' : undefined,
   );
   return [whileOverridden(skippable), keepWhileMounted(whileOverridden(secret), options.workloads)];
 }

@@ -1,7 +1,7 @@
 /** The reconcile steps of a service. */
 
 import type { ReconcilePlan, ReconcileStep } from '../../engine/kind.ts';
-import { type FileTemplates, type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
+import type { FileTemplates, ManagedResource } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import type { UndeterminedState } from '../../resources/applied-resource.ts';
 import { withPreviousPasswordRemoval } from '../../resources/data/secret-transitions.ts';
@@ -189,7 +189,7 @@ function nodeConfigSecrets(
     optionalResource(secret, (scope) =>
       scope.settings.allowPrivileged || listAgentsWithNodes(scope).length > 0
         ? undefined
-        : { ...unneeded, message: 'The node agents are disabled' },
+        : 'The node agents are disabled',
     ),
   ];
 }

@@ -1,7 +1,7 @@
 /** The Deployments of a service's APIs and workers. */
 
 import type { V1PodSpec } from '@kubernetes/client-node';
-import { type FileTemplates, type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
+import type { FileTemplates, ManagedResource } from '../../engine/managed-resource.ts';
 import { managedResourceName } from '../../engine/render-context.ts';
 import { deploymentVolume } from '../../resources/data/volume.ts';
 import { optionalResource, optionalWorkload } from '../../resources/optional-resource.ts';
@@ -151,7 +151,7 @@ function apiResources(
   const claim =
     volume &&
     optionalResource(deploymentVolume({ ...volume, component: id }), ({ cr }) =>
-      hasVolume(cr.spec) ? undefined : { ...unneeded, message: 'The API does not store data on a volume' },
+      hasVolume(cr.spec) ? undefined : 'The API does not store data on a volume',
     );
   return [
     ...(claim ? [claim] : []),

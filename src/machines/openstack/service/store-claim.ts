@@ -1,12 +1,6 @@
 /** A Job claims an external store before the configuration of the service names it (ADR 14). */
 
-import {
-  type FileTemplates,
-  type ManagedResource,
-  type ResourceObservation,
-  unneeded,
-  type Report,
-} from '../../engine/managed-resource.ts';
+import type { FileTemplates, ManagedResource, ResourceObservation, Report } from '../../engine/managed-resource.ts';
 import type { JobInputs } from '../../engine/checkpoint.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import type { UndeterminedState } from '../../resources/applied-resource.ts';
@@ -77,7 +71,7 @@ export function defineStoreClaim<Spec>(options: StoreClaimOptions<Spec>) {
   );
   const whileNeeded = (resource: ManagedResource<Spec>): ManagedResource<Spec> =>
     optionalResource(resource, (scope) =>
-      options.isNeeded(scope) ? undefined : { ...unneeded, message: 'No external store needs to be claimed' },
+      options.isNeeded(scope) ? undefined : 'No external store needs to be claimed',
     );
   const owned = withStoreOwner(withReport(run, assess));
   // Another installation can take the store over before the spec names it again.

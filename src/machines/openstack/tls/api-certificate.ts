@@ -1,7 +1,12 @@
 import * as z from 'zod';
 import { type ManagedResource, type Report } from '../../engine/managed-resource.ts';
 import type { ConditionInput } from '../../engine/kind.ts';
-import { managedResourceName, type RenderContext, cachedPerContext } from '../../engine/render-context.ts';
+import {
+  getLiveObject,
+  managedResourceName,
+  type RenderContext,
+  cachedPerContext,
+} from '../../engine/render-context.ts';
 import { generatedSecret, watchedSecret, type SecretRenewal } from '../../resources/data/secret.ts';
 import { subtractPemBundle } from './ca-bundle.ts';
 import { certManagerCertificate } from './cert-manager.ts';
@@ -57,7 +62,7 @@ export function apiCertificateResources(...serviceSuffixes: readonly string[]): 
     return { message, involvedObject: problem.involvedObject };
   });
   const findBlocker = (scope: RenderContext<TlsSpec>) => {
-    const live = scope.lookup.get(secret.type, { namespace: scope.namespace, name: secret.name(scope) });
+    const live = getLiveObject(scope, secret);
     return scope.cr.spec.tls === undefined || live !== undefined ? undefined : getCandidate(scope).problem;
   };
   return [

@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { Certificate } from '../../../kube/object.ts';
-import { type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
+import { completedAs, type ManagedResource } from '../../engine/managed-resource.ts';
 import { buildManagedObject } from '../../engine/ownership.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { serverSideAppliedResource, type HealthResult } from '../../resources/applied-resource.ts';
@@ -40,7 +40,7 @@ export function certManagerCertificate(
     assessHealth: assessCertificateHealth,
   });
   return optionalResource(resource, ({ cr }) =>
-    cr.spec.tls?.issuerRef === undefined ? { ...unneeded, message: 'spec.tls.issuerRef is not set' } : undefined,
+    cr.spec.tls?.issuerRef === undefined ? 'spec.tls.issuerRef is not set' : undefined,
   );
 }
 
@@ -85,7 +85,7 @@ function assessCertificateHealth({ cr, now, checkpoint }: RenderContext<TlsSpec>
   const checkpointPatch = { entries: unreportedSinceEntry.write(unreportedSince) };
   if (ready?.status === 'True') {
     const message = `${certificateLabel} is signed by ${issuer}`;
-    return { health: 'ready', completed: true, reason: 'Ready', message, checkpointPatch };
+    return { ...completedAs('Ready', message), checkpointPatch };
   }
   const detail =
     (issuing ?? ready)?.message?.slice(0, 300) ?? 'cert-manager has not reported the status of the Certificate yet';

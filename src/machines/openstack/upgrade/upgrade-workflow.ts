@@ -20,6 +20,7 @@ import { versionInImageTag } from './releases.ts';
 import { getLiveWorkload, isRolledOut, runsNewerImage, runsOtherImage } from './workload-images.ts';
 import { withRunOrder } from '../../engine/workflow-gates.ts';
 import { observeResource } from '../../engine/gate.ts';
+import { definitionError } from '../../engine/definition-error.ts';
 
 type Predicate<Spec> = (scope: RenderContext<Spec>) => boolean;
 
@@ -113,9 +114,7 @@ export function defineUpgradeWorkflow<Spec, DependencyName extends string>(
   const findWorkload = (id: string): ManagedResource<Spec> => {
     const workload = resources.find((resource) => resource.id === id);
     if (workload !== undefined && (workload.desiredImage ?? workload.instances) !== undefined) return workload;
-    throw new Error(
-      `Invalid kind definition in the operator's source code: an upgrade stage lists '${id}', which is not the ID of a workload`,
-    );
+    throw definitionError(`an upgrade stage lists '${id}', which is not the ID of a workload`);
   };
   const resolve = (stages: readonly UpgradeStage<Spec>[], isDone: ResolvedStage<Spec>['isDone']) =>
     stages.map((stage) => ({ ...stage, isDone, resources: (stage.workloads ?? []).map(findWorkload) }));

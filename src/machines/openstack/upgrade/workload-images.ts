@@ -6,7 +6,7 @@
 import { isSameImage } from '../../../kube/difference.ts';
 import { Builtin, type WithPodTemplate } from '../../../kube/object.ts';
 import type { ManagedResource } from '../../engine/managed-resource.ts';
-import type { RenderContext } from '../../engine/render-context.ts';
+import { getLiveObject, type RenderContext } from '../../engine/render-context.ts';
 import { listWorkloadPods } from '../../resources/pods/pods.ts';
 import { workloadImage } from '../../resources/workloads/rollout.ts';
 import { isOlderVersion } from './downgrade-guard.ts';
@@ -18,7 +18,7 @@ export function getLiveWorkload<Spec>(
   scope: RenderContext<Spec>,
   workload: ManagedResource<Spec>,
 ): WithPodTemplate | undefined {
-  return scope.lookup.get(workload.type, { namespace: scope.namespace, name: workload.name(scope) });
+  return getLiveObject(scope, workload);
 }
 
 /**

@@ -7,7 +7,6 @@ import {
   type ManagedResource,
   type Action,
   type ResourceObservation,
-  unneeded,
   type Report,
 } from '../../engine/managed-resource.ts';
 import {
@@ -181,7 +180,7 @@ export function perReplicaVolumes<Spec>(
   const message = 'This PVC is not needed, because it belongs to a replica beyond the current size of the StatefulSet';
   const volumes = Array.from({ length: maxReplicas }, (_, ordinal) =>
     optionalResource(replicaClaim({ ...options, id: `${options.id}-${ordinal}` }, ordinal), (scope) =>
-      ordinal < count(scope) ? undefined : { ...unneeded, message },
+      ordinal < count(scope) ? undefined : message,
     ),
   );
   return {

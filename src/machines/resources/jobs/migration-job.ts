@@ -1,6 +1,6 @@
 import type { CachedPod } from '../../engine/render-context.ts';
 import { Builtin } from '../../../kube/object.ts';
-import { type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
+import type { ManagedResource } from '../../engine/managed-resource.ts';
 import { buildManagedObject, selectorLabels } from '../../engine/ownership.ts';
 import { serverSideAppliedResource } from '../applied-resource.ts';
 import { optionalResource } from '../optional-resource.ts';
@@ -42,10 +42,7 @@ export function withMigrationBudget<Spec>(job: ManagedResource<Spec>): readonly 
         },
       }),
     }),
-    (scope) =>
-      job.lock?.holderState(scope) === undefined
-        ? { ...unneeded, message: 'No database migration is running' }
-        : undefined,
+    (scope) => (job.lock?.holderState(scope) === undefined ? 'No database migration is running' : undefined),
   );
   return [
     { ...job, runningMigration: (scope) => listComponentPods(scope, job.id).find(isMigrating) },

@@ -2,12 +2,7 @@
 
 import { asWorkload, Builtin, type KubeObject, type Secret, type Workload } from '../../../kube/object.ts';
 import { Label } from '../../engine/annotations.ts';
-import {
-  completedAs,
-  unneeded,
-  type ManagedResource,
-  type ResourceObservation,
-} from '../../engine/managed-resource.ts';
+import { completedAs, type ManagedResource, type ResourceObservation } from '../../engine/managed-resource.ts';
 import { buildManagedObject } from '../../engine/ownership.ts';
 import { fileCopyComponent, type FileSource, type PodOverride } from '../../engine/pod-override.ts';
 import type { CachedSecret, RenderContext } from '../../engine/render-context.ts';
@@ -81,7 +76,7 @@ function mayMount({ metadata, spec, status }: Workload, name: string): boolean {
 }
 
 function observeUnusedCopy(scope: Scope, id: string): ResourceObservation {
-  const copy = optionalResource(appliedCopy(id), () => ({ ...unneeded, message: 'no override has these files' }));
+  const copy = optionalResource(appliedCopy(id), () => 'no override has these files');
   const { action, ...observation } = copy.observe(scope);
   const isInUse = [Builtin.Deployment, Builtin.StatefulSet, Builtin.DaemonSet]
     .flatMap((type) => scope.lookup.listLabeled<KubeObject>(type).flatMap((live) => asWorkload(live) ?? []))

@@ -9,19 +9,14 @@ import type {
 } from '@kubernetes/client-node';
 import { selectorLabels } from '../../engine/ownership.ts';
 import type { CABundle, RenderContext } from '../../engine/render-context.ts';
-import type { Resources } from '../../engine/pod-override.ts';
+import type { Resources, PodOverride } from '../../engine/pod-override.ts';
 import { launchCommand, readinessPort, withProcessTimeout } from './launch.ts';
 import { scratchVolumeSource } from './scratch-volumes.ts';
 import { trustCABundle } from './ca-bundle.ts';
 import { omitUndefined } from '../../../kube/object.ts';
 
 /** The Pod settings for a whole custom resource. `PodOverride` has those for single Pods. */
-export interface PodScheduling {
-  readonly resources?: Resources | undefined;
-  readonly nodeSelector?: Record<string, string> | undefined;
-  readonly tolerations?: readonly object[] | undefined;
-  readonly priorityClassName?: string | undefined;
-  readonly topologyKey?: string | undefined;
+export interface PodScheduling extends Omit<PodOverride, 'targets' | 'env' | 'files'> {
   readonly podLabels?: Readonly<Record<string, string>> | undefined;
   readonly podAnnotations?: Readonly<Record<string, string>> | undefined;
 }

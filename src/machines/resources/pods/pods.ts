@@ -215,12 +215,8 @@ function diagnosePod(pod: CachedPod): PodFailure | undefined {
   }
   if (status.phase === 'Failed') {
     const reason = status.reason ?? 'Failed';
-    return {
-      reason,
-      message: `${podRef}: ${reason}${status.message === undefined ? '' : `, ${status.message}`}`,
-      involvedObject,
-      since,
-    };
+    const message = `${podRef}: ${reason}${status.message === undefined ? '' : `, ${status.message}`}`;
+    return { reason, message, involvedObject, since };
   }
   const scheduled = status.conditions?.find((condition) => condition.type === 'PodScheduled');
   if (scheduled?.status === 'False') {

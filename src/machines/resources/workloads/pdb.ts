@@ -1,5 +1,5 @@
 import { Builtin } from '../../../kube/object.ts';
-import { type ManagedResource, unneeded } from '../../engine/managed-resource.ts';
+import type { ManagedResource } from '../../engine/managed-resource.ts';
 import { buildManagedObject, selectorLabels } from '../../engine/ownership.ts';
 import { serverSideAppliedResource } from '../applied-resource.ts';
 import { nonBlockingResource, optionalResource } from '../optional-resource.ts';
@@ -34,6 +34,6 @@ export function podDisruptionBudget<Spec>(options: {
   });
   const message = 'The operator creates no PodDisruptionBudget for a workload with fewer than two replicas';
   return optionalResource(nonBlockingResource(resource), (scope) =>
-    options.replicas(scope.cr.spec) > 1 ? undefined : { ...unneeded, message },
+    options.replicas(scope.cr.spec) > 1 ? undefined : message,
   );
 }

@@ -8,7 +8,7 @@ import {
 } from '../../../../kube/object.ts';
 import { isSettled } from '../../../engine/status/dependencies.ts';
 import { tlsPort } from '../../../engine/ingress-rules.ts';
-import { type ManagedResource, unneeded } from '../../../engine/managed-resource.ts';
+import { completedAs, type ManagedResource, unneeded } from '../../../engine/managed-resource.ts';
 import { buildManagedObject, ownedObjectExists } from '../../../engine/ownership.ts';
 import { managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
 import { serverSideAppliedResource, type HealthResult } from '../../../resources/applied-resource.ts';
@@ -107,7 +107,7 @@ export function backendTlsResources(apis: readonly PublicApi[]): readonly Manage
       (isBackendTlsEnabled(scope, ingressExposureMethod) && mergeCABundles(scope, apis) !== '') ||
       scope.lookup.listLabeled(Builtin.Ingress).some(isOnTlsPort)
         ? undefined
-        : { ...unneeded, message: 'No Ingress connects to the APIs over TLS' },
+        : 'No Ingress connects to the APIs over TLS',
     ),
     optionalResource(caConfigMap, (scope) => notNeededUnlessUsed(scope, apis)),
     resourcePerName<ControlPlaneTlsSpec>({
@@ -177,8 +177,7 @@ function assessPolicyHealth(policy: KubeObject): HealthResult {
   const policyLabel = `BackendTLSPolicy/${policy.metadata.name}`;
   const conditions = acceptedConditions(policy);
   const rejection = conditions.find(({ status }) => status !== 'True');
-  if (conditions.length > 0 && rejection === undefined)
-    return { health: 'ready', completed: true, reason: 'Ready', message: `${policyLabel} is accepted` };
+  if (conditions.length > 0 && rejection === undefined) return completedAs('Ready', `${policyLabel} is accepted`);
   const detail =
     rejection === undefined
       ? 'no Gateway has accepted the BackendTLSPolicy yet'

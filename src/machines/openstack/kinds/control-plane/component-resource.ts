@@ -2,7 +2,7 @@ import * as z from 'zod';
 import type { KubeObject } from '../../../../kube/object.ts';
 import { isProvisioned } from '../../../engine/checkpoint.ts';
 import { parseSpec, type KindDefinition } from '../../../engine/kind.ts';
-import { type ManagedResource, unneeded, type Report } from '../../../engine/managed-resource.ts';
+import { completedAs, type ManagedResource, unneeded, type Report } from '../../../engine/managed-resource.ts';
 import { buildManagedObject } from '../../../engine/ownership.ts';
 import { managedResourceName, type RenderContext, cachedPerContext } from '../../../engine/render-context.ts';
 import { dependencyNotReady, dependencyUnavailable, isSettled } from '../../../engine/status/dependencies.ts';
@@ -136,8 +136,8 @@ function withSpecDefaults(
 }
 
 /**
- * Returns true if the component has finished its first deployment. It reads the checkpoint (the record of completed
- * work) instead of `status.state`, because a component can be `Upgrading` before its first deployment has finished.
+ * Returns true if the component has finished its first deployment. It reads the checkpoint instead of `status.state`,
+ * because a component can be `Upgrading` before its first deployment has finished.
  */
 export function hasBeenDeployed(component: KubeObject): boolean {
   const checkpoint = readStatusCheckpoint(component);
@@ -165,14 +165,7 @@ function assessComponentHealth<Spec>(
   const serving = isAuxiliary !== true && dependencyUnavailable(dependency) === undefined && { available: true };
   if (notReady === undefined) {
     const message = `${kind}/${metadata.name} is Ready`;
-    return {
-      health: 'ready',
-      completed: true,
-      reason: 'Ready',
-      message,
-      ...serving,
-      checkpointPatch: { completed: { [id]: 'Ready' } },
-    };
+    return { ...completedAs('Ready', message), ...serving, checkpointPatch: { completed: { [id]: 'Ready' } } };
   }
   const isStalled = conditions.some(({ type, status }) => type === 'Stalled' && status === 'True');
   const needsAttention = cause?.needs === 'Retry' || cause?.needs === 'UserAction';

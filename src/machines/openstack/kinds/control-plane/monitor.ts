@@ -3,7 +3,7 @@
 import { Builtin, type ResourceType } from '../../../../kube/object.ts';
 import { durationToSeconds } from '../../../../kube/time.ts';
 import { isImageAllowed } from '../../../engine/images.ts';
-import { unneeded, type ManagedResource } from '../../../engine/managed-resource.ts';
+import type { ManagedResource } from '../../../engine/managed-resource.ts';
 import { buildManagedObject } from '../../../engine/ownership.ts';
 import { cachedPerContext, managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
 import { dependencyUnavailable } from '../../../engine/status/dependencies.ts';
@@ -115,14 +115,14 @@ export function monitorResources(kinds: readonly OpenStackServiceKind[]): Manage
   });
   const workload = optionalResource(withGates(unrecordedResource(deployment), gate), (scope) => {
     const live = getComponent(scope, keystone, 'keystone');
-    return live && findPausingRestore(scope, live) ? { ...unneeded, message: 'A restore is in progress' } : undefined;
+    return live && findPausingRestore(scope, live) ? 'A restore is in progress' : undefined;
   });
   return [...prerequisites, workload].map(withoutEffectOnControlPlane);
 }
 
 function withoutEffectOnControlPlane(resource: ManagedResource<Spec>): ManagedResource<Spec> {
   const optional = optionalResource(resource, ({ cr }) =>
-    isMonitorEnabled(cr.spec) ? undefined : { ...unneeded, message: 'spec.monitor.enabled is false' },
+    isMonitorEnabled(cr.spec) ? undefined : 'spec.monitor.enabled is false',
   );
   const impact = { nonBlocking: true, isUnneeded: true, refusesSpec: false };
   return withReport(optional, () => ({ stalled: false, impact }));

@@ -1,5 +1,6 @@
 import { identityCatalogType } from '../../clients/identity.ts';
 import type { OpenStackServiceKind } from '../../service/service-descriptor.ts';
+import { definitionError } from '../../../engine/definition-error.ts';
 
 /**
  * Returns the services in upgrade order. Each service follows its dependencies and its `upgradeAfter` kinds. Services
@@ -42,9 +43,7 @@ function sortTopologically(
   const next = services.find((service) => !services.some((other) => other !== service && mustPrecede(other, service)));
   if (next === undefined) {
     const kinds = services.map(({ type }) => type.kind).join(', ');
-    throw new Error(
-      `Invalid kind definition in the operator's source code: the dependencies among the services ${kinds} form a cycle`,
-    );
+    throw definitionError(`the dependencies among the services ${kinds} form a cycle`);
   }
   return [next, ...sortTopologically(services.toSpliced(services.indexOf(next), 1), mustPrecede)];
 }

@@ -4,7 +4,7 @@
  */
 
 import { Builtin } from '../../../../kube/object.ts';
-import { type FileTemplates, type ManagedResource, unneeded } from '../../../engine/managed-resource.ts';
+import type { FileTemplates, ManagedResource } from '../../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
 import { relatedServiceImage } from '../../pods/images.ts';
 import { kollaVenvBinary } from '../../pods/service-container.ts';
@@ -177,9 +177,7 @@ export const dnsServices: readonly ManagedResource<DesignateSpec>[] = [
   allServersService,
   readyServersService,
   internalService,
-  optionalResource(externalService, ({ cr }) =>
-    cr.spec.loadBalancer ? undefined : { ...unneeded, message: 'spec.loadBalancer is not set' },
-  ),
+  optionalResource(externalService, ({ cr }) => (cr.spec.loadBalancer ? undefined : 'spec.loadBalancer is not set')),
 ];
 
 /** Returns the address that clients query, or undefined if its Service has none yet. */

@@ -1,7 +1,7 @@
 /** Registers an existing Ceph RGW in the catalog, and checks that it accepts Keystone tokens (ADR 23). */
 
 import * as z from 'zod';
-import { type FileTemplates, unneeded } from '../../../engine/managed-resource.ts';
+import type { FileTemplates } from '../../../engine/managed-resource.ts';
 import type { RenderContext } from '../../../engine/render-context.ts';
 import { hasJobFailed } from '../../../engine/status/faults.ts';
 import { verifyDatabaseDataID } from '../../database/database.ts';
@@ -122,7 +122,7 @@ const registration = optionalResource(
     // Record the registration before the Job exists, so that even an interrupted run is followed by a removal.
     return cr.spec.objectStore && { writeAhead: { entries } };
   }),
-  (scope) => (isJobNeeded(scope) ? undefined : { ...unneeded, message: 'spec.objectStore is not set' }),
+  (scope) => (isJobNeeded(scope) ? undefined : 'spec.objectStore is not set'),
 );
 
 /** The check behind the `ObjectStoreAvailable` condition. */

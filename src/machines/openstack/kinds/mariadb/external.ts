@@ -2,7 +2,7 @@
 
 import { Builtin } from '../../../../kube/object.ts';
 import type { CelValidationRule } from '../../../engine/kind.ts';
-import { type FileTemplates, type ManagedResource, unneeded, type Report } from '../../../engine/managed-resource.ts';
+import type { FileTemplates, ManagedResource, Report } from '../../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext, cachedPerContext } from '../../../engine/render-context.ts';
 import { configSourceDigest } from '../../config/config-secret.ts';
 import { mysqlUid, qualifiedDatabaseName } from '../../database/database.ts';
@@ -66,9 +66,7 @@ export const externalServerRules: readonly CelValidationRule[] = [
 /** Omits a resource of the database server if the server is external. */
 export function unlessExternal<Spec extends ExternalSpec>(resource: ManagedResource<Spec>): ManagedResource<Spec> {
   return wrapWithInstances(resource, (each) =>
-    optionalResource(each, ({ cr }) =>
-      isExternal(cr.spec) ? { ...unneeded, message: 'The database server is external' } : undefined,
-    ),
+    optionalResource(each, ({ cr }) => (isExternal(cr.spec) ? 'The database server is external' : undefined)),
   );
 }
 

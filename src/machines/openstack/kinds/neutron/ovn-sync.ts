@@ -114,9 +114,9 @@ export function ovnSyncConditions<Spec>(scope: RenderContext<Spec>): ConditionIn
 }
 
 /**
- * Handles an administrator's acceptance of replaced MariaDB data. Returns an update to the checkpoint (the record of
- * completed Jobs). The update also rebuilds the northbound database, which still holds the previous networks.
- * Data that has only moved needs no rebuild, which would interrupt the traffic of instances.
+ * Handles an administrator's acceptance of replaced MariaDB data. Returns an update to the checkpoint. The update also
+ * rebuilds the northbound database, which still holds the previous networks. Data that has only moved needs no rebuild,
+ * which would interrupt the traffic of instances.
  */
 export function resyncOvnOnDataAccepted<Spec>(scope: RenderContext<Spec>): CheckpointPatch | undefined {
   const patch = checkpointPatchForAcceptedData(scope);

@@ -157,7 +157,7 @@ describe('libvirt compute node', () => {
 describe('host discovery Job', () => {
   const cell = '0c9d4f0e-6f0f-4a55-9d3c-5b2f3f6f1a77';
   const cellCheckpoint = { jobOutputs: { 'cell-setup': JSON.stringify({ uuid: cell }) } };
-  /** The checkpoint (the record of completed work) of a Nova whose compute DaemonSet has fully rolled out. */
+  /** The checkpoint of a Nova whose compute DaemonSet has fully rolled out. */
   const rolledOutCheckpoint = {
     ...cellCheckpoint,
     completed: { 'compute-node': renderPodSpec({}).containers[0]?.image },

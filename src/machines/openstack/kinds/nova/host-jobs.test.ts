@@ -29,8 +29,8 @@ interface ComputeNodes {
 }
 
 /**
- * Simulates one Nova resource across reconciles. It carries over the checkpoint (the record of completed Jobs) and lets
- * the test decide how each Job completes.
+ * Simulates one Nova resource across reconciles. It carries over the checkpoint and lets the test decide how each Job
+ * completes.
  */
 class NovaHarness {
   checkpoint: Checkpoint = {

@@ -77,7 +77,7 @@ export function computeHostJobs<Spec>(
     }),
     (scope) =>
       discoveryJobInputs(scope, options.desiredHosts(scope))['hosts'] === ''
-        ? { ...unneeded, message: 'There are no compute hosts to map to the Nova cell' }
+        ? 'There are no compute hosts to map to the Nova cell'
         : undefined,
   );
   return [discoveryJob, deregistrationJob(options, discoveryJob)];
@@ -95,10 +95,7 @@ export const retainedHostsResult = defineResult({
   hosts: z.record(hostNameField, z.enum(['servers', 'up', 'aggregates'])),
 });
 
-/**
- * Lists which compute hosts are mapped to the Nova cell and which are deregistered. The source is the checkpoint (the
- * record of completed Jobs).
- */
+/** Lists which compute hosts are mapped to the Nova cell and which are deregistered. The source is the checkpoint. */
 interface HostMappingState {
   /** The hosts that the last `-discover-hosts` Job mapped to the Nova cell. */
   readonly mapped: readonly string[];

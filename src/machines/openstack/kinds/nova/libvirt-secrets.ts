@@ -2,7 +2,7 @@
 
 import { Builtin } from '../../../../kube/object.ts';
 import { isSameInputValue } from '../../../engine/checkpoint.ts';
-import { type FileTemplates, type ManagedResource, unneeded } from '../../../engine/managed-resource.ts';
+import type { FileTemplates, ManagedResource } from '../../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
 import { readStatusCheckpoint } from '../../../engine/status/stored-status.ts';
 import type { UndeterminedState } from '../../../resources/applied-resource.ts';
@@ -83,6 +83,6 @@ export const libvirtSecrets: ManagedResource<StorageSpec> = optionalResource(
   (scope) => {
     const { virtType, rbd, cinderRef } = scope.cr.spec;
     const isUsed = virtType !== 'fake' && ((rbd ?? cinderRef) !== undefined || listLiveFiles(scope).length > 0);
-    return isUsed ? undefined : { ...unneeded, message: 'libvirt needs no Ceph keys' };
+    return isUsed ? undefined : 'libvirt needs no Ceph keys';
   },
 );

@@ -103,7 +103,7 @@ export function novaUpgradeOrder<Spec extends ImageSpec>(
 
 /**
  * Wraps `workload` so that the operator records each new release before it updates the workload. The release is stored
- * in the checkpoint (the persisted record of progress).
+ * in the checkpoint.
  */
 export function withReleaseRecorded<Spec extends ImageSpec>(workload: ManagedResource<Spec>): ManagedResource<Spec> {
   return withReport(workload, (scope) =>

@@ -1,6 +1,6 @@
 /** The `Upgrade` workflow of RabbitMQ. It runs once for each version on the path (ADR 11). */
 
-import { unneeded, type ManagedResource, type ActionGate } from '../../../engine/managed-resource.ts';
+import type { ManagedResource, ActionGate } from '../../../engine/managed-resource.ts';
 import type { RenderContext } from '../../../engine/render-context.ts';
 import { defineWorkflow, type Workflow } from '../../../engine/workflow.ts';
 import { rabbitmqAdminContainer } from '../../credentials/rabbitmq-user.ts';
@@ -45,10 +45,7 @@ export const featureFlagsJob = optionalResource(
       return { ...container, image: memberImage(scope), requests: minimalResourceRequests, scheduling };
     },
   }),
-  (scope) =>
-    getUpgradeStep(scope).needsFlags === true
-      ? undefined
-      : { ...unneeded, message: 'No feature flags need to be enabled' },
+  (scope) => (getUpgradeStep(scope).needsFlags === true ? undefined : 'No feature flags need to be enabled'),
 );
 
 /** Makes the StatefulSet refuse a version that it cannot reach, and record the image that its members run. */
