@@ -335,6 +335,15 @@ export function managedResourceName(scope: { readonly name: string }, suffix: st
   return suffix === '' ? scope.name : `${scope.name}-${suffix}`;
 }
 
+/** Returns the cached object `<cr>-<suffix>`. It does not check who owns the object. */
+export function getBySuffix<T extends KubeObject>(
+  scope: RenderContext<unknown>,
+  type: ResourceType<T>,
+  suffix: string,
+) {
+  return scope.lookup.get(type, { namespace: scope.namespace, name: managedResourceName(scope, suffix) });
+}
+
 /** Returns one digest for all data in a cached Secret. The effect that writes the Secret computes the same value. */
 export function secretContentDigest(
   scope: { digest: (text: string) => string },

@@ -18,6 +18,10 @@ export function patternStringField(maxLength: number, pattern: RegExp, errorMess
     .meta(celValidations({ rule: `self.matches(r'${pattern.source}')`, message: errorMessage }));
 }
 
+export function optionalTextField(maxLength: number, description: string) {
+  return z.string().max(maxLength).optional().describe(description);
+}
+
 /** Returns the schema of a name in the format of an RFC 1035 label. `subject` starts the error message. */
 export function labelNameField(maxLength: number, subject: string, example: string) {
   return patternStringField(

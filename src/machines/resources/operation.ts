@@ -14,6 +14,7 @@ import type { RenderContext } from '../engine/render-context.ts';
 import { generatedSecret } from './data/secret.ts';
 import { blockedAt } from '../engine/gate.ts';
 import type { BlockedResult } from './jobs/job-options.ts';
+import { optionalTextField } from './field-validation.ts';
 
 type Steps<Spec> = ReconcilePlan<Spec, never>['steps'];
 
@@ -31,8 +32,6 @@ interface OperationPlan<Spec>
    */
   readonly refusesRepetition?: true;
 }
-
-const timeField = (description: string) => z.string().max(32).optional().describe(description);
 
 /**
  * Defines a kind that runs its steps once, and then stays in the final state `Succeeded` or `Failed`. Its spec is
@@ -81,8 +80,11 @@ export function defineOperation<S extends z.ZodObject>(
       rules: [...rules, { rule: 'self == oldSelf', message }],
       status: z.object({
         ...declaration.status?.shape,
-        startTime: timeField('Time of the first change, in RFC 3339 format. Omitted until the operation has started.'),
-        completionTime: timeField('Time at which the operation succeeded or failed, in RFC 3339 format.'),
+        startTime: optionalTextField(
+          32,
+          'Time of the first change, in RFC 3339 format. Omitted until the operation has started.',
+        ),
+        completionTime: optionalTextField(32, 'Time at which the operation succeeded or failed, in RFC 3339 format.'),
       }),
     },
     {

@@ -53,6 +53,7 @@ import { withGates } from '../../engine/gate.ts';
 import { lockGate } from '../../engine/lock.ts';
 import { getLiveJob } from '../../resources/jobs/live-job.ts';
 import type { BlockedResult } from '../../resources/jobs/job-options.ts';
+import { optionalTextField } from '../../resources/field-validation.ts';
 
 const dumpScript = asset(import.meta.url, 'scripts/dump.sh');
 
@@ -276,16 +277,14 @@ export function defineBackup(kinds: DataKinds): KindDefinition {
       minimalSpec: { ...minimalCommonSpec, publicKeySecretName: 'backup-public-key' },
       maxNameLength: 45,
       status: z.object({
-        backupID: z
-          .string()
-          .max(64)
-          .optional()
-          .describe('ID of the backup, for spec.backupID of an OpenStackRestore. Set when the backup is verified.'),
-        backupTime: z
-          .string()
-          .max(32)
-          .optional()
-          .describe('Time at which the dump started, in RFC 3339 format. Set when the backup is verified.'),
+        backupID: optionalTextField(
+          64,
+          'ID of the backup, for spec.backupID of an OpenStackRestore. Set when the backup is verified.',
+        ),
+        backupTime: optionalTextField(
+          32,
+          'Time at which the dump started, in RFC 3339 format. Set when the backup is verified.',
+        ),
         release: releaseStatusField,
         keysOnly: z
           .boolean()

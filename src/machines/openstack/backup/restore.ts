@@ -63,6 +63,7 @@ import { optionalResource } from '../../resources/optional-resource.ts';
 import { inheritOverrides } from '../config/cloud-overrides.ts';
 import { getLiveJob } from '../../resources/jobs/live-job.ts';
 import type { BlockedResult } from '../../resources/jobs/job-options.ts';
+import { optionalTextField } from '../../resources/field-validation.ts';
 
 const importScript = asset(import.meta.url, 'scripts/import.sh');
 
@@ -300,12 +301,8 @@ export function defineRestore(kinds: DataKinds, backup: KindDefinition): KindDef
       minimalSpec: { controlPlaneRef: 'cloud', backupRef: 'backup', privateKeySecretName: 'backup-private-key' },
       maxNameLength: 30,
       status: z.object({
-        backupID: z.string().max(64).optional().describe('ID of the selected backup. Set when the backup is checked.'),
-        backupTime: z
-          .string()
-          .max(32)
-          .optional()
-          .describe('Time of the backup, in RFC 3339 format. Later changes are lost.'),
+        backupID: optionalTextField(64, 'ID of the selected backup. Set when the backup is checked.'),
+        backupTime: optionalTextField(32, 'Time of the backup, in RFC 3339 format. Later changes are lost.'),
         release: releaseStatusField,
         missingKeys: missingKeysStatusField,
         isFromOtherInstallation: z
@@ -314,11 +311,10 @@ export function defineRestore(kinds: DataKinds, backup: KindDefinition): KindDef
           .describe(
             'Set if a control plane with another UID wrote the backup, such as the original of a recovered cloud.',
           ),
-        undoBackupID: z
-          .string()
-          .max(64)
-          .optional()
-          .describe('ID of the backup of the replaced data. To undo the restore, restore that backup.'),
+        undoBackupID: optionalTextField(
+          64,
+          'ID of the backup of the replaced data. To undo the restore, restore that backup.',
+        ),
       }),
       columns: [{ name: 'Backup-ID', jsonPath: '.status.backupID' }],
     },

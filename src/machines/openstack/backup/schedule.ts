@@ -28,6 +28,7 @@ import { backupFields, keepField, minimalCommonSpec } from '../../openstack/back
 import { openStackOperator } from '../../openstack/operator.ts';
 import { defineEntry } from '../../engine/checkpoint-entry.ts';
 import { withReport } from '../../resources/refinement.ts';
+import { optionalTextField } from '../../resources/field-validation.ts';
 
 const spec = z.strictObject({
   schedule: cronScheduleField.describe('Times of the backups, as a cron expression in UTC, such as 0 2 * * *.'),
@@ -209,12 +210,11 @@ export function defineBackupSchedule(kinds: DataKinds, { type }: KindDefinition)
       spec,
       minimalSpec: { ...minimalCommonSpec, schedule: '0 2 * * *', publicKeySecretName: 'backup-public-key' },
       status: z.object({
-        nextBackupTime: z
-          .string()
-          .max(32)
-          .optional()
-          .describe('Time of the next backup, in RFC 3339 format. Omitted while the schedule is suspended.'),
-        lastBackupID: z.string().max(64).optional().describe('ID of the newest completed backup of this schedule.'),
+        nextBackupTime: optionalTextField(
+          32,
+          'Time of the next backup, in RFC 3339 format. Omitted while the schedule is suspended.',
+        ),
+        lastBackupID: optionalTextField(64, 'ID of the newest completed backup of this schedule.'),
       }),
       columns: [
         { name: 'Suspend', jsonPath: '.spec.suspend' },

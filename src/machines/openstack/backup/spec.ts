@@ -3,6 +3,7 @@
 import * as z from 'zod';
 import { schedulingFields } from '../config/spec-fields.ts';
 import {
+  optionalTextField,
   celValidations,
   objectNameField,
   patternStringField,
@@ -95,11 +96,10 @@ export const backupFields = {
     ),
 };
 
-export const releaseStatusField = z
-  .string()
-  .max(64)
-  .optional()
-  .describe('OpenStack release of the data in the backup. Lists several releases if the services differ.');
+export const releaseStatusField = optionalTextField(
+  64,
+  'OpenStack release of the data in the backup. Lists several releases if the services differ.',
+);
 
 export const minimalCommonSpec = { controlPlaneRef: 'cloud', storage: { claimName: 'backups' } };
 

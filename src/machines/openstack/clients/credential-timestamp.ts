@@ -1,5 +1,5 @@
 import { Builtin } from '../../../kube/object.ts';
-import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
+import { getBySuffix, type RenderContext } from '../../engine/render-context.ts';
 import { Annotation } from '../operator.ts';
 
 /**
@@ -7,8 +7,7 @@ import { Annotation } from '../operator.ts';
  * Secret does not exist. The value is part of the credential's name and is not secret.
  */
 export function credentialTimestamp<Spec>(scope: RenderContext<Spec>, id: string): string {
-  const { metadata } =
-    scope.lookup.get(Builtin.Secret, { namespace: scope.namespace, name: managedResourceName(scope, id) }) ?? {};
+  const { metadata } = getBySuffix(scope, Builtin.Secret, id) ?? {};
   const time = metadata?.annotations?.[Annotation.rotatedAt] ?? metadata?.creationTimestamp ?? '';
   return time.replaceAll(/\.\d+|[^\dTZ]/g, '').slice(0, 16);
 }

@@ -6,6 +6,7 @@ import { completedAs, type ManagedResource, type FileTemplates } from '../../eng
 import { isSameInputValue } from '../../engine/checkpoint.ts';
 import { buildManagedObject } from '../../engine/ownership.ts';
 import {
+  getBySuffix,
   cachedPerContext,
   managedResourceName,
   type RenderContext,
@@ -98,7 +99,7 @@ const retiredKey =
 
 /** Keeps the retired entries of a Secret, because an outdated Pod can restart at any time before its rollout. */
 const getRetiredFiles = cachedPerContext((scope: RenderContext<unknown>, id: string): FileTemplates => {
-  const live = scope.lookup.get(Builtin.Secret, { namespace: scope.namespace, name: managedResourceName(scope, id) });
+  const live = getBySuffix(scope, Builtin.Secret, id);
   const keys = Object.keys(live?.digests ?? {}).filter((key) => retiredKey.test(key));
   return Object.fromEntries(keys.map((key) => [key, [liveEntryRef(scope, id, key)]]));
 });

@@ -11,7 +11,12 @@ import * as z from 'zod';
 import { Builtin } from '../../../kube/object.ts';
 import type { ReconcileStep } from '../../engine/kind.ts';
 import type { Action, ManagedResource, SecretGenerator, SecretGenerators } from '../../engine/managed-resource.ts';
-import { managedResourceName, type CachedSecret, type RenderContext } from '../../engine/render-context.ts';
+import {
+  getBySuffix,
+  managedResourceName,
+  type CachedSecret,
+  type RenderContext,
+} from '../../engine/render-context.ts';
 import {
   databaseJobMutex,
   describeExistingDatabase,
@@ -107,7 +112,7 @@ const activeKeysEntry = defineEntryPerResource(
 const getRotationTime = ({ metadata }: CachedSecret): string => metadata.annotations?.[Annotation.rotatedAt] ?? '';
 
 function getLiveSecret(scope: Scope, { id }: DataKeyOptions): CachedSecret | undefined {
-  return scope.lookup.get(Builtin.Secret, { namespace: scope.namespace, name: managedResourceName(scope, id) });
+  return getBySuffix(scope, Builtin.Secret, id);
 }
 
 /**

@@ -10,7 +10,7 @@ import {
   type JobInputs,
 } from '../../engine/checkpoint.ts';
 import type { ManagedResource, Wait, Report } from '../../engine/managed-resource.ts';
-import { managedResourceName, type RenderContext, cachedPerContext } from '../../engine/render-context.ts';
+import { getBySuffix, type RenderContext, cachedPerContext } from '../../engine/render-context.ts';
 import { deleteJobForRerun } from '../../resources/jobs/job-failure.ts';
 import { jobResource } from '../../resources/jobs/job.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
@@ -216,10 +216,7 @@ export function migrationJobInputs<Spec extends ImageSpec & DatabaseSpec>(
 }
 
 function runsDifferentImage<Spec>(scope: RenderContext<Spec>, deployment: string, image: string): boolean {
-  const live = scope.lookup.get(Builtin.Deployment, {
-    namespace: scope.namespace,
-    name: managedResourceName(scope, deployment),
-  });
+  const live = getBySuffix(scope, Builtin.Deployment, deployment);
   return live?.spec?.template.spec?.containers.some((container) => container.image !== image) === true;
 }
 

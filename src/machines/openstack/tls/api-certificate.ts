@@ -24,6 +24,7 @@ import { CertificateSecretID } from './certificate-secrets.ts';
 import { expiringCondition } from '../../engine/renewal.ts';
 import { toKubernetesTime } from '../../../kube/time.ts';
 import { withReport, withPrecondition } from '../../resources/refinement.ts';
+import { optionalTextField } from '../../resources/field-validation.ts';
 
 /**
  * Declares the resources for an API's TLS certificate. cert-manager or a CA from a Secret issues each new certificate.
@@ -132,18 +133,14 @@ export const certificateStatusField = z
       .string()
       .max(16_384)
       .describe('PEM-encoded CA certificates that clients must trust to connect to the API.'),
-    nextCABundle: z
-      .string()
-      .max(16_384)
-      .optional()
-      .describe(
-        'PEM-encoded certificate of the new CA during a CA rotation. The API keeps its current certificate until spec.tls.caBundle includes the new CA. If an OpenStackControlPlane owns this custom resource, the operator updates spec.tls.caBundle for you.',
-      ),
-    notAfter: z
-      .string()
-      .max(20)
-      .optional()
-      .describe('Expiry time of the API certificate, or of a CA certificate in its chain if that expires first.'),
+    nextCABundle: optionalTextField(
+      16_384,
+      'PEM-encoded certificate of the new CA during a CA rotation. The API keeps its current certificate until spec.tls.caBundle includes the new CA. If an OpenStackControlPlane owns this custom resource, the operator updates spec.tls.caBundle for you.',
+    ),
+    notAfter: optionalTextField(
+      20,
+      'Expiry time of the API certificate, or of a CA certificate in its chain if that expires first.',
+    ),
   })
   .optional()
   .describe('TLS certificate that the API currently serves.');

@@ -4,18 +4,13 @@ import type { V1JobCondition } from '@kubernetes/client-node';
 import { isOwned, buildManagedObject } from '../../engine/ownership.ts';
 import { parseJobInputs, type JobInputs } from '../../engine/checkpoint.ts';
 import type { ManagedResource } from '../../engine/managed-resource.ts';
-import {
-  managedResourceName,
-  type CachedPod,
-  type CachedJob,
-  type RenderContext,
-} from '../../engine/render-context.ts';
+import { getBySuffix, type CachedPod, type CachedJob, type RenderContext } from '../../engine/render-context.ts';
 import { hasPodFinished, hasPodSucceeded, isPodOwnedByJob } from '../pods/pods.ts';
 import { Builtin, type Wire } from '../../../kube/object.ts';
 
 /** Returns the cached Job named `<custom resource name>-<id>`, regardless of its owner. */
 export function getLiveJob<Spec>(scope: RenderContext<Spec>, id: string): CachedJob | undefined {
-  return scope.lookup.get(Builtin.Job, { namespace: scope.namespace, name: managedResourceName(scope, id) });
+  return getBySuffix(scope, Builtin.Job, id);
 }
 
 export function conditionOf(live: CachedJob, type: string): Wire<V1JobCondition> | undefined {

@@ -8,7 +8,7 @@ import type {
   Report,
 } from '../../engine/managed-resource.ts';
 import {
-  managedResourceName,
+  getBySuffix,
   type RenderContext,
   type CachedPod,
   cachedPerContext,
@@ -93,11 +93,7 @@ export type NodeRolloutState = keyof typeof pausingStates;
  */
 export function daemonSetResource<Spec>(options: DaemonSetOptions<Spec>): ManagedResource<Spec> {
   const isOnDelete = (scope: RenderContext<Spec>): boolean => options.updateStrategy?.(scope.cr.spec) === 'OnDelete';
-  const getLive = (scope: RenderContext<Spec>) =>
-    scope.lookup.get(Builtin.DaemonSet, {
-      namespace: scope.namespace,
-      name: managedResourceName(scope, options.suffix ?? options.id),
-    });
+  const getLive = (scope: RenderContext<Spec>) => getBySuffix(scope, Builtin.DaemonSet, options.suffix ?? options.id);
   const withBudget = (
     budget: (scope: RenderContext<Spec>) => number | string | undefined,
     isPaused: (scope: RenderContext<Spec>) => boolean,

@@ -10,7 +10,7 @@ import { isSettled } from '../../../engine/status/dependencies.ts';
 import { tlsPort } from '../../../engine/ingress-rules.ts';
 import { completedAs, type ManagedResource, unneeded } from '../../../engine/managed-resource.ts';
 import { buildManagedObject, ownedObjectExists } from '../../../engine/ownership.ts';
-import { managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
+import { getBySuffix, managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
 import { serverSideAppliedResource, type HealthResult } from '../../../resources/applied-resource.ts';
 import { currentConditionsOfType } from '../../../resources/conditions.ts';
 import { resourcePerName } from '../../../resources/for-each.ts';
@@ -212,16 +212,10 @@ function usesTlsPort(route: KubeObject | undefined, api: PublicApi): boolean {
 }
 
 function getApiResource(scope: RenderContext<ControlPlaneTlsSpec>, api: PublicApi): KubeObject | undefined {
-  return scope.lookup.get(api.kind.type, {
-    namespace: scope.namespace,
-    name: managedResourceName(scope, api.componentId),
-  });
+  return getBySuffix(scope, api.kind.type, api.componentId);
 }
 
 function isPolicyAccepted(scope: RenderContext<ControlPlaneTlsSpec>, { id }: PublicApi): boolean {
-  const policy = scope.lookup.get(BackendTLSPolicy, {
-    namespace: scope.namespace,
-    name: managedResourceName(scope, id),
-  });
+  const policy = getBySuffix(scope, BackendTLSPolicy, id);
   return policy !== undefined && assessPolicyHealth(policy).health === 'ready';
 }

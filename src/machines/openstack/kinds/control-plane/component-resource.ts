@@ -4,7 +4,12 @@ import { isProvisioned } from '../../../engine/checkpoint.ts';
 import { parseSpec, type KindDefinition } from '../../../engine/kind.ts';
 import { completedAs, type ManagedResource, unneeded, type Report } from '../../../engine/managed-resource.ts';
 import { buildManagedObject } from '../../../engine/ownership.ts';
-import { managedResourceName, type RenderContext, cachedPerContext } from '../../../engine/render-context.ts';
+import {
+  getBySuffix,
+  managedResourceName,
+  type RenderContext,
+  cachedPerContext,
+} from '../../../engine/render-context.ts';
 import { dependencyNotReady, dependencyUnavailable, isSettled } from '../../../engine/status/dependencies.ts';
 import { readStatusCheckpoint, readStoredStatus, type StoredResource } from '../../../engine/status/stored-status.ts';
 import { specRelease } from '../../upgrade/releases.ts';
@@ -113,7 +118,7 @@ export function currentComponentRelease<Spec>(
   scope: RenderContext<Spec>,
   { id, kind }: Pick<ControlPlaneComponent<Spec>, 'id' | 'kind'>,
 ): string | undefined {
-  const live = scope.lookup.get(kind.type, { namespace: scope.namespace, name: managedResourceName(scope, id) });
+  const live = getBySuffix(scope, kind.type, id);
   return live === undefined ? releaseEntry(id).read(scope.checkpoint) : specRelease(live);
 }
 

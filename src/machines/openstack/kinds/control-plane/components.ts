@@ -1,5 +1,6 @@
 import { omitUndefined, type KubeObject, type ResourceType } from '../../../../kube/object.ts';
 import {
+  getBySuffix,
   cachedPerContext,
   managedResourceName,
   type RenderContext,
@@ -55,7 +56,7 @@ export function getComponent<T extends KubeObject>(
   { type }: { readonly type: ResourceType<T> },
   id: string,
 ): Cached<T> | undefined {
-  return scope.lookup.get(type, { namespace: scope.namespace, name: managedResourceName(scope, id) });
+  return getBySuffix(scope, type, id);
 }
 
 /**

@@ -1,7 +1,7 @@
 import type { KubeObject } from '../../../../kube/object.ts';
 import { Label } from '../../../engine/annotations.ts';
 import { ownedObjectExists } from '../../../engine/ownership.ts';
-import { managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
+import { getBySuffix, managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
 import { exposureMethods, type ExposureMethod } from './exposure.ts';
 import { filterExposedApis, type PublicApi, type PublicEndpointsSpec } from './public-endpoints-spec.ts';
 import type { ControlPlaneTlsSpec } from './service-tls.ts';
@@ -43,10 +43,7 @@ export function listExposureSlots(
   const slot = (number: number, isDesired: boolean): ExposureSlot => {
     const name = number === 1 ? api.id : `${api.id}-${number}`;
     const suffix = method.suffix === undefined ? name : `${name}-${method.suffix}`;
-    const live = scope.lookup.get(method.type, {
-      namespace: scope.namespace,
-      name: managedResourceName(scope, suffix),
-    });
+    const live = getBySuffix(scope, method.type, suffix);
     return { method, api, id: `${method.id}-${name}`, suffix, live, isDesired };
   };
   const used = usedNumbers(scope, `${method.id}-${api.id}`, method);

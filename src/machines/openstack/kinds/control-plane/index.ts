@@ -49,6 +49,7 @@ import { openStackOperator } from '../../operator.ts';
 import { extraConfigSecureConditionType } from '../../config/insecure-options.ts';
 import { defineKindWithOverrides, overridesConditionType } from '../../../resources/pods/override-check.ts';
 import { controlPlaneOverrides } from './override-targets.ts';
+import { optionalTextField } from '../../../resources/field-validation.ts';
 
 type Spec = ControlPlaneSpec;
 
@@ -65,29 +66,17 @@ const statusSchema = z.object({
     .describe(
       'Value of spec.availability that the operator has accepted. While it is Single, you can revert a change to HA.',
     ),
-  publicEndpoint: z.string().max(300).optional().describe('URL of the Keystone API for clients outside the cluster.'),
-  release: z
-    .string()
-    .max(40)
-    .optional()
-    .describe('OpenStack release that the services run. During an upgrade, the format is OLD → NEW.'),
-  rollback: z
-    .string()
-    .max(200)
-    .optional()
-    .describe(
-      'Message that explains whether and how the current OpenStack upgrade can be rolled back. Set only during an upgrade.',
-    ),
-  progress: z
-    .string()
-    .max(8)
-    .optional()
-    .describe('Number of Ready components and total number of components, such as 7/9.'),
-  computes: z
-    .string()
-    .max(16)
-    .optional()
-    .describe('Number of ready compute nodes and total number of compute nodes, such as 2/3.'),
+  publicEndpoint: optionalTextField(300, 'URL of the Keystone API for clients outside the cluster.'),
+  release: optionalTextField(
+    40,
+    'OpenStack release that the services run. During an upgrade, the format is OLD → NEW.',
+  ),
+  rollback: optionalTextField(
+    200,
+    'Message that explains whether and how the current OpenStack upgrade can be rolled back. Set only during an upgrade.',
+  ),
+  progress: optionalTextField(8, 'Number of Ready components and total number of components, such as 7/9.'),
+  computes: optionalTextField(16, 'Number of ready compute nodes and total number of compute nodes, such as 2/3.'),
   checks: checksStatusSchema
     .optional()
     .describe('Results of the checks of the monitor. Omitted if it has no current result.'),

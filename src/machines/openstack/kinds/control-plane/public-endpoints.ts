@@ -1,9 +1,9 @@
 import { Builtin, type KubeObject } from '../../../../kube/object.ts';
 import { isSettled } from '../../../engine/status/dependencies.ts';
 import { isJobRunInvalidated } from '../../../engine/checkpoint.ts';
-import { type ManagedResource, unneeded } from '../../../engine/managed-resource.ts';
+import { type ManagedResource, unneeded, type Report } from '../../../engine/managed-resource.ts';
 import { buildManagedObject, selectorLabels } from '../../../engine/ownership.ts';
-import { managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
+import { getBySuffix, managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
 import { readStatusCheckpoint, type StoredResource } from '../../../engine/status/stored-status.ts';
 import { isOpenStackService } from '../../service/service-descriptor.ts';
 import { serverSideAppliedResource, type HealthResult } from '../../../resources/applied-resource.ts';
@@ -403,7 +403,7 @@ function getApiResource(
   scope: RenderContext<ControlPlaneTlsSpec>,
   { kind, componentId }: PublicApi,
 ): KubeObject | undefined {
-  return scope.lookup.get(kind.type, { namespace: scope.namespace, name: managedResourceName(scope, componentId) });
+  return getBySuffix(scope, kind.type, componentId);
 }
 
 function urlInSpec(

@@ -1,7 +1,12 @@
 /** The `Upgrade` workflow of a control plane, which changes the release of one service at a time (ADR 11). */
 
 import * as z from 'zod';
-import { cachedPerContext, managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
+import {
+  getBySuffix,
+  cachedPerContext,
+  managedResourceName,
+  type RenderContext,
+} from '../../../engine/render-context.ts';
 import type { ManagedResource } from '../../../engine/managed-resource.ts';
 import { claimLock, checkLock } from '../../../engine/lock.ts';
 import { dependencyNotReady, isSettled } from '../../../engine/status/dependencies.ts';
@@ -246,8 +251,7 @@ function findInfrastructureWait(
   };
 }
 
-const getMariaDB = (scope: Scope) =>
-  scope.lookup.get(mariadb.type, { namespace: scope.namespace, name: managedResourceName(scope, 'mariadb') });
+const getMariaDB = (scope: Scope) => getBySuffix(scope, mariadb.type, 'mariadb');
 
 function reportBackupWait(scope: Scope, subject: string): ComponentWait {
   const report = (

@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { annotationsField, loadBalancerClassField } from '../../config/spec-fields.ts';
 import type { ServiceSpec } from '../../service/service-spec.ts';
-import { celValidations, patternStringField } from '../../../resources/field-validation.ts';
+import { optionalTextField, celValidations, patternStringField } from '../../../resources/field-validation.ts';
 
 export const designateFields = {
   nameservers: z
@@ -40,11 +40,10 @@ export const designateFields = {
 };
 
 export const designateStatusFields = {
-  dnsAddress: z
-    .string()
-    .max(253)
-    .optional()
-    .describe('Address of the DNS servers: of the load balancer if spec.loadBalancer is set, or else the cluster IP.'),
+  dnsAddress: optionalTextField(
+    253,
+    'Address of the DNS servers: of the load balancer if spec.loadBalancer is set, or else the cluster IP.',
+  ),
 };
 
 export type DesignateSpec = ServiceSpec<typeof designateFields>;

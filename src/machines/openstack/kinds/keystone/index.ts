@@ -16,7 +16,7 @@ import { extraConfigRule } from '../../config/extra-config.ts';
 import { optionName } from '../../config/forbidden-options.ts';
 import { identityCatalogType, keystoneAdminPasswordRef, keystoneApiPort, keystoneUid } from '../../clients/identity.ts';
 import { kollaVenvBinary, withRelaxedPythonGc } from '../../pods/service-container.ts';
-import { patternStringField, secretNameField } from '../../../resources/field-validation.ts';
+import { optionalTextField, patternStringField, secretNameField } from '../../../resources/field-validation.ts';
 import { getRepairInput } from '../../service/catalog.ts';
 import { jobResource } from '../../../resources/jobs/job.ts';
 import type { ContainerMount, ContainerOptions } from '../../../resources/pods/pod-spec.ts';
@@ -114,13 +114,10 @@ export const keystone = defineOpenStackService({
   fields,
   crd: {
     status: {
-      dataID: z
-        .string()
-        .max(64)
-        .optional()
-        .describe(
-          'Identifier of the Keystone database. The identifier changes when the database is replaced. The operator then registers the users and endpoints of the other OpenStack services in Keystone again.',
-        ),
+      dataID: optionalTextField(
+        64,
+        'Identifier of the Keystone database. The identifier changes when the database is replaced. The operator then registers the users and endpoints of the other OpenStack services in Keystone again.',
+      ),
     },
     rules: [immutableRegionRule, ...oidcRules],
     extraConfigRules: [

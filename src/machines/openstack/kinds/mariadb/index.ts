@@ -58,6 +58,7 @@ import {
 import { defineKindWithOverrides } from '../../../resources/pods/override-check.ts';
 import { withEffectiveResources } from '../../../resources/pods/overrides.ts';
 import { usesIPv6, wildcardAddress } from '../../../resources/network/ip-family.ts';
+import { optionalTextField } from '../../../resources/field-validation.ts';
 
 const checkVersionScript = asset(import.meta.url, 'scripts/check_version.sh');
 const startScript = asset(import.meta.url, 'scripts/start.sh');
@@ -115,25 +116,18 @@ export const mariadb = defineKindWithOverrides(
       'MariaDB deploys the SQL database for the OpenStack services, as a single server or a Galera cluster, or connects them to an external server.',
     spec,
     status: z.object({
-      dataID: z
-        .string()
-        .max(64)
-        .optional()
-        .describe(
-          'Identifier of the MariaDB data, derived from the UID of the PersistentVolumeClaim or from the address of the external server. The operator uses the identifier to detect that the database volume was replaced.',
-        ),
-      lastBackupTime: z
-        .string()
-        .max(32)
-        .optional()
-        .describe('Time of the latest verified OpenStackBackup, in RFC 3339 format. Undo backups do not count.'),
-      acceptedData: z
-        .string()
-        .max(128)
-        .optional()
-        .describe(
-          'Last value of the openstack.k8s.io/accept-data annotation that the operator processed. You set that annotation after you replace or restore the database volume, to allow the OpenStack services to use the data on the volume.',
-        ),
+      dataID: optionalTextField(
+        64,
+        'Identifier of the MariaDB data, derived from the UID of the PersistentVolumeClaim or from the address of the external server. The operator uses the identifier to detect that the database volume was replaced.',
+      ),
+      lastBackupTime: optionalTextField(
+        32,
+        'Time of the latest verified OpenStackBackup, in RFC 3339 format. Undo backups do not count.',
+      ),
+      acceptedData: optionalTextField(
+        128,
+        'Last value of the openstack.k8s.io/accept-data annotation that the operator processed. You set that annotation after you replace or restore the database volume, to allow the OpenStack services to use the data on the volume.',
+      ),
     }),
     rules: [
       ...clusterableServerRules('galeraEnabled', 'a Galera cluster'),

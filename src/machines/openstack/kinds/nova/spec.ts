@@ -5,7 +5,7 @@ import { messagingSpecFields } from '../../clients/messaging.ts';
 import type { ServiceSpec } from '../../service/service-spec.ts';
 import { nodePriorityClassField, nodeRolloutField } from '../../nodes/node-rollout.ts';
 import { dependencyRefField } from '../../config/spec-fields.ts';
-import { labelNameField } from '../../../resources/field-validation.ts';
+import { optionalTextField, labelNameField } from '../../../resources/field-validation.ts';
 import { consoleEndpointField } from './consoles.ts';
 import { novaNodeGroupsField } from './node-groups.ts';
 import { storageFields, storageRules } from './storage.ts';
@@ -46,12 +46,8 @@ export const novaFields = {
 };
 
 export const novaStatusFields = {
-  cellUUID: z.string().max(36).optional().describe('UUID of the cell in the Nova API database.'),
-  computes: z
-    .string()
-    .max(16)
-    .optional()
-    .describe('Number of ready compute nodes and total number of compute nodes, such as 2/3.'),
+  cellUUID: optionalTextField(36, 'UUID of the cell in the Nova API database.'),
+  computes: optionalTextField(16, 'Number of ready compute nodes and total number of compute nodes, such as 2/3.'),
   nodes: nodesStatusField,
 };
 

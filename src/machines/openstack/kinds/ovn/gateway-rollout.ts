@@ -7,9 +7,9 @@ import { Builtin } from '../../../../kube/object.ts';
 import { KubernetesLabel } from '../../../engine/annotations.ts';
 import { expandInstances, type ManagedResource, type ActionGate } from '../../../engine/managed-resource.ts';
 import {
+  getBySuffix,
   cachedPerContext,
   hasPassed,
-  managedResourceName,
   type CachedPod,
   type RenderContext,
 } from '../../../engine/render-context.ts';
@@ -158,10 +158,7 @@ const countReachable = ({ total, unreachableNodes }: GroupRollout<never>['pods']
  */
 const listSkippedGateways = cachedPerContext((scope: RenderContext<NodeNetworkSpec>): readonly string[] => {
   const listBroken = (id: string) => {
-    const live = scope.lookup.get(Builtin.DaemonSet, {
-      namespace: scope.namespace,
-      name: managedResourceName(scope, id),
-    });
+    const live = getBySuffix(scope, Builtin.DaemonSet, id);
     return listBrokenNodes(scope, { id }, { live, pods: getDaemonSetPods(scope, id, live) });
   };
   return [...Map.groupBy(listGatewayPods(scope), nodeGroupOf)].flatMap(([group, pods]) => {

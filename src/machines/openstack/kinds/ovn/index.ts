@@ -45,6 +45,7 @@ import { openStackOperator } from '../../operator.ts';
 import { nodesStatusField } from '../../nodes/nodes-status-field.ts';
 import { defineKindWithOverrides } from '../../../resources/pods/override-check.ts';
 import { urlHost, wildcardAddress } from '../../../resources/network/ip-family.ts';
+import { optionalTextField } from '../../../resources/field-validation.ts';
 
 const startStandaloneScript = asset(import.meta.url, 'scripts/start_standalone_db.sh');
 const northdReadinessScript = asset(import.meta.url, 'scripts/northd_readiness_probe.sh');
@@ -231,37 +232,26 @@ export const ovnNetwork = defineKindWithOverrides(
       'OVNNetwork deploys OVN for Neutron: the northbound database, the southbound database and ovn-northd. It also runs ovn-controller and Open vSwitch on each node that you label with openstack.k8s.io/network=NAMESPACE.OVNNETWORK_NAME.',
     spec,
     status: z.object({
-      northboundDBEndpoint: z
-        .string()
-        .max(255)
-        .optional()
-        .describe('Connection string of the OVN northbound database. The string identifies the servers by DNS name.'),
-      southboundDBEndpoint: z
-        .string()
-        .max(255)
-        .optional()
-        .describe('Connection string of the OVN southbound database. The string identifies the servers by DNS name.'),
-      northboundDBAddresses: z
-        .string()
-        .max(255)
-        .optional()
-        .describe(
-          'Connection string of the OVN northbound database for clients that cannot resolve DNS names. The string identifies the servers by IP address.',
-        ),
-      southboundDBAddresses: z
-        .string()
-        .max(255)
-        .optional()
-        .describe(
-          'Connection string of the OVN southbound database for clients that cannot resolve DNS names. The string identifies the servers by IP address.',
-        ),
-      dataID: z
-        .string()
-        .max(64)
-        .optional()
-        .describe(
-          'Identifier of the data in the northbound database, derived from the UID of its PersistentVolumeClaim. The operator uses the identifier to detect that the database volume was replaced.',
-        ),
+      northboundDBEndpoint: optionalTextField(
+        255,
+        'Connection string of the OVN northbound database. The string identifies the servers by DNS name.',
+      ),
+      southboundDBEndpoint: optionalTextField(
+        255,
+        'Connection string of the OVN southbound database. The string identifies the servers by DNS name.',
+      ),
+      northboundDBAddresses: optionalTextField(
+        255,
+        'Connection string of the OVN northbound database for clients that cannot resolve DNS names. The string identifies the servers by IP address.',
+      ),
+      southboundDBAddresses: optionalTextField(
+        255,
+        'Connection string of the OVN southbound database for clients that cannot resolve DNS names. The string identifies the servers by IP address.',
+      ),
+      dataID: optionalTextField(
+        64,
+        'Identifier of the data in the northbound database, derived from the UID of its PersistentVolumeClaim. The operator uses the identifier to detect that the database volume was replaced.',
+      ),
       nodes: nodesStatusField,
     }),
     columns: [{ name: 'Northbound-DB', jsonPath: '.status.northboundDBEndpoint', priority: 1 }],

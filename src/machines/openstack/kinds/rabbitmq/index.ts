@@ -48,6 +48,7 @@ import { withAlarmCheck } from './alarm.ts';
 import { brokerNotificationsField, notificationSecrets, notificationsJob } from './notifications.ts';
 import { defineKindWithOverrides } from '../../../resources/pods/override-check.ts';
 import { usesIPv6 } from '../../../resources/network/ip-family.ts';
+import { optionalTextField } from '../../../resources/field-validation.ts';
 
 const livenessProbeScript = asset(import.meta.url, 'scripts/liveness_probe.sh');
 const readinessProbeScript = asset(import.meta.url, 'scripts/readiness_probe.sh');
@@ -98,13 +99,10 @@ export const rabbitmq = defineKindWithOverrides(
     description: 'RabbitMQ deploys the message broker for Nova and Neutron, as a single server or a cluster.',
     spec,
     status: z.object({
-      dataID: z
-        .string()
-        .max(64)
-        .optional()
-        .describe(
-          'Identifier that changes when a RabbitMQ volume is replaced. The operator then recreates the RabbitMQ users of the OpenStack services.',
-        ),
+      dataID: optionalTextField(
+        64,
+        'Identifier that changes when a RabbitMQ volume is replaced. The operator then recreates the RabbitMQ users of the OpenStack services.',
+      ),
     }),
     rules: clusterableServerRules('clusterEnabled', 'a RabbitMQ cluster'),
   },
