@@ -1,17 +1,12 @@
 import type { KubeObject } from '../../kube/object.ts';
 import { Label } from './annotations.ts';
-import { memoizedDigest, signRecord, type KeyedDigestFn } from './digest.ts';
+import { memoizedDigest, signRecord } from './digest.ts';
 import { isSameInputValue, type Checkpoint } from './checkpoint.ts';
-import { matchesSecretDigest } from './render-context.ts';
+import { matchesSecretDigest, type RenderContext } from './render-context.ts';
 import type { OperatorDefinition } from './operator-definition.ts';
 
 /** The custom resource that a signature is for, and the operator's signing function. */
-export interface SigningContext {
-  readonly sign: KeyedDigestFn;
-  readonly namespace: string;
-  readonly kind: string;
-  readonly name: string;
-}
+export type SigningContext = Pick<RenderContext<unknown>, 'sign' | 'namespace' | 'kind' | 'name'>;
 
 /**
  * Returns the signature that ties an object to a custom resource. It cannot be computed without the operator's digest

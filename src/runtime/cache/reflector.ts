@@ -17,11 +17,11 @@ import { isNewerResourceVersion, type Store } from './store.ts';
  */
 export class Reflector<T extends KubeObject = KubeObject> {
   readonly type: ResourceType<T>;
+  readonly #firstList = Promise.withResolvers<void>();
   /** Resolves after the first complete list. Stays pending if the signal aborts first. */
-  readonly synced: Promise<void>;
+  readonly synced = this.#firstList.promise;
   readonly #options: ReflectorOptions<T>;
   readonly #stats = { lists: 0, watches: 0, events: 0, errors: 0 };
-  readonly #setSynced: () => void;
   readonly #pages = new AdaptivePageSize();
   #isSynced = false;
   #isServed = true;
@@ -38,9 +38,6 @@ export class Reflector<T extends KubeObject = KubeObject> {
   constructor(options: ReflectorOptions<T>) {
     this.type = options.type;
     this.#options = options;
-    const { promise, resolve } = Promise.withResolvers<void>();
-    this.synced = promise;
-    this.#setSynced = resolve;
   }
 
   get isSynced(): boolean {
@@ -224,7 +221,7 @@ export class Reflector<T extends KubeObject = KubeObject> {
   #markListed(): void {
     this.#isSynced = true;
     this.#listedAt = this.#options.clock.monotonic();
-    this.#setSynced();
+    this.#firstList.resolve();
     this.#resolveListWaiters();
   }
 
@@ -279,11 +276,7 @@ export class Reflector<T extends KubeObject = KubeObject> {
    * Returns a signal that aborts when the watch is idle for too long, a sign of a half-open connection. It also aborts
    * when `signal` does.
    */
-  #startWatchdog(signal: AbortSignal): {
-    signal: AbortSignal;
-    hasTimedOut: () => boolean;
-    stop: () => void;
-  } {
+  #startWatchdog(signal: AbortSignal): { signal: AbortSignal; hasTimedOut: () => boolean; stop: () => void } {
     const { clock } = this.#options;
     const controller = new AbortController();
     const abort = (): void => controller.abort();

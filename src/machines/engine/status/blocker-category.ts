@@ -1,4 +1,5 @@
 import type { Runbook } from './runbook-entry.ts';
+import type { Observation } from '../observation.ts';
 
 /** The values of `status.cause.needs`. Each names what must happen before the resource can make progress. */
 export const blockerCategories = ['Wait', 'Dependency', 'Retry', 'UserAction'] as const;
@@ -21,8 +22,4 @@ export function classifyBlocker(runbook: Runbook, { reason, stalled, warning }: 
   return warning === true ? 'Retry' : 'Wait';
 }
 
-interface Blocker {
-  readonly reason: string;
-  readonly stalled?: boolean;
-  readonly warning?: boolean;
-}
+type Blocker = Pick<Observation, 'reason' | 'stalled'> & { readonly warning?: boolean };

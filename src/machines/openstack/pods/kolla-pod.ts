@@ -82,13 +82,8 @@ export type HostMount =
   | { readonly path: string; readonly secret: string; readonly keys?: readonly string[]; readonly isOptional?: true };
 
 /** An init container that runs a shell script as root. */
-export interface KollaInitContainer {
-  readonly name: string;
-  readonly image: string;
+export interface KollaInitContainer extends Pick<KollaContainer, 'name' | 'image' | 'env' | 'mounts' | 'privileged'> {
   readonly script: string;
-  readonly env?: Readonly<Record<string, KollaEnvValue>>;
-  readonly mounts: readonly HostMount[];
-  readonly privileged?: true;
 }
 
 /** A shell script that runs as root next to the other containers. */

@@ -148,13 +148,8 @@ function describeAudit<Spec>(scope: RenderContext<Spec>, observation: ResourceOb
   const found = `The audit of ${service} found ${counts.join(', ')}. To list them with their remedies, run: kubectl openstack audit -n ${namespace}`;
   if (differences?.some(({ dangerous }) => dangerous))
     return { type, status: 'False', reason: 'DifferencesFound', message: found };
-  if (hasJobFailed(observation))
-    return {
-      type,
-      status: 'Unknown',
-      reason: auditFailedReason,
-      message: `The audit of ${service} has failed. ${observation.message}`,
-    };
+  const message = `The audit of ${service} has failed. ${observation.message}`;
+  if (hasJobFailed(observation)) return { type, status: 'Unknown', reason: auditFailedReason, message };
   if (differences === undefined)
     return { type, status: 'Unknown', reason: auditPendingReason, message: `The audit of ${service} has not finished` };
   return counts.length > 0

@@ -2,7 +2,7 @@
 
 import * as z from 'zod';
 import { Builtin } from '../../../../kube/object.ts';
-import type { ManagedResource } from '../../../engine/managed-resource.ts';
+import { unneeded, type ManagedResource } from '../../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
 import { mountBrokerSecretKey, rabbitmqAdminContainer } from '../../credentials/rabbitmq-user.ts';
 import { notificationsVhost, publisherLogin } from '../../clients/notifications.ts';
@@ -137,9 +137,9 @@ export function notificationsJob<S extends Spec>(
     },
   });
   return optionalResource(job, ({ cr }) => {
-    const disabled = 'The broker receives no notifications';
+    const message = 'The broker receives no notifications';
     // Forget the run while notifications are off, because an administrator may then delete the virtual host.
-    if (isUnused(cr.spec)) return { ...disabled, checkpointPatch: { jobs: { [jobId]: undefined } } };
-    return cr.spec.replicas === 0 ? disabled : undefined;
+    if (isUnused(cr.spec)) return { ...unneeded, message, checkpointPatch: { jobs: { [jobId]: undefined } } };
+    return cr.spec.replicas === 0 ? message : undefined;
   });
 }
