@@ -1,5 +1,5 @@
 import { ignoreApiError, ApiError, TerminalError } from '../kube/errors.ts';
-import { withAnnotations, Builtin, getBase64Data, type KubeObject, type Secret } from '../kube/object.ts';
+import { withAnnotations, Builtin, getBase64Data, type KubeObject } from '../kube/object.ts';
 import type { ExternalRef, SecretValueDigests, ObjectContent } from '../machines/engine/managed-resource.ts';
 import { namespacedDigest } from '../machines/engine/digest.ts';
 import { renderTemplate, listSecretRefs, type SecretValueRef } from '../machines/engine/secret-template.ts';

@@ -141,13 +141,10 @@ function observeGeneratedSecret<Spec>(
     (reason === undefined ? findDamagedValue(keys, live) : undefined) ??
     (options.encryptsData && digestChanges.events ? findReplacedKey(scope, live) : undefined);
   if (damage !== undefined) return { health: 'failed', stalled: true, involvedObject, ...damage };
-  const planned: Partial<ResourceObservation> =
+  const { postponed, ...rotation }: RotationPlan =
     reason === undefined
-      ? planRotation(scope, options, keys, live)
+      ? postpone(scope, options, planRotation(scope, options, keys, live))
       : { action: rotateAction(scope, live, renewed, reason) };
-  // A postponed request is not recorded as handled either, because its outcome can still change.
-  const isPostponed = reason === undefined && options.rotate?.isPostponed?.(scope) === true;
-  const rotation: typeof planned = isPostponed ? {} : planned;
   const repair = repairSecretMetadata(scope, live, object);
   const observation: ResourceObservation = {
     ...completedAs('Exists', `Secret/${name} exists`),
@@ -160,9 +157,20 @@ function observeGeneratedSecret<Spec>(
     // If both a rotation and a metadata repair are due, execute the rotation.
     ...(rotation.action && { action: rotation.action }),
   };
-  if (!isPostponed || planned.action === undefined) return observation;
+  if (postponed === undefined) return observation;
   const gate = { name: 'rotation-order', until: () => (repair.action ? { instead: repair.action } : {}) };
-  return applyGates([gate], targetOf(scope, resource), { ...observation, action: planned.action });
+  return applyGates([gate], targetOf(scope, resource), { ...observation, action: postponed });
+}
+
+type RotationPlan = Partial<ResourceObservation> & { readonly postponed?: ResourceObservation['action'] };
+
+/** A postponed request is not recorded as handled either, because its outcome can still change. */
+function postpone<Spec>(
+  scope: RenderContext<Spec>,
+  { rotate }: GeneratedSecretOptions<Spec>,
+  plan: RotationPlan,
+): RotationPlan {
+  return rotate?.isPostponed?.(scope) === true ? { postponed: plan.action } : plan;
 }
 
 /** Plans the generation of a missing Secret. If existing data depends on the lost value, reports the loss instead. */

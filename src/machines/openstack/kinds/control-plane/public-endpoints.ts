@@ -1,7 +1,7 @@
 import { Builtin, type KubeObject } from '../../../../kube/object.ts';
 import { isSettled } from '../../../engine/status/dependencies.ts';
 import { isJobRunInvalidated } from '../../../engine/checkpoint.ts';
-import { type ManagedResource, unneeded, type Report } from '../../../engine/managed-resource.ts';
+import { type ManagedResource, unneeded } from '../../../engine/managed-resource.ts';
 import { buildManagedObject, selectorLabels } from '../../../engine/ownership.ts';
 import { getBySuffix, managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
 import { readStatusCheckpoint, type StoredResource } from '../../../engine/status/stored-status.ts';
