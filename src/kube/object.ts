@@ -128,7 +128,9 @@ export function apiVersionOf(type: ResourceType): string {
 /** Returns the cluster-unique resource name that kubectl uses, such as `deployments.apps` or `secrets`. */
 export function qualifiedResourceName(type: ResourceType): string {
   // Every cache read needs the name.
-  return resourceNames.getOrInsertComputed(type, formatResourceName);
+  let name = resourceNames.get(type);
+  if (name === undefined) resourceNames.set(type, (name = formatResourceName(type)));
+  return name;
 }
 
 const resourceNames = new WeakMap<ResourceType, string>();

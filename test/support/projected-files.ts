@@ -2,7 +2,10 @@ import type { V1Container, V1PodTemplateSpec } from '@kubernetes/client-node';
 import type { Wire } from '../../src/kube/object.ts';
 
 /** Returns the text of each file that the downward API volumes of a Pod project from its annotations. */
-export function listProjectedFiles({ metadata, spec }: Wire<V1PodTemplateSpec>): Map<string, string> {
+export function listProjectedFiles({
+  metadata,
+  spec,
+}: V1PodTemplateSpec | Wire<V1PodTemplateSpec>): Map<string, string> {
   const items = spec?.volumes?.flatMap(({ downwardAPI }) => downwardAPI?.items ?? []) ?? [];
   return new Map(
     items.map(({ path, fieldRef }) => {

@@ -26,7 +26,8 @@ const maxCachedDigests = 5000;
 export function memoizedDigest(digest: KeyedDigestFn, name: string): string {
   let digests = digestCaches.get(digest);
   if (digests === undefined || digests.size >= maxCachedDigests) digestCaches.set(digest, (digests = new Map()));
-  return digests.getOrInsertComputed(name, digest);
+  if (!digests.has(name)) digests.set(name, digest(name));
+  return digests.get(name)!;
 }
 
 const recentDigests = memoizeByIdentity((digest: KeyedDigestFn) => memoizeRecent(64, digest));

@@ -268,8 +268,10 @@ export function setResultStore(scope: RenderContext<unknown>, store: ResultStore
 function createDefaultStore(scope: RenderContext<unknown>): ResultStore {
   const tables = new Map<unknown, Map<unknown, unknown>>();
   const store: ResultStore = (compute, key) => {
-    const results = tables.getOrInsertComputed(compute, () => new Map());
-    return results.getOrInsertComputed(key, () => compute(scope, key)) as ReturnType<typeof compute>;
+    let results = tables.get(compute);
+    if (results === undefined) tables.set(compute, (results = new Map()));
+    if (!results.has(key)) results.set(key, compute(scope, key));
+    return results.get(key) as ReturnType<typeof compute>;
   };
   setResultStore(scope, store);
   return store;

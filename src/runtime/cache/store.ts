@@ -312,7 +312,7 @@ const LAST_APPLIED = 'kubectl.kubernetes.io/last-applied-configuration';
  * Drops `managedFields` and kubectl's last-applied annotation. The operator does not read them, and they are often half
  * of an object's size.
  */
-export function stripUnusedMetadata<T extends KubeObject>(object: T): T {
+function stripUnusedMetadata<T extends KubeObject>(object: T): T {
   const { managedFields, ...metadata } = object.metadata;
   if (metadata.annotations?.[LAST_APPLIED] !== undefined) {
     const { [LAST_APPLIED]: _, ...annotations } = metadata.annotations;

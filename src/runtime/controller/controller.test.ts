@@ -204,10 +204,10 @@ describe('A change to a managed resource', () => {
     ],
     ['a Pod succeeds', Builtin.Pod, pod({ running: {} }), managedObject('Pod', { phase: 'Succeeded' })],
     [
-      'a Pod reports a termination message',
+      'a Pod reports a result',
       Builtin.Pod,
       pod({ terminated: { exitCode: 0 } }),
-      pod({ terminated: { exitCode: 0, message: 'a' } }),
+      pod({ terminated: { exitCode: 0, result: { outcome: 'passed' } } }),
     ],
     [
       'a Pod starts terminating',

@@ -192,7 +192,8 @@ function unreconciledSince(cr: KubeObject, reconciledGeneration: number, now: nu
   if (reconciledGeneration >= (cr.metadata.generation ?? 1)) return Infinity;
   const at = findLastSpecWriteTime(cr) ?? (reconciledGeneration > 0 ? undefined : cr.metadata.creationTimestamp);
   if (at !== undefined) return Date.parse(at);
-  return firstSeenTimes.getOrInsert(cr, now);
+  if (!firstSeenTimes.has(cr)) firstSeenTimes.set(cr, now);
+  return firstSeenTimes.get(cr) ?? now;
 }
 
 function readRawConditions(cr: StoredResource): readonly Condition[] {

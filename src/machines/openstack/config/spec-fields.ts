@@ -449,7 +449,7 @@ export function dependencyRefField(kind: string, defaultName: string) {
     .describe(`Name of the ${kind} resource to use, in the same namespace. Defaults to ${defaultName}.`);
 }
 
-export const databaseCredentialsField = z
+const databaseCredentialsField = z
   .strictObject({
     secretName: secretNameField()
       .optional()
