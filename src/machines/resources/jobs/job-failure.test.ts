@@ -65,6 +65,7 @@ describe('a Job that failed', () => {
   describe('three times', () => {
     const attempts = { sync: { key: serializeJobInputs(syncJobInputs('new')), failures: 3 } };
     const retry = buildLiveSyncJob('new', {}, { [Annotation.attempt]: '4' });
+    const suspended = { conditions: [{ type: 'Suspended', status: 'True' }] };
     const terminating = { ...failed(3), metadata: { ...failed(3).metadata, deletionTimestamp: toIsoTimestamp(now) } };
 
     function observe({
@@ -83,6 +84,7 @@ describe('a Job that failed', () => {
       { phase: 'does not exist', objects: [] },
       { phase: 'runs again', objects: [retry, runningJobPod] },
       { phase: 'cannot start', objects: [retry, imagePullBackOffPod], reason: 'ImagePullBackOff' },
+      { phase: 'is suspended', objects: [{ ...retry, status: suspended }], reason: 'JobSuspended' },
     ])('stays stalled while it $phase', ({ objects, reason = 'JobRetrying' }) => {
       expect(observe({ objects })).toMatchObject({ stalled: true, reason });
     });
@@ -136,12 +138,8 @@ describe('a Job that failed', () => {
       checkpointPatch: { handledRequests: { retry: 'now' } },
     });
     expect(observeSyncJob({ objects: [retriedJob], annotations }).action).toBeUndefined();
-    const alreadyHandled = observeSyncJob({
-      objects: [failed(9)],
-      annotations,
-      checkpoint: { handledRequests: { retry: 'now' } },
-    });
-    expect(alreadyHandled.action).toBeUndefined();
+    const checkpoint = { handledRequests: { retry: 'now' } };
+    expect(observeSyncJob({ objects: [failed(9)], annotations, checkpoint }).action).toBeUndefined();
   });
 
   it.each(['abc', '', '-3', '1.5', '0', 'Infinity'])(

@@ -42,12 +42,12 @@ export function withJobPhase(
   const { completed, reason, warning, stalled, jobPhase = 'pending' } = observation;
   if (completed) return { ...observation, jobPhase: 'passed' };
   if (hasJobFailed(observation)) return observation;
-  if (reason === 'JobSuspended') return { ...observation, jobPhase: 'pending' };
+  const isStalled = failures >= stalledAfterAttempts && staysStalled(scope);
+  if (reason === 'JobSuspended') return { ...observation, jobPhase: 'pending', ...(isStalled && { stalled: true }) };
   const cannotRun = (warning === true || stalled === true) && reason !== 'JobSlow';
   if (failures === 0 && !cannotRun) return { ...observation, jobPhase };
   const failed: ResourceObservation = { ...observation, jobPhase: 'failed' };
-  if (failures < stalledAfterAttempts || !staysStalled(scope)) return failed;
-  return { ...failed, ...describeJobFailure(failed, `${failures} times`), stalled: true };
+  return isStalled ? { ...failed, ...describeJobFailure(failed, `${failures} times`), stalled: true } : failed;
 }
 
 /**
