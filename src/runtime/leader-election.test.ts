@@ -133,10 +133,15 @@ class Process {
   }
 }
 
+async function runFor(identity: string, ms: number): Promise<Process> {
+  const started = new Process(identity).start();
+  await virtualClock.advance(ms);
+  return started;
+}
+
 describe('LeaderElector', () => {
   it('becomes the leader immediately if no Lease exists, and writes it as client-go does', async () => {
-    const one = new Process('one').start();
-    await virtualClock.advance(0);
+    const one = await runFor('one', 0);
     expect(one.elector.isLeader()).toBe(true);
     expect(one.elector.holder).toBe('one');
     expect(server.stored).toMatchObject({ apiVersion: 'coordination.k8s.io/v1', kind: 'Lease' });
@@ -150,8 +155,7 @@ describe('LeaderElector', () => {
   });
 
   it('renews every two seconds with a single request', async () => {
-    const one = new Process('one').start();
-    await virtualClock.advance(0);
+    const one = await runFor('one', 0);
     const before = server.requests;
     await virtualClock.advance(100_000);
     expect(one.elector.isLeader()).toBe(true);
@@ -164,18 +168,14 @@ describe('LeaderElector', () => {
   });
 
   it('leaves a second process waiting for as long as the first renews', async () => {
-    new Process('one').start();
-    await virtualClock.advance(0);
-    const two = new Process('two').start();
-    await virtualClock.advance(600_000);
+    await runFor('one', 0);
+    const two = await runFor('two', 600_000);
     expect([two.elector.isLeader(), two.elector.holder, two.events]).toEqual([false, 'one', []]);
   });
 
   it('takes over within lease duration and one retry of a crash', async () => {
-    const one = new Process('one').start();
-    await virtualClock.advance(0);
-    const two = new Process('two').start();
-    await virtualClock.advance(60_500);
+    const one = await runFor('one', 0);
+    const two = await runFor('two', 60_500);
     one.crash();
     await virtualClock.advance(17_400);
     expect(two.elector.isLeader()).toBe(true);
@@ -183,8 +183,7 @@ describe('LeaderElector', () => {
   });
 
   it('remains the leader and reports the regression when its own Lease is rolled back', async () => {
-    const one = new Process('one').start();
-    await virtualClock.advance(10_000);
+    const one = await runFor('one', 10_000);
     const backup = server.stored;
     await virtualClock.advance(90_000);
     server.restore(backup);
@@ -197,12 +196,10 @@ describe('LeaderElector', () => {
   it.each([0, 500, 1_000, 1_500])(
     'does not lead based on a rolled-back Lease while another process is the leader (%i ms)',
     async (phase) => {
-      const two = new Process('two').start();
-      await virtualClock.advance(10_000);
+      const two = await runFor('two', 10_000);
       const backup = server.stored;
       two.pause(30_000);
-      const one = new Process('one').start();
-      await virtualClock.advance(30_000);
+      const one = await runFor('one', 30_000);
       two.start();
       await virtualClock.advance(60_000 + phase);
       expect([one.elector.isLeader(), two.elector.isLeader()]).toEqual([true, false]);
@@ -217,10 +214,8 @@ describe('LeaderElector', () => {
   );
 
   it('takes over at its next attempt, within 2.5 s, when the leader stops cleanly', async () => {
-    const one = new Process('one').start();
-    await virtualClock.advance(0);
-    const two = new Process('two').start();
-    await virtualClock.advance(60_000);
+    const one = await runFor('one', 0);
+    const two = await runFor('two', 60_000);
     one.abort.abort();
     await virtualClock.advance(0);
     expect([one.hasStopped, one.elector.isLeader(), server.spec['holderIdentity']]).toEqual([true, false, '']);
@@ -233,8 +228,7 @@ describe('LeaderElector', () => {
     const spec = { holderIdentity: 'gone', leaseDurationSeconds: 15, renewTime: '2001-01-01T00:00:00.000000Z' };
     const metadata = { name: 'leader', namespace: 'openstack-operator' };
     server.create({ apiVersion: 'coordination.k8s.io/v1', kind: 'Lease', metadata, spec });
-    const one = new Process('one').start();
-    await virtualClock.advance(14_999);
+    const one = await runFor('one', 14_999);
     expect(one.elector.isLeader()).toBe(false);
     await virtualClock.advance(1);
     expect(one.elector.isLeader()).toBe(true);
@@ -243,8 +237,7 @@ describe('LeaderElector', () => {
   it.each(['down', 'hangs', 'drops responses'] as const)(
     'stops leading 10 s after its last renewal and reports it (network: %s)',
     async (network) => {
-      const one = new Process('one').start();
-      await virtualClock.advance(20_000);
+      const one = await runFor('one', 20_000);
       one.network = network;
       await virtualClock.advance(9_999);
       expect(one.elector.isLeader()).toBe(true);
@@ -257,8 +250,7 @@ describe('LeaderElector', () => {
   );
 
   it('survives failures that leave time for another attempt before the renew deadline', async () => {
-    const one = new Process('one').start();
-    await virtualClock.advance(20_000);
+    const one = await runFor('one', 20_000);
     one.network = 'down';
     await virtualClock.advance(7_900);
     one.network = 'up';
@@ -268,8 +260,7 @@ describe('LeaderElector', () => {
   });
 
   it('ignores a renewal response that arrives after leadership is lost', async () => {
-    const one = new Process('one').start();
-    await virtualClock.advance(20_000);
+    const one = await runFor('one', 20_000);
     one.latencyMs = 9_500;
     await virtualClock.advance(10_000);
     expect(one.events.at(-1)).toBe('lost at 30000');
@@ -278,24 +269,21 @@ describe('LeaderElector', () => {
   });
 
   it('reports that it is not the leader after a long pause, before any timer has run', async () => {
-    const one = new Process('one').start();
-    await virtualClock.advance(20_000);
+    const one = await runFor('one', 20_000);
     one.pause(60_000);
     await virtualClock.advance(10_000);
     expect(one.elector.isLeader()).toBe(false);
   });
 
   it('stops leading immediately when it observes another holder', async () => {
-    const one = new Process('one').start();
-    await virtualClock.advance(0);
+    const one = await runFor('one', 0);
     server.replace({ ...server.get(), spec: { ...server.spec, holderIdentity: 'other' } });
     await virtualClock.advance(2_000);
     expect(one.events).toEqual(['gained at 0', 'lost at 2000']);
   });
 
   it('remains the leader when another client changes an unrelated field of the Lease', async () => {
-    const one = new Process('one').start();
-    await virtualClock.advance(0);
+    const one = await runFor('one', 0);
     server.replace({ ...server.get(), note: 'by hand' });
     await virtualClock.advance(60_000);
     expect([one.elector.isLeader(), server.stored?.['note'], one.events]).toEqual([true, 'by hand', ['gained at 0']]);
@@ -313,8 +301,7 @@ describe('LeaderElector', () => {
   });
 
   it('can run again after losing leadership', async () => {
-    const one = new Process('one').start();
-    await virtualClock.advance(20_000);
+    const one = await runFor('one', 20_000);
     one.network = 'down';
     await virtualClock.advance(20_000);
     one.network = 'up';

@@ -83,3 +83,12 @@ export const readyWorkloadStatus = {
  * persisted state.
  */
 export const previouslyCompletedOverrides = { checkpoint: { completed: { api: 'image:1' } } };
+
+export const observeDeployment = (overrides: WorkloadFixtureOverrides) =>
+  deploymentFixture.observe(workloadRenderContext(overrides));
+export const observeRolledOut = (overrides: WorkloadFixtureOverrides) =>
+  observeDeployment({ ...overrides, ...previouslyCompletedOverrides });
+export const liveDeployment = (status = {}) =>
+  buildLiveWorkload(deploymentFixture, {}, { ...readyWorkloadStatus, ...status });
+export const observeStatefulSet = (overrides: WorkloadFixtureOverrides) =>
+  statefulSetFixture.observe(workloadRenderContext(overrides));

@@ -89,6 +89,13 @@ function createReflector(
   });
 }
 
+async function runFor(ms: number, ...scripts: Parameters<typeof createReflector>): Promise<Reflector> {
+  const reflector = createReflector(...scripts);
+  void reflector.start(abort.signal);
+  await clock.advance(ms);
+  return reflector;
+}
+
 const names = () => store.list().map((object) => object.metadata.name);
 const watchStartTimes = () => watches.map((watch) => watch.at);
 
@@ -120,8 +127,7 @@ describe('Reflector', () => {
   ])(
     'requests a watch timeout of 5 to 10 minutes: $seconds s for the random value $fraction',
     async ({ fraction, seconds }) => {
-      void createReflector([page(1)], [['open']], fraction).start(abort.signal);
-      await clock.advance(0);
+      await runFor(0, [page(1)], [['open']], fraction);
       expect(watches[0]?.timeoutSeconds).toBe(seconds);
     },
   );
@@ -129,9 +135,7 @@ describe('Reflector', () => {
   it('resumes a closed watch from the last event or bookmark after listing one object, without an error or a gap', async () => {
     const deleted: WatchEvent = { type: 'DELETED', object: pod('a', 12) };
     const closed: WatchScript = [added('a', 11), deleted, 5_000, { type: 'BOOKMARK', resourceVersion: '30' }];
-    const reflector = createReflector([page(10), page(30)], [closed, ['open']]);
-    void reflector.start(abort.signal);
-    await clock.advance(5_000);
+    const reflector = await runFor(5_000, [page(10), page(30)], [closed, ['open']]);
 
     expect(names()).toEqual([]);
     expect(watches.map((watch) => [watch.at, watch.resourceVersion])).toEqual([
@@ -144,10 +148,7 @@ describe('Reflector', () => {
 
   it('relists and reports the error when its resourceVersion has expired', async () => {
     const expired = new ApiError('Expired', 'too old');
-    void createReflector([page(10, [pod('a', 1)]), page(50, [pod('b', 40)])], [[2_000, expired], ['open']]).start(
-      abort.signal,
-    );
-    await clock.advance(2_000);
+    await runFor(2_000, [page(10, [pod('a', 1)]), page(50, [pod('b', 40)])], [[2_000, expired], ['open']]);
 
     expect(names()).toEqual(['b']);
     expect(watches.at(-1)?.resourceVersion).toBe('50');
@@ -157,9 +158,7 @@ describe('Reflector', () => {
   it('treats a missing optional type as empty until the type is served', async () => {
     const unknown = new ApiError('NotFound', 'the server could not find the requested resource');
     const script = [page(10, [pod('a', 1)]), unknown, unknown, unknown, page(20, [pod('b', 20)])];
-    const reflector = createReflector(script, [[unknown], ['open']], 0.5, { ...Builtin.Pod, isOptional: true });
-    void reflector.start(abort.signal);
-    await clock.advance(1_000);
+    const reflector = await runFor(1_000, script, [[unknown], ['open']], 0.5, { ...Builtin.Pod, isOptional: true });
     expect([names(), reflector.isServed, reflector.isSynced]).toEqual([[], false, true]);
     await reflector.relist(0);
     await clock.advance(60_000);
@@ -169,9 +168,11 @@ describe('Reflector', () => {
 
   it('restarts the list when the continue token has expired', async () => {
     const expired = new ApiError('Expired', 'continue token too old');
-    const reflector = createReflector([page(10, [pod('a', 1)], 'more'), expired, page(20, [pod('b', 2)])], [['open']]);
-    void reflector.start(abort.signal);
-    await clock.advance(800);
+    const reflector = await runFor(
+      800,
+      [page(10, [pod('a', 1)], 'more'), expired, page(20, [pod('b', 2)])],
+      [['open']],
+    );
     expect(lists[2]).not.toHaveProperty('continue');
     expect(names()).toEqual(['b']);
     expect(reflector.isSynced).toBe(true);
@@ -179,9 +180,7 @@ describe('Reflector', () => {
 
   it('reports every kind of failure and keeps retrying', async () => {
     const failures = [new ApiError('Network', 'reset'), new ApiError('Forbidden', 'no'), new TypeError('a bug')];
-    const reflector = createReflector([...failures, page(1, [pod('a', 1)])], [['open']]);
-    void reflector.start(abort.signal);
-    await clock.advance(10_000);
+    const reflector = await runFor(10_000, [...failures, page(1, [pod('a', 1)])], [['open']]);
     expect(errors).toEqual(failures);
     expect(reflector.stats.errors).toBe(3);
     expect(names()).toEqual(['a']);
@@ -195,10 +194,7 @@ describe('Reflector, after a possible etcd restore', () => {
   ])(
     'relists after a watch that $description, because a watch from a future version never delivers events',
     async (testCase) => {
-      void createReflector([page(10, [pod('undone', 9)]), page(4, [pod('a', 3)])], [testCase.script, ['open']]).start(
-        abort.signal,
-      );
-      await clock.advance(testCase.at);
+      await runFor(testCase.at, [page(10, [pod('undone', 9)]), page(4, [pod('a', 3)])], [testCase.script, ['open']]);
       expect(names()).toEqual(['a']);
       expect(watches.map(({ resourceVersion }) => resourceVersion)).toEqual(['10', '4']);
       expect(regressions).toEqual([mentioning('pods', 4, 10)]);
@@ -207,10 +203,7 @@ describe('Reflector, after a possible etcd restore', () => {
 
   it('relists after a closed watch if the server reports an older resourceVersion', async () => {
     const closed: WatchScript = [5_000, { type: 'BOOKMARK', resourceVersion: '30' }];
-    void createReflector([page(10, [pod('undone', 9)]), page(20), page(20, [pod('a', 3)])], [closed, ['open']]).start(
-      abort.signal,
-    );
-    await clock.advance(5_000);
+    await runFor(5_000, [page(10, [pod('undone', 9)]), page(20), page(20, [pod('a', 3)])], [closed, ['open']]);
     expect(lists.map(({ limit }) => limit)).toEqual([100, 1, 200]);
     expect(names()).toEqual(['a']);
     expect(watches.at(-1)?.resourceVersion).toBe('20');
@@ -241,9 +234,7 @@ describe('Reflector, after a possible etcd restore', () => {
   });
 
   it('resolves pending relists when it stops', async () => {
-    const reflector = createReflector([page(10), new ApiError('Network', 'refused')], [['open']]);
-    void reflector.start(abort.signal);
-    await clock.advance(0);
+    const reflector = await runFor(0, [page(10), new ApiError('Network', 'refused')], [['open']]);
     const [one, other] = [reflector.invalidateAndRelist(), reflector.relist(-1)];
     await clock.advance(0);
     abort.abort();
@@ -255,49 +246,41 @@ describe('Reflector, after a possible etcd restore', () => {
 describe('Reflector, back-off', () => {
   it('doubles the backoff after each failure, up to 30 s', async () => {
     const refused = new ApiError('Network', 'refused');
-    void createReflector([page(1)], [[refused]], 1).start(abort.signal);
-    await clock.advance(120_000);
+    await runFor(120_000, [page(1)], [[refused]], 1);
     expect(watchStartTimes().slice(0, 8)).toEqual([0, 800, 2_400, 5_600, 12_000, 24_800, 50_400, 80_400]);
   });
 
   it('takes the jitter from the injected random source', async () => {
-    void createReflector([page(1)], [[new ApiError('Network', 'refused')]], 0).start(abort.signal);
-    await clock.advance(1_200);
+    await runFor(1_200, [page(1)], [[new ApiError('Network', 'refused')]], 0);
     expect(watchStartTimes()).toEqual([0, 400, 1_200]);
   });
 
   it('backs off from a server that sends one event and closes the watch', async () => {
-    void createReflector([page(1)], [[added('a', 5)]], 1).start(abort.signal);
-    await clock.advance(60_000);
+    await runFor(60_000, [page(1)], [[added('a', 5)]], 1);
     expect(watchStartTimes()).toEqual([0, 800, 2_400, 5_600, 12_000, 24_800, 50_400]);
   });
 
   it('leaves no gap when a proxy repeatedly cuts a working watch', async () => {
-    void createReflector([page(1)], [[50_000, new ApiError('Network', 'cut')]], 1).start(abort.signal);
-    await clock.advance(200_000);
+    await runFor(200_000, [page(1)], [[50_000, new ApiError('Network', 'cut')]], 1);
     expect(watchStartTimes()).toEqual([0, 50_000, 100_000, 150_000, 200_000]);
   });
 
   it('resets the backoff after a stable minute', async () => {
     const cut = new ApiError('Network', 'cut');
-    void createReflector([page(1)], [[cut], [cut], [cut], [60_000, cut], [cut], ['open']], 1).start(abort.signal);
-    await clock.advance(120_000);
+    await runFor(120_000, [page(1)], [[cut], [cut], [cut], [60_000, cut], [cut], ['open']], 1);
     expect(watchStartTimes()).toEqual([0, 800, 2_400, 5_600, 65_600, 67_200]);
   });
 
   it('honors Retry-After', async () => {
     const busy = new ApiError('TooManyRequests', 'busy', { retryAfterMs: 7_000 });
-    void createReflector([page(1)], [[busy], ['open']]).start(abort.signal);
-    await clock.advance(30_000);
+    await runFor(30_000, [page(1)], [[busy], ['open']]);
     expect(watchStartTimes()).toEqual([0, 7_000]);
   });
 });
 
 describe('Reflector, health', () => {
   it('reconnects and reports an error after 90 s without data', async () => {
-    const reflector = createReflector([page(1)], [[60_000, added('a', 5), 'open'], ['open']]);
-    void reflector.start(abort.signal);
-    await clock.advance(149_999);
+    const reflector = await runFor(149_999, [page(1)], [[60_000, added('a', 5), 'open'], ['open']]);
     expect(watches).toHaveLength(1);
     expect(reflector.lastActivityMs()).toBe(89_999);
     await clock.advance(1);
@@ -316,8 +299,7 @@ describe('Reflector, health', () => {
 
   it('is kept alive by bookmarks', async () => {
     const minute = [60_000, { type: 'BOOKMARK', resourceVersion: '9' } as const];
-    void createReflector([page(1)], [[...minute, ...minute, ...minute, ...minute]]).start(abort.signal);
-    await clock.advance(230_000);
+    await runFor(230_000, [page(1)], [[...minute, ...minute, ...minute, ...minute]]);
     expect(watches).toHaveLength(1);
     expect(errors).toEqual([]);
   });

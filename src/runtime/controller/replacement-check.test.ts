@@ -36,6 +36,12 @@ async function startDatabase(getError?: () => ApiError | undefined) {
   const podUid = () => get(Builtin.Pod, 'db-0')?.metadata.uid;
   const first = podUid();
   const edit = (spec: object, metadata = {}) => cluster.patch('MariaDB', 'db', { metadata, spec });
+  const expectRunning = async () => {
+    await clock.advance(300_000);
+    expect([podUid(), conditionOf(cr('MariaDB', 'db'), 'Available')?.status]).toEqual([first, 'True']);
+  };
+  const expectReplaced = async () =>
+    expect(await clock.advanceUntil(() => podUid() !== first && isReady(cr('MariaDB', 'db')), 600_000)).toBe(true);
   return {
     ...cluster,
     edit,
@@ -44,13 +50,11 @@ async function startDatabase(getError?: () => ApiError | undefined) {
       await clock.advance(days * 24 * 3_600_000);
       await start();
     },
-    expectRunning: async () => {
-      await clock.advance(300_000);
-      expect([podUid(), conditionOf(cr('MariaDB', 'db'), 'Available')?.status]).toEqual([first, 'True']);
-    },
+    expectRunning,
+    expectReplaced,
     stalled: () => conditionOf(cr('MariaDB', 'db'), 'Stalled'),
-    expectReplaced: async () =>
-      expect(await clock.advanceUntil(() => podUid() !== first && isReady(cr('MariaDB', 'db')), 600_000)).toBe(true),
+    expectHeld: (spec: object) => edit(spec).then(expectRunning),
+    expectApplied: (spec: object, metadata = {}) => edit(spec, metadata).then(expectReplaced),
   };
 }
 
@@ -58,10 +62,9 @@ it.each([
   ['webhook-dead', 'dead.sandbox.example'],
   ['quota-exceeded', 'exceeded quota'],
 ])('keeps the database running during %s, and applies the edit afterwards', async (fault, cause) => {
-  const { world, edit, expectRunning, expectReplaced, stalled } = await startDatabase();
+  const { world, expectReplaced, stalled, expectHeld } = await startDatabase();
   world.faults.inject(fault);
-  await edit({ podLabels });
-  await expectRunning();
+  await expectHeld({ podLabels });
   expect(stalled()).toMatchObject({ reason: 'ChangeHeld', message: expect.stringContaining(cause) });
   world.faults.clear(fault);
   await expectReplaced();
@@ -89,9 +92,8 @@ it('holds the restart for a renewed CA while Pods are rejected', async () => {
 });
 
 it('holds an edit that only removes a label', async () => {
-  const { world, edit, clock, cr, get, expectReplaced } = await startDatabase();
-  await edit({ podLabels });
-  await expectReplaced();
+  const { world, edit, clock, cr, get, expectApplied } = await startDatabase();
+  await expectApplied({ podLabels });
   world.faults.inject('webhook-dead');
   await edit({ podLabels: null });
   await clock.advance(300_000);
@@ -109,59 +111,49 @@ const quotaError = (requested: string) =>
 
 it('credits the quota that the old Pod releases', async () => {
   let error = quotaError('2049Mi');
-  const { edit, expectRunning, expectReplaced } = await startDatabase(() => error);
-  await edit(memory('2049Mi'));
-  await expectRunning();
+  const { expectHeld, expectApplied } = await startDatabase(() => error);
+  await expectHeld(memory('2049Mi'));
   error = quotaError('2Gi');
-  await edit(memory('2Gi'));
-  await expectReplaced();
+  await expectApplied(memory('2Gi'));
 });
 
 it('holds an edit while the dry run fails, but not if the operator lacks the permission', async () => {
   let error = new ApiError('Network', 'reset');
-  const { edit, expectRunning, expectReplaced, stalled } = await startDatabase(() => error);
-  await edit({ podLabels });
-  await expectRunning();
+  const { expectReplaced, stalled, expectHeld } = await startDatabase(() => error);
+  await expectHeld({ podLabels });
   expect(stalled()).toMatchObject({ reason: 'ChangeHeld', message: expect.stringContaining('reset') });
   error = new ApiError('Forbidden', 'pods is forbidden: User "operator" cannot create resource "pods"');
   await expectReplaced();
 });
 
 it('skips the admission check if the resource is annotated', async () => {
-  const { edit, expectReplaced } = await startDatabase(
-    () => new ApiError('Forbidden', 'only controllers may create Pods'),
-  );
-  await edit({ podLabels }, { annotations: { [Annotation.skipChecks]: 'admission' } });
-  await expectReplaced();
+  const { expectApplied } = await startDatabase(() => new ApiError('Forbidden', 'only controllers may create Pods'));
+  await expectApplied({ podLabels }, { annotations: { [Annotation.skipChecks]: 'admission' } });
 });
 
 it('does not hold the repair of a database without a working Pod', async () => {
-  const { world, clock, edit, expectReplaced } = await startDatabase(() => new ApiError('Forbidden', 'denied'));
+  const { world, clock, expectApplied } = await startDatabase(() => new ApiError('Forbidden', 'denied'));
   world.overridePodBehavior(({ metadata }) => metadata.labels?.['team'] === undefined, { crash: true });
   await clock.advance(60_000);
-  await edit({ podLabels });
-  await expectReplaced();
+  await expectApplied({ podLabels });
 });
 
 it('holds a Pod that does not fit beside the Pods of other namespaces, and credits the room of the old Pod', async () => {
-  const { admin, clock, edit, expectRunning, expectReplaced, stalled } = await startDatabase();
+  const { admin, clock, stalled, expectHeld, expectApplied } = await startDatabase();
   await admin.create(Builtin.Namespace, { apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'other' } });
   await clock.advance(5000);
   const spec = { containers: [{ name: 'a', image: 'a', ...memory('2Gi') }] };
   await admin.create(Builtin.Pod, { apiVersion: 'v1', kind: 'Pod', metadata: { namespace: 'other', name: 'a' }, spec });
   await clock.advance(5000);
-  await edit(memory('3Gi'));
-  await expectRunning();
+  await expectHeld(memory('3Gi'));
   expect(stalled()).toMatchObject({ reason: 'ChangeHeld', message: expect.stringContaining('free memory') });
-  await edit(memory('2Gi'));
-  await expectReplaced();
+  await expectApplied(memory('2Gi'));
 });
 
 it('keeps holding a rejected edit while the database restarts', async () => {
-  const { admin, world, clock, edit, expectRunning, get } = await startDatabase();
+  const { admin, world, clock, get, expectHeld } = await startDatabase();
   rejectLabeledPods(world);
-  await edit({ podLabels: rejectedLabel });
-  await expectRunning();
+  await expectHeld({ podLabels: rejectedLabel });
   await admin.delete(Builtin.Pod, { namespace, name: 'db-0' });
   await clock.advance(300_000);
   expect([isReady(get(Builtin.Pod, 'db-0')), get(Builtin.StatefulSet, 'db')?.metadata.generation]).toEqual([true, 1]);

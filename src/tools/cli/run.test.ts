@@ -35,6 +35,8 @@ async function runJson<T>(...args: string[]): Promise<T> {
   return JSON.parse(capturedStdout) as T;
 }
 
+const runKeystoneFor = (ms: number) => startCliFixtureWithKeystone().then(() => cliTestCluster.clock.advance(ms));
+
 describe('kubectl openstack', () => {
   it('status lists every resource and exits with 0 if all are Ready', async () => {
     await startCliFixtureWithKeystone();
@@ -78,8 +80,7 @@ describe('kubectl openstack', () => {
   });
 
   it('detects a running operator despite local clock skew', async () => {
-    await startCliFixtureWithKeystone();
-    await cliTestCluster.clock.advance(60_000);
+    await runKeystoneFor(60_000);
     const { clock } = cliTestCluster;
     overrideCliDependencies({
       clock: {
@@ -95,8 +96,7 @@ describe('kubectl openstack', () => {
   });
 
   it('warns if the user may not read the Lease and still prints the status', async () => {
-    await startCliFixtureWithKeystone();
-    await cliTestCluster.clock.advance(60_000);
+    await runKeystoneFor(60_000);
     const { admin } = cliTestCluster;
     const get: typeof admin.get = (type, ...rest) =>
       type.kind === 'Lease' ? Promise.reject(new ApiError('Forbidden', 'no')) : admin.get(type, ...rest);
@@ -150,8 +150,7 @@ describe('kubectl openstack', () => {
   });
 
   it('distinguishes an outage from a change, and history shows its start and end', async () => {
-    await startCliFixtureWithKeystone();
-    await cliTestCluster.clock.advance(3_600_000);
+    await runKeystoneFor(3_600_000);
     cliTestCluster.world.faults.inject('pod-crash:mariadb-server');
     await cliTestCluster.clock.advanceUntil(
       () => getCause('Keystone')?.kind === 'MariaDB' && getCause('MariaDB')?.reason === 'CrashLoopBackOff',
@@ -194,8 +193,7 @@ describe('kubectl openstack', () => {
   });
 
   it('attributes a failure to the spec change that caused it', async () => {
-    await startCliFixtureWithKeystone();
-    await cliTestCluster.clock.advance(3_600_000);
+    await runKeystoneFor(3_600_000);
     cliTestCluster.world.faults.inject('image-missing:keystone-api');
     await cliTestCluster.apply('Keystone', 'keystone', {
       image: 'quay.io/openstack.kolla/keystone:2026.1-debian-bookworm',
@@ -217,8 +215,7 @@ describe('kubectl openstack', () => {
       { metadata: { annotations: { [Annotation.rotate]: 'db-password=1' } } },
     ],
   ])('does not report an outage while %s restarts after %s', async (kind, _, field, patch) => {
-    await startCliFixtureWithKeystone();
-    await cliTestCluster.clock.advance(3_600_000);
+    await runKeystoneFor(3_600_000);
     const ref = { namespace: 'default', name: kind.toLowerCase() };
     await cliTestCluster.admin.mergePatch(kinds.find(({ declaration }) => declaration.kind === kind)!.type, ref, patch);
     const isResourceReady = (): boolean => isReady(cliTestCluster.cr(kind, ref.name));
@@ -300,8 +297,7 @@ describe('kubectl openstack', () => {
   });
 
   it('history without a name covers all resources, oldest first, and --since omits older entries', async () => {
-    await startCliFixtureWithKeystone();
-    await cliTestCluster.clock.advance(3_600_000);
+    await runKeystoneFor(3_600_000);
     await cliTestCluster.apply('Memcached', 'another');
     await cliTestCluster.clock.advanceUntil(() => isReady(cliTestCluster.cr('Memcached', 'another')), 60_000);
     expect(await runCliCommand('history', '-o', 'wide')).toBe(0);

@@ -38,6 +38,8 @@ beforeEach(async () => startWebUi(await createTestCluster()));
 afterEach(() => pages.close());
 
 /** Switches to a new cluster with a Ready Keystone. */
+const runKeystoneFor = (ms: number) => cloud.apply('Keystone', 'keystone').then(() => cloud.clock.advance(ms));
+
 async function startReadyKeystone(): Promise<void> {
   await pages.close();
   await startWebUi(await createReadyCluster(keystoneStack));
@@ -104,8 +106,7 @@ describe('the HTTP API', () => {
   });
 
   it('explains a blocked resource with its status message and the values that the guards read', async () => {
-    await cloud.apply('Keystone', 'keystone');
-    await cloud.clock.advance(5_000);
+    await runKeystoneFor(5_000);
     const { body } = await requestPath(`/api/v1${keystone}/why`);
     expect(body).toMatchObject({
       message: (cloud.cr('Keystone', 'keystone')!['status'] as { waitingFor: string }).waitingFor,
@@ -316,8 +317,7 @@ describe('the HTTP API', () => {
 
   it('omits blocked resources that the user may not see', async () => {
     await cloud.apply('MariaDB', 'mariadb', { storage: { size: '1Gi', storageClassName: 'nothing' } });
-    await cloud.apply('Keystone', 'keystone');
-    await cloud.clock.advance(10_000);
+    await runKeystoneFor(10_000);
     const blocks = async () => (await requestPath('/api/v1/resources/MariaDB/default/mariadb/why')).body['blocks'];
     expect(await blocks()).toEqual([{ kind: 'Keystone', name: 'keystone' }]);
     authenticate = () => Promise.resolve({ ...allowAllAuthorizer, canView: (kind) => kind !== 'Keystone' });
@@ -429,8 +429,7 @@ describe('the web UI', () => {
 
   it('previews what still blocks a resource whose state would not change', async () => {
     await cloud.start();
-    await cloud.apply('Keystone', 'keystone');
-    await cloud.clock.advance(30_000);
+    await runKeystoneFor(30_000);
     const { text } = await requestPath(
       `${keystone}/whatif?spec=${encodeURIComponent('image: quay.io/openstack.kolla/keystone:new')}`,
     );
@@ -527,8 +526,7 @@ describe('the web UI', () => {
     expect([status, text.includes('default/absent')]).toEqual([404, true]);
     expect((await requestPath('/statemachines/kettle')).status).toBe(404);
     expect((await requestPath('/elsewhere')).status).toBe(404);
-    await cloud.apply('Keystone', 'keystone');
-    await cloud.clock.advance(1_000);
+    await runKeystoneFor(1_000);
     expect((await requestPath(`${keystone}/topology`)).text).toContain('Valid tabs: machine,');
   });
 });

@@ -36,6 +36,12 @@ async function backUp({ apply, clock, cr, until }: Cloud, name = 'b', spec: obje
   await until(() => isReady(cr('OpenStackBackup', name)));
 }
 
+async function startBackedUpCloud(): Promise<Cloud> {
+  const cloud = await startCloud();
+  await backUp(cloud);
+  return cloud;
+}
+
 /** Runs a restore, and returns the names of the Jobs that ran meanwhile. */
 async function restore(cloud: Cloud, name: string, spec: object): Promise<string[]> {
   const jobs: string[] = [];
@@ -104,9 +110,8 @@ it('the undo backup does not start an upgrade that waits for a backup', async ()
 });
 
 it('the final undo backup runs after the services have stopped, and its failure replaces no data', async () => {
-  const cloud = await startCloud();
+  const cloud = await startBackedUpCloud();
   const { admin, cr, get, job, typeOf, until, world } = cloud;
-  await backUp(cloud);
   const repair = world.overridePodBehavior(({ metadata }) => metadata.name.includes('undo-final-upload'), {
     exitCode: 1,
   });
@@ -136,8 +141,7 @@ function watchFaults({ world }: Pick<Cloud, 'world'>): Set<string> {
 }
 
 it('no resource is Degraded during a restore', async () => {
-  const cloud = await startCloud();
-  await backUp(cloud);
+  const cloud = await startBackedUpCloud();
   const faults = watchFaults(cloud);
   await cloud.restore('r', { backupRef: 'b', backupCurrentState: false });
   await cloud.until(() => cloud.job('r-import') !== undefined);
@@ -171,8 +175,7 @@ it('no resource is Degraded while a restore restarts nova-compute on the nodes',
 });
 
 it('a Pod that stays unready after its restart by a restore is a fault', async () => {
-  const cloud = await startCloud();
-  await backUp(cloud);
+  const cloud = await startBackedUpCloud();
   await cloud.restore('r', { backupRef: 'b', backupCurrentState: false });
   await cloud.until(() => cloud.job('r-import') !== undefined);
   cloud.override('compute', { neverReady: true });
@@ -182,9 +185,8 @@ it('a Pod that stays unready after its restart by a restore is a fault', async (
 });
 
 it('a restore pauses the monitor and is planned downtime, and the restart of Memcached is no outage', async () => {
-  const cloud = await startCloud();
+  const cloud = await startBackedUpCloud();
   const { controlPlane, cr, get, job, until } = cloud;
-  await backUp(cloud);
   await cloud.restore('r', { backupRef: 'b' });
   await until(() => job('r-import') !== undefined && get(Builtin.Deployment, 'c-monitor') === undefined);
   await until(() => conditionOf(controlPlane(), 'ChecksPassing')?.reason === 'RestoreInProgress');
@@ -201,10 +203,9 @@ it('a restore pauses the monitor and is planned downtime, and the restart of Mem
 });
 
 it('a broker upgrade that is requested during the import waits for it', async () => {
-  const cloud = await startCloud();
+  const cloud = await startBackedUpCloud();
   const { clock, cr, job, patch, until } = cloud;
   const release = () => cr('RabbitMQ', 'c-rabbitmq')?.spec?.release;
-  await backUp(cloud);
   cloud.override('import', { runMs: 5 * minute });
   await cloud.restore('r', { backupRef: 'b' });
   await until(() => job('r-import') !== undefined);
@@ -215,9 +216,8 @@ it('a broker upgrade that is requested during the import waits for it', async ()
 });
 
 it('the services can be resumed, and paused by a user, if their restore is deleted before its import', async () => {
-  const cloud = await startCloud();
+  const cloud = await startBackedUpCloud();
   const { admin, cr, job, patch, until, typeOf } = cloud;
-  await backUp(cloud);
   await cloud.restore('r', { backupRef: 'b' });
   const listPaused = () =>
     services
@@ -242,9 +242,8 @@ it('the services can be resumed, and paused by a user, if their restore is delet
 });
 
 it('a restore without its undo backup does not start after another restore has repaired the cloud', async () => {
-  const cloud = await startCloud();
+  const cloud = await startBackedUpCloud();
   const { admin, clock, cr, job, until } = cloud;
-  await backUp(cloud);
   await admin.delete(Builtin.PersistentVolumeClaim, { namespace, name: 'data-c-mariadb-0' });
   await admin.delete(Builtin.Pod, { namespace, name: 'c-mariadb-0' });
   await until(() => cr('MariaDB', 'c-mariadb')?.status?.cause?.reason === 'DataReplaced');
@@ -316,6 +315,14 @@ it.each(['OpenStackControlPlane', 'MariaDB'])('a recreated %s does not use a par
   await until(() => isReady(controlPlane()) && isReady(cr('OpenStackBackup', 'partial')));
 });
 
+async function expectUnsafeRestore(cloud: Cloud): Promise<void> {
+  cloud.override('check', checkOutput());
+  await cloud.restore('r', { backupCurrentState: false });
+  await cloud.clock.advance(5 * minute);
+  expect(conditionOf(cloud.controlPlane(), 'Available')?.status).toBe('True');
+  expect(conditionOf(cloud.cr(kind, 'r'), 'Stalled')).toMatchObject({ status: 'True', reason: 'RestoreUnsafe' });
+}
+
 it('a restore stops no service while the patch that protects the instances is disabled', async () => {
   const cloud = await startCloud();
   const { clock, controlPlane, cr, job, patch, until } = cloud;
@@ -333,7 +340,7 @@ it('a restore stops no service while the patch that protects the instances is di
 
 it('a restore stops no service while a held one has no revision with which it could start again', async () => {
   const cloud = await startCloud();
-  const { admin, clock, controlPlane, cr, job, patch, typeOf, until } = cloud;
+  const { admin, cr, job, patch, typeOf, until } = cloud;
   const select = (nodeSelector: object | null) =>
     patch('OpenStackControlPlane', 'c', { spec: { keystone: { nodeSelector } } });
   const keystone = () => cr('Keystone', 'c-keystone');
@@ -348,18 +355,14 @@ it('a restore stops no service while a held one has no revision with which it co
       { subresource: 'status' },
     ),
   ]);
-  cloud.override('check', checkOutput());
-  await cloud.restore('r', { backupCurrentState: false });
-  await clock.advance(5 * minute);
-  expect(conditionOf(controlPlane(), 'Available')?.status).toBe('True');
-  expect(conditionOf(cr(kind, 'r'), 'Stalled')).toMatchObject({ status: 'True', reason: 'RestoreUnsafe' });
+  await expectUnsafeRestore(cloud);
   await select(null);
   await until(() => job('r-import') !== undefined);
 });
 
 it('a restore stops no service while a source of files and its copy are missing', async () => {
   const cloud = await startCloud();
-  const { admin, clock, controlPlane, cr, job, patch, until, world } = cloud;
+  const { admin, clock, job, patch, until, world } = cloud;
   const metadata = { namespace, name: 'extra' };
   const createFile = () =>
     admin.apply<KubeObject>(Builtin.ConfigMap, { apiVersion: 'v1', kind: 'ConfigMap', metadata, data: { file: 'a' } });
@@ -371,11 +374,7 @@ it('a restore stops no service while a source of files and its copy are missing'
   for (const secret of world.api.store.list(Builtin.Secret, namespace))
     if (secret.metadata.name.startsWith('c-keystone-override-files'))
       await admin.delete(Builtin.Secret, secret.metadata);
-  cloud.override('check', checkOutput());
-  await cloud.restore('r', { backupCurrentState: false });
-  await clock.advance(5 * minute);
-  expect(conditionOf(controlPlane(), 'Available')?.status).toBe('True');
-  expect(conditionOf(cr(kind, 'r'), 'Stalled')).toMatchObject({ status: 'True', reason: 'RestoreUnsafe' });
+  await expectUnsafeRestore(cloud);
   await createFile();
   await until(() => job('r-import') !== undefined);
 });
@@ -467,8 +466,7 @@ it('a backup of an overwritten key does not displace the backups of the original
 });
 
 it('a restore stops no service while a key Secret is missing', async () => {
-  const cloud = await startCloud();
-  await backUp(cloud);
+  const cloud = await startBackedUpCloud();
   await cloud.admin.delete(Builtin.Secret, { namespace, name: 'c-barbican-kek' });
   await cloud.restore('r', { backupRef: 'b', backupCurrentState: false });
   await cloud.until(() => cloud.cr(kind, 'r')?.status?.cause?.reason === 'SecretLost');
@@ -487,9 +485,8 @@ it.each(['upload', 'prune'])('a restore does not check a backup that a running %
 });
 
 it('a restore resumes the services although its status and its annotations are lost', async () => {
-  const cloud = await startCloud();
+  const cloud = await startBackedUpCloud();
   const { admin, cr, typeOf, until } = cloud;
-  await backUp(cloud);
   await cloud.restore('r', { backupRef: 'b', backupCurrentState: false });
   const isResumed = () => cr('Keystone', 'c-keystone')?.metadata.annotations?.[Annotation.paused] === undefined;
   await until(() => !isResumed());
@@ -511,9 +508,8 @@ it('a restore resumes the services although its status and its annotations are l
 });
 
 it.skipIf(isGate)('the Jobs of a finished restore and of its backups expire, and do not run again', async () => {
-  const cloud = await startCloud();
+  const cloud = await startBackedUpCloud();
   const listJobs = () => cloud.world.api.store.list(Builtin.Job).filter(({ metadata }) => /^[br]-/.test(metadata.name));
-  await backUp(cloud);
   await restore(cloud, 'r', { backupRef: 'b' });
   expect(listJobs()).toHaveLength(9);
   await cloud.restartOperator(() => cloud.clock.advance(8 * 24 * 60 * minute));

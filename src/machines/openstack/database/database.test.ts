@@ -56,6 +56,10 @@ const serviceKinds = fc.constantFrom(...Object.keys(services));
 const databasesOf = (kindName: string, name: string) =>
   getServiceDatabase(createScope({ kind: kindName, name }), services[kindName]);
 
+const withData = (options: ScopeOptions) => createScope({ ...withMariadbStatus({ dataID: 'd1' }), ...options });
+const observeCreate = (options: ScopeOptions) => databaseCreateJob<Spec>().observe(withData(options));
+const observeDrop = (options: ScopeOptions) => databaseDropJob<Spec>().observe(withData(options));
+
 describe('getServiceDatabase', () => {
   it.each([
     { kindName: 'Keystone', name: 'keystone', user: 'keystone', databases: ['keystone'] },
@@ -264,16 +268,14 @@ describe('the db-create Job', () => {
   const key = { database: 'd1', user: 'a__keystone', password: digest('p') };
 
   it('has the data ID, user and password as inputs, and records the data ID on completion', () => {
-    const scope = createScope({ ...withMariadbStatus({ dataID: 'd1' }), objects: [secret] });
+    const scope = withData({ objects: [secret] });
     const initial = databaseCreateJob<Spec>().observe(scope);
     expect(initial.jobInputs).toBe(JSON.stringify({ database: 'd1', password: digest('p'), user: 'a__keystone' }));
     if (initial.action?.verb !== 'create') throw new Error('not created');
     const complete = { conditions: [{ type: 'Complete', status: 'True' }] };
     const { metadata } = initial.action.object;
     const job = { ...initial.action.object, metadata: { ...metadata, uid: 'uid-of-job' }, status: complete };
-    const observation = databaseCreateJob<Spec>().observe(
-      createScope({ ...withMariadbStatus({ dataID: 'd1' }), objects: [secret, job] }),
-    );
+    const observation = observeCreate({ objects: [secret, job] });
     const entries = {
       'data/database-instance': '"uid-of-job"',
       'data/database-server': JSON.stringify(scope.dependency('database').name),
@@ -291,14 +293,8 @@ describe('the db-create Job', () => {
   it('runs again when the password changes', () => {
     const changed = buildLiveObject(Builtin.Secret, 'a-db-password', { digests: { password: digest('q') } });
     const record = { dataID: 'd1', jobs: { 'db-create': key } };
-    expect(
-      databaseCreateJob<Spec>().observe(
-        createScope({ ...withMariadbStatus({ dataID: 'd1' }), objects: [secret], checkpoint: record }),
-      ).health,
-    ).toBe('ready');
-    const observation = databaseCreateJob<Spec>().observe(
-      createScope({ ...withMariadbStatus({ dataID: 'd1' }), objects: [changed], checkpoint: record }),
-    );
+    expect(observeCreate({ objects: [secret], checkpoint: record }).health).toBe('ready');
+    const observation = observeCreate({ objects: [changed], checkpoint: record });
     expect(observation).toMatchObject({
       health: 'lost',
       reason: 'NotRun',
@@ -345,16 +341,8 @@ describe('the db-drop Job', () => {
   });
 
   it('is skipped if the configuration Secret is missing, and during a foreground deletion', () => {
-    expect(
-      databaseDropJob<Spec>().observe(
-        createScope({ ...withMariadbStatus({ dataID: 'd1' }), checkpoint: createdCheckpoint }),
-      ).message,
-    ).toContain('Secret/a-config');
-    const scope = createScope({
-      ...withMariadbStatus({ dataID: 'd1' }),
-      checkpoint: createdCheckpoint,
-      objects: [config],
-    });
+    expect(observeDrop({ checkpoint: createdCheckpoint }).message).toContain('Secret/a-config');
+    const scope = withData({ checkpoint: createdCheckpoint, objects: [config] });
     const { metadata } = scope.cr;
     const foreground = { ...scope, cr: { ...scope.cr, metadata: { ...metadata, finalizers: ['foregroundDeletion'] } } };
     expect(databaseDropJob<Spec>().observe(foreground)).toMatchObject({
@@ -365,11 +353,7 @@ describe('the db-drop Job', () => {
   });
 
   it('runs if the database was created and MariaDB exists', () => {
-    expect(
-      databaseDropJob<Spec>().observe(
-        createScope({ ...withMariadbStatus({ dataID: 'd1' }), checkpoint: createdCheckpoint, objects: [config] }),
-      ),
-    ).toMatchObject({
+    expect(observeDrop({ checkpoint: createdCheckpoint, objects: [config] })).toMatchObject({
       health: 'absent',
       action: { verb: 'create' },
     });

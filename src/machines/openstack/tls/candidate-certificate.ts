@@ -1,6 +1,6 @@
 import { canonicalIPAddress } from '../../../kube/ip-address.ts';
 import { Builtin } from '../../../kube/object.ts';
-import { toKubernetesTime } from '../../../kube/time.ts';
+import { durationToSeconds, toKubernetesTime } from '../../../kube/time.ts';
 import {
   getOverdueTime,
   listSubjectAttributes,
@@ -21,7 +21,6 @@ import {
 } from './lifetime.ts';
 import type { TlsSpec } from './tls-spec.ts';
 import { CertificateSecretID } from './certificate-secrets.ts';
-import { durationToSeconds } from '../../../kube/time.ts';
 
 /**
  * A possible replacement for an API's current certificate. It comes from the CA or the cert-manager issuer in the spec.

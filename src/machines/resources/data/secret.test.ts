@@ -33,6 +33,9 @@ const labels = {
   'app.kubernetes.io/managed-by': 'openstack-operator',
 };
 
+const passwordSecret = (options: Partial<Parameters<typeof generatedSecret<Spec>>[0]> = {}) =>
+  generatedSecret<Spec>({ id: 'pw', keys: { password: passwordGenerator(32) }, ...options });
+
 function liveSecret(
   metadata: Record<string, unknown> = {},
   digests: Record<string, string> = { password: digest('v1') },
@@ -45,7 +48,7 @@ function liveSecret(
 }
 
 describe('a generated Secret', () => {
-  const secret = generatedSecret<Spec>({ id: 'pw', keys: { password: passwordGenerator(32) } });
+  const secret = passwordSecret();
   const recorded = { digests: { 'pw/password': digest('v1') } };
 
   it('is generated if it never existed, and has no owner reference', () => {
@@ -128,11 +131,7 @@ describe('a generated Secret', () => {
   });
 
   it('is not needed if the user provides a Secret', () => {
-    const optionalSecret = generatedSecret<Spec>({
-      id: 'pw',
-      keys: { password: passwordGenerator(32) },
-      isUnused: (spec) => spec.own !== undefined,
-    });
+    const optionalSecret = passwordSecret({ isUnused: (spec) => spec.own !== undefined });
     expect(optionalSecret.observe(createScope({ spec: { own: 'mine' } }))).toMatchObject({
       health: 'ready',
       completed: true,
@@ -143,8 +142,7 @@ describe('a generated Secret', () => {
 });
 
 describe('a Secret that cannot be replaced', () => {
-  const irreplaceableSecret = (evidence: string | undefined) =>
-    generatedSecret<Spec>({ id: 'pw', keys: { password: passwordGenerator(32) }, findDependentData: () => evidence });
+  const irreplaceableSecret = (evidence: string | undefined) => passwordSecret({ findDependentData: () => evidence });
 
   it('is not regenerated if data depends on it, and the loss is reported', () => {
     for (const record of [{}, { digests: { 'pw/password': digest('v1') } }]) {
@@ -168,36 +166,32 @@ describe('a Secret that cannot be replaced', () => {
 });
 
 describe('rotation', () => {
-  const scheduled = generatedSecret<Spec>({
-    id: 'pw',
-    keys: { password: passwordGenerator(32) },
-    rotate: { target: 'pw', everyHours: (spec) => spec.hours ?? 24 },
+  const scheduled = passwordSecret({ rotate: { target: 'pw', everyHours: (spec) => spec.hours ?? 24 } });
+  const onRequest = passwordSecret({ rotate: { target: 'pw' } });
+  const observeRequest = (nonce: string, live = liveSecret(), checkpoint = {}) =>
+    onRequest.observe(createScope({ objects: [live], annotations: { [Annotation.rotate]: nonce }, checkpoint }));
+  const observeScheduled = (live: KubeObject, ageMs: number, spec = {}) =>
+    scheduled.observe(createScope({ objects: [live], spec, now: now + ageMs }));
+  const done = liveSecret({
+    annotations: { [Annotation.rotatedAt]: toTimestamp(now), [Annotation.rotatedFor]: 'pw=1' },
   });
-  const onRequest = generatedSecret<Spec>({
-    id: 'pw',
-    keys: { password: passwordGenerator(32) },
-    rotate: { target: 'pw' },
-  });
-  const withRotationRequest = (nonce: string) => ({ annotations: { [Annotation.rotate]: nonce } });
 
   it('is due one interval after the creation or the last rotation', () => {
-    expect(scheduled.observe(createScope({ objects: [liveSecret()], now: now + 24 * hourMs - 1 }))).toMatchObject({
+    expect(observeScheduled(liveSecret(), 24 * hourMs - 1)).toMatchObject({
       requeueAt: now + 24 * hourMs,
     });
-    expect(scheduled.observe(createScope({ objects: [liveSecret()], now: now + 24 * hourMs })).action).toMatchObject({
+    expect(observeScheduled(liveSecret(), 24 * hourMs).action).toMatchObject({
       verb: 'rotate',
       at: toTimestamp(now + 24 * hourMs),
     });
     const rotated = liveSecret({ annotations: { [Annotation.rotatedAt]: toTimestamp(now + 24 * hourMs) } });
-    expect(scheduled.observe(createScope({ objects: [rotated], now: now + 24 * hourMs }))).toMatchObject({
+    expect(observeScheduled(rotated, 24 * hourMs)).toMatchObject({
       requeueAt: now + 48 * hourMs,
     });
   });
 
   it('follows a changed interval', () => {
-    expect(
-      scheduled.observe(createScope({ objects: [liveSecret()], spec: { hours: 1 }, now: now + hourMs })).action,
-    ).toMatchObject({
+    expect(observeScheduled(liveSecret(), hourMs, { hours: 1 }).action).toMatchObject({
       verb: 'rotate',
       why: mentioning(1),
     });
@@ -210,21 +204,13 @@ describe('rotation', () => {
   });
 
   it('runs once per request, and ignores requests for other Secrets', () => {
-    expect(
-      onRequest.observe(createScope({ objects: [liveSecret()], ...withRotationRequest('pw=1') })).action,
-    ).toMatchObject({
+    expect(observeRequest('pw=1').action).toMatchObject({
       verb: 'rotate',
       nonce: 'pw=1',
     });
-    for (const other of ['other=1', 'pwx=1', ''])
-      expect(
-        onRequest.observe(createScope({ objects: [liveSecret()], ...withRotationRequest(other) })).action,
-      ).toBeUndefined();
+    for (const other of ['other=1', 'pwx=1', '']) expect(observeRequest(other).action).toBeUndefined();
     const handled = { handledRequests: { rotate: 'pw=1' } };
-    expect(
-      onRequest.observe(createScope({ objects: [liveSecret()], ...withRotationRequest('pw=1'), checkpoint: handled }))
-        .action,
-    ).toBeUndefined();
+    expect(observeRequest('pw=1', liveSecret(), handled).action).toBeUndefined();
   });
 
   it('reports that a request has no effect if a user-provided Secret is used', () => {
@@ -246,33 +232,20 @@ describe('rotation', () => {
   });
 
   it('is recorded and not repeated if it completed but the checkpoint was lost', () => {
-    const done = liveSecret({
-      annotations: { [Annotation.rotatedAt]: toTimestamp(now), [Annotation.rotatedFor]: 'pw=1' },
-    });
-    const observation = onRequest.observe(createScope({ objects: [done], ...withRotationRequest('pw=1') }));
+    const observation = observeRequest('pw=1', done);
     expect(observation.action).toBeUndefined();
     expect(observation.checkpointPatch).toMatchObject({ handledRequests: { rotate: 'pw=1' } });
   });
 
   it('records the current digests together with the handled request', () => {
-    const done = liveSecret({
-      annotations: { [Annotation.rotatedAt]: toTimestamp(now), [Annotation.rotatedFor]: 'pw=1' },
-    });
-    expect(
-      onRequest.observe(createScope({ objects: [done], ...withRotationRequest('pw=1') })).checkpointPatch?.digests,
-    ).toMatchObject({
+    expect(observeRequest('pw=1', done).checkpointPatch?.digests).toMatchObject({
       'pw/password': digest('v1'),
     });
   });
 
   it('skips a Secret that is unowned or lacks its key', () => {
-    const overdue = { now: now + 1000 * hourMs };
-    expect(
-      scheduled.observe(
-        createScope({ objects: [liveSecret({ annotations: { [Annotation.signature]: 'x' } })], ...overdue }),
-      ).action,
-    ).toBeUndefined();
-    expect(scheduled.observe(createScope({ objects: [liveSecret({}, {})], ...overdue })).action).toBeUndefined();
+    for (const live of [liveSecret({ annotations: { [Annotation.signature]: 'x' } }), liveSecret({}, {})])
+      expect(observeScheduled(live, 1000 * hourMs).action).toBeUndefined();
   });
 });
 

@@ -26,7 +26,13 @@ import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import type { ResourceObservation } from '../../engine/managed-resource.ts';
 import { serializeJobInputs } from '../../engine/checkpoint.ts';
 import { jobResource } from './job.ts';
+import type { JobOptions } from './job-options.ts';
 import { Annotation } from '../../openstack/operator.ts';
+
+const container = () => ({ name: 'other', image: 'image', command: ['true'], user: 1, mounts: [] });
+const declareJob = (inputs: JobOptions<JobFixtureSpec>['inputs']) => jobResource({ id: 'sync', inputs, container });
+const observeWith = (...objects: KubeObject[]) => observeSyncJob({ objects });
+const completedJob = buildLiveSyncJob('new', finishedJobStatus('Complete'));
 
 describe('a Job that has never run', () => {
   it('is created with a fixed name, its inputs, and no built-in retries', () => {
@@ -52,30 +58,24 @@ describe('a Job that has never run', () => {
   });
 
   it('names its container after its ID', () => {
-    const resource = jobResource<JobFixtureSpec>({
-      id: 'sync',
-      inputs: () => ({}),
-      container: () => ({ name: 'other', image: 'image', command: ['true'], user: 1, mounts: [] }),
-    });
+    const resource = declareJob(() => ({}));
     expect(resource.observe(jobRenderContext()).action).toMatchObject({
       object: { spec: { template: { spec: { containers: [{ name: 'sync' }] } } } },
     });
   });
 
   it('is not created while Pods of a previous Job exist', () => {
-    expect(observeSyncJob({ objects: [runningJobPod] })).toMatchObject({
+    expect(observeWith(runningJobPod)).toMatchObject({
       health: 'progressing',
       reason: 'PodsTerminating',
     });
-    expect(observeSyncJob({ objects: [runningJobPod] }).action).toBeUndefined();
+    expect(observeWith(runningJobPod).action).toBeUndefined();
   });
 
   it('names the finished Pod that a previous Job left behind', () => {
     const pod = { ...runningJobPod, status: { phase: 'Failed' } };
-    expect(observeSyncJob({ objects: [pod] }).message).toMatch(
-      new RegExp(`kubectl delete pod .* ${pod.metadata.name}$`),
-    );
-    expect(observeSyncJob({ objects: [runningJobPod] }).message).not.toContain('kubectl delete');
+    expect(observeWith(pod).message).toMatch(new RegExp(`kubectl delete pod .* ${pod.metadata.name}$`));
+    expect(observeWith(runningJobPod).message).not.toContain('kubectl delete');
   });
 
   it('is not created while its inputs are blocked, and reports the reason', () => {
@@ -84,11 +84,7 @@ describe('a Job that has never run', () => {
       message: 'no data yet',
       involvedObject: { kind: 'MariaDB', name: 'm' },
     };
-    const resource = jobResource<JobFixtureSpec>({
-      id: 'sync',
-      inputs: () => ({ blocked }),
-      container: () => ({}) as never,
-    });
+    const resource = declareJob(() => ({ blocked }));
     expect(resource.observe(jobRenderContext())).toEqual({
       ...blocked,
       health: 'blocked',
@@ -121,13 +117,13 @@ describe('a cleanup Job', () => {
 
 describe('a running Job', () => {
   it('is reported as progressing', () => {
-    const observation = observeSyncJob({ objects: [buildLiveSyncJob('new'), runningJobPod] });
+    const observation = observeWith(buildLiveSyncJob('new'), runningJobPod);
     expect(observation).toMatchObject({ health: 'progressing', completed: false, reason: 'JobRunning' });
     expect(observation.action).toBeUndefined();
   });
 
   it('reports why its Pod cannot start', () => {
-    const observation = observeSyncJob({ objects: [buildLiveSyncJob('new'), imagePullBackOffPod] });
+    const observation = observeWith(buildLiveSyncJob('new'), imagePullBackOffPod);
     expect(observation).toMatchObject({
       health: 'progressing',
       reason: 'ImagePullBackOff',
@@ -141,7 +137,7 @@ describe('a running Job', () => {
   it('has its labels restored by a patch that omits the spec', () => {
     const { metadata, ...rest } = buildLiveSyncJob('new');
     const stripped = { ...rest, metadata: { ...metadata, labels: {} } };
-    const { action } = observeSyncJob({ objects: [stripped, runningJobPod] });
+    const { action } = observeWith(stripped, runningJobPod);
     // Expect a patch of the Job's metadata. A server-side apply of only the metadata would try to remove the Job's
     // spec.
     expect(action).toMatchObject({
@@ -177,7 +173,7 @@ describe('a Job whose Pod has injected sidecars', () => {
 
   it('succeeds when its main container succeeds, although the sidecars keep running', () => {
     const pods = [podWithSidecar({ terminated: { exitCode: 0, message: wordResult() } })];
-    expect(observeSyncJob({ objects: [buildLiveSyncJob('new'), ...pods] })).toMatchObject({
+    expect(observeWith(buildLiveSyncJob('new'), ...pods)).toMatchObject({
       health: 'ready',
       completed: true,
     });
@@ -187,7 +183,7 @@ describe('a Job whose Pod has injected sidecars', () => {
     const pods = [
       podWithSidecar({ terminated: { exitCode: 3, message: 'boom', finishedAt: toIsoTimestamp(now - 60_000) } }),
     ];
-    const observation = observeSyncJob({ objects: [buildLiveSyncJob('new'), ...pods] });
+    const observation = observeWith(buildLiveSyncJob('new'), ...pods);
     expect(observation).toMatchObject({ health: 'failed', reason: 'JobFailed', action: { verb: 'delete' } });
     expect(observation.message).toContain('boom');
     expect(numbersIn(observation.message)).toContain(3);
@@ -195,7 +191,7 @@ describe('a Job whose Pod has injected sidecars', () => {
 
   it('is replaced immediately for new inputs if only the sidecars have started', () => {
     const pods = [podWithSidecar({ waiting: { reason: 'ImagePullBackOff' } })];
-    expect(observeSyncJob({ objects: [buildLiveSyncJob('old'), ...pods] })).toMatchObject({
+    expect(observeWith(buildLiveSyncJob('old'), ...pods)).toMatchObject({
       reason: 'KeyChanged',
       action: { verb: 'delete' },
     });
@@ -207,9 +203,7 @@ describe('a Job that succeeded', () => {
     const podWithOutput = buildComponentPod('sync', {
       containerStatuses: [{ name: 'sync', state: { terminated: { exitCode: 0, message: `${wordResult()}\n` } } }],
     });
-    expect(
-      observeSyncJob({ objects: [buildLiveSyncJob('new', finishedJobStatus('Complete')), podWithOutput] }),
-    ).toMatchObject({
+    expect(observeWith(completedJob, podWithOutput)).toMatchObject({
       health: 'ready',
       completed: true,
       checkpointPatch: {
@@ -234,17 +228,12 @@ describe('a Job that succeeded', () => {
   ])(
     'derives its health from the Pod before the Job controller reports it: a Pod that %s',
     (_, expectedHealth, pods, status = {}) => {
-      expect(observeSyncJob({ objects: [buildLiveSyncJob('new', status), ...pods] }).health).toBe(expectedHealth);
+      expect(observeWith(buildLiveSyncJob('new', status), ...pods).health).toBe(expectedHealth);
     },
   );
 
   it('counts as failed and is retried if its output is invalid', () => {
-    const observation = observeSyncJob({
-      objects: [
-        buildLiveSyncJob('new', finishedJobStatus('Complete')),
-        terminatedJobPod('Succeeded', {}, wordResult('NO WORD')),
-      ],
-    });
+    const observation = observeWith(completedJob, terminatedJobPod('Succeeded', {}, wordResult('NO WORD')));
     expect(observation).toMatchObject({
       health: 'failed',
       completed: false,
@@ -255,7 +244,7 @@ describe('a Job that succeeded', () => {
   });
 
   it('waits two minutes for its output while the Pod watch lags', () => {
-    const objects = [buildLiveSyncJob('new', finishedJobStatus('Complete')), runningJobPod];
+    const objects = [completedJob, runningJobPod];
     expect(observeSyncJob({ objects })).toMatchObject({
       health: 'progressing',
       reason: 'PodNotSeen',
@@ -266,7 +255,7 @@ describe('a Job that succeeded', () => {
 
   it.each([
     { description: 'deleted', objects: [] },
-    { description: 'still present', objects: [buildLiveSyncJob('new', finishedJobStatus('Complete'))] },
+    { description: 'still present', objects: [completedJob] },
   ])('is not run again once it is recorded, when it is $description', ({ objects }) => {
     const observation = observeSyncJob({ checkpoint: completedJobCheckpoint, objects });
     expect(observation).toMatchObject({ health: 'ready', completed: true });
@@ -305,7 +294,7 @@ describe('a Job that succeeded', () => {
     expect(third.action?.verb).toBe('create');
     const afterRerun = observeSyncJob({
       checkpoint: { jobs },
-      objects: [buildLiveSyncJob('new', finishedJobStatus('Complete')), terminatedJobPod('Succeeded')],
+      objects: [completedJob, terminatedJobPod('Succeeded')],
     });
     expect(afterRerun).toMatchObject({
       health: 'ready',
@@ -320,15 +309,11 @@ describe('a Job that succeeded', () => {
       verb: 'create',
       writeAhead: { jobs: { sync: { ...syncJobInputs('old'), invalidatedBy: 'yes' } } },
     });
-    expect(observeSyncJob().action).not.toHaveProperty('noted');
+    expect(observeSyncJob().action).not.toHaveProperty('writeAhead');
   });
 
   it('stays valid if another Job finished against a database that has since been replaced', () => {
-    const moved = jobResource<JobFixtureSpec>({
-      id: 'sync',
-      inputs: (scope) => ({ image: 'new', database: scope.cr.spec.image }),
-      container: () => ({ name: 'sync', image: 'new', user: 42425, command: ['sync'], mounts: [] }),
-    });
+    const moved = declareJob((scope) => ({ image: 'new', database: scope.cr.spec.image }));
     const { action } = moved.observe(jobRenderContext({ spec: { image: 'before' } }));
     if (action?.verb !== 'create') throw new Error('the Job was not created');
     const objects = [
@@ -350,7 +335,6 @@ describe('a Job that succeeded', () => {
   });
 
   it('runs again for a new password even if the digest key was lost after the last run', () => {
-    const completedJob = buildLiveSyncJob('new', finishedJobStatus('Complete'));
     const checkpoint = { jobs: { sync: { image: 'new', password: digestWithOtherKey('the one before') } } };
     const observation = observeSyncJob({ checkpoint, objects: [completedJob], digest: digestWithOtherKey });
     expect(observation).toMatchObject({
@@ -397,11 +381,11 @@ describe('a Job whose inputs changed', () => {
   it('waits until the old Job is deleted', () => {
     const terminating = buildLiveSyncJob('old');
     terminating.metadata.deletionTimestamp = toIsoTimestamp(now);
-    expect(observeSyncJob({ objects: [terminating] })).toMatchObject({
+    expect(observeWith(terminating)).toMatchObject({
       health: 'progressing',
       reason: 'JobTerminating',
     });
-    expect(observeSyncJob({ objects: [terminating] }).action).toBeUndefined();
+    expect(observeWith(terminating).action).toBeUndefined();
   });
 });
 
@@ -417,7 +401,7 @@ describe('a Job whose Pod cannot terminate', () => {
     ['terminating', [deletedAt(now, buildLiveSyncJob('old'))]],
     ['deleted', []],
   ])('stalls after 30 seconds if the Job is %s', (_, jobs) => {
-    const observeAfter = (ms: number) => observeSyncJob({ objects: [...jobs, deletedAt(now - ms, runningJobPod)] });
+    const observeAfter = (ms: number) => observeWith(...jobs, deletedAt(now - ms, runningJobPod));
     expect(observeAfter(0).stalled).toBeUndefined();
     expect(observeAfter(0).requeueAt).toBe(now + 30_000);
     expect(observeAfter(30_000).action).toBeUndefined();
@@ -437,24 +421,24 @@ describe('a Job that another client controls', () => {
       metadata: { ownerReferences: [{ apiVersion: 'x', kind: 'Glance', name: 'a', uid: 'other', controller: true }] },
     },
   ])('is left unchanged when it is $description', ({ metadata }) => {
-    const { metadata: own, ...rest } = buildLiveSyncJob('new', finishedJobStatus('Complete'));
-    const observation = observeSyncJob({ objects: [{ ...rest, metadata: { ...own, ...metadata } }] });
+    const { metadata: own, ...rest } = completedJob;
+    const observation = observeWith({ ...rest, metadata: { ...own, ...metadata } });
     expect(observation).toMatchObject({ health: 'failed', completed: false, stalled: true, reason: 'NameConflict' });
     expect(observation.action).toBeUndefined();
     expect(observation.checkpointPatch).toBeUndefined();
   });
 
   it('is left to the garbage collector if it belongs to a deleted custom resource with the same name', () => {
-    const { metadata: own, ...rest } = buildLiveSyncJob('new', finishedJobStatus('Complete'));
+    const { metadata: own, ...rest } = completedJob;
     const ownerReferences = [{ apiVersion: 'x', kind: 'Keystone', name: 'a', uid: 'older', controller: true }];
-    const observation = observeSyncJob({ objects: [{ ...rest, metadata: { ...own, ownerReferences } }] });
+    const observation = observeWith({ ...rest, metadata: { ...own, ownerReferences } });
     expect(observation).toMatchObject({ health: 'absent', completed: false, reason: 'Terminating' });
     expect(observation.action).toBeUndefined();
   });
 
   it('is not resumed when suspended, and reports the command that resumes it', () => {
     const suspended = buildLiveSyncJob('new', { conditions: [{ type: 'Suspended', status: 'True' }] });
-    const observation = observeSyncJob({ objects: [suspended] });
+    const observation = observeWith(suspended);
     expect(observation).toMatchObject({
       health: 'progressing',
       completed: false,

@@ -43,6 +43,8 @@ async function startCloud(getNodeError?: () => ApiError | undefined) {
   const message = () => conditionOf(cloud(), 'Ready')?.message ?? '';
   const until = (condition: () => boolean) => cluster.waitFor(condition, 900_000);
   const patch = (spec: object, metadata = {}) => cluster.patch(kind, name, { metadata, spec });
+  const untilReady = () =>
+    until(() => isReady(cloud()) && cloud()?.status?.observedGeneration === cloud()?.metadata.generation);
   return {
     ...cluster,
     stopped,
@@ -56,8 +58,8 @@ async function startCloud(getNodeError?: () => ApiError | undefined) {
       // Give the operator time to do harm.
       await clock.advance(120_000);
     },
-    untilReady: () =>
-      until(() => isReady(cloud()) && cloud()?.status?.observedGeneration === cloud()?.metadata.generation),
+    untilReady,
+    converge: (spec: object, metadata = {}) => patch(spec, metadata).then(untilReady),
     restartOperator: async (whileStopped: () => Promise<unknown>) => {
       operator.kill();
       await whileStopped();
@@ -83,12 +85,11 @@ it.each([
   'names spec.%s and stops no Pod when %j is applied and reverted',
   { tags: 'gate' },
   async (field, change, revert) => {
-    const { hold, message, cloud, patch, untilReady, stopped } = await startCloud();
+    const { hold, message, cloud, stopped, converge } = await startCloud();
     await hold(change);
     expect(message()).toContain(`spec.${field}`);
     expect(['Stalled', 'Available'].map((type) => conditionOf(cloud(), type)?.status)).toEqual(['True', 'True']);
-    await patch(revert);
-    await untilReady();
+    await converge(revert);
     expect(stopped).toEqual([]);
   },
 );
@@ -177,10 +178,9 @@ it.each([
   ['an image that is not allowed', { image: 'example.org/keystone:2026.2' }, /allowed/],
   ['a release that is too old', { release: '2025.1' }, /incompatible/],
 ])('renews the certificate of a service whose spec has %s', async (_, keystone, blocker) => {
-  const { patch, until, untilReady, message, get, restartOperator, clock, cloud } = await startCloud();
+  const { patch, until, message, get, restartOperator, clock, cloud, converge } = await startCloud();
   const read = () => get(Builtin.Deployment, 'cloud-keystone-api');
-  await patch({ keystone: { release: '2026.2' } });
-  await untilReady();
+  await converge({ keystone: { release: '2026.2' } });
   const before = read();
   await patch({ keystone });
   await until(() => blocker.test(message()));
@@ -195,7 +195,7 @@ it.each([
   ['Keystone', 'cloud-keystone-api'],
   ['Memcached', 'cloud-memcached'],
 ])('keeps the accepted revision of %s if its status is lost during a hold', async (component, workload) => {
-  const { hold, admin, get, clock, cr, typeOf, restartOperator, patch, untilReady } = await startCloud();
+  const { hold, admin, get, clock, cr, typeOf, restartOperator, converge } = await startCloud();
   const section = component.toLowerCase();
   const read = () => cr(component, `cloud-${section}`)!;
   await hold({ [section]: { nodeSelector: { role: 'contrl' } } });
@@ -205,8 +205,7 @@ it.each([
   });
   await clock.advance(120_000);
   expect(get(Builtin.Deployment, workload)?.status?.readyReplicas).toBe(1);
-  await patch({ [section]: { nodeSelector: null } });
-  await untilReady();
+  await converge({ [section]: { nodeSelector: null } });
   expect(read().metadata.annotations).not.toHaveProperty([Annotation.acceptedRevision]);
 });
 
@@ -238,7 +237,7 @@ it('rotates the password of RabbitMQ while a change of a client is held', async 
 });
 
 it('applies a rejected option if the config check is skipped', async () => {
-  const { world, patch, until, untilReady, message, get } = await startCloud();
+  const { world, patch, until, message, get, converge } = await startCloud();
   const rejection = failWith('badOption', {
     outcome: 'rejected',
     message: "option '[DEFAULT] debug' is not a boolean",
@@ -247,8 +246,7 @@ it('applies a rejected option if the config check is skipped', async () => {
   const extraConfig = [{ file: 'keystone.conf', section: 'DEFAULT', key: 'debug', value: 'maybe' }];
   await patch({ keystone: { extraConfig } });
   await until(() => message().includes('extraConfig'));
-  await patch({}, { annotations: { [Annotation.skipChecks]: 'config' } });
-  await untilReady();
+  await converge({}, { annotations: { [Annotation.skipChecks]: 'config' } });
   expect(get(Builtin.Deployment, 'cloud-keystone-api')?.metadata.generation).toBe(2);
 });
 
@@ -291,11 +289,10 @@ it('does not continue an upgrade whose rollback is part of an invalid spec', asy
 });
 
 it('recreates a held workload after the loss of the signing key, with a spec of 16 KiB', async () => {
-  const { patch, untilReady, hold, admin, get, clock, restartOperator, world } = await startCloud();
+  const { hold, admin, get, clock, restartOperator, world, converge } = await startCloud();
   const noise = (seed: number) => createHash('shake256', { outputLength: 750 }).update(`${seed}`).digest('base64');
   const podAnnotations = Object.fromEntries(Array.from({ length: 16 }, (_, index) => [`a${index}`, noise(index)]));
-  await patch({ placement: { podAnnotations } });
-  await untilReady();
+  await converge({ placement: { podAnnotations } });
   await hold({ placement: { nodeSelector: { role: 'contrl' } } });
   const secrets = world.api.store.list(Builtin.Secret);
   const key = secrets.find(({ metadata }) => metadata.name === openStackOperator.digestKeySecret)!;
@@ -307,7 +304,7 @@ it('recreates a held workload after the loss of the signing key, with a spec of 
 });
 
 it('checks an edit during a fault, and keeps the accepted revision if the check fails', async () => {
-  const { patch, until, untilReady, message, admin, get, clock, cr } = await startCloud();
+  const { patch, until, message, admin, get, clock, cr, converge } = await startCloud();
   const image = 'quay.io/openstack.kolla/placement-api:2026.1';
   const readImages = () => podTemplateImages(get(Builtin.Deployment, 'cloud-placement-api'));
   const before = readImages();
@@ -325,8 +322,7 @@ it('checks an edit during a fault, and keeps the accepted revision if the check 
 
   await admin.delete(Builtin.Secret, metadata);
   await clock.advance(60_000);
-  await patch({ placement: { image: `${image}-new`, database: null } });
-  await untilReady();
+  await converge({ placement: { image: `${image}-new`, database: null } });
   expect(readImages()).toContain(`${image}-new`);
 });
 
@@ -487,7 +483,7 @@ it('keeps holding an image if the database restarts while the Job of the check i
 });
 
 it.each([{ crash: true }, { neverReady: true }])('repairs the outage %j with an unchecked image', async (fault) => {
-  const { world, patch, until, untilReady, cloud, deleteDatabasePod } = await startCloud();
+  const { world, until, cloud, deleteDatabasePod, converge } = await startCloud();
   world.overridePodBehavior(
     (pod) => pod.metadata.name === 'cloud-mariadb-0' && !JSON.stringify(pod['spec']).includes(newImage),
     fault,
@@ -495,8 +491,7 @@ it.each([{ crash: true }, { neverReady: true }])('repairs the outage %j with an 
   world.overridePodBehavior(({ metadata }) => metadata.name.includes('image-check'), { imageMissing: true });
   await deleteDatabasePod();
   await until(() => conditionOf(cloud(), 'Available')?.status === 'False');
-  await patch({ mariadb: { image: newImage } });
-  await untilReady();
+  await converge({ mariadb: { image: newImage } });
 });
 
 it('keeps the cloud available while the only node is cordoned, and then checks and applies a new image', async () => {
@@ -511,12 +506,11 @@ it('keeps the cloud available while the only node is cordoned, and then checks a
 });
 
 it('holds a restart after the only node was tainted, until the taint is tolerated', async () => {
-  const { admin, hold, patch, message, untilReady } = await startCloud();
+  const { admin, hold, message, converge } = await startCloud();
   await admin.mergePatch(Builtin.Node, { name: 'a' }, { spec: { taints: [{ key: 'gpu', effect: 'NoSchedule' }] } });
   await hold({ mariadb: { podLabels: { team: 'a' } } });
   expect(message()).toMatch(/Node\/a.*gpu/);
-  await patch({ overrides: [{ targets: ['mariadb'], tolerations: [{ key: 'gpu', operator: 'Exists' }] }] });
-  await untilReady();
+  await converge({ overrides: [{ targets: ['mariadb'], tolerations: [{ key: 'gpu', operator: 'Exists' }] }] });
 });
 
 it('waits while the list of Nodes fails, but not if it is forbidden', async () => {

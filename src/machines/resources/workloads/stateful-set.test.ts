@@ -5,6 +5,7 @@ import {
   statefulSetFixture,
   buildLiveWorkload,
   readyWorkloadStatus,
+  observeStatefulSet,
 } from '../../../../test/support/workload-fixture.ts';
 import { Builtin } from '../../../kube/object.ts';
 
@@ -12,16 +13,11 @@ describe('a StatefulSet', () => {
   const current = { ...readyWorkloadStatus, currentRevision: 'r2', updateRevision: 'r2' };
 
   it('is complete when every replica is ready at the current revision', () => {
-    expect(
-      statefulSetFixture.observe(
-        workloadRenderContext({ objects: [buildLiveWorkload(statefulSetFixture, {}, current)] }),
-      ).health,
-    ).toBe('ready');
+    expect(observeStatefulSet({ objects: [buildLiveWorkload(statefulSetFixture, {}, current)] }).health).toBe('ready');
     const old = { ...current, currentRevision: 'r1', updatedReplicas: 0 };
-    expect(
-      statefulSetFixture.observe(workloadRenderContext({ objects: [buildLiveWorkload(statefulSetFixture, {}, old)] }))
-        .health,
-    ).toBe('progressing');
+    expect(observeStatefulSet({ objects: [buildLiveWorkload(statefulSetFixture, {}, old)] }).health).toBe(
+      'progressing',
+    );
   });
 
   it.each([
@@ -34,35 +30,29 @@ describe('a StatefulSet', () => {
       status: { ...current, currentRevision: 'r1', updatedReplicas: 0 },
     },
   ])('is not complete when $description', ({ status }) => {
-    const observation = statefulSetFixture.observe(
-      workloadRenderContext({ objects: [buildLiveWorkload(statefulSetFixture, {}, status)] }),
-    );
+    const observation = observeStatefulSet({ objects: [buildLiveWorkload(statefulSetFixture, {}, status)] });
     expect(observation).toMatchObject({ health: 'progressing', completed: false });
   });
 
   it('is applied again when its image, replicas or configuration change', () => {
     const objects = [buildLiveWorkload(statefulSetFixture, {}, current)];
     for (const spec of [{ image: 'image:2' }, { replicas: 2 }, { config: 'other' }]) {
-      expect(statefulSetFixture.observe(workloadRenderContext({ objects, spec })).action).toMatchObject({
+      expect(observeStatefulSet({ objects, spec }).action).toMatchObject({
         verb: 'apply',
         cause: 'desiredState',
       });
     }
-    expect(statefulSetFixture.observe(workloadRenderContext({ objects })).action).toBeUndefined();
+    expect(observeStatefulSet({ objects }).action).toBeUndefined();
   });
 
   it('is recreated without deleting its Pods when the storage size increases', () => {
     const objects = [buildLiveWorkload(statefulSetFixture, {}, current)];
-    expect(statefulSetFixture.observe(workloadRenderContext({ objects, spec: { size: '20Gi' } })).action).toMatchObject(
-      {
-        verb: 'delete',
-        type: Builtin.StatefulSet,
-        propagation: 'Orphan',
-      },
-    );
-    expect(
-      statefulSetFixture.observe(workloadRenderContext({ objects, spec: { size: '10240Mi' } })).action?.verb,
-    ).not.toBe('delete');
+    expect(observeStatefulSet({ objects, spec: { size: '20Gi' } }).action).toMatchObject({
+      verb: 'delete',
+      type: Builtin.StatefulSet,
+      propagation: 'Orphan',
+    });
+    expect(observeStatefulSet({ objects, spec: { size: '10240Mi' } }).action?.verb).not.toBe('delete');
   });
 
   it.each([
@@ -82,7 +72,7 @@ describe('a StatefulSet', () => {
       buildLiveWorkload(statefulSetFixture, {}, { ...current, currentRevision: 'r1', readyReplicas: 0 }),
       { ...pod, metadata: { ...pod.metadata, labels } },
     ];
-    expect(statefulSetFixture.observe(workloadRenderContext({ objects })).action?.verb).toBe(verb);
+    expect(observeStatefulSet({ objects }).action?.verb).toBe(verb);
   });
 
   it('deletes a failing Pod only if it is outdated', () => {
@@ -101,21 +91,13 @@ describe('a StatefulSet', () => {
         { ...current, currentRevision: 'r1', updatedReplicas: 0, readyReplicas: 0 },
       ),
     ];
-    expect(
-      statefulSetFixture.observe(workloadRenderContext({ objects: [...objects, podWithRevision('r1', broken)] }))
-        .action,
-    ).toMatchObject({
+    expect(observeStatefulSet({ objects: [...objects, podWithRevision('r1', broken)] }).action).toMatchObject({
       verb: 'delete',
       type: Builtin.Pod,
     });
+    expect(observeStatefulSet({ objects: [...objects, podWithRevision('r2', broken)] }).action).toBeUndefined();
     expect(
-      statefulSetFixture.observe(workloadRenderContext({ objects: [...objects, podWithRevision('r2', broken)] }))
-        .action,
-    ).toBeUndefined();
-    expect(
-      statefulSetFixture.observe(
-        workloadRenderContext({ objects: [...objects, podWithRevision('r1', { phase: 'Running' })] }),
-      ).action,
+      observeStatefulSet({ objects: [...objects, podWithRevision('r1', { phase: 'Running' })] }).action,
     ).toBeUndefined();
   });
 });

@@ -12,11 +12,12 @@ import {
 } from '../../../../test/support/job-fixture.ts';
 import {
   deploymentFixture,
-  previouslyCompletedOverrides,
-  workloadRenderContext,
   statefulSetFixture,
   buildLiveWorkload,
-  readyWorkloadStatus,
+  observeDeployment,
+  observeRolledOut,
+  observeStatefulSet,
+  liveDeployment,
 } from '../../../../test/support/workload-fixture.ts';
 import { Builtin, type KubeObject, type StatefulSet } from '../../../kube/object.ts';
 import { invalidateJobRun } from '../../engine/checkpoint.ts';
@@ -102,12 +103,10 @@ describe('rollout', () => {
 describe('workload', () => {
   const withPod = (status: object, metadata: object = {}, refusals: Record<string, string> = {}) => {
     const objects = [
-      buildLiveWorkload(deploymentFixture, {}, { ...readyWorkloadStatus, availableReplicas: 0 }),
+      liveDeployment({ availableReplicas: 0 }),
       { ...buildComponentPod('api', status, metadata), nodeName: 'one' },
     ];
-    return deploymentFixture.observe(
-      workloadRenderContext({ objects, podDiagnoses: refusals, ...previouslyCompletedOverrides }),
-    ).message;
+    return observeRolledOut({ objects, podDiagnoses: refusals }).message;
   };
   const unready = { ...unreachable, containerStatuses: [{ name: 'api', ready: false }] };
   const crashing = {
@@ -126,21 +125,12 @@ describe('workload', () => {
     'unreachable node': () => withPod(unreachable),
     'Pod stuck terminating': () => withPod({ phase: 'Running' }, { deletionTimestamp: toIsoTimestamp(now - 30_000) }),
     'Pod denied by admission': () =>
-      statefulSetFixture.observe(
-        workloadRenderContext({
-          objects: [buildLiveWorkload(statefulSetFixture, {}, { observedGeneration: 2 })],
-          podDiagnoses: { 'uid-of-a-api': '<Event message>' },
-        }),
-      ).message,
+      observeStatefulSet({
+        objects: [buildLiveWorkload(statefulSetFixture, {}, { observedGeneration: 2 })],
+        podDiagnoses: { 'uid-of-a-api': '<Event message>' },
+      }).message,
     'changed spec': () =>
-      actionCause(
-        deploymentFixture.observe(
-          workloadRenderContext({ objects: [buildLiveWorkload(deploymentFixture)], spec: { image: 'image:2' } }),
-        ),
-      ),
-    drift: () =>
-      actionCause(
-        deploymentFixture.observe(workloadRenderContext({ objects: [scaled(buildLiveWorkload(deploymentFixture))] })),
-      ),
+      actionCause(observeDeployment({ objects: [buildLiveWorkload(deploymentFixture)], spec: { image: 'image:2' } })),
+    drift: () => actionCause(observeDeployment({ objects: [scaled(buildLiveWorkload(deploymentFixture))] })),
   });
 });

@@ -11,12 +11,23 @@ import {
   buildLiveWorkload,
   readyWorkloadStatus,
   previouslyCompletedOverrides,
+  observeDeployment,
+  observeRolledOut,
+  observeStatefulSet,
+  liveDeployment,
 } from '../../../../test/support/workload-fixture.ts';
 import { type KubeObject } from '../../../kube/object.ts';
 import type { ManagedResource } from '../../engine/managed-resource.ts';
 import { daemonSetResource } from './daemon-set.ts';
 import { deploymentResource } from './workload.ts';
 import { Annotation } from '../../openstack/operator.ts';
+
+const daemonSet = daemonSetResource<WorkloadFixtureSpec>({
+  ...commonWorkloadOptions,
+  pod: (context) => ({ ...commonWorkloadOptions.pod(context), nodeSelector: { 'openstack.k8s.io/network': 'ns.a' } }),
+});
+const observeDaemonSet = (status: object, ...pods: KubeObject[]) =>
+  daemonSet.observe(workloadRenderContext({ objects: [buildLiveWorkload(daemonSet, {}, status), ...pods] }));
 
 describe('a Deployment', () => {
   it('is unavailable just after a container crash, and is requeued for the end of the stabilization period', () => {
@@ -34,22 +45,20 @@ describe('a Deployment', () => {
         },
       ],
     };
-    const objects = [buildLiveWorkload(deploymentFixture, {}, readyWorkloadStatus), buildComponentPod('api', status)];
-    expect(deploymentFixture.observe(workloadRenderContext({ objects }))).toMatchObject({
+    const objects = [liveDeployment(), buildComponentPod('api', status)];
+    expect(observeDeployment({ objects })).toMatchObject({
       health: 'ready',
       available: false,
       requeueAt: readySince + 10_000,
     });
-    expect(deploymentFixture.observe(workloadRenderContext({ objects, now: readySince + 10_000 }))).toMatchObject({
+    expect(observeDeployment({ objects, now: readySince + 10_000 })).toMatchObject({
       health: 'ready',
       available: true,
     });
   });
 
   it('is complete when all updated replicas are available, and records its image in the checkpoint', () => {
-    const observation = deploymentFixture.observe(
-      workloadRenderContext({ objects: [buildLiveWorkload(deploymentFixture, {}, readyWorkloadStatus)] }),
-    );
+    const observation = observeDeployment({ objects: [liveDeployment()] });
     expect(observation).toMatchObject({
       health: 'ready',
       completed: true,
@@ -73,16 +82,14 @@ describe('a Deployment', () => {
     'is progressing when $description, and completed only if it was rolled out before',
     ({ status, reason = 'RollingOut' }) => {
       const objects = [buildLiveWorkload(deploymentFixture, {}, status)];
-      expect(deploymentFixture.observe(workloadRenderContext({ objects }))).toMatchObject({
+      expect(observeDeployment({ objects })).toMatchObject({
         health: 'progressing',
         completed: false,
         reason: 'RollingOut',
       });
-      expect(
-        deploymentFixture.observe(workloadRenderContext({ objects, ...previouslyCompletedOverrides })),
-      ).toMatchObject({ health: 'progressing', completed: true, reason });
+      expect(observeRolledOut({ objects })).toMatchObject({ health: 'progressing', completed: true, reason });
       const other = { checkpoint: { completed: { api: 'image:0' } } };
-      expect(deploymentFixture.observe(workloadRenderContext({ objects, ...other })).completed).toBe(false);
+      expect(observeDeployment({ objects, ...other }).completed).toBe(false);
     },
   );
 
@@ -96,23 +103,15 @@ describe('a Deployment', () => {
   it('is ready when scaled to zero', () => {
     const none = { observedGeneration: 2 };
     expect(
-      deploymentFixture.observe(
-        workloadRenderContext({
-          spec: { replicas: 0 },
-          objects: [buildLiveWorkload(deploymentFixture, { replicas: 0 }, none)],
-        }),
-      ).health,
+      observeDeployment({
+        spec: { replicas: 0 },
+        objects: [buildLiveWorkload(deploymentFixture, { replicas: 0 }, none)],
+      }).health,
     ).toBe('ready');
   });
 
   it('is not complete for an image that it does not run yet', () => {
-    const observation = deploymentFixture.observe(
-      workloadRenderContext({
-        spec: { image: 'image:2' },
-        objects: [buildLiveWorkload(deploymentFixture, {}, readyWorkloadStatus)],
-        ...previouslyCompletedOverrides,
-      }),
-    );
+    const observation = observeRolledOut({ spec: { image: 'image:2' }, objects: [liveDeployment()] });
     expect(observation).toMatchObject({
       health: 'progressing',
       completed: false,
@@ -130,22 +129,14 @@ describe('a Deployment', () => {
         },
       ],
     });
-    const objects = [buildLiveWorkload(deploymentFixture, {}, { ...readyWorkloadStatus, availableReplicas: 0 })];
-    expect(deploymentFixture.observe(workloadRenderContext({ objects: [...objects, crash] }))).toMatchObject({
+    const objects = [liveDeployment({ availableReplicas: 0 })];
+    expect(observeDeployment({ objects: [...objects, crash] })).toMatchObject({
       reason: 'CrashLoopBackOff',
       involvedObject: { kind: 'Pod' },
       message: mentioning('Deployment/a-api', 'Pod/a-api-x', 'CrashLoopBackOff', 42, 'boom'),
     });
     const conditions = [{ type: 'ReplicaFailure', status: 'True', reason: 'FailedCreate', message: 'exceeded quota' }];
-    expect(
-      deploymentFixture.observe(
-        workloadRenderContext({
-          objects: [
-            buildLiveWorkload(deploymentFixture, {}, { ...readyWorkloadStatus, availableReplicas: 0, conditions }),
-          ],
-        }),
-      ),
-    ).toMatchObject({
+    expect(observeDeployment({ objects: [liveDeployment({ availableReplicas: 0, conditions })] })).toMatchObject({
       reason: 'FailedCreate',
       message: mentioning('Deployment/a-api', 'exceeded quota'),
     });
@@ -157,9 +148,9 @@ describe('a Deployment', () => {
       containerStatuses: [{ name: 'api', state: { waiting: { reason: 'ErrImagePull' } } }],
     });
     const status = { ...readyWorkloadStatus, replicas: 2, unavailableReplicas: 1 };
-    const { reason, message } = deploymentFixture.observe(
-      workloadRenderContext({ objects: [buildLiveWorkload(deploymentFixture, {}, status), evicted, other] }),
-    );
+    const { reason, message } = observeDeployment({
+      objects: [buildLiveWorkload(deploymentFixture, {}, status), evicted, other],
+    });
     expect({ reason, counts: numbersIn(message) }).toEqual({ reason: 'ErrImagePull', counts: [0, 1] });
   });
 
@@ -176,13 +167,8 @@ describe('a Deployment', () => {
     const state = { running: { startedAt: at(0) } };
     const failed = { name: 'api', ready: false, restartCount: 1, state, lastState: { terminated: { exitCode: 1 } } };
     const unreadyPod = buildComponentPod('api', { phase: 'Running', conditions, containerStatuses: [failed] });
-    const objects = [
-      buildLiveWorkload(deploymentFixture, {}, { ...readyWorkloadStatus, availableReplicas: 0 }),
-      unreadyPod,
-    ];
-    expect(
-      deploymentFixture.observe(workloadRenderContext({ objects, ...previouslyCompletedOverrides })),
-    ).toMatchObject({ reason });
+    const objects = [liveDeployment({ availableReplicas: 0 }), unreadyPod];
+    expect(observeRolledOut({ objects })).toMatchObject({ reason });
   });
 
   it.each([
@@ -194,13 +180,8 @@ describe('a Deployment', () => {
     const state = { running: { startedAt: ago(runningSeconds) } };
     const lastState = { terminated: { exitCode: 255, reason: exitReason } };
     const containerStatuses = [{ name: 'api', ready: true, restartCount: 2, state, lastState }];
-    const objects = [
-      buildLiveWorkload(deploymentFixture, {}, readyWorkloadStatus),
-      buildComponentPod('api', { phase: 'Running', conditions, containerStatuses }),
-    ];
-    expect(
-      deploymentFixture.observe(workloadRenderContext({ objects, ...previouslyCompletedOverrides })),
-    ).toMatchObject({ health: 'ready', available: true });
+    const objects = [liveDeployment(), buildComponentPod('api', { phase: 'Running', conditions, containerStatuses })];
+    expect(observeRolledOut({ objects })).toMatchObject({ health: 'ready', available: true });
   });
 
   it('stays available while one of two Pods keeps crashing', () => {
@@ -212,33 +193,25 @@ describe('a Deployment', () => {
         return { ...pod, metadata: { ...pod.metadata, name: `a-api-${index}` } };
       }),
     ];
-    expect(
-      deploymentFixture.observe(
-        workloadRenderContext({ spec: { replicas: 2 }, objects, ...previouslyCompletedOverrides }),
-      ),
-    ).toMatchObject({ reason: 'CrashLoopBackOff', available: true });
+    expect(observeRolledOut({ spec: { replicas: 2 }, objects })).toMatchObject({
+      reason: 'CrashLoopBackOff',
+      available: true,
+    });
   });
 
   it('names an unready Pod and its node after a completed rollout', () => {
     const conditions = [{ type: 'Ready', status: 'False' }];
     const unreadyPod = { ...buildComponentPod('api', { phase: 'Running', conditions }), nodeName: 'one' };
-    const objects = [
-      buildLiveWorkload(deploymentFixture, {}, { ...readyWorkloadStatus, availableReplicas: 0 }),
-      unreadyPod,
-    ];
-    expect(
-      deploymentFixture.observe(workloadRenderContext({ objects, ...previouslyCompletedOverrides })),
-    ).toMatchObject({
+    const objects = [liveDeployment({ availableReplicas: 0 }), unreadyPod];
+    expect(observeRolledOut({ objects })).toMatchObject({
       reason: 'Degraded',
       involvedObject: { kind: 'Pod', name: 'a-api-x' },
       message: mentioning('Deployment/a-api', 'Pod/a-api-x', 'Node/one'),
     });
     const refusals = { [unreadyPod.metadata.uid ?? '']: 'Readiness probe failed: the volume is nearly full' };
-    expect(
-      deploymentFixture.observe(
-        workloadRenderContext({ objects, podDiagnoses: refusals, ...previouslyCompletedOverrides }),
-      ).message,
-    ).toContain('Readiness probe failed: the volume is nearly full');
+    expect(observeRolledOut({ objects, podDiagnoses: refusals }).message).toContain(
+      'Readiness probe failed: the volume is nearly full',
+    );
   });
 
   it.each([
@@ -248,40 +221,37 @@ describe('a Deployment', () => {
   ])('is not applied again when the spec sets $description', (row) => {
     const liveObject = buildLiveWorkload(deploymentFixture, row.spec, readyWorkloadStatus);
     const text = JSON.stringify(liveObject).replaceAll('"0.7"', `"${row.stored}"`);
-    expect(
-      deploymentFixture.observe(workloadRenderContext({ spec: row.spec, objects: [JSON.parse(text) as KubeObject] }))
-        .action,
-    ).toBeUndefined();
+    expect(observeDeployment({ spec: row.spec, objects: [JSON.parse(text) as KubeObject] }).action).toBeUndefined();
   });
 
   it('reverts drift and reports the live and the desired value', () => {
-    const changed = buildLiveWorkload(deploymentFixture, {}, readyWorkloadStatus);
+    const changed = liveDeployment();
     (changed['spec'] as { replicas: number }).replicas = 7;
-    const { action } = deploymentFixture.observe(workloadRenderContext({ objects: [changed] }));
+    const { action } = observeDeployment({ objects: [changed] });
     expect(action).toMatchObject({ verb: 'apply', why: mentioning('spec.replicas', 7, 1) });
     expect(action).not.toMatchObject({ cause: expect.anything() });
   });
 
   it('restarts its Pods when the configuration changes, but not when the digest key changes', () => {
-    const objects = [buildLiveWorkload(deploymentFixture, {}, readyWorkloadStatus)];
-    const restarted = deploymentFixture.observe(workloadRenderContext({ objects, spec: { config: 'other' } })).action;
+    const objects = [liveDeployment()];
+    const restarted = observeDeployment({ objects, spec: { config: 'other' } }).action;
     const templateOf = (due: typeof restarted) =>
       due !== undefined && 'object' in due
         ? (due.object['spec'] as { template: { metadata: { annotations: Record<string, string> } } }).template.metadata
         : undefined;
     expect(templateOf(restarted)?.annotations[Annotation.config]).toBe(digest('other'));
-    const otherKey = deploymentFixture.observe(workloadRenderContext({ objects, digest: digestWithOtherKey })).action;
+    const otherKey = observeDeployment({ objects, digest: digestWithOtherKey }).action;
     expect(templateOf(otherKey)?.annotations[Annotation.config]).toBe(digest('config'));
   });
 
   it('restarts its Pods for a new configuration even after the digest key was lost', () => {
     const actionFor = (live: KubeObject, config = 'config') =>
-      deploymentFixture.observe(
-        workloadRenderContext({ objects: [live], digest: digestWithOtherKey, spec: { config } }),
-      ).action as { object: KubeObject };
-    const { object } = actionFor(buildLiveWorkload(deploymentFixture, {}, readyWorkloadStatus));
+      observeDeployment({ objects: [live], digest: digestWithOtherKey, spec: { config } }).action as {
+        object: KubeObject;
+      };
+    const { object } = actionFor(liveDeployment());
     const updated = {
-      ...buildLiveWorkload(deploymentFixture, {}, readyWorkloadStatus),
+      ...liveDeployment(),
       metadata: { ...object.metadata, uid: 'u', generation: 2 },
     };
     const withConfigDigest = (config: string) => ({
@@ -316,14 +286,12 @@ describe('a Deployment', () => {
       { ...readyWorkloadStatus, replicas: 0, readyReplicas: 0, updatedReplicas: 0 },
     );
     const unexplained = { uid: live.metadata.uid, namespace: 'ns' };
-    expect(statefulSetFixture.observe(workloadRenderContext({ objects: [live] }))).toMatchObject({
+    expect(observeStatefulSet({ objects: [live] })).toMatchObject({
       reason: 'RollingOut',
       pendingDiagnosis: unexplained,
     });
     const refusals = { [live.metadata.uid ?? '']: 'pods "a-api-0" is forbidden: exceeded quota: small' };
-    expect(
-      statefulSetFixture.observe(workloadRenderContext({ objects: [live], podDiagnoses: refusals })),
-    ).toMatchObject({
+    expect(observeStatefulSet({ objects: [live], podDiagnoses: refusals })).toMatchObject({
       reason: 'FailedCreate',
       stalled: true,
       message: mentioning('StatefulSet/a-api', 'pods "a-api-0" is forbidden: exceeded quota: small'),
@@ -334,24 +302,22 @@ describe('a Deployment', () => {
       phase: 'Pending',
       containerStatuses: [{ name: 'api', ready: false }],
     });
-    expect(statefulSetFixture.observe(workloadRenderContext({ objects: [live, startingPod] }))).not.toHaveProperty(
-      'unexplained',
-    );
+    expect(observeStatefulSet({ objects: [live, startingPod] })).not.toHaveProperty('pendingDiagnosis');
   });
 
   it('is left unchanged while it is terminating or has another owner', () => {
-    const terminating = buildLiveWorkload(deploymentFixture, {}, readyWorkloadStatus);
+    const terminating = liveDeployment();
     terminating.metadata.deletionTimestamp = 'now';
-    expect(deploymentFixture.observe(workloadRenderContext({ objects: [terminating] }))).toMatchObject({
+    expect(observeDeployment({ objects: [terminating] })).toMatchObject({
       health: 'absent',
       reason: 'Terminating',
     });
-    expect(deploymentFixture.observe(workloadRenderContext({ objects: [terminating] })).action).toBeUndefined();
-    const foreignOwned = buildLiveWorkload(deploymentFixture, {}, readyWorkloadStatus);
+    expect(observeDeployment({ objects: [terminating] }).action).toBeUndefined();
+    const foreignOwned = liveDeployment();
     foreignOwned.metadata.ownerReferences = [
       { apiVersion: 'x', kind: 'Helm', name: 'h', uid: 'other', controller: true },
     ];
-    const observation = deploymentFixture.observe(workloadRenderContext({ objects: [foreignOwned] }));
+    const observation = observeDeployment({ objects: [foreignOwned] });
     expect(observation).toMatchObject({ health: 'failed', stalled: true, reason: 'NameConflict' });
     expect(observation.message).toContain('Helm/h');
     expect(observation.action).toBeUndefined();
@@ -365,15 +331,7 @@ describe('a Pod that is stuck terminating', () => {
     return { ...base, nodeName: 'gone', metadata: { ...base.metadata, deletionTimestamp } };
   };
   const observeAt = (ms: number) =>
-    deploymentFixture.observe(
-      workloadRenderContext({
-        objects: [
-          buildLiveWorkload(deploymentFixture, {}, { ...readyWorkloadStatus, availableReplicas: 0 }),
-          terminatingPod(ms),
-        ],
-        ...previouslyCompletedOverrides,
-      }),
-    );
+    observeRolledOut({ objects: [liveDeployment({ availableReplicas: 0 }), terminatingPod(ms)] });
 
   it('is tolerated until 30 s after its deletionTimestamp', () => {
     expect(observeAt(-10_000)).toMatchObject({ reason: 'Degraded', requeueAt: now + 20_000 });
@@ -391,15 +349,8 @@ describe('a Pod that is stuck terminating', () => {
   });
 
   it('does not get the advice for a StatefulSet if it belongs to a DaemonSet', () => {
-    const daemonSetUnderTest = daemonSetResource<WorkloadFixtureSpec>(commonWorkloadOptions);
     const status = { observedGeneration: 2, desiredNumberScheduled: 1 };
-    expect(
-      daemonSetUnderTest.observe(
-        workloadRenderContext({
-          objects: [buildLiveWorkload(daemonSetUnderTest, {}, status), terminatingPod(-30_000)],
-        }),
-      ),
-    ).toMatchObject({
+    expect(observeDaemonSet(status, terminatingPod(-30_000))).toMatchObject({
       stalled: true,
       reason: 'NodePodStuckTerminating',
       involvedObject: { kind: 'Pod', name: 'a-api-x' },
@@ -408,10 +359,6 @@ describe('a Pod that is stuck terminating', () => {
 });
 
 describe('a DaemonSet', () => {
-  const daemonSetUnderTest = daemonSetResource<WorkloadFixtureSpec>({
-    ...commonWorkloadOptions,
-    pod: (context) => ({ ...commonWorkloadOptions.pod(context), nodeSelector: { 'openstack.k8s.io/network': 'ns.a' } }),
-  });
   const rolledOut = {
     observedGeneration: 2,
     desiredNumberScheduled: 2,
@@ -447,9 +394,7 @@ describe('a DaemonSet', () => {
       data: ['openstack.k8s.io/network=ns.a'],
     },
   ])('with $description is $expectedHealth', ({ status, expectedHealth, counts, data = [] }) => {
-    const observation = daemonSetUnderTest.observe(
-      workloadRenderContext({ objects: [buildLiveWorkload(daemonSetUnderTest, {}, status)] }),
-    );
+    const observation = observeDaemonSet(status);
     expect(observation).toMatchObject({ health: expectedHealth, message: mentioning('DaemonSet/a-api', ...data) });
     expect(numbersIn(observation.message)).toEqual(counts);
   });

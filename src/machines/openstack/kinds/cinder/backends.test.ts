@@ -18,6 +18,8 @@ const [hdd, ssd] = ['hdd', 'ssd'].map((name) => ({ name, pool: name }));
 const spec = { ceph: testCeph, backends: [hdd, ssd] };
 const componentOf = ({ metadata }: KubeObject) => metadata.labels?.[Label.component] ?? '';
 
+const startCloud = () => createCloud().then((cloud) => cloud.startOperator().then(() => cloud));
+
 async function createCloud() {
   const cloud = await createReadyCluster([...keystoneStack, ['RabbitMQ', 'rabbitmq'], ['Cinder', 'cinder', spec]], {
     secrets: cephKeySecrets,
@@ -46,8 +48,7 @@ it('gives the Pod of each backend only that backend', async () => {
 });
 
 it('names a broken backend, and still updates the other one', async () => {
-  const { world, admin, apply, cinder, listPods, startOperator, waitFor } = await createCloud();
-  await startOperator();
+  const { world, admin, apply, cinder, listPods, waitFor } = await startCloud();
   world.overridePodBehavior((pod) => componentOf(pod) === 'volume-rbd-ssd', { crash: true });
   await admin.delete(Builtin.Pod, { namespace, name: listPods('volume-rbd-ssd')[0]!.metadata.name });
   await waitFor(() => conditionOf(cinder(), 'Ready')?.message.includes('Deployment/cinder-volume-rbd-ssd') === true);
@@ -57,8 +58,7 @@ it('names a broken backend, and still updates the other one', async () => {
 });
 
 it('deletes the Deployment of a removed backend', async () => {
-  const { apply, cinder, get, listPods, startOperator, waitFor } = await createCloud();
-  await startOperator();
+  const { apply, cinder, get, listPods, waitFor } = await startCloud();
   const annotations = { [Annotation.acceptStorageChange]: '2' };
   await apply('Cinder', 'cinder', { ...spec, backends: [hdd] }, { annotations });
   await waitFor(() => listPods('volume-rbd-ssd').length === 0 && isReady(cinder()));
@@ -69,8 +69,7 @@ it.each([
   ['renamed', [hdd, { name: 'fast', pool: 'ssd' }]],
   ['removed', [hdd]],
 ])('does not stop a %s backend before the change is confirmed', async (_, backends) => {
-  const { apply, cinder, clock, listPods, startOperator, waitFor } = await createCloud();
-  await startOperator();
+  const { apply, cinder, clock, listPods, waitFor } = await startCloud();
   const listNames = () => listPods('volume-rbd-ssd').map(({ metadata }) => metadata.name);
   const before = listNames();
   await apply('Cinder', 'cinder', { ...spec, backends });
@@ -86,8 +85,7 @@ it.each([
   ['a removed backend', [hdd]],
   ['another pool', [hdd, { name: 'ssd', pool: 'nvme' }]],
 ])('recreates deleted Deployments while %s waits for its confirmation', async (_, backends) => {
-  const { admin, apply, cinder, clock, listPods, startOperator, waitFor } = await createCloud();
-  await startOperator();
+  const { admin, apply, cinder, clock, listPods, waitFor } = await startCloud();
   await apply('Cinder', 'cinder', { ...spec, backends });
   await waitFor(() => conditionOf(cinder(), 'Ready')?.reason === 'StorageChangeUnconfirmed');
   const components = ['scheduler', 'volume-rbd-hdd', 'volume-rbd-ssd'];
@@ -101,8 +99,7 @@ it.each([
 });
 
 it('recreates a deleted Deployment while Ceph rejects a new key', async () => {
-  const { world, admin, cinder, clock, listPods, startOperator, waitFor } = await createCloud();
-  await startOperator();
+  const { world, admin, cinder, clock, listPods, waitFor } = await startCloud();
   world.faults.inject('ceph-fail:wrong-key');
   const stringData = { userKey: 'AQAAAAAAAAAAABAAbmV3IGtleSAgICAgICAgIA==' };
   await admin.mergePatch(Builtin.Secret, { namespace, name: 'ceph-cinder' }, { stringData });
@@ -116,8 +113,7 @@ it('recreates a deleted Deployment while Ceph rejects a new key', async () => {
 });
 
 it('warns about an option in the section of a backend that does not exist', async () => {
-  const { world, apply, cinder, readSecret, startOperator, waitFor } = await createCloud();
-  await startOperator();
+  const { world, apply, cinder, readSecret, waitFor } = await startCloud();
   world.overridePodBehavior(
     (pod) => componentOf(pod) === 'config-check',
     passWith({ total: 1, unknown: [{ index: 1 }] }),

@@ -21,14 +21,17 @@ async function startCloud() {
   const cloud = () => cluster.cr('OpenStackControlPlane', 'c')!;
   const get = (kind: string) => cluster.cr(kind, nameOf(kind))!;
   const { patch, waitFor } = cluster;
+  const settle = () => cluster.clock.advance(900_000);
+  const change = (changes: object) => patch('OpenStackControlPlane', 'c', { spec: changes });
   return {
     cloud,
     get,
     waitFor,
     backUp: () => recordBackup(cluster.world),
     waitForReady: () => waitFor(() => !isResourceNotReady(cloud()) && cloud().status?.state === 'Ready'),
-    settle: () => cluster.clock.advance(900_000),
-    change: (changes: object) => patch('OpenStackControlPlane', 'c', { spec: changes }),
+    settle,
+    change,
+    changeAndSettle: (changes: object) => change(changes).then(settle),
     pause: (kind: string, value: 'true' | null) =>
       patch(kind, nameOf(kind), { metadata: { annotations: { [Annotation.paused]: value } } }),
     skipOrder: () =>
@@ -106,10 +109,9 @@ it('stops if a component fails after it was Ready with the change', async () => 
 });
 
 it('stops at a component that refuses the change, also after another edit', async () => {
-  const { change, labeled, settle, waitForReady } = await startCloud();
+  const { change, labeled, waitForReady, changeAndSettle } = await startCloud();
   for (const team of ['a', 'b']) {
-    await change({ ...label(team), keystone: refusedImage });
-    await settle();
+    await changeAndSettle({ ...label(team), keystone: refusedImage });
     expect(labeled(team)).toEqual(upTo('Keystone'));
   }
   await change({ keystone: { image: null } });
@@ -142,11 +144,10 @@ it('passes a failed component if the order is skipped', async () => {
 });
 
 it('applies only a repair while the release of one service waits for a backup', async () => {
-  const { change, labeled, waitFor, waitForReady, breakPods, settle, get, cloud, backUp } = await startCloud();
+  const { labeled, waitFor, waitForReady, breakPods, get, cloud, backUp, changeAndSettle } = await startCloud();
   breakPods('Glance', undefined);
   await waitFor(() => get('Glance').status?.state === 'Degraded');
-  await change({ ...label('a'), glance: { release: '2026.2' }, backupBeforeUpgrade: {} });
-  await settle();
+  await changeAndSettle({ ...label('a'), glance: { release: '2026.2' }, backupBeforeUpgrade: {} });
   expect([labeled('a'), isReady(get('Glance')), get('Glance').spec?.release]).toEqual([['Glance'], true, '2026.1']);
   expect(cloud().status).toMatchObject({ workflows: [{ name: 'Change', state: 'WaitingForBackup' }] });
   backUp();
@@ -158,27 +159,27 @@ it.each([
   ['a service has an image without a release', { nova: { image: 'quay.io/openstack.kolla/nova-api:custom' } }, {}],
   ['Keystone has the release already', { keystone: { release: null } }, { keystone: { release: '2026.2' } }],
 ])('upgrades nothing without a backup if %s', async (_, edit, earlierEdit) => {
-  const { change, waitForReady, settle, get } = await startCloud();
+  const { change, waitForReady, settle, get, changeAndSettle } = await startCloud();
   await change(earlierEdit);
   await waitForReady();
   await settle();
-  await change({ ...edit, release: '2026.2', backupBeforeUpgrade: { maxAge: '1m' } });
-  await settle();
+  await changeAndSettle({ ...edit, release: '2026.2', backupBeforeUpgrade: { maxAge: '1m' } });
   expect(['Glance', 'Nova'].map((kind) => get(kind).spec?.release)).toEqual(['2026.1', '2026.1']);
 });
 
 it('waits for a backup before a database image without a version', async () => {
-  const { change, settle, get, cloud } = await startCloud();
-  await change({ mariadb: { image: 'quay.io/openstack.kolla/mariadb-server:latest' }, backupBeforeUpgrade: {} });
-  await settle();
+  const { get, cloud, changeAndSettle } = await startCloud();
+  await changeAndSettle({
+    mariadb: { image: 'quay.io/openstack.kolla/mariadb-server:latest' },
+    backupBeforeUpgrade: {},
+  });
   expect([get('MariaDB').spec?.image, cloud().status?.cause?.reason]).toEqual([undefined, 'BackupRequired']);
 });
 
 it('does not upgrade the broker while the database has not finished the same edit', async () => {
-  const { change, settle, breakPods, get } = await startCloud();
+  const { breakPods, get, changeAndSettle } = await startCloud();
   breakPods('MariaDB', 'a');
-  await change({ mariadb: { release: '2026.2', ...label('a') }, rabbitmq: { release: '2026.2' } });
-  await settle();
+  await changeAndSettle({ mariadb: { release: '2026.2', ...label('a') }, rabbitmq: { release: '2026.2' } });
   expect(['MariaDB', 'RabbitMQ'].map((kind) => get(kind).spec?.release)).toEqual(['2026.2', '2026.1']);
 });
 
@@ -192,12 +193,11 @@ it('rolls an upgrade back if spec.release is removed after the loss of the statu
 });
 
 it.each(['MariaDB', 'RabbitMQ'])('rolls OpenStack back while a downgrade of %s is refused', async (kind) => {
-  const { change, waitFor, settle, get, cloud } = await startCloud();
+  const { change, waitFor, get, cloud, changeAndSettle } = await startCloud();
   const releases = (release: string) => ({ release, [kind.toLowerCase()]: { release } });
   await change(releases('2026.2'));
   await waitFor(() => get('Placement').spec?.release === '2026.2');
-  await change(releases('2026.1'));
-  await settle();
+  await changeAndSettle(releases('2026.1'));
   const services = ['Keystone', 'Glance', 'Placement'].map(get);
   expect(services.map((each) => [each.spec?.release, isReady(each)])).toEqual(services.map(() => ['2026.1', true]));
   expect(recordAt(cloud(), 'status')['release']).toBe('2026.1');
@@ -227,7 +227,7 @@ it('does not wait for a component that was failing before the change', async () 
 });
 
 it('continues past a paused component, unless the change has made it unavailable', async () => {
-  const { change, labeled, waitFor, waitForReady, pause, breakPods, settle } = await startCloud();
+  const { change, labeled, waitFor, waitForReady, pause, breakPods, settle, changeAndSettle } = await startCloud();
   await pause('Glance', 'true');
   await change(label('a'));
   await waitFor(() => labeled('a').length === order.length);
@@ -235,8 +235,7 @@ it('continues past a paused component, unless the change has made it unavailable
   await waitForReady();
 
   breakPods('MariaDB', 'b');
-  await change(label('b'));
-  await settle();
+  await changeAndSettle(label('b'));
   await pause('MariaDB', 'true');
   await settle();
   expect(labeled('b')).toEqual(['MariaDB']);
@@ -253,10 +252,9 @@ it.each([{ release: '2026.2' }, { availability: 'HA' }, { tls: { enabled: false 
 );
 
 it('passes only the deletion policy and the labels of Services on while the rollout is stopped', async () => {
-  const { change, get, labeled, breakPods, settle, waitForReady } = await startCloud();
+  const { change, get, labeled, breakPods, waitForReady, changeAndSettle } = await startCloud();
   breakPods('MariaDB', 'a');
-  await change({ ...label('a'), deletionPolicy: 'Delete', serviceLabels: { team: 'a' } });
-  await settle();
+  await changeAndSettle({ ...label('a'), deletionPolicy: 'Delete', serviceLabels: { team: 'a' } });
   expect(labeled('a')).toEqual(['MariaDB']);
   expect(order.filter((kind) => recordAt(get(kind), 'spec', 'serviceLabels')['team'] === 'a')).toEqual(order);
   expect(order.filter((kind) => get(kind).spec?.deletionPolicy === 'Delete')).toEqual(order);

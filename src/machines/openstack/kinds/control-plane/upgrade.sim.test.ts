@@ -17,6 +17,7 @@ const service = (kind: string) => cloud.cr(kind, `c-${kind.toLowerCase()}`);
 const releaseOf = (kind: string) => (service(kind)?.['spec'] as { release?: string } | undefined)?.release;
 const releases = () => services.map(releaseOf);
 const specOf = (release: string, nova: object = { virtType: 'fake' }) => ({ release, ovnNetwork: {}, nova });
+const reachRelease = (release: string) => applyRelease(release).then(() => waitForRelease(release));
 const applyRelease = (release: string, nova?: object) =>
   cloud.apply('OpenStackControlPlane', 'c', specOf(release, nova));
 const waitFor = (condition: () => boolean) => cloud.waitFor(condition, 1_800_000);
@@ -91,8 +92,7 @@ describe('A control plane upgrade', () => {
     await cloud.clock.advance(600_000);
     expect(runningReleases()).toEqual(services.map(() => '2025.1'));
     expect(releases()).toEqual(['2026.2', '2025.1', '2025.1', '2025.1', '2025.1']);
-    await applyRelease('2025.1');
-    await waitForRelease('2025.1');
+    await reachRelease('2025.1');
   });
 
   it('rolls back in reverse order while Nova is not upgraded, and runs no db-sync for the rollback or a second upgrade', async () => {
@@ -124,28 +124,24 @@ describe('A control plane upgrade', () => {
   });
 
   it('rejects a rollback after Nova is upgraded, and keeps all services running', async () => {
-    await applyRelease('2026.1');
-    await waitForRelease('2026.1');
+    await reachRelease('2026.1');
     await applyRelease('2025.1');
     await waitFor(() => conditionOf(service('Nova'), 'Stalled')?.reason === 'IncompatibleRelease');
     await cloud.clock.advance(600_000);
     expect(runningReleases()).toEqual(services.map(() => '2026.1'));
     expect(conditionOf(controlPlane(), 'Available')).toMatchObject({ status: 'True' });
-    await applyRelease('2026.1');
-    await waitForRelease('2026.1');
+    await reachRelease('2026.1');
   });
 
   it('keeps the rollback order if another change restarts the services at the same time', async () => {
-    await applyRelease('2026.1');
-    await waitForRelease('2026.1');
+    await reachRelease('2026.1');
     await cloud.apply('OpenStackControlPlane', 'c', { ...specOf('2025.1'), tls: { enabled: false } });
     await cloud.clock.advance(600_000);
     expect(releases()).toEqual(['2026.1', '2026.1', '2026.1', '2026.1', '2025.1']);
   });
 
   it('does not roll back a service that fails after the rollback was rejected', async () => {
-    await applyRelease('2026.1');
-    await waitForRelease('2026.1');
+    await reachRelease('2026.1');
     await applyRelease('2025.1');
     await waitFor(() => conditionOf(service('Nova'), 'Stalled')?.reason === 'IncompatibleRelease');
     cloud.world.overridePodBehavior((pod) => pod.metadata.name.startsWith('c-glance-api'), { neverReady: true });
@@ -166,7 +162,6 @@ describe('A control plane upgrade', () => {
     });
     expect(runningReleases()).toEqual(services.map(() => '2025.1'));
     expect([...images].filter((image) => image === '2025.1')).toEqual([]);
-    await applyRelease('2026.1');
-    await waitForRelease('2026.1');
+    await reachRelease('2026.1');
   });
 });

@@ -62,6 +62,9 @@ async function startCloud(fields: object = {}) {
   };
   const first = { cinder: attach('cinder'), nova: attach('nova') };
   const cloud = () => cluster.cr(kind, 'c');
+  const edit = (patch: object) => cluster.patch(kind, 'c', { spec: patch });
+  const waitUntilReady = () =>
+    waitFor(() => isReady(cloud()) && cloud()?.status?.observedGeneration === cloud()?.metadata.generation);
   return {
     ...cluster,
     operator,
@@ -71,12 +74,12 @@ async function startCloud(fields: object = {}) {
     first,
     generationOf: (service: Service) =>
       cluster.get<KubeObject>(services[service].type, services[service].name)?.metadata.generation,
-    edit: (patch: object) => cluster.patch(kind, 'c', { spec: patch }),
+    edit,
+    converge: (patch: object) => edit(patch).then(waitUntilReady),
     setKey: (name: string, userKey: string | null) =>
       admin.mergePatch(Builtin.Secret, { namespace, name }, { data: { userKey: userKey && btoa(userKey) } }),
     deleteSecret: (name: string) => admin.delete(Builtin.Secret, { namespace, name }),
-    waitUntilReady: () =>
-      waitFor(() => isReady(cloud()) && cloud()?.status?.observedGeneration === cloud()?.metadata.generation),
+    waitUntilReady,
     waitForReportOf: (secret: string) =>
       waitFor(() =>
         [cluster.cr('Cinder', 'c-cinder'), cluster.cr('Nova', 'c-nova')].some((cr) =>
@@ -105,11 +108,9 @@ it(
   'keeps the keys of instances when the Ceph users change and their Secrets are deleted',
   { tags: 'gate' },
   async () => {
-    const { first, edit, attach, keyOf, waitUntilReady, waitForReportOf, deleteSecret, watchFirstKeys, clock } =
-      await startCloud();
+    const { first, attach, keyOf, waitForReportOf, deleteSecret, watchFirstKeys, clock, converge } = await startCloud();
     const listFirstKeys = watchFirstKeys();
-    await edit({ cinder: secondUser, nova: secondUser });
-    await waitUntilReady();
+    await converge({ cinder: secondUser, nova: secondUser });
     const second = serviceNames.map(attach);
     expect(second).toMatchObject(serviceNames.map(() => ({ user: 'second.2', key: newKey })));
 
@@ -148,7 +149,7 @@ describe.each(serviceNames)('the Ceph user of %s', (service) => {
   });
 
   it('keeps its key when a new user takes over its Secret, and its UUID when it returns', async () => {
-    const { first, edit, setKey, attach, waitUntilReady, watchFirstKeys, world } = await startCloud();
+    const { first, setKey, attach, watchFirstKeys, world, converge } = await startCloud();
     const listFirstKeys = watchFirstKeys();
     // Ceph rejects the new key for the old user.
     const isOldCheck = (pod: KubeObject) =>
@@ -159,15 +160,13 @@ describe.each(serviceNames)('the Ceph user of %s', (service) => {
       ...failWith('keyRejected'),
     });
     await setKey(secret, newKey);
-    await edit({ [service]: { rbd: { user: 'second' } } });
-    await waitUntilReady();
+    await converge({ [service]: { rbd: { user: 'second' } } });
     expect(attach(service)).toMatchObject({ user: 'second', key: newKey });
     expect(listFirstKeys()).toEqual([first.cinder.key, first.nova.key]);
 
     restore();
     await setKey(secret, first[service].key);
-    await edit({ [service]: { rbd: { user: service } } });
-    await waitUntilReady();
+    await converge({ [service]: { rbd: { user: service } } });
     expect(attach(service)).toEqual(first[service]);
   });
 
@@ -223,9 +222,9 @@ it('does not hand out a new user of Cinder while Nova is paused', async () => {
 });
 
 it("restores the keys of earlier users to libvirt's Secret until they are retired", async () => {
-  const { first, edit, waitUntilReady, waitFor, deleteSecret, keyOf, attach, admin, clock, cr } = await startCloud();
-  await edit({ cinder: secondUser });
-  await waitUntilReady();
+  const { first, waitUntilReady, waitFor, deleteSecret, keyOf, attach, admin, clock, cr, converge } =
+    await startCloud();
+  await converge({ cinder: secondUser });
   expect(cr('Cinder', 'c-cinder')?.status?.['cephUsers']).toEqual([
     { name: 'cinder', secretUUID: first.cinder.uuid },
     { name: 'second.2', secretUUID: attach('cinder').uuid },
@@ -289,11 +288,10 @@ it.each([
   ['the CPU model', libvirtOption('cpu_mode', 'host-passthrough')],
   ['the machine type', libvirtOption('hw_machine_type', 'x86_64=q35')],
 ])('changes %s without a restart of libvirt or a change of its keys', async (_, patch) => {
-  const { edit, waitUntilReady, get, readSecret } = await startCloud();
+  const { get, readSecret, converge } = await startCloud();
   const read = () => [get(Builtin.Secret, keysSecret)?.data, get(Builtin.DaemonSet, 'c-nova-libvirt')?.spec];
   const before = read();
-  await edit(patch);
-  await waitUntilReady();
+  await converge(patch);
   expect(read()).toEqual(before);
   const uuids = readSecret('c-cinder-config', 'cinder.conf').match(/(?<=^rbd_secret_uuid = ).*/gm);
   expect(new Set(uuids)).toEqual(new Set([testCeph.fsid]));
@@ -320,11 +318,10 @@ it('rejects an override of a fixed value that instances store', async () => {
 
 it('keeps the console certificate on the nodes after consoles are disabled and its Secret is deleted', async () => {
   const endpoints = { public: { service: { type: 'NodePort', address: '192.0.2.7' }, consoles: true } };
-  const { edit, waitUntilReady, deleteSecret, readSecret, clock, get } = await startCloud({ endpoints });
+  const { waitUntilReady, deleteSecret, readSecret, clock, get, converge } = await startCloud({ endpoints });
   const certificate = ['ca.crt', 'tls.crt', 'tls.key'].map((key) => readSecret('c-nova-transport', key));
   expect(certificate).not.toContain('');
-  await edit({ endpoints: { public: { consoles: false } } });
-  await waitUntilReady();
+  await converge({ endpoints: { public: { consoles: false } } });
   await deleteSecret('c-nova-transport');
   await clock.advance(60_000);
   await waitUntilReady();

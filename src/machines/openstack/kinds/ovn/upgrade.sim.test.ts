@@ -56,6 +56,9 @@ async function start(): Promise<void> {
   await cloud.start({ settings: { ...defaultOperatorConfig, allowPrivileged: true } });
 }
 
+const applyAndWait = (spec: object, ms: number) =>
+  cloud.apply('OVNNetwork', 'ovn', spec).then(() => cloud.clock.advance(ms));
+
 async function deploy(spec: object): Promise<void> {
   await cloud.apply('OVNNetwork', 'ovn', spec);
   await waitForReady();
@@ -106,8 +109,7 @@ describe.each([
     await start();
     await deploy({ ...spec, release: '2025.1' });
     breakImage('controller', '2026.1');
-    await cloud.apply('OVNNetwork', 'ovn', { ...spec, release: '2026.1' });
-    await cloud.clock.advance(1_800_000);
+    await applyAndWait({ ...spec, release: '2026.1' }, 1_800_000);
     expect(releases('nb-db', 'sb-db', 'northd')).toEqual(allAt('2025.1', 'nb-db', 'sb-db', 'northd'));
     const cr = cloud.cr('OVNNetwork', 'ovn');
     expect(conditionOf(cr, 'Ready')).toMatchObject({ status: 'False', reason: 'CrashLoopBackOff' });
@@ -135,8 +137,7 @@ describe('An OVN upgrade', () => {
     await deploy({ release: '2025.1' });
     const image = 'quay.io/openstack.kolla/ovn-nb-db-server:26.09';
     const order = recordOrder('26.09');
-    await cloud.apply('OVNNetwork', 'ovn', { image });
-    await cloud.clock.advance(600_000);
+    await applyAndWait({ image }, 600_000);
     expect(conditionOf(cloud.cr('OVNNetwork', 'ovn'), 'Stalled')).toMatchObject({ reason: 'IncompatibleRelease' });
     expect(order).toEqual({});
     // Kolla's images of 2026.2 have the LTS version.
@@ -148,11 +149,9 @@ describe('An OVN upgrade', () => {
     await start();
     await deploy({ release: '2025.1' });
     breakImage('sb-db', '2025.2');
-    await cloud.apply('OVNNetwork', 'ovn', { release: '2025.2' });
-    await cloud.clock.advance(1_800_000);
+    await applyAndWait({ release: '2025.2' }, 1_800_000);
     breakImage('controller', '2026.1');
-    await cloud.apply('OVNNetwork', 'ovn', { release: '2026.1' });
-    await cloud.clock.advance(1_800_000);
+    await applyAndWait({ release: '2026.1' }, 1_800_000);
     expect(releases('sb-db', 'northd')).toEqual({ 'sb-db': '2026.1', northd: '2025.1' });
   });
 
@@ -185,16 +184,14 @@ describe('An OVN upgrade', () => {
   it('reports an image that is not allowed instead of waiting', async () => {
     await start();
     await deploy({});
-    await cloud.apply('OVNNetwork', 'ovn', { image: 'example.org/ovn-nb-db-server:2026.2' });
-    await cloud.clock.advance(60_000);
+    await applyAndWait({ image: 'example.org/ovn-nb-db-server:2026.2' }, 60_000);
     expect(conditionOf(cloud.cr('OVNNetwork', 'ovn'), 'Stalled')).toMatchObject({ reason: 'ImageNotAllowed' });
   });
 
   it('does not wait for DaemonSets that a failed first deployment never created', async () => {
     await start();
     breakImage('northd', '2025.1');
-    await cloud.apply('OVNNetwork', 'ovn', { release: '2025.1' });
-    await cloud.clock.advance(600_000);
+    await applyAndWait({ release: '2025.1' }, 600_000);
     await deploy({ release: '2026.1' });
   });
 
@@ -202,8 +199,7 @@ describe('An OVN upgrade', () => {
     await start();
     await deploy({ release: '2025.1' });
     breakImage('controller', '2026.1');
-    await cloud.apply('OVNNetwork', 'ovn', { release: '2026.1' });
-    await cloud.clock.advance(600_000);
+    await applyAndWait({ release: '2026.1' }, 600_000);
     await deploy({ release: '2025.2' });
     expect(releases(...components)).toEqual(allAt('2025.2', ...components));
   });
