@@ -72,11 +72,11 @@ export const castellanRestrictedOptions: RestrictedOptions = {
   code: 'api_class key_manager/backend',
 };
 
-/**
- * Returns the names of a service's restricted options in `group`. The result includes the shared libraries' options.
- */
+const splitNames = (text = ''): string[] => text.match(/\S+/g) ?? [];
+const sharedNames = new Set(Object.values(sharedLibraryOptions).flatMap(splitNames));
+
+/** Returns the names of a service's restricted options in `group`. An option of a shared library keeps its own group. */
 export function restrictedOptionNames(lists: readonly RestrictedOptions[], group: string): readonly string[] {
-  return [sharedLibraryOptions, ...lists].flatMap(
-    (list) => list[group as keyof RestrictedOptions]?.match(/\S+/g) ?? [],
-  );
+  const namesIn = (list: RestrictedOptions) => splitNames(list[group as keyof RestrictedOptions]);
+  return [...namesIn(sharedLibraryOptions), ...lists.flatMap(namesIn).filter((name) => !sharedNames.has(name))];
 }
