@@ -1,7 +1,7 @@
 import { listOutages } from '../support/runs.ts';
 import { createTestCli } from '../support/cli.ts';
 import { runCli } from '../../src/tools/cli/run.ts';
-import { Builtin, type KubeObject } from '../../src/kube/object.ts';
+import { Builtin, ofType, type Pod, type KubeObject } from '../../src/kube/object.ts';
 import type { NotReadyCause, CustomResourceStatus } from '../../src/machines/engine/status/stored-status.ts';
 import { kinds } from '../../src/machines/index.ts';
 import { createLogger } from '../../src/runtime/server/log.ts';
@@ -183,8 +183,9 @@ interface PodSpec {
 }
 
 /** Returns the Pods of the component that the fault affects. */
-export function listAffectedPods(world: SimulatedCluster, { component }: FaultTestCase): readonly KubeObject[] {
-  return world.api.store.list(Builtin.Pod).filter(({ metadata: { labels = {} } }) => {
+export function listAffectedPods(world: SimulatedCluster, { component }: FaultTestCase): readonly Pod[] {
+  const pods = world.api.store.list(Builtin.Pod).flatMap((pod) => ofType(Builtin.Pod, pod) ?? []);
+  return pods.filter(({ metadata: { labels = {} } }) => {
     const { 'app.kubernetes.io/instance': instance, 'app.kubernetes.io/component': podComponent } = labels;
     return `${instance}-${podComponent}` === component;
   });
