@@ -17,9 +17,13 @@ def call_heat(cloud: Any, method: str, path: str, **options: Any) -> Any:
     return Client(cloud.session).call("orchestration", method, f"/stacks{path}", **options)
 
 
+def read_stack(cloud: Any, stack_id: str) -> Any:
+    return call_heat(cloud, "GET", f"/{stack_id}?resolve_outputs=false").json()["stack"]
+
+
 def wait_for_stack(cloud: Any, stack_id: str, status: str) -> None:
-    deadline, path = time.monotonic() + 120, f"/{stack_id}?resolve_outputs=false"
-    while (stack := call_heat(cloud, "GET", path).json()["stack"])["stack_status"] != status:
+    deadline = time.monotonic() + 120
+    while (stack := read_stack(cloud, stack_id))["stack_status"] != status:
         if stack["stack_status"].endswith("FAILED") or time.monotonic() > deadline:
             raise CheckError(f"The stack is in status {stack['stack_status']}: {stack['stack_status_reason']}")
         time.sleep(1)
