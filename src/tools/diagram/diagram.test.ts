@@ -74,9 +74,10 @@ describe.each(kinds.map((kind) => ({ name: kind.declaration.kind, kind })))('the
     const machine = getCompiledMachine(kind);
     const config = JSON.parse(JSON.stringify(machine.config)) as object;
     // The `input` of an invocation is the only function, and therefore the only field that the export omits.
-    JSON.stringify(machine.config, (key, value: unknown) =>
-      typeof value === 'function' ? void expect(key).toBe('input') : value,
-    );
+    JSON.stringify(machine.config, (key, value: unknown) => {
+      if (typeof value === 'function') expect(key).toBe('input');
+      return value;
+    });
     expect(descendantStates(createMachine(config).root).flatMap(transitionsOf)).toEqual(
       descendantStates(machine.root).flatMap(transitionsOf),
     );
