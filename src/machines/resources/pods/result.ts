@@ -53,13 +53,13 @@ export function defineResult<Shape extends z.ZodRawShape>(shape: Shape): ResultT
     throw new Error(`Each string in the result { ${Object.keys(shape).join(', ')} } needs a pattern or an enum`);
   const list = ({ status }: CachedPod) =>
     [...(status?.initContainerStatuses ?? []), ...(status?.containerStatuses ?? [])].flatMap((container) => {
-      const { name = '', image = '', ready, state, lastState }: Partial<typeof container> = container;
+      const { name, image, ready, state, lastState } = container;
       const { result, message = '', isWithheld }: Termination = state?.terminated ?? lastState?.terminated ?? {};
       const params = result && schema.safeParse(result.params ?? {}).data;
       if (result === undefined || params === undefined) return [];
       const text = { message: message.trim(), isWithheld: isWithheld === true };
       const { outcome, code = '' } = result;
-      return [{ outcome, code, params, ...text, container: { name, image, isReady: ready === true } }];
+      return [{ outcome, code, params, ...text, container: { name, image, isReady: ready } }];
     });
   const ofContainer = (pod: CachedPod | undefined, name: string) =>
     pod && list(pod).find(({ container }) => container.name === name);
