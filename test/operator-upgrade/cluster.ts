@@ -27,6 +27,7 @@ function emulateTextResult({ metadata: { uid = '', labels } }: KubeObject): PodB
   const texts: Record<string, string> = {
     'cell-setup': uid,
     audit: 'audit none',
+    verify: 'verified 1048576 keystone=2026.1',
     'availability-zones': 'none',
     'deregister-hosts': 'none',
     'node-maintenance': 'none',
