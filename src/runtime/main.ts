@@ -20,6 +20,7 @@ import {
   startEventLoopMonitor,
 } from './server/health-checks.ts';
 import { startHealthAndMetricsServer, startWebServer } from './server/http.ts';
+import type { RequestFailure } from './server/request-failure.ts';
 import { createLogger } from './server/log.ts';
 import { createMetrics, type Metrics } from './server/metrics.ts';
 import { renderResourceMetrics } from './server/resource-metrics.ts';
@@ -168,7 +169,7 @@ async function runProcess(options: RunOperatorOptions): Promise<number> {
   const mount = async (app: Express): Promise<void> => {
     mountedUi = await options.webUi?.mount(app, operator.view, client);
   };
-  const onError = (error: unknown): void => log.error(errorLogFields(error), 'Failed to handle an HTTP request');
+  const onError = (failure: RequestFailure): void => log.error(failure, 'Failed to handle an HTTP request');
   const webAddress = options.webUi?.address;
   const shutDownAndRethrow = async (error: unknown): Promise<never> => {
     // Stop all background work. It would otherwise keep the process alive without a health endpoint.

@@ -3,6 +3,7 @@ import { Registry } from '@prometheus-io/client';
 import { fakeLogReader } from './pod-log.ts';
 import { startHealthAndMetricsServer } from '../../src/runtime/server/http.ts';
 import type { OperatorView } from '../../src/runtime/server/operator-view.ts';
+import type { RequestFailure } from '../../src/runtime/server/request-failure.ts';
 import { systemClock } from '../../src/runtime/system.ts';
 import { createDryRunPatch, type RequestAuthenticator } from '../../src/tools/web/access/access.ts';
 import { createPlan } from '../../src/tools/plan/plan.ts';
@@ -13,6 +14,8 @@ import { visibleText } from './messages.ts';
 /** An HTTP server that serves the web UI and its API for a simulated cluster. */
 export interface TestWebServer {
   readonly url: string;
+  /** The unexpected errors that the operator would log. */
+  readonly failures: readonly RequestFailure[];
   request(path: string, init?: RequestInit): Promise<TestHttpResponse>;
   /** Stops the server and the simulated cluster. */
   close(): Promise<void>;
@@ -33,9 +36,11 @@ export async function startTestWebServer(
   extension?: WebUiExtension,
 ): Promise<TestWebServer> {
   let mounted = { close: (): void => {} };
+  const failures: RequestFailure[] = [];
   const server = await startHealthAndMetricsServer({
     clock: systemClock,
     port: 0,
+    onError: (failure) => void failures.push(failure),
     health: {},
     readiness: {},
     metrics: new Registry(),
@@ -53,6 +58,7 @@ export async function startTestWebServer(
   });
   return {
     url: server.url,
+    failures,
     request: async (path, init = {}) => {
       const response = await fetch(server.url + path, init);
       const text = await response.text();

@@ -111,8 +111,25 @@ describe('the web server', () => {
     const mount = () => (errors.length === 0 ? Promise.reject(cause) : undefined);
     server = await startWebServer({ clock: systemClock, port: 0, mount, onError });
     expect(await read('/')).toMatchObject({ status: 500, text: 'Internal Server Error\n' });
-    expect(errors).toEqual([cause]);
+    expect(errors).toMatchObject([{ request: 'GET /', err: { message: 'Error: missing file' } }]);
     expect((await read('/')).status).toBe(404);
+  });
+
+  it('reports an error in the middle of a response, and closes the connection', async () => {
+    const errors: unknown[] = [];
+    await server.close(0);
+    server = await startWebServer({
+      clock: systemClock,
+      port: 0,
+      onError: (failure) => void errors.push(failure),
+      mount: (app) =>
+        app.get('/', (_request, response) => {
+          response.write('first');
+          throw new Error('no second');
+        }),
+    });
+    await expect(read('/')).rejects.toThrow(TypeError);
+    expect(errors).toMatchObject([{ err: { message: 'Error: no second' } }]);
   });
 });
 

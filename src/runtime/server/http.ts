@@ -1,11 +1,12 @@
 import type { IncomingMessage, RequestListener, Server, ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import type { Express } from 'express';
+import type { Express, NextFunction } from 'express';
 import helmet from 'helmet';
 import type { Registry } from '@prometheus-io/client';
 import { type Clock, sleep } from '../../kube/clock.ts';
 import type { HealthCheck } from './health-checks.ts';
 import { createLimitedHttpServer } from './connection-limits.ts';
+import { describeRequestFailure, type RequestFailure } from './request-failure.ts';
 
 /** Serves /healthz, /readyz, /metrics and any mounted routes. Resolves when the server is listening. */
 export async function startHealthAndMetricsServer(options: HealthServerOptions): Promise<HttpServer> {
@@ -17,7 +18,7 @@ export async function startHealthAndMetricsServer(options: HealthServerOptions):
     if (at - cachedMetrics.at >= metricsCacheMs) cachedMetrics = { at, text: options.metrics.metrics() };
     sendText(response, 200, await cachedMetrics.text, options.metrics.contentType);
   };
-  const app = options.mount === undefined ? undefined : await createApp(options.mount);
+  const app = options.mount === undefined ? undefined : await createApp(options.mount, options.onError);
   return serve(options, async (request, response) => {
     const path = request.method === 'GET' || request.method === 'HEAD' ? request.url?.split('?')[0] : undefined;
     if (path === '/healthz') sendCheckResults(response, options.health);
@@ -39,7 +40,7 @@ export function startWebServer(options: ListenOptions & { readonly mount: MountR
   let app: Promise<RequestListener> | undefined;
   return serve(options, async (request, response) => {
     // Discard a failed attempt, so that the next request tries again.
-    app ??= createApp(options.mount).catch((error: unknown) => {
+    app ??= createApp(options.mount, options.onError).catch((error: unknown) => {
       app = undefined;
       throw error;
     });
@@ -47,12 +48,26 @@ export function startWebServer(options: ListenOptions & { readonly mount: MountR
   });
 }
 
-async function createApp(mount: MountRoutes): Promise<RequestListener> {
+async function createApp(mount: MountRoutes, onError: ListenOptions['onError']): Promise<RequestListener> {
   const { default: express } = await import('express');
   const app = express();
   app.disable('x-powered-by');
   await mount(app);
-  return app;
+  return app.use((error: unknown, request: IncomingMessage, response: ServerResponse, _next: NextFunction) =>
+    failRequest(error, request, response, onError),
+  );
+}
+
+/** Reports an unexpected error, and ends the response unless a route has already done so. */
+function failRequest(
+  error: unknown,
+  request: IncomingMessage,
+  response: ServerResponse,
+  onError: ListenOptions['onError'],
+): void {
+  onError?.(describeRequestFailure(error, request));
+  if (!response.headersSent) sendText(response, 500, 'Internal Server Error\n');
+  else if (!response.writableEnded) response.destroy();
 }
 
 async function serve(
@@ -68,10 +83,7 @@ async function serve(
   });
   const server = createLimitedHttpServer((request, response) =>
     setSecurityHeaders(request, response, () => {
-      handle(request, response).catch((error: unknown) => {
-        onError?.(error);
-        sendText(response, 500, 'Internal Server Error\n');
-      });
+      handle(request, response).catch((error: unknown) => failRequest(error, request, response, onError));
     }),
   );
   await listen(server, requestedPort, host);
@@ -89,8 +101,8 @@ export interface ListenOptions {
   readonly host?: string;
   /** Defaults to 8080. Use 0 for any free port. */
   readonly port?: number;
-  /** Called with the error when the server responds with status 500. Routes from `mount` handle their own errors. */
-  readonly onError?: (error: unknown) => void;
+  /** Called for each unexpected error. A route that sends its own error response must also pass the error to `next`. */
+  readonly onError?: (failure: RequestFailure) => void;
 }
 
 /** Adds routes to an Express application. It may return a promise. */

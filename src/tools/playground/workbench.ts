@@ -12,8 +12,7 @@ import { listPlanSections } from '../plan/sections.ts';
 import type { SimulatedCluster } from '../sandbox/cluster.ts';
 import type { SkippableClock } from '../sandbox/skippable-clock.ts';
 import { requireSameOrigin } from '../web/access/sign-in.ts';
-import { HttpProblemError, sendProblemDetails } from '../web/api/problem.ts';
-import { toHttpProblem } from '../web/api/routes.ts';
+import { handleErrorsWith, HttpProblemError, sendProblemDetails } from '../web/api/problem.ts';
 import { mountAsset, readGeneratedFile } from '../web/assets.ts';
 import { requireStateMachine, type WebContext } from '../web/context.ts';
 import { withQuery } from '../web/pages/components.ts';
@@ -142,11 +141,17 @@ function mountActions(app: Express, workbench: Workbench, context: WebContext): 
       request.setTimeout(0).res?.on('close', () => disconnect.abort());
       response.json((await act(data.value, requireCloud, disconnect.signal)) ?? {});
     };
-    app.post(`${path}/${name}`, requireSameOrigin, json({ limit: '64kb' }), handle, sendError);
+    app.post(
+      `${path}/${name}`,
+      requireSameOrigin,
+      json({ limit: '64kb' }),
+      handle,
+      convertApiError,
+      handleErrorsWith(sendProblemDetails),
+    );
   }
 }
 
-function sendError(error: unknown, _request: Request, response: Response, _next: NextFunction): void {
-  const problem = isApiError(error) ? new HttpProblemError(422, 'Rejected', error.message) : toHttpProblem(error);
-  sendProblemDetails(response, problem);
+function convertApiError(error: unknown, _request: Request, _response: Response, next: NextFunction): void {
+  next(isApiError(error) ? new HttpProblemError(422, 'Rejected', error.message) : error);
 }

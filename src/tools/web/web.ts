@@ -5,8 +5,8 @@ import type { OperatorView } from '../../runtime/server/operator-view.ts';
 import type { RequestAuthenticator, DryRunPatch, Authorizer } from './access/access.ts';
 import { mountSignIn } from './access/sign-in.ts';
 import { ConcurrencyLimiter } from './access/concurrency-limiter.ts';
-import { HttpProblemError } from './api/problem.ts';
-import { toHttpProblem, mountHttpApi } from './api/routes.ts';
+import { handleErrorsWith, HttpProblemError } from './api/problem.ts';
+import { mountHttpApi } from './api/routes.ts';
 import { mountAssets } from './assets.ts';
 import { listVisibleNamespaces, type WebContext } from './context.ts';
 import { renderActivityPage } from './pages/activity.ts';
@@ -113,12 +113,13 @@ export function mountWebUiAndApi(app: Express, options: WebUiOptions): { close: 
   app.use((request: Request, _response: Response, next: NextFunction) => {
     next(new HttpProblemError(404, 'Not found', `The page ${request.path} does not exist.`));
   });
-  app.use((error: unknown, request: Request, response: Response, next: NextFunction) => {
-    if (response.headersSent) return next(error);
-    const problem = toHttpProblem(error);
-    if (problem.status === 401) return response.redirect(303, '/sign-in');
-    return sendPage(request, response.status(problem.status), renderErrorPage(problem));
-  });
+  app.use(
+    handleErrorsWith((response, problem) =>
+      problem.status === 401
+        ? response.redirect(303, '/sign-in')
+        : sendPage(response.req, response.status(problem.status), renderErrorPage(problem)),
+    ),
+  );
   return { close: () => [stream, extension].forEach((part) => part?.close()) };
 }
 

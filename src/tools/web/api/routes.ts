@@ -1,4 +1,4 @@
-import { json, type Express, type NextFunction, type Request, type Response } from 'express';
+import { json, type Express, type Request, type Response } from 'express';
 import * as z from 'zod';
 import { getCompiledMachine, toPersistedSnapshot } from '../../../machines/engine/machine/next-state.ts';
 import { readStoredStatus } from '../../../machines/engine/status/stored-status.ts';
@@ -29,14 +29,14 @@ import {
 } from '../../diagram/overlay.ts';
 import { listRuns } from '../../../machines/engine/status/run.ts';
 import { sendTextResponse } from '../send.ts';
-import { Plan, PlanError } from '../../plan/schema.ts';
+import { Plan } from '../../plan/schema.ts';
 import { maxRequestBytes, RemotePlanRequest } from '../../plan/remote-request.ts';
 import { previewChange, PreviewRequest } from '../preview.ts';
 import { authorizePlan, planManifests } from '../remote-plan.ts';
 import { ResourceDiagnosis, diagnoseResource } from '../diagnosis.ts';
 import { getOperatorOf } from '../../../machines/engine/operator-definition.ts';
 import { buildOpenApiDocument } from './openapi.ts';
-import { HttpProblemError, sendProblemDetails } from './problem.ts';
+import { handleErrorsWith, HttpProblemError, sendProblemDetails } from './problem.ts';
 import type { ApiRequest, ApiRoute } from './route.ts';
 import {
   hiddenKindsSchema,
@@ -349,10 +349,7 @@ export function mountHttpApi(app: Express, context: WebContext): void {
       `The path ${request.originalUrl.split('?')[0]} does not exist. See ${prefix}/openapi.json for the available paths.`,
     );
   });
-  app.use(prefix, (error: unknown, _request: Request, response: Response, next: NextFunction) => {
-    if (response.headersSent) next(error);
-    else sendProblemDetails(response, toHttpProblem(error));
-  });
+  app.use(prefix, handleErrorsWith(sendProblemDetails));
 }
 
 async function handleRoute(
@@ -392,7 +389,17 @@ async function readJsonBody(request: Request, response: Response, limit = 64 * 1
   await new Promise<void>((resolve, reject) =>
     readJson(request, response, (error?: unknown) => (error === undefined ? resolve() : reject(error as Error))),
   );
+  if (isDeeperThan(maxBodyDepth, request.body))
+    throw new HttpProblemError(400, 'Bad request', `Invalid request body: more than ${maxBodyDepth} levels of nesting`);
   return request.body ?? {};
+}
+
+/** Far more than a manifest needs, and far less than the depth at which a recursive function exhausts the stack. */
+const maxBodyDepth = 100;
+
+function isDeeperThan(levels: number, value: unknown): boolean {
+  if (typeof value !== 'object' || value === null) return false;
+  return levels === 0 || Object.values(value).some((child) => isDeeperThan(levels - 1, child));
 }
 
 function validateInput(schema: z.ZodObject, value: unknown, inputName: string): unknown {
@@ -402,17 +409,4 @@ function validateInput(schema: z.ZodObject, value: unknown, inputName: string): 
     [path.join('.'), message].filter((part) => part !== '').join(': '),
   );
   throw new HttpProblemError(400, 'Bad request', `Invalid ${inputName}: ${issues.join('; ')}`);
-}
-
-/** Converts any error to an HTTP problem. Unexpected errors become a generic 500 that reveals no internal details. */
-export function toHttpProblem(error: unknown): HttpProblemError {
-  if (error instanceof HttpProblemError) return error;
-  if (error instanceof PlanError) return new HttpProblemError(422, 'Preview failed', error.message);
-  const { status, message } = error as { status?: unknown; message?: unknown };
-  if (typeof status === 'number' && status < 500) return new HttpProblemError(status, 'Bad request', String(message));
-  return new HttpProblemError(
-    500,
-    'Internal server error',
-    'The request failed. Check the operator log for the cause.',
-  );
 }
