@@ -68,8 +68,7 @@ export class ReconcileActors implements ActorHandlers {
   }
 
   saveRevision(): Promise<boolean> {
-    const { cr, observed } = this.pass.observation;
-    return saveRevision(this.#state, cr, observed.revision);
+    return saveRevision(this.#state, this.pass.observation);
   }
 
   addFinalizer(): Promise<boolean> {

@@ -6,6 +6,7 @@ import type { OperatorDefinition } from '../../machines/engine/operator-definiti
 import { getControllerRef } from '../../machines/engine/ownership.ts';
 import { formatRevisionID, formatRunID, ifOpen, type Change, type Run } from '../../machines/engine/status/run.ts';
 import type { StoredResource } from '../../machines/engine/status/stored-status.ts';
+import { getSpecHash, hashFields } from './changes.ts';
 import type { RunObservation } from './observation.ts';
 
 /** Returns the number of the next change or incident. */
@@ -14,11 +15,15 @@ export function getNextRunNumber({ status }: StoredResource): number {
 }
 
 /** Returns the ID of the change that an action belongs to. The status may not list that change yet. */
-function getChangeID(cr: StoredResource, action: Action): string | undefined {
+function getChangeID(operator: OperatorDefinition, cr: StoredResource, action: Action): string | undefined {
   const { generation = 0 } = cr.metadata;
   const [revision, open] = [formatRevisionID(cr), ifOpen(cr.status?.run)];
   if (action.generation !== undefined && action.generation < generation) return formatRevisionID(cr, action.generation);
-  if (cr.status?.observedGeneration !== generation || open?.changes.some(({ id }) => id === revision)) return revision;
+  // Edits that have canceled each other between two reconciles start no run.
+  const isUnrecorded =
+    cr.status?.observedGeneration !== generation &&
+    getSpecHash(hashFields(operator, cr)) !== getSpecHash(cr.status?.machine?.recorder?.fields ?? '');
+  if (isUnrecorded || open?.changes.some(({ id }) => id === revision)) return revision;
   if (open !== undefined) return formatRunID(cr, open.id);
   // The parent waits for an updated child, which starts a change. It need not wait for a new one, such as a backup.
   return action.verb === 'apply' ? formatRunID(cr, getNextRunNumber(cr)) : undefined;
@@ -28,7 +33,7 @@ function getChangeID(cr: StoredResource, action: Action): string | undefined {
 export function withChangeID(operator: OperatorDefinition, cr: KubeObject, action: Action): Action {
   if (action.type.group !== operator.group || (action.verb !== 'create' && action.verb !== 'apply')) return action;
   const isRepair = action.verb === 'create' ? action.isRecreation === true : action.cause !== 'desiredState';
-  const id = isRepair ? undefined : getChangeID(cr, action);
+  const id = isRepair ? undefined : getChangeID(operator, cr, action);
   if (id === undefined) return action;
   return { ...action, object: withAnnotations(action.object, { [operator.annotations.change]: id }) };
 }

@@ -3,14 +3,14 @@
 import { isObject } from '../../kube/difference.ts';
 import { omitUndefined } from '../../kube/object.ts';
 import { getControllerRef } from '../../machines/engine/ownership.ts';
-import { ifOpen, listRevisions, type RecorderState, type Run } from '../../machines/engine/status/run.ts';
+import { ifOpen, listRevisions, type Change, type RecorderState, type Run } from '../../machines/engine/status/run.ts';
 import type { CustomResourceStatus, StoredResource } from '../../machines/engine/status/stored-status.ts';
 import { findChanges, findSecretChanges, getSpecHash, hashFields, type WithFieldWriters } from './changes.ts';
 import { getReportTime, isFailing, updateIncidents } from './incidents.ts';
-import { countTransitions, observeRun, type HistoryInput } from './observation.ts';
+import { countTransitions, observeRun, type HistoryInput, type RunObservation } from './observation.ts';
 import { getNextRunNumber } from './origins.ts';
 import { appendEarlierRuns, encodeRevisions } from './retention.ts';
-import { updateRuns } from './runs.ts';
+import { addEdits, updateRuns } from './runs.ts';
 
 interface HistoryResult {
   /** The new status with the fields `run`, `incident` and `machine.recorder`. */
@@ -22,21 +22,12 @@ interface HistoryResult {
 /** Adds the history to a status. The function is pure, and leaves the history as it was if nothing has happened. */
 export function recordHistory(input: HistoryInput): HistoryResult {
   const observation = observeRun(input);
-  const { kind, cr, status } = observation;
-  const fields = hashFields(kind.operator, cr);
+  const { cr, status } = observation;
   const { run: last, incident: lastIncident, machine } = cr.status ?? {};
-  const stored = machine?.recorder;
-  const { changes: ofSecrets, secrets } = findSecretChanges(observation, stored?.secrets);
-  const nextID = getNextRunNumber(cr);
-  const runs = updateRuns(last, observation, {
-    changes: [...(stored ? findChanges(observation, stored, fields) : []), ...ofSecrets],
-    isReverted: stored?.specBeforeRun === getSpecHash(fields),
-    oldVersion: stored?.version,
-    requestedVersion: stored?.requestedVersion,
-    nextID,
-    incident: ifOpen(lastIncident),
-    hasIncident: (type) => isFailing(observation, type),
-  });
+  const { changes: ofSecrets, secrets } = findSecretChanges(observation, machine?.recorder?.secrets);
+  const { fields, request } = readRequest(observation, ofSecrets);
+  const { nextID } = request;
+  const runs = updateRuns(last, observation, request);
   const run = runs.at(-1);
   const incidents = updateIncidents(lastIncident, observation, {
     nextID: Math.max(nextID, (run?.id ?? 0) + 1),
@@ -52,6 +43,38 @@ export function recordHistory(input: HistoryInput): HistoryResult {
     status: { ...status, ...omitUndefined({ run, incident }), machine: { ...status.machine, recorder } },
     reportTime: getReportTime(incident, observation),
   };
+}
+
+/**
+ * Returns the history with the edits of a revision that is about to be saved, or undefined if it lists them already.
+ * `input.status` is the stored status. The next edit or a crash can prevent the write at the end of the reconcile.
+ */
+export function recordEdits(input: HistoryInput): { run: Run; recorder: RecorderState } | undefined {
+  const { run: last, machine } = input.cr.status ?? {};
+  if (last === undefined || machine?.recorder === undefined) return undefined;
+  const observation = observeRun(input);
+  const { fields, request } = readRequest(observation);
+  if (request.changes.length === 0) return undefined;
+  const runs = addEdits(last, observation, request);
+  const { secrets } = machine.recorder;
+  const recorder = { fields, ...omitUndefined({ secrets }), ...buildRecorderState(input, fields, runs, []) };
+  return { run: runs.at(-1) ?? last, recorder };
+}
+
+/** Compares a custom resource with the state of its recorder. */
+function readRequest(observation: RunObservation, ofSecrets: readonly Change[] = []) {
+  const { kind, cr } = observation;
+  const [fields, stored] = [hashFields(kind.operator, cr), cr.status?.machine?.recorder];
+  const request = {
+    changes: [...(stored ? findChanges(observation, stored, fields) : []), ...ofSecrets],
+    isReverted: stored?.specBeforeRun === getSpecHash(fields),
+    oldVersion: stored?.version,
+    requestedVersion: stored?.requestedVersion,
+    nextID: getNextRunNumber(cr),
+    incident: ifOpen(cr.status?.incident),
+    hasIncident: (type: Run['type']) => isFailing(observation, type),
+  };
+  return { fields, request };
 }
 
 function buildRecorderState(input: HistoryInput, fields: string, runs: readonly Run[], incidents: readonly Run[]) {

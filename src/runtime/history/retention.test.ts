@@ -41,3 +41,15 @@ it('limits the size of a long run without losing downtime', () => {
 it.each(['not gzip', compressJson([{ id: 'a' }])])('continues the history after the damaged value %s', (damaged) => {
   expect(decodeRuns(appendEarlierRuns(damaged, [buildRun({})]))).toEqual([buildRun({})]);
 });
+
+it('keeps the ID and the manager of each revision of a run with many edits', () => {
+  const changes = Array.from({ length: 20 }, (_, index) => ({
+    time: at(index),
+    id: `Example/e@${index}`,
+    manager: `editor-${index}`,
+    fields: [{ path: 'spec.replicas', action: 'changed' as const }],
+  }));
+  const kept = limitRun(buildRun({ changes })).changes;
+  expect(kept).toMatchObject(changes.map(({ id, manager }) => ({ id, manager })));
+  expect(kept.filter(({ fields }) => fields[0]?.path === 'spec.replicas')).toHaveLength(8);
+});

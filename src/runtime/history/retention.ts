@@ -4,18 +4,20 @@ import { compressJson, maxDecompressedBytes } from '../../kube/compressed-json.t
 import {
   decodeRuns,
   isIncident,
+  type Change,
   type Disruption,
   type Run,
   type SpecRevision,
 } from '../../machines/engine/status/run.ts';
 import { truncateMessage } from '../../machines/engine/status/truncate.ts';
+import { isSpecField } from './changes.ts';
 
 /** The sizes are in bytes. Runs beyond `minRuns` are kept only while there is room. */
 const changeLimits = { minRuns: 50, runSize: 24_576, listSize: 32_768 };
 const incidentLimits = { minRuns: 20, runSize: 12_288, listSize: 12_288 };
 const limitsOf = (run: Run | undefined) => (run !== undefined && isIncident(run) ? incidentLimits : changeLimits);
 const [maxRuns, maxRevisions, maxRevisionsSize] = [100, 20, 12_288];
-const [maxDisruptions, maxChanges] = [20, 8];
+const [maxDisruptions, maxChanges, maxDetailedChanges] = [20, 32, 8];
 
 const sizeOf = (value: unknown): number => Buffer.byteLength(JSON.stringify(value));
 
@@ -32,9 +34,18 @@ function limitDisruptions(disruptions: Disruption[], limit: number): Disruption[
   return [merged, ...disruptions.slice(disruptions.length - limit + 1)];
 }
 
+/** Keeps the first edit and the latest ones. Older revisions lose their fields first, because children refer to their IDs. */
+function limitChanges(changes: readonly Change[]): Change[] {
+  const kept = changes.flatMap((change, index): Change[] => {
+    if (index === 0 || index > changes.length - maxDetailedChanges) return [change];
+    return change.fields.some(isSpecField) ? [{ ...change, fields: [{ path: 'spec.*', action: 'changed' }] }] : [];
+  });
+  return kept.toSpliced(1, Math.max(0, kept.length - maxChanges));
+}
+
 /** Limits the size of a run that lasts long, such as a change whose Pods keep crashing. */
 export function limitRun(run: Run): Run {
-  const changes = run.changes.toSpliced(1, Math.max(0, run.changes.length - maxChanges));
+  const changes = limitChanges(run.changes);
   let limited = { ...run, changes, disruptions: limitDisruptions(run.disruptions, maxDisruptions) };
   while (limited.transitions.length > 1 && sizeOf(limited) > limitsOf(run).runSize)
     limited = { ...limited, transitions: limited.transitions.slice(1), truncated: true };

@@ -2,7 +2,14 @@
 
 import { omitUndefined } from '../../kube/object.ts';
 import { isOperatingState } from '../../machines/engine/machine/state-value.ts';
-import { formatRunID, ifOpen, runTypes, type Change, type Run } from '../../machines/engine/status/run.ts';
+import {
+  formatRunID,
+  ifOpen,
+  listRevisions,
+  runTypes,
+  type Change,
+  type Run,
+} from '../../machines/engine/status/run.ts';
 import { readStoredStatus } from '../../machines/engine/status/stored-status.ts';
 import { truncateMessage } from '../../machines/engine/status/truncate.ts';
 import { stateCategory } from '../../machines/engine/workflow.ts';
@@ -36,10 +43,8 @@ const maxNewResourceAgeMs = 10_000;
 
 /** Returns the new version of the change `last`, followed by the change that this reconcile has started. */
 export function updateRuns(last: Run | undefined, observation: RunObservation, request: Request): Run[] {
-  const { at, transitions } = observation;
   const start = (type: Run['type']): Run => {
-    const origin = findCausingChange(observation, type, request.changes);
-    const run = { ...createRun(request.nextID, type, at), ...omitUndefined({ origin }) };
+    const run = startRun(type, observation, request);
     return advanceRun(run, observation, { ...request, isReverted: false, requestedVersion: undefined });
   };
   if (last === undefined) return [start(classifyFirstRun(observation))];
@@ -50,12 +55,37 @@ export function updateRuns(last: Run | undefined, observation: RunObservation, r
     (type === 'Wait' || type === 'Change') &&
     (request.hasIncident(type) || request.incident !== undefined);
   if (last.endTime !== undefined) {
-    const isIdle = request.changes.length === 0 && transitions.length === 0 && isSettled(observation);
+    const isIdle = request.changes.length === 0 && observation.transitions.length === 0 && isSettled(observation);
     return isIdle || isRepair ? [last] : [last, start('Wait')];
   }
   if (last.type === 'Wait' && isRepair) return [interruptRun(last, observation, request)];
   if (!startsOwnRun(last, type, observation, request)) return [advanceRun(last, observation, request)];
   return [interruptRun(last, observation, request), start('Wait')];
+}
+
+/** Like `updateRuns`, but adds only the edits. The operator has not acted on them yet, so their run stays unfinished. */
+export function addEdits(last: Run, observation: RunObservation, request: Request): Run[] {
+  const type = classify(observation, request.changes);
+  const add = (run: Run): Run => limitRun({ ...run, changes: appendEdits(run, observation, request) });
+  if (last.endTime === undefined && !startsOwnRun(last, type, observation, request)) return [add(last)];
+  const run = startRun(type, observation, request);
+  const disruptions = last.disruptions.flatMap((each) => (each.endTime ? [] : { ...each, startTime: observation.at }));
+  return [last.endTime === undefined ? interruptRun(last, observation, request) : last, add({ ...run, disruptions })];
+}
+
+/** A reconcile can take seconds, and the history is written at its end. */
+const getStartTime = ({ transitions, at }: RunObservation): string => transitions[0]?.at ?? at;
+
+function startRun(type: Run['type'], observation: RunObservation, { nextID, changes }: Request): Run {
+  const origin = findCausingChange(observation, type, changes);
+  return { ...createRun(nextID, type, getStartTime(observation)), ...omitUndefined({ origin }) };
+}
+
+/** A restore pauses and resumes the services with the annotation that users also set, which is no edit. */
+function appendEdits(run: Run, { kind }: RunObservation, { changes }: Request): Change[] {
+  const isEdit = ({ fields }: Change): boolean =>
+    run.type !== 'Restore' || fields.some(({ path }) => path !== kind.operator.annotations.paused);
+  return [...run.changes, ...changes.filter(isEdit)];
 }
 
 /** Returns true if the change is blocked by an incident that it cannot have caused. */
@@ -65,7 +95,7 @@ function hasUnrelatedIncident(run: Run, { cr }: RunObservation, { incident }: Re
 
 function interruptRun(run: Run, observation: RunObservation, request: Request): Run {
   const disruptions = run.disruptions.map((period) => ({ endTime: observation.at, ...period }));
-  const ended = { ...run, disruptions, endTime: observation.at };
+  const ended = { ...run, disruptions, endTime: getStartTime(observation) };
   if (run.outcome === 'Refused') return ended;
   if (run.type === 'Wait' || isOnlyStopped(run, observation)) return { ...ended, outcome: 'Completed' };
   const hasFailed = run.outcome === 'Blocked' && !hasUnrelatedIncident(run, observation, request);
@@ -99,8 +129,10 @@ function startsOwnRun(run: Run, type: Run['type'], observation: RunObservation, 
 }
 
 /** Returns true if a change is complete, and its run lasts only because a workload is scaled to zero replicas. */
-function isOnlyStopped({ type }: Run, { previous }: RunObservation): boolean {
-  return type === 'Change' && conditionStatus(previous, 'Ready') === 'True' && previous?.workflows === undefined;
+function isOnlyStopped({ type }: Run, { cr, previous }: RunObservation): boolean {
+  if (type !== 'Change' || conditionStatus(previous, 'Ready') !== 'True' || previous?.workflows) return false;
+  // The condition is older than the run if `addEdits` has started it.
+  return listRevisions(cr).every(({ generation }) => generation <= (previous?.observedGeneration ?? 0));
 }
 
 const hasField = (changes: readonly Change[], key: string): boolean =>
@@ -136,13 +168,14 @@ function classify(
     return workflow?.runType;
   });
   const { rotate } = kind.operator.annotations;
+  const edits = [...earlier, ...changes];
   const isRotation =
-    cr.metadata.annotations?.[rotate] !== undefined && hasField(changes, rotate) && !isSettled(observation);
+    cr.metadata.annotations?.[rotate] !== undefined && hasField(edits, rotate) && !isSettled(observation);
   const isWaiting =
     status.cause?.needs === 'Dependency' ||
     (transitions.every(({ workflow }) => workflow === undefined) && observation.isReady);
   // An edit can replace a credential as a side effect, for example when it removes a user.
-  const isEdit = [...earlier, ...changes].some(({ fields }) => fields.some(isSpecField));
+  const isEdit = edits.some(({ fields }) => fields.some(isSpecField));
   const ofChild = childRun?.type === 'Restore' || childRun?.type === 'Rotation' ? childRun.type : undefined;
   return highestType([
     ...[...ofWorkflows, ofChild].filter((type) => !(isEdit && type === 'Rotation')),
@@ -181,13 +214,10 @@ function advanceRun(old: Run, observation: RunObservation, request: Request): Ru
   const current = classify(observation, request.changes, old.changes);
   const keepsType = old.type === 'Resync' && request.changes.length === 0 && ['Wait', 'Change'].includes(current);
   const typed = { ...old, type: keepsType ? old.type : highestType([old.type, current]) };
-  // A restore pauses and resumes the services with the annotation that users also set.
-  const isEdit = ({ fields }: Change): boolean =>
-    typed.type !== 'Restore' || fields.some(({ path }) => path !== observation.kind.operator.annotations.paused);
   const run = {
     ...appendTransitions(typed, observation),
     ...omitUndefined({ deletedData: listDeletedData(old, observation) }),
-    changes: [...old.changes, ...request.changes.filter(isEdit)],
+    changes: appendEdits(typed, observation, request),
     disruptions: updatePlannedDowntime(typed, observation, request.hasIncident(typed.type)),
   };
   const isWorkflowActive = (observation.status.workflows ?? []).some(({ name }) =>

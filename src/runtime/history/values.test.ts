@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { openStackControlPlane } from '../../machines/index.ts';
-import { diffSpecField } from './values.ts';
+import { diffSpecField, setsValue } from './values.ts';
 
 it('shows the old and the new selector of the node group that has changed', () => {
   const specWith = (role: string) => ({
@@ -23,4 +23,15 @@ it('shows no value of an option', () => {
   expect(diffSpecField(openStackControlPlane, 'spec.nova.extraConfig', specWith('first'), specWith('second'))).toEqual([
     { path: 'spec.nova.extraConfig', action: 'changed' },
   ]);
+});
+
+it.each([
+  [{ a: '1' }, { a: '2' }, true],
+  [{ a: '1' }, { b: '1' }, true],
+  [['a'], ['b'], true],
+  [{ a: '1', b: '1' }, { a: '1' }, false],
+  [['a', 'b'], ['b'], false],
+  [{ a: '1' }, undefined, false],
+])('tells whether the edit from %j to %j sets a value', (before, after, expected) => {
+  expect(setsValue('spec.field', { field: before }, { field: after })).toBe(expected);
 });

@@ -70,3 +70,14 @@ export function diffSpecField(kind: KindDefinition, path: string, before: unknow
   const definition = keys.reduce((parent, key) => unwrap(parent?.shape?.[key]), unwrap(kind.declaration.spec));
   return diff(path, definition, keys.reduce(getField, before), keys.reduce(getField, after));
 }
+
+/** Returns true if an edit has added or replaced a value at or below a path of the spec. A shorter list does not count. */
+export function setsValue(path: string, before: unknown, after: unknown): boolean {
+  const isSet = (old: unknown, value: unknown): boolean => {
+    if (Array.isArray(old) && Array.isArray(value) && value.length < old.length) return false;
+    if (isObject(old) && isObject(value)) return Object.keys(value).some((key) => isSet(old[key], value[key]));
+    return value !== undefined && !isDeepStrictEqual(old, value);
+  };
+  const [root, ...keys] = path.split('.');
+  return root === 'spec' && isSet(keys.reduce(getField, before), keys.reduce(getField, after));
+}
