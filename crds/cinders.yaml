@@ -1080,6 +1080,7 @@ spec:
                     enum:
                       - openssl-error-queue
                       - rpc-requeue
+                      - first-error
                       - uwsgi-signals
                       - node-requests
                       - cinder-heartbeat

@@ -1064,6 +1064,7 @@ spec:
                     enum:
                       - openssl-error-queue
                       - rpc-requeue
+                      - first-error
                       - uwsgi-signals
                       - glance-stage-proxy
                       - glance-foreign-images

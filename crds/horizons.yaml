@@ -754,6 +754,7 @@ spec:
                     enum:
                       - openssl-error-queue
                       - rpc-requeue
+                      - first-error
                       - uwsgi-signals
                 cinderRef:
                   description: Name of a Cinder resource in the same namespace. Horizon shows the panel for volume backups if that resource sets spec.backup.

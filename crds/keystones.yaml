@@ -1516,6 +1516,7 @@ spec:
                     enum:
                       - openssl-error-queue
                       - rpc-requeue
+                      - first-error
                       - uwsgi-signals
                       - keystone-ldap-failover
                       - keystone-password-exemption

@@ -1022,6 +1022,7 @@ spec:
                     enum:
                       - openssl-error-queue
                       - rpc-requeue
+                      - first-error
                       - uwsgi-signals
                       - manila-finish-requests
                       - manila-scheduler-start

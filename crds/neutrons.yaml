@@ -1091,6 +1091,7 @@ spec:
                     enum:
                       - openssl-error-queue
                       - rpc-requeue
+                      - first-error
                       - uwsgi-signals
                       - neutron-hash-ring
                       - neutron-metadata-checksums

@@ -1352,6 +1352,7 @@ spec:
                     enum:
                       - openssl-error-queue
                       - rpc-requeue
+                      - first-error
                       - uwsgi-signals
                       - nova-heartbeat
                       - nova-long-tasks

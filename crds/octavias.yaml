@@ -901,6 +901,7 @@ spec:
                     enum:
                       - openssl-error-queue
                       - rpc-requeue
+                      - first-error
                       - uwsgi-signals
                       - neutron-ovsdb-reconnect
                       - octavia-finish-requests

@@ -2893,6 +2893,7 @@ spec:
                         enum:
                           - openssl-error-queue
                           - rpc-requeue
+                          - first-error
                           - uwsgi-signals
                           - keystone-ldap-failover
                           - keystone-password-exemption
@@ -3236,6 +3237,7 @@ spec:
                         enum:
                           - openssl-error-queue
                           - rpc-requeue
+                          - first-error
                           - uwsgi-signals
                 glance:
                   default:
@@ -3608,6 +3610,7 @@ spec:
                         enum:
                           - openssl-error-queue
                           - rpc-requeue
+                          - first-error
                           - uwsgi-signals
                           - glance-stage-proxy
                           - glance-foreign-images
@@ -4000,6 +4003,7 @@ spec:
                         enum:
                           - openssl-error-queue
                           - rpc-requeue
+                          - first-error
                           - uwsgi-signals
                           - node-requests
                           - cinder-heartbeat
@@ -4266,6 +4270,7 @@ spec:
                         enum:
                           - openssl-error-queue
                           - rpc-requeue
+                          - first-error
                           - uwsgi-signals
                 neutron:
                   default:
@@ -4641,6 +4646,7 @@ spec:
                         enum:
                           - openssl-error-queue
                           - rpc-requeue
+                          - first-error
                           - uwsgi-signals
                           - neutron-hash-ring
                           - neutron-metadata-checksums
@@ -5040,6 +5046,7 @@ spec:
                         enum:
                           - openssl-error-queue
                           - rpc-requeue
+                          - first-error
                           - uwsgi-signals
                           - nova-heartbeat
                           - nova-long-tasks
@@ -5304,6 +5311,7 @@ spec:
                         enum:
                           - openssl-error-queue
                           - rpc-requeue
+                          - first-error
                           - uwsgi-signals
                 heat:
                   x-kubernetes-validations:
@@ -5577,6 +5585,7 @@ spec:
                         enum:
                           - openssl-error-queue
                           - rpc-requeue
+                          - first-error
                           - uwsgi-signals
                     housekeeping:
                       description: If set, a scheduled Job permanently removes the database rows of deleted objects. In a control plane, omitted fields default to its spec.housekeeping.
@@ -5907,6 +5916,7 @@ spec:
                         enum:
                           - openssl-error-queue
                           - rpc-requeue
+                          - first-error
                           - uwsgi-signals
                           - manila-finish-requests
                           - manila-scheduler-start
@@ -6169,6 +6179,7 @@ spec:
                         enum:
                           - openssl-error-queue
                           - rpc-requeue
+                          - first-error
                           - uwsgi-signals
                           - neutron-ovsdb-reconnect
                           - octavia-finish-requests
@@ -6318,6 +6329,7 @@ spec:
                         enum:
                           - openssl-error-queue
                           - rpc-requeue
+                          - first-error
                           - uwsgi-signals
                     branding:
                       description: Name, images and links that replace those of OpenStack in the dashboard.

@@ -5,3 +5,12 @@
 export function sanitizeForTerminal(text: string): string {
   return text.toWellFormed().replaceAll(/[\u0000-\u0008\u000b-\u001f\u007f-\u009f\p{Bidi_Control}]/gu, '\ufffd');
 }
+
+/** Keeps untrusted text on one line. Control characters and bidirectional text controls become JSON escape sequences. */
+export function escapeControlCharacters(text: string): string {
+  return text.replaceAll(/[\p{Cc}\p{Bidi_Control}\u2028\u2029]/gu, (character) =>
+    character < ' '
+      ? JSON.stringify(character).slice(1, -1)
+      : `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  );
+}

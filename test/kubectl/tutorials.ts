@@ -6,7 +6,8 @@ import { SandboxProcess } from './sandbox.ts';
 
 /** The expected output of `kubectl openstack why`, by tutorial section. */
 const diagnoses: Readonly<Record<string, string>> = {
-  'Diagnose a crashing Pod': 'Suggested action: The container keeps crashing. Check the logs of its previous run.',
+  'Diagnose a crashing Pod':
+    'Suggested action: The container keeps crashing. Check the logs of its previous run. Kubernetes waits up to five minutes before each restart.',
   'Diagnose an invalid image': 'keystone:missing',
 };
 

@@ -1,3 +1,4 @@
+import { escapeControlCharacters } from '../../kube/sanitize.ts';
 import type { KubeClient } from '../../kube/client.ts';
 import { isApiError } from '../../kube/errors.ts';
 import { apiVersionOf, Builtin, type KubeObject } from '../../kube/object.ts';
@@ -46,7 +47,8 @@ export class EventRecorder {
   async #write(object: KubeObject, event: EventSpec, action: string): Promise<void> {
     const { client, clock, identity } = this.#options;
     const now = clock.now();
-    const message = event.message.length > 1024 ? `${event.message.slice(0, 1023)}…` : event.message;
+    const line = escapeControlCharacters(event.message);
+    const message = line.length > 1024 ? `${line.slice(0, 1023)}…` : line;
     const key = `${object.metadata.uid}/${event.reason}/${message}`;
     const existing = this.#series.get(key);
     if (existing !== undefined) {

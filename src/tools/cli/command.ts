@@ -1,4 +1,5 @@
 /** The building blocks of a command. Each file in `commands/` exports one definition, and `run.ts` registers them. */
+import { escapeControlCharacters } from '../../kube/sanitize.ts';
 import { InvalidArgumentError, Option, type Argument } from 'commander';
 import type { KubeClient } from '../../kube/client.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
@@ -92,7 +93,7 @@ export function parseDurationMs(text: string): number {
 
 /** Serializes a value as indented JSON with a trailing newline. */
 export function toJson(value: unknown): string {
-  return `${JSON.stringify(value, undefined, 2)}\n`;
+  return `${JSON.stringify(value, undefined, 2).replaceAll(/[^\n]+/g, escapeControlCharacters)}\n`;
 }
 
 /** Prompts unless `--yes` is set. Throws `CommandError` if the user declines or the input is not a terminal. */

@@ -20,7 +20,8 @@ const outOfMemory: RunbookEntry = {
 /** Runbook entries for the failures of a single Pod or container, by condition reason. */
 export const podRunbook: Readonly<Record<string, RunbookEntry>> = {
   CrashLoopBackOff: {
-    description: 'The container keeps crashing. Check the logs of its previous run.',
+    description:
+      'The container keeps crashing. Check the logs of its previous run. Kubernetes waits up to five minutes before each restart.',
     commands: [previousLogsCommand, describeObjectCommand],
   },
   Degraded: {
@@ -29,8 +30,14 @@ export const podRunbook: Readonly<Record<string, RunbookEntry>> = {
     commands: [logsCommand, describeObjectCommand],
   },
   Error: {
-    description: 'The container exited with an error. Check its logs.',
-    commands: [logsCommand, describeObjectCommand],
+    description:
+      'The container exited with an error. Check its log, and start with the first error. If the container has restarted since, read the log of its previous run.',
+    commands: [logsCommand, previousLogsCommand, describeObjectCommand],
+  },
+  NodeRestarted: {
+    description:
+      'The node or its container runtime has restarted, which stopped all of its containers. Kubernetes starts them again, and the operator runs an interrupted Job again. If you did not plan the restart, check the system log of the node.',
+    commands: ['kubectl get nodes', describeObjectCommand],
   },
   OOMKilled: outOfMemory,
   ErrImagePull: imagePullFailure,

@@ -24,7 +24,7 @@ export interface RunbookEntry {
 /** Troubleshooting advice by condition reason. */
 export type Runbook = Readonly<Record<string, RunbookEntry>>;
 
-export const logsCommand = 'kubectl -n $NS logs $OBJECT $CONTAINER --tail=50';
+export const logsCommand = 'kubectl -n $NS logs $OBJECT $CONTAINER';
 export const previousLogsCommand = 'kubectl -n $NS logs $OBJECT $CONTAINER --previous';
 export const describeObjectCommand = 'kubectl -n $NS describe $OBJECT';
 export const editSpecCommand = 'kubectl -n $NS edit $SPEC';

@@ -1,8 +1,10 @@
+import { escapeControlCharacters } from '../../../kube/sanitize.ts';
+
 const maxMessageBytes = 1024;
 
-/** Truncates a message to at most `maxBytes` bytes in JSON encoding. It never splits a character. */
+/** Returns a message as one line of at most `maxBytes` bytes in JSON encoding. It never splits a character. */
 export function truncateMessage(message: string, maxBytes = maxMessageBytes): string {
-  const text = message.toWellFormed();
+  const text = escapeControlCharacters(message.toWellFormed());
   if (text.length * 6 <= maxBytes) return text;
   let bytes = 0;
   let end = 0;

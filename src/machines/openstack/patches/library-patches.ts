@@ -46,6 +46,15 @@ export const libraryPatches = definePatches({
     onImport: 'oslo_context.context',
     source: pythonProgram(import.meta.url, 'scripts/trim_log_context.py'),
   },
+  'first-error': {
+    reason:
+      'Kubernetes reports only the end of the log of a crashed container. A service logs further errors while it stops, so the status would not show the cause.',
+    upstream: { none: 'It is not a defect. The status needs the error in the termination message of the container.' },
+    targets: ['oslo_log.log:setup'],
+    onFailure: 'skip',
+    onImport: 'oslo_log.log',
+    source: pythonProgram(import.meta.url, 'scripts/report_first_error.py'),
+  },
   'uwsgi-signals': {
     reason: 'An API can replace the signal handlers of its uWSGI worker, which delays the termination of the Pod.',
     upstream: { none: 'It is not a defect of one project. uWSGI lets an application replace its handlers.' },

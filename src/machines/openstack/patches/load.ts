@@ -57,9 +57,9 @@ export function disabledPatchesEnv(scope: RenderContext<unknown>): Env | undefin
 }
 
 /** The patches that every API, worker and agent loads before it imports OpenStack. */
-export const serverPatches = (['openssl-error-queue', 'rpc-requeue', 'log-options', 'log-context'] as const).map(
-  (name) => libraryPatches[name],
-);
+export const serverPatches = (
+  ['openssl-error-queue', 'rpc-requeue', 'log-options', 'log-context', 'first-error'] as const
+).map((name) => libraryPatches[name]);
 
 /** Returns all patches of a service: those that every service loads, and then those that it declares. */
 export function listPatches(declared: Readonly<Record<string, RuntimePatch>> = {}): readonly RuntimePatch[] {

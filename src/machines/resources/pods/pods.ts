@@ -5,6 +5,7 @@ import { KubernetesLabel, Label } from '../../engine/annotations.ts';
 import { hasPassed, type RenderContext, type CachedPod } from '../../engine/render-context.ts';
 import type { Termination } from '../../engine/termination.ts';
 import { selectorLabels } from '../../engine/ownership.ts';
+import { describeExit, getCrashReason, isCrash, isStoppedWithNode } from './container-exit.ts';
 
 /** A problem with a Pod, as a condition reason and message. */
 export interface PodFailure {
@@ -214,6 +215,17 @@ function diagnosePod(pod: CachedPod): PodFailure | undefined {
     if (failure !== undefined) return { ...failure, involvedObject, since };
   }
   if (status.phase === 'Failed') {
+    // The kubelet reports a reason if it has ended the Pod itself, for example by an eviction.
+    if (
+      status.reason === undefined &&
+      status.containerStatuses?.some(({ state }) => isStoppedWithNode(state?.terminated))
+    )
+      return {
+        reason: 'NodeRestarted',
+        message: `${podRef} stopped when Node/${pod.nodeName} restarted`,
+        involvedObject,
+        since,
+      };
     const reason = status.reason ?? 'Failed';
     const message = `${podRef}: ${reason}${status.message === undefined ? '' : `, ${status.message}`}`;
     return { reason, message, involvedObject, since };
@@ -249,9 +261,11 @@ function diagnoseContainer(
     };
   // Use one crash loop message whether the container is waiting or briefly running. A changing message would update the
   // status on every restart.
-  if (waiting.reason === crashLoopBackOff || isUnreadySinceCrash(container, since))
-    return describeCrashLoop(podRef, container);
-  if (waiting.reason !== undefined && !['ContainerCreating', 'PodInitializing'].includes(waiting.reason)) {
+  if (isBackingOff(container) || isUnreadySinceCrash(container, since)) return describeCrashLoop(podRef, container);
+  if (
+    waiting.reason !== undefined &&
+    !['ContainerCreating', 'PodInitializing', crashLoopBackOff].includes(waiting.reason)
+  ) {
     const previousExit = last === undefined ? '' : `; the previous container ${describeExit(last)}`;
     return {
       reason: waiting.reason,
@@ -261,7 +275,7 @@ function diagnoseContainer(
   }
   if (terminated !== undefined && isCrash(terminated)) {
     return {
-      reason: terminated.reason ?? 'Error',
+      reason: getCrashReason(terminated),
       message: `${podRef} ${describeExit(terminated)}`,
       quotedMessages: [terminated.message],
     };
@@ -278,8 +292,8 @@ function describeCrashLoop(
   podRef: string,
   { restartCount, lastState }: Wire<V1ContainerStatus>,
 ): Omit<PodFailure, 'involvedObject'> {
-  const last: Partial<Wire<V1ContainerStateTerminated>> = lastState?.terminated ?? {};
-  const { reason: exitReason = 'Error' } = last;
+  const last: Termination = lastState?.terminated ?? {};
+  const exitReason = getCrashReason(last);
   // OOMKilled is kept as the reason regardless of the restart count, because it names the cause.
   const reason =
     exitReason !== 'OOMKilled' && (exitReason === 'Error' || restartCount > 1) ? crashLoopBackOff : exitReason;
@@ -291,9 +305,8 @@ function describeCrashLoop(
   };
 }
 
-/** Returns true for an exit with an error. containerd reports `Unknown` for a container that stopped with its node. */
-function isCrash(exit: Wire<V1ContainerStateTerminated> | undefined): boolean {
-  return (exit?.exitCode ?? 0) !== 0 && exit?.reason !== 'Unknown';
+function isBackingOff({ state, lastState }: Wire<V1ContainerStatus>): boolean {
+  return state?.waiting?.reason === crashLoopBackOff && !isStoppedWithNode(lastState?.terminated);
 }
 
 /** Returns true if the container is running and its previous run has crashed. */
@@ -326,9 +339,7 @@ function isUnreadySinceCrash(container: Wire<V1ContainerStatus>, unreadySince = 
 }
 
 const hasCrashed = memoizeByIdentity(({ status }: CachedPod) =>
-  (status?.containerStatuses ?? []).some(
-    (container) => container.state?.waiting?.reason === crashLoopBackOff || isRestartedAfterFailure(container),
-  ),
+  (status?.containerStatuses ?? []).some((container) => isBackingOff(container) || isRestartedAfterFailure(container)),
 );
 
 /**
@@ -343,7 +354,7 @@ export function findRecentlyCrashedPod(
     const { since = 0 } = podReadinessTimes(pod);
     const { containerStatuses = [] } = pod.status ?? {};
     const down = containerStatuses.find(
-      (container) => container.state?.waiting?.reason === crashLoopBackOff || isUnreadySinceCrash(container, since),
+      (container) => isBackingOff(container) || isUnreadySinceCrash(container, since),
     );
     const failed = down ?? containerStatuses.find((container) => isReadySinceCrash(container, since));
     const until = since + stabilizationMs;
@@ -363,13 +374,6 @@ export function findRecentlyCrashedPod(
 function describeWaiting(container: Wire<V1ContainerStatus>, message: string | undefined): string {
   const image = container.image === undefined ? '' : ` (image ${container.image})`;
   return `${image}${message === undefined ? '' : `: ${message}`}`;
-}
-
-function describeExit(terminated: Partial<Wire<V1ContainerStateTerminated>>): string {
-  const log = terminated.message?.trim();
-  const reasonSuffix =
-    terminated.reason === undefined || terminated.reason === 'Error' ? '' : ` (${terminated.reason})`;
-  return `exited with code ${terminated.exitCode ?? 'unknown'}${reasonSuffix}${log === undefined || log === '' ? '' : `: ${log}`}`;
 }
 
 /** Returns true if the Pod of a StatefulSet is known to have another revision than `revision`. */

@@ -48,7 +48,7 @@ describe('a Job whose program reports a problem', () => {
 
   it('quotes only the message of the result', () => {
     const { message } = observe({ outcome: 'failed', code: 'other', params: { password: 'hunter2' } });
-    expect(message).toContain('exited with code 1: too long;');
+    expect(message).toContain('exited with code 1: "too long";');
     expect(message).not.toContain('hunter2');
   });
 });

@@ -12,6 +12,10 @@ stop = nova_service.Service.stop
 
 
 def stop_after_long_tasks(service: Any) -> None:
+    if service.rpcserver is None:
+        # The start has failed or is unfinished, so no task runs. Nova would fail to stop the RPC servers that it lacks.
+        super(nova_service.Service, service).stop()
+        return
     cleanup_host = service.manager.cleanup_host
 
     def wait_and_clean_up() -> None:
