@@ -26,6 +26,8 @@ export class LeaderElector {
   #observed: { lease: Lease; changedAt: number } | undefined;
   /** True after an etcd restore rolls the Lease back, until the next write to the Lease. */
   #isRolledBack = false;
+  /** True once this process has seen the Lease change. Until then, its holder may have died long ago. */
+  #hasSeenChange = false;
   /** The monotonic time at which the last successful renewal was sent. Undefined while not leading. */
   #renewedAt: number | undefined;
 
@@ -62,6 +64,8 @@ export class LeaderElector {
   async run(signal: AbortSignal): Promise<void> {
     const { clock, onStartedLeading, onStoppedLeading } = this.#options;
     while (!signal.aborted && !(await this.#attempt(signal))) {
+      const isRenewed = this.#hasSeenChange && this.holder !== undefined && this.#msUntilExpiry() > 0;
+      this.#options.onStandby?.(isRenewed ? this.#observed?.lease : undefined);
       await sleep(clock, this.#msUntilNextAttempt(), signal);
     }
     if (signal.aborted) return this.#release();
@@ -135,7 +139,7 @@ export class LeaderElector {
       kind: 'Lease',
       metadata: {
         ...(lease?.metadata ?? this.#ref),
-        ...(annotations && { annotations: { ...lease?.metadata.annotations, ...annotations } }),
+        ...(annotations && { annotations: { ...lease?.metadata.annotations, ...annotations() } }),
       },
       spec: {
         ...previousSpec,
@@ -192,6 +196,7 @@ export class LeaderElector {
     }
     if (version !== previousVersion) this.#isRolledBack = false;
     const hasChanged = JSON.stringify(lease.spec) !== JSON.stringify(this.#observed?.lease.spec);
+    this.#hasSeenChange ||= hasChanged && this.#observed !== undefined;
     this.#observed = { lease, changedAt: hasChanged ? this.#now() : this.#observed!.changedAt };
   }
 
@@ -228,8 +233,8 @@ export class LeaderElector {
 }
 
 export interface LeaderElectorOptions {
-  /** The annotations that the leader sets on the Lease. */
-  readonly annotations?: Readonly<Record<string, string>>;
+  /** Returns the annotations that the leader sets with each write to the Lease. */
+  readonly annotations?: () => Readonly<Record<string, string>>;
   readonly client: KubeClient;
   readonly clock: Clock;
   readonly random: Random;
@@ -240,6 +245,8 @@ export interface LeaderElectorOptions {
    * would otherwise inherit its predecessor's Lease.
    */
   readonly identity: string;
+  /** Called after each attempt that did not acquire the Lease. `lease` is set if another process is renewing it. */
+  readonly onStandby?: (lease: Lease | undefined) => void;
   readonly onStartedLeading: () => void;
   /**
    * Called when this process loses leadership. It is not called when the process releases the Lease during a clean

@@ -1,4 +1,8 @@
-/** The leader publishes its version and settings on its Lease, so that a plan can run the controller in the same way. */
+/**
+ * The leader publishes its version and settings on its Lease, so that a plan can run the controller in the same way.
+ * It also publishes whether it has reconciled every custom resource. Every write to the Lease replaces the annotation,
+ * so a process never inherits the report of its predecessor.
+ */
 import type { Lease } from '../kube/object.ts';
 import type { OperatorConfig, OperatorDefinition } from '../machines/engine/operator-definition.ts';
 import { version } from './version.ts';
@@ -7,15 +11,23 @@ export interface LeaderInfo {
   readonly identity: string;
   readonly version: string;
   readonly settings: OperatorConfig;
+  readonly firstPass?: FirstPassReport | undefined;
+}
+
+/** The progress of the first reconcile of every custom resource by one process. It is empty until the pass is over. */
+export interface FirstPassReport {
+  readonly finishedAt?: string;
+  /** The UIDs of the custom resources that the process has not been able to reconcile. */
+  readonly pending?: readonly string[];
 }
 
 const keyOf = ({ group }: OperatorDefinition): string => `${group}/leader`;
 
 export function leaderInfoAnnotation(
   operator: OperatorDefinition,
-  { identity, settings }: Omit<LeaderInfo, 'version'>,
+  { identity, settings, firstPass }: Omit<LeaderInfo, 'version'>,
 ): Record<string, string> {
-  return { [keyOf(operator)]: JSON.stringify({ identity, version, settings }) };
+  return { [keyOf(operator)]: JSON.stringify({ identity, version, settings, firstPass }) };
 }
 
 /** Returns undefined if the holder of the Lease has published nothing. */

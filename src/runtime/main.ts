@@ -8,8 +8,9 @@ import { detectIPFamily, loadKubeConfig } from './client/kubeconfig.ts';
 import { withWriteFence } from './client/fence.ts';
 import { findUnavailableCrds, logUnavailableCrds } from './crd-check.ts';
 import { watchAndRestoreDigestKey } from './digest.ts';
+import { findRecentBoot } from './host-boot.ts';
 import { LeaderElector } from './leader-election.ts';
-import { leaderInfoAnnotation } from './leader-info.ts';
+import { leaderInfoAnnotation, readLeaderInfo } from './leader-info.ts';
 import { createOperator, errorLogFields, type Operator, type OperatorHooks, type OperatorOptions } from './operator.ts';
 import {
   cacheSyncCheck,
@@ -114,9 +115,11 @@ async function runProcess(options: RunOperatorOptions): Promise<number> {
     namespace: ownNamespace,
     name,
     identity: options.identity,
-    annotations: leaderInfoAnnotation(definition, { ...options, settings }),
+    annotations: () => leaderInfoAnnotation(definition, { ...options, settings, firstPass: operator.firstPass() }),
+    onStandby: (lease) => operator.followLeader(lease && (readLeaderInfo(definition, lease) ?? {})),
     onStartedLeading: () => {
       log.info({ identity: options.identity }, 'Acquired the leader lease');
+      operator.followLeader({ firstPass: operator.firstPass() });
       resolveLeadership();
     },
     onStoppedLeading: () => {
@@ -141,6 +144,7 @@ async function runProcess(options: RunOperatorOptions): Promise<number> {
     ...omitUndefined({ namespace: options.namespace, onTransition: options.onTransition }),
     workers: options.workers,
     resyncPeriodMs: 600_000,
+    recentBoot: await findRecentBoot(client, clock, ownNamespace),
     log,
     hooks: createMetricsHooks(metrics),
     inspect: options.inspect,

@@ -87,6 +87,7 @@ beforeAll(async () => {
     log: silentLogger,
   });
   await operator.caches.waitForSync();
+  operator.followLeader({});
   server = await startWebServer({
     clock: systemClock,
     port: 0,

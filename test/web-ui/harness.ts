@@ -318,6 +318,7 @@ export function fakeViewWithMemcacheds(count: number): OperatorView {
     kinds,
     now: () => systemClock.now(),
     isSynced: () => true,
+    staleness: () => undefined,
     all: (kind) => (kind === memcachedKind ? crs : []),
     find: (kind, { name }) => (kind === memcachedKind ? crs.find(({ metadata }) => metadata.name === name) : undefined),
     managedResources: () => [],

@@ -89,6 +89,7 @@ async function enqueuedBy(
   const waitUntilCacheTrusted = async (): Promise<boolean> => true;
   const onResult = (): void => {};
   const controller = new Controller({
+    onFirstPass: () => {},
     kinds,
     caches,
     queue,
@@ -319,6 +320,7 @@ describe('a worker', () => {
       context: { caches: { get: () => undefined } } as unknown as ReconcileContext,
       waitUntilCacheTrusted: () => Promise.resolve(true),
       timeoutMs: 60_000,
+      onFirstPass: () => {},
       onResult: (_, key) => {
         order.push(key);
         if (order.length > 20) void queue.shutdown();

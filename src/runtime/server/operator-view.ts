@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { KubeClient } from '../../kube/client.ts';
 import {
   Builtin,
@@ -18,6 +19,7 @@ import { listEventsForObject } from '../controller/list-events.ts';
 import { reconcileKey, ownerReconcileKey } from '../controller/keys.ts';
 import { getTerminationState } from '../controller/live-reads.ts';
 import { parseCustomResource, buildClusterSnapshot } from '../controller/snapshot.ts';
+import { explainStaleness, type Leader } from '../staleness.ts';
 import type { DelayedAction } from '../../machines/engine/gate.ts';
 import { observeCustomResource } from '../../machines/engine/promotion.ts';
 
@@ -33,6 +35,8 @@ export interface OperatorView {
   now(): number;
   /** Returns false until the caches have loaded all objects. Until then, lists can be incomplete. */
   isSynced(): boolean;
+  /** Returns why the stored status of `cr` may be out of date, or undefined if it is current. */
+  staleness(cr: KubeObject): string | undefined;
   /** Returns all cached custom resources of a kind. */
   all(kind: KindDefinition): readonly KubeObject[];
   find(kind: KindDefinition, ref: ObjectRef): KubeObject | undefined;
@@ -52,8 +56,8 @@ export interface OperatorView {
   /** Returns the decision that the state machine would make now, or an error message if the spec is invalid. */
   evaluate(kind: KindDefinition, cr: KubeObject, signal: AbortSignal): Promise<ResourceEvaluation | string>;
   /**
-   * Calls `listener` when a custom resource or an object that it manages changes. The listener receives the resource's
-   * key, `Kind/namespace/name`. Returns a function that unsubscribes.
+   * Calls `listener` when a custom resource, its staleness or an object that it manages changes. The listener receives
+   * the resource's key, `Kind/namespace/name`. Returns a function that unsubscribes.
    */
   subscribe(listener: (key: string) => void): () => void;
 }
@@ -115,6 +119,7 @@ function isUnreadyPod(object: KubeObject): boolean {
 export function createOperatorView(context: ViewContext): {
   view: OperatorView;
   onCacheChange: (change: StoreChange) => void;
+  followLeader: (leader: Leader) => void;
 } {
   const { caches, client, clock, kinds } = context;
   const listeners = new Set<(key: string) => void>();
@@ -122,11 +127,13 @@ export function createOperatorView(context: ViewContext): {
     kinds.flatMap((kind) => kind.managedResources).map(({ type }) => [qualifiedResourceName(type), type]),
   );
   types.set(qualifiedResourceName(Builtin.Pod), Builtin.Pod);
+  let leader: Leader;
   const view: OperatorView = {
     kinds,
     environment: { client, settings: context.config, operatorNamespace: context.operatorNamespace },
     now: () => clock.now(),
     isSynced: context.isSynced,
+    staleness: (cr) => explainStaleness(leader, cr),
     all: (kind) => caches.all(kind.type),
     find: (kind, ref) => caches.get(kind.type, ref),
     managedResources: (kind, { metadata: { namespace = '', name } }) =>
@@ -173,6 +180,14 @@ export function createOperatorView(context: ViewContext): {
   };
   return {
     view,
+    followLeader: (next) => {
+      const previous = leader;
+      leader = next;
+      if (listeners.size === 0 || isDeepStrictEqual(previous, next)) return;
+      for (const cr of kinds.flatMap((kind) => view.all(kind)))
+        if (explainStaleness(previous, cr) !== view.staleness(cr))
+          for (const listener of listeners) listener(reconcileKey(cr.kind, cr));
+    },
     onCacheChange: (change) => {
       const object = change.new ?? change.old;
       if (object === undefined || listeners.size === 0) return;

@@ -339,7 +339,8 @@ export function formatStatusChanges(
       .filter(({ summary }) => !remainingKeys.has(formatResourceKey(summary)))
       .map(({ summary }) => `  ${formatName(summary)}  deleted`),
     ...after.map(formatLine).filter((line) => !previousLines.has(line)),
-    ...(after.length > 0 && after.every(({ summary }) => summary.ready === 'True' && summary.activity === undefined)
+    ...(after.length > 0 &&
+    after.every(({ summary: { ready, health, activity } }) => ready === 'True' && health !== 'unknown' && !activity)
       ? [`  ${formatHeadline(after)}`]
       : []),
   ];

@@ -12,7 +12,7 @@ export const getQuickstartLabel = ({ group }: OperatorDefinition): string => `${
 
 /** Whether the operator is running, according to its leader Lease. */
 export type OperatorHealth =
-  | { readonly state: 'running'; readonly renewedAt: string }
+  | { readonly state: 'running'; readonly renewedAt: string; readonly lease: Lease }
   /** The Lease is no longer renewed. `since` is the time of the last renewal. */
   | { readonly state: 'unresponsive'; readonly since?: string }
   /** The leader Lease does not exist, which means that no operator has ever become the leader in this namespace. */
@@ -38,12 +38,13 @@ export async function checkOperatorHealth(
   const readLease = () => client.get(Builtin.Lease, { namespace, name: operator.name });
   try {
     const first = await readLease();
-    if (isLeaseFresh(first, clock.now())) return { state: 'running', renewedAt: first.spec?.renewTime ?? '' };
+    if (isLeaseFresh(first, clock.now()))
+      return { state: 'running', renewedAt: first.spec?.renewTime ?? '', lease: first };
     for (let attempt = 0; attempt < 4; attempt++) {
       await sleep(clock, 1000);
-      const { spec } = await readLease();
-      if (!!spec?.holderIdentity && spec.renewTime !== first.spec?.renewTime)
-        return { state: 'running', renewedAt: new Date(clock.now()).toISOString() };
+      const lease = await readLease();
+      if (!!lease.spec?.holderIdentity && lease.spec.renewTime !== first.spec?.renewTime)
+        return { state: 'running', renewedAt: new Date(clock.now()).toISOString(), lease };
     }
     const since = first.spec?.renewTime;
     return since === undefined ? { state: 'unresponsive' } : { state: 'unresponsive', since };

@@ -18,17 +18,13 @@ export interface ResourceEntry<Kind extends KindOutline = KindDefinition> {
   readonly summary: ResourceSummary;
 }
 
-/**
- * Lists the custom resources of all installed kinds. An undefined `namespace` selects all namespaces. If `now` is
- * given, a resource with an outdated status gets the health `unknown`.
- */
+/** Lists the custom resources of all installed kinds. An undefined `namespace` selects all namespaces. */
 export async function listCustomResources<Kind extends KindOutline>(
   client: KubeClient,
   kinds: readonly Kind[],
   namespace: string | undefined,
-  now?: number,
 ): Promise<ResourceEntry<Kind>[]> {
-  const lists = await Promise.all(kinds.map((kind) => listResourcesOfKind(client, kind, namespace, now)));
+  const lists = await Promise.all(kinds.map((kind) => listResourcesOfKind(client, kind, namespace)));
   const entries = lists.flat();
   const bySummary = new Map(entries.map((entry) => [entry.summary, entry]));
   return sortSummaries(
@@ -41,12 +37,11 @@ async function listResourcesOfKind<Kind extends KindOutline>(
   client: KubeClient,
   kind: Kind,
   namespace: string | undefined,
-  now: number | undefined,
 ): Promise<ResourceEntry<Kind>[]> {
   const pages = listPaginated(client, kind.type, { limit: 500, ...omitUndefined({ namespace }) });
   const stored = (await ignoreApiError(Array.fromAsync(pages), 'NotFound')) ?? [];
   const crs = stored.map((cr) => maskIncompatibleStatus(kind.operator, cr));
-  return crs.map((cr) => ({ kind, cr, summary: summarizeResource(kind, cr, now) }));
+  return crs.map((cr) => ({ kind, cr, summary: summarizeResource(kind, cr) }));
 }
 
 /**

@@ -88,7 +88,8 @@ export function resourceDisplayName({ summary }: ResourceEntry): string {
  * now.
  */
 export function exitCodeForResources(entries: readonly ResourceEntry<KindOutline>[]): number {
-  const codes = entries.map(({ summary: { health, ready, stalled } }) => {
+  const codes = entries.map(({ summary: { health, ready, stalled, staleness } }) => {
+    if (staleness !== undefined) return ExitCode.incomplete;
     if (stalled || health === 'failed' || health === 'actionRequired') return ExitCode.failing;
     return ready === 'True' && health !== 'unknown' && health !== 'active' ? ExitCode.success : ExitCode.incomplete;
   });

@@ -1,15 +1,23 @@
 import type { KubeClient } from '../../kube/client.ts';
+import type { KubeObject } from '../../kube/object.ts';
+import { readLeaderInfo } from '../../runtime/leader-info.ts';
+import { explainStaleness, type Leader } from '../../runtime/staleness.ts';
 import type { KindOutline } from '../../machines/engine/kind-outline.ts';
-import { reconcileGracePeriodMs } from '../diagnosis/summary.ts';
-import { getOperatorOf } from '../../machines/engine/operator-definition.ts';
+import { reconcileGracePeriodMs, summarizeCurrent } from '../diagnosis/summary.ts';
+import { getOperatorOf, type OperatorDefinition } from '../../machines/engine/operator-definition.ts';
 import type { CliEnvironment } from './environment.ts';
 import { listCustomResources, type ResourceEntry } from './resource-entries.ts';
-import { getOperatorNamespace, checkOperatorHealth, adviceForMissingLeader } from './operator-health.ts';
+import {
+  getOperatorNamespace,
+  checkOperatorHealth,
+  adviceForMissingLeader,
+  type OperatorHealth,
+} from './operator-health.ts';
 import { formatOperatorDownWarning, formatLeaseForbiddenWarning } from './format.ts';
 
 /**
- * Lists the custom resources and checks that their operators are running. A resource whose operator is down gets the
- * health `unknown`.
+ * Lists the custom resources and checks that their operators are running. A resource whose status may be out of
+ * date gets the health `unknown`.
  *
  * @returns The resources, the warning text to print, and the oldest Lease renewal time among the running operators.
  */
@@ -23,13 +31,13 @@ export async function listWithStaleness<Kind extends KindOutline>(
   readonly lastHeartbeat: string | undefined;
 }> {
   const operator = getOperatorOf(kinds);
-  const all = await listCustomResources(client, kinds, namespace, clock.now());
+  const listed = await listCustomResources(client, kinds, namespace);
   // Find the operators to check, and skip new resources. A new resource still lacks the annotation that names its
   // operator's namespace.
   const isNew = ({ cr: { metadata } }: ResourceEntry<Kind>): boolean =>
     clock.now() - Date.parse(metadata.creationTimestamp ?? '') < reconcileGracePeriodMs;
   const operatorNamespaces = new Set(
-    all.filter((entry) => !isNew(entry)).map(({ cr }) => getOperatorNamespace(operator, cr)),
+    listed.filter((entry) => !isNew(entry)).map(({ cr }) => getOperatorNamespace(operator, cr)),
   );
   const checks = await Promise.all(
     [...operatorNamespaces].map(async (name) => ({
@@ -44,14 +52,40 @@ export async function listWithStaleness<Kind extends KindOutline>(
       return formatOperatorDownWarning(health, await adviceForMissingLeader(operator, client, name), clock.now());
     }),
   );
-  const down = checks.filter(({ health }) => health.state === 'unresponsive' || health.state === 'notFound');
-  const isOperatorDown = ({ cr }: ResourceEntry<Kind>): boolean =>
-    down.some(({ name }) => name === getOperatorNamespace(operator, cr));
+  const leaders = new Map(checks.map(({ name, health }) => [name, toLeader(operator, health)]));
+  const reader = {
+    now: () => clock.now(),
+    staleness: (cr: KubeObject): string | undefined => {
+      const name = getOperatorNamespace(operator, cr);
+      return leaders.has(name) ? explainStaleness(leaders.get(name), cr) : undefined;
+    },
+  };
+  // The resources were read before the Lease, and the leader may have finished its first pass in between.
+  const isListOutdated = checks.some(({ health }) => hasJustFinishedFirstPass(operator, health));
+  const all = (isListOutdated ? await listCustomResources(client, kinds, namespace) : listed).map((entry) => ({
+    ...entry,
+    summary: summarizeCurrent(entry.kind, entry.cr, reader),
+  }));
+  // An operator that is down has its own warning.
+  const reasons = all.flatMap(({ cr, summary }) =>
+    leaders.get(getOperatorNamespace(operator, cr)) === undefined ? [] : (summary.staleness ?? []),
+  );
   return {
-    all: all.map((entry) =>
-      isOperatorDown(entry) ? { ...entry, summary: { ...entry.summary, health: 'unknown' } } : entry,
-    ),
-    warnings: warnings.join(''),
+    all,
+    warnings: [...warnings, ...[...new Set(reasons)].map((reason) => `Warning: ${reason}\n\n`)].join(''),
     lastHeartbeat: checks.flatMap(({ health }) => (health.state === 'running' ? health.renewedAt : [])).sort()[0],
   };
+}
+
+/** A user without permission to read the Lease gets a warning and the stored statuses. */
+function toLeader(operator: OperatorDefinition, health: OperatorHealth): Leader {
+  if (health.state === 'running') return readLeaderInfo(operator, health.lease) ?? {};
+  return health.state === 'forbidden' ? {} : undefined;
+}
+
+/** Both times come from the clock of the leader. */
+function hasJustFinishedFirstPass(operator: OperatorDefinition, health: OperatorHealth): boolean {
+  if (health.state !== 'running') return false;
+  const finishedAt = toLeader(operator, health)?.firstPass?.finishedAt ?? '';
+  return Date.parse(health.lease.spec?.renewTime ?? '') - Date.parse(finishedAt) < 60_000;
 }

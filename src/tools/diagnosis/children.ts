@@ -11,7 +11,7 @@ import {
   type Wire,
 } from '../../kube/object.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
-import { getStatusMessage, summarizeResource } from './summary.ts';
+import { getStatusMessage, summarizeCurrent, type StatusReader } from './summary.ts';
 import { healthValues } from './health.ts';
 
 /** The health and status message of an object that a custom resource owns. */
@@ -24,11 +24,14 @@ export const ChildSummary = z.object({
 export type ChildSummary = z.infer<typeof ChildSummary>;
 
 /** Summarizes an owned object from its status. Kinds that report no status, such as Secret, count as healthy. */
-export function summarizeChild(object: KubeObject, kinds: readonly KindDefinition[]): ChildSummary {
+export function summarizeChild(
+  object: KubeObject,
+  view: StatusReader & { readonly kinds: readonly KindDefinition[] },
+): ChildSummary {
   const { kind, metadata } = object;
-  const definition = kinds.find(({ declaration }) => declaration.kind === kind);
+  const definition = view.kinds.find(({ declaration }) => declaration.kind === kind);
   if (definition !== undefined) {
-    const summary = summarizeResource(definition, object);
+    const summary = summarizeCurrent(definition, object, view);
     return { kind, name: metadata.name, health: summary.health, message: getStatusMessage(summary) };
   }
   const result =

@@ -23,8 +23,9 @@ export const ResourceSummary = z.object({
   health: z
     .enum(healthValues)
     .describe(
-      'Overall health. done: Ready. active: the first deployment or a planned change is in progress. waiting: blocked by another resource. failed: failing and retried automatically. actionRequired: needs manual intervention. paused: reconciliation is paused. unknown: the operator has not reconciled the current spec.',
+      'Overall health. done: Ready. active: the first deployment or a planned change is in progress. waiting: blocked by another resource. failed: failing and retried automatically. actionRequired: needs manual intervention. paused: reconciliation is paused. unknown: the operator has not reconciled the current spec, or the status may be out of date.',
     ),
+  staleness: z.string().optional().describe('Why the status may be out of date. If present, the health is unknown.'),
   state: z.string().describe('Current state of the state machine, such as DBSynced or Deleting.Stopped'),
   activity: z
     .enum(['Upgrading', 'Progressing'])
@@ -134,6 +135,18 @@ export function summarizeResource(kind: KindOutline, cr: StoredResource, now?: n
       owner: controllerRef && { kind: controllerRef.kind, name: controllerRef.name },
     }),
   };
+}
+
+/** Knows the time, and whether a stored status is current. */
+export interface StatusReader {
+  now(): number;
+  staleness(cr: KubeObject): string | undefined;
+}
+
+/** Summarizes a custom resource as it is now. A status that may be out of date has the health `unknown`. */
+export function summarizeCurrent(kind: KindOutline, cr: StoredResource, reader: StatusReader): ResourceSummary {
+  const [summary, staleness] = [summarizeResource(kind, cr, reader.now()), reader.staleness(cr)];
+  return staleness === undefined ? summary : { ...summary, health: 'unknown', available: 'Unknown', staleness };
 }
 
 function listWorkflowStates(kind: KindOutline, status: CustomResourceStatus | undefined): string[] | undefined {

@@ -3,7 +3,7 @@ import { formatDuration } from '../diagnosis/duration.ts';
 import { isFailure, type ResourceHealth } from '../diagnosis/health.ts';
 import { listReplayFrames } from '../diagnosis/history/replay.ts';
 import { isControlledBy, type ResourceWithSummary } from '../diagnosis/owned.ts';
-import { summarizeResource, type ResourceSummary } from '../diagnosis/summary.ts';
+import { summarizeCurrent, type ResourceSummary } from '../diagnosis/summary.ts';
 import { shortStateName } from '../diagram/geometry.ts';
 import { Builtin, type KubeObject } from '../../kube/object.ts';
 import { html, type Html } from '../markup/html.ts';
@@ -169,7 +169,7 @@ function listMachines(context: WebContext, cloud: KubeObject) {
   );
   return [cloud, ...machines].map((cr) => {
     const machine = requireStateMachine(context, cr.kind);
-    return { ...machine, cr, summary: summarizeResource(machine.kind, cr, view.now()) };
+    return { ...machine, cr, summary: summarizeCurrent(machine.kind, cr, view) };
   });
 }
 

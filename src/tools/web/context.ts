@@ -12,7 +12,7 @@ import { getDiagram } from '../diagram/layout.ts';
 import {
   matchesFilter,
   sortSummaries,
-  summarizeResource,
+  summarizeCurrent,
   type ResourceFilter,
   type ResourceSummary,
 } from '../diagnosis/summary.ts';
@@ -71,7 +71,7 @@ export function requireVisibleResource(
       'Resource not found',
       `${machine.kind.declaration.kind} ${namespace}/${resourceName} does not exist, or you do not have permission to list it.`,
     );
-  return { ...machine, cr, summary: summarizeResource(machine.kind, cr, context.view.now()) };
+  return { ...machine, cr, summary: summarizeCurrent(machine.kind, cr, context.view) };
 }
 
 /** Returns sorted summaries of the resources that match the filter and that the user may list. */
@@ -82,7 +82,7 @@ export function listVisibleSummaries(
 ): ResourceSummary[] {
   const kinds = view.kinds.filter(({ type }) => type.kind.toLowerCase() === (filter.kind ?? type.kind).toLowerCase());
   const found = kinds
-    .flatMap((kind) => listVisibleOfKind(view, authorizer, kind).map((cr) => summarizeResource(kind, cr, view.now())))
+    .flatMap((kind) => listVisibleOfKind(view, authorizer, kind).map((cr) => summarizeCurrent(kind, cr, view)))
     .filter((summary) => matchesFilter(summary, filter));
   return sortSummaries(view.kinds, found);
 }

@@ -2,7 +2,7 @@ import * as z from 'zod';
 import { parseCustomResource } from '../../runtime/controller/snapshot.ts';
 import type { Authorizer } from './access/access.ts';
 import { type WebContext, listVisibleOfKind } from './context.ts';
-import { ResourceSummary, summarizeResource, isBlockedBy } from '../diagnosis/summary.ts';
+import { ResourceSummary, summarizeCurrent, isBlockedBy } from '../diagnosis/summary.ts';
 import { formatResourceKey } from '../diagnosis/keys.ts';
 import { isControlledBy, getOwnedCustomKinds } from '../diagnosis/owned.ts';
 import { findVisibleResource } from './diagnosis.ts';
@@ -52,7 +52,7 @@ export function buildDependencyGraph(
   for (const kind of view.kinds) {
     const ownedKinds = getOwnedCustomKinds(kind);
     for (const cr of listVisibleOfKind(view, authorizer, kind, namespace)) {
-      const summary = summarizeResource(kind, cr, view.now());
+      const summary = summarizeCurrent(kind, cr, view);
       nodes.push({ ...summary, depth: depthOf(kind.declaration.kind) });
       const addEdge = (ref: ResourceRef, exists: boolean, owned: boolean): void => {
         if (!authorizer.canView(ref.kind, summary.namespace)) return;

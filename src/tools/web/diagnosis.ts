@@ -17,7 +17,13 @@ import {
   followBlockingChain,
 } from '../diagnosis/root-cause.ts';
 import { findFailingContainer } from '../diagnosis/children.ts';
-import { getStatusMessage, summarizeResource, isBlockedBy, type ResourceSummary } from '../diagnosis/summary.ts';
+import {
+  getStatusMessage,
+  summarizeCurrent,
+  summarizeResource,
+  isBlockedBy,
+  type ResourceSummary,
+} from '../diagnosis/summary.ts';
 import { getOperatorOf } from '../../machines/engine/operator-definition.ts';
 import { listVisibleOfKind } from './context.ts';
 
@@ -93,7 +99,7 @@ export function diagnoseResource(
   evaluation: ResourceEvaluation | string,
 ): ResourceDiagnosis {
   const status = readStoredStatus(cr);
-  const summary = summarizeResource(kind, cr, view.now());
+  const summary = summarizeCurrent(kind, cr, view);
   const attempts = Object.fromEntries(
     Object.entries(status?.machine.attempts ?? {}).map(([child, { failures }]) => [child, failures]),
   );
@@ -239,7 +245,7 @@ function findBlockedResources(
 function createSummaryLookup(view: OperatorView, authorizer: Authorizer, namespace: string) {
   return (ref: ResourceRef): ResourceSummary | undefined => {
     const found = findVisibleResource(view, authorizer, namespace, ref);
-    return found && summarizeResource(found.kind, found.cr);
+    return found && summarizeCurrent(found.kind, found.cr, view);
   };
 }
 

@@ -47,7 +47,7 @@ export async function buildObjectTree(
     const controllers = indexByPodPrefix(objects.filter(({ kind }) => podControllerKinds.has(kind)));
     const byParent = Map.groupBy(objects, (object) => findController(object, controllers));
     const siblings = (byParent.get(undefined) ?? [])
-      .map((object) => ({ object, depth, ...summarizeChild(object, kinds) }))
+      .map((object) => ({ object, depth, ...summarizeChild(object, context.view) }))
       .filter(({ kind, health }) => depth === 0 || kind !== 'Job' || health !== 'done')
       .sort(
         (a, b) =>

@@ -51,6 +51,8 @@ beforeEach(() => {
   generation = 0;
   view = {
     kinds,
+    now: () => clock.now(),
+    staleness: () => undefined,
     find: (_: unknown, { name }: { name: string }) => (name === 'gone' ? undefined : cr(name)),
     subscribe: (listener: (key: string) => void) => {
       notify = listener;

@@ -2,7 +2,7 @@ import type { Response } from 'express';
 import type { Clock } from '../../kube/clock.ts';
 import type { OperatorView } from '../../runtime/server/operator-view.ts';
 import type { Authorizer } from './access/access.ts';
-import { matchesFilter, summarizeResource, type ResourceFilter, type ResourceSummary } from '../diagnosis/summary.ts';
+import { matchesFilter, summarizeCurrent, type ResourceFilter, type ResourceSummary } from '../diagnosis/summary.ts';
 import { parseResourceKey } from '../diagnosis/keys.ts';
 
 /** A change to a resource or to one of its owned objects. `summary` is undefined if the resource was deleted. */
@@ -102,7 +102,7 @@ export class ResourceChangeStream {
   }
 
   #onResourceChanged(key: string): void {
-    const { view, clock } = this.#options;
+    const { view } = this.#options;
     const { kind: name, ...ref } = parseResourceKey(key);
     const kind = view.kinds.find((candidate) => candidate.declaration.kind === name);
     if (kind === undefined) return;
@@ -110,7 +110,7 @@ export class ResourceChangeStream {
     const change = {
       seq: ++this.#seq,
       key,
-      summary: cr === undefined ? undefined : summarizeResource(kind, cr, clock.now()),
+      summary: cr === undefined ? undefined : summarizeCurrent(kind, cr, view),
     };
     this.#ring.push(change);
     if (this.#ring.length > this.#options.ringSize) this.#ring.shift();

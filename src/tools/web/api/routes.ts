@@ -185,7 +185,7 @@ export const apiRoutes: readonly ApiRoute[] = [
     async ({ kind, cr }, { context, authorizer }) => {
       const children = await listVisibleChildren(context, authorizer, kind, cr);
       return {
-        items: children.shown.map((child) => summarizeChild(child, context.view.kinds)),
+        items: children.shown.map((child) => summarizeChild(child, context.view)),
         hidden: children.hidden,
       };
     },

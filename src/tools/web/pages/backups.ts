@@ -1,4 +1,4 @@
-import { summarizeResource } from '../../diagnosis/summary.ts';
+import { summarizeCurrent } from '../../diagnosis/summary.ts';
 import { formatBytes } from '../../../kube/quantity.ts';
 import type { StoredResource } from '../../../machines/engine/status/stored-status.ts';
 import { html, type Html } from '../../markup/html.ts';
@@ -73,7 +73,7 @@ export function renderBackupsPage(context: WebContext, authorizer: Authorizer, n
     const rows = all
       .filter((cr) => cr.kind === kind)
       .map((cr) => {
-        const summary = summarizeResource(requireStateMachine(context, kind).kind, cr, context.view.now());
+        const summary = summarizeCurrent(requireStateMachine(context, kind).kind, cr, context.view);
         const status = html`${renderResourceBadge(summary)} ${summary.waitingFor && renderMessage(summary.waitingFor)}`;
         return [
           renderResourceLink(summary),

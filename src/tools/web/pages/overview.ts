@@ -60,7 +60,8 @@ export function renderOverviewPage(
   const { noun = 'resource' } = getOperatorOf(view.kinds).root ?? {};
   const title = `${noun.charAt(0).toUpperCase()}${noun.slice(1)}s`;
   const controlPlanes = listControlPlanes(context, all);
-  const incidents = listIncidents(all);
+  const incidents = listIncidents(all.filter(({ staleness }) => staleness === undefined));
+  const staleness = all.find((summary) => summary.staleness !== undefined)?.staleness;
   const changes = all.filter(({ health }) => isExpected(health));
   const byStatus = withQuery('/resources', { namespace, sort: 'Status' });
   const activity = listActivity(context, authorizer, namespace);
@@ -68,6 +69,7 @@ export function renderOverviewPage(
     (entry) => entry.type === 'Outage' && isActiveSince(entry, now - 86_400_000),
   ).length;
   const body = html`${renderPageHeader(headline(title, controlPlanes, all, now))}
+  ${staleness !== undefined && html`<p class="warning" id="staleness">${staleness}</p>`}
   ${renderHealthSummary(title, controlPlanes, all, incidents, outageCount, namespace)}
   ${renderSection(
     'Incidents by root cause',
@@ -220,8 +222,9 @@ function headline(
   now: number,
 ): string {
   const [first, second] = controlPlanes;
+  if (all.every(({ staleness }) => staleness !== undefined)) return 'The current status is unknown';
   if (first === undefined) {
-    const ready = countReadyResources(all);
+    const ready = countReadyResources(all.filter(({ staleness }) => staleness === undefined));
     return ready === all.length
       ? `All ${all.length} resources are Ready`
       : `${ready} of ${all.length} resources are Ready`;
@@ -239,6 +242,7 @@ function countAvailable(controlPlanes: readonly ControlPlane[]): number {
 }
 
 function describeAvailability({ cr, summary }: ControlPlane, now: number): string {
+  if (summary.staleness !== undefined) return 'in an unknown state';
   if (summary.available === 'True') return 'available';
   return buildAvailabilitySpans(cr, now).some(({ phase }) => phase === 'available')
     ? 'unavailable'

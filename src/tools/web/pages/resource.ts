@@ -146,6 +146,7 @@ function renderHeader({ context, authorizer, kind, cr, summary, diagnosis, child
           ${linkifyResourceNames(context, authorizer, cr, diagnosis.message)}
         </p>
         <div class="banner-details">
+          ${summary.staleness !== undefined && html`<p id="staleness">${summary.staleness}</p>`}
           ${renderRootCause(diagnosis, namespace)}
           ${otherFailures.length > 0 && html`<p id="other-failures">Also failing: ${renderResourceLinks(otherFailures)}</p>`}
           ${(failures > 0 || retryAt !== undefined) && html`<p>${failures > 0 && `Failed attempts: ${failures}. `}${retryAt !== undefined && html`Next retry <time datetime="${retryAt}" data-until>${retryAt}</time>.`}</p>`}

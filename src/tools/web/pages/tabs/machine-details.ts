@@ -309,10 +309,10 @@ function renderObjects(tab: ResourceTabContext, { step, isCurrent }: Details): H
   const awaited = status?.reason === 'DependencyNotReady' ? status.involvedObject : undefined;
   const dependency = awaited && findVisibleResource(context.view, authorizer, summary.namespace, awaited)?.cr;
   const unready = (isCurrent && status === undefined ? children.shown : []).filter(
-    (object) => summarizeChild(object, context.view.kinds).health !== 'done',
+    (object) => summarizeChild(object, context.view).health !== 'done',
   );
   const objects = [...new Set([...(dependency ? [dependency] : []), ...listStateObjects(tab, step), ...unready])]
-    .map((object) => summarizeChild(object, context.view.kinds))
+    .map((object) => summarizeChild(object, context.view))
     .sort((a, b) => Number(a.message === undefined) - Number(b.message === undefined))
     .sort((a, b) => healthBySeverity.indexOf(a.health) - healthBySeverity.indexOf(b.health));
   if (objects.length === 0) return '';

@@ -1,7 +1,7 @@
 import type { CachedPod } from '../../../../machines/engine/render-context.ts';
 import { healthLabels } from '../../../diagnosis/health.ts';
 import { html, type Html } from '../../../markup/html.ts';
-import { summarizeResource } from '../../../diagnosis/summary.ts';
+import { summarizeCurrent } from '../../../diagnosis/summary.ts';
 import {
   renderEmptyState,
   renderHealthBadge,
@@ -36,7 +36,7 @@ export async function renderResourcesTab(tab: ResourceTabContext): Promise<Html>
       kind,
       definition === undefined
         ? renderHealthBadge(health, health === 'done' ? 'OK' : healthLabels[health])
-        : renderResourceBadge(summarizeResource(definition, object, view.now())),
+        : renderResourceBadge(summarizeCurrent(definition, object, view)),
       definition !== undefined && health === 'done' ? '' : linkifyResourceNames(context, authorizer, cr, message),
       ...(kind === 'Pod' ? renderPodCells(object, `${resourcePagePath(summary)}/logs`) : ['', '', '']),
       renderTimestamp(object.metadata.creationTimestamp),
