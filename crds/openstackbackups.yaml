@@ -333,6 +333,96 @@ spec:
                       type: boolean
                       description: Whether the spec is applied, and the remaining faults block no other change or operation.
                   description: Machine-readable explanation of why this custom resource is not Ready. For a human-readable message, see status.waitingFor.
+                problems:
+                  type: array
+                  maxItems: 16
+                  description: Everything that is wrong or unfinished, the most urgent first. The list includes the root causes in components, and has at most 16 entries.
+                  items:
+                    type: object
+                    properties:
+                      id:
+                        type: string
+                        maxLength: 512
+                        description: Identifies the problem within its custom resource for as long as it lasts.
+                      reason:
+                        type: string
+                        maxLength: 256
+                        description: Machine-readable code of the problem, in CamelCase.
+                      severity:
+                        type: string
+                        enum:
+                          - Stalled
+                          - Blocked
+                          - Failing
+                          - Disrupted
+                          - Unknown
+                          - Planned
+                          - Warning
+                        description: "Stalled: it does not end until you act. Blocked: it waits for something that you must provide. Failing: something fails and is retried. Disrupted: something is missing without an error. Unknown: the operator has no evidence. Planned: a change is in progress. Warning: it does not affect readiness."
+                      subject:
+                        type: object
+                        properties:
+                          kind:
+                            type: string
+                            maxLength: 256
+                            description: Kind of the object.
+                          name:
+                            type: string
+                            maxLength: 256
+                            description: Name of the object.
+                        required:
+                          - kind
+                          - name
+                        description: Object that has the problem.
+                      message:
+                        type: string
+                        maxLength: 2048
+                        description: Human-readable explanation.
+                      since:
+                        type: string
+                        maxLength: 64
+                        description: Start of the problem, in RFC 3339 format.
+                      capability:
+                        type: string
+                        maxLength: 256
+                        description: What users cannot use because of the problem, such as a service or its nodes.
+                      cause:
+                        type: object
+                        properties:
+                          kind:
+                            type: string
+                            maxLength: 256
+                            description: Kind of the object.
+                          name:
+                            type: string
+                            maxLength: 256
+                            description: Name of the object.
+                        required:
+                          - kind
+                          - name
+                        description: Object whose problem causes this one. Omitted for a root cause.
+                      resource:
+                        type: object
+                        properties:
+                          kind:
+                            type: string
+                            maxLength: 256
+                            description: Kind of the object.
+                          name:
+                            type: string
+                            maxLength: 256
+                            description: Name of the object.
+                        required:
+                          - kind
+                          - name
+                        description: Component that the problem belongs to. Omitted for the custom resource itself.
+                    required:
+                      - id
+                      - reason
+                      - severity
+                      - subject
+                      - message
+                      - since
                 workflows:
                   type: array
                   maxItems: 32

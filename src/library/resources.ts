@@ -100,7 +100,7 @@ export function childResource<Spec, ChildSpec>(options: {
         reason: 'NotReady',
         message: problem.message,
         available,
-        isFault: problem.isPlanned !== true,
+        severity: problem.severity === 'Planned' ? 'Planned' : 'Disrupted',
         stalled: live.status?.conditions?.some(({ type, status }) => type === 'Stalled' && status === 'True') === true,
       };
     },

@@ -3,6 +3,7 @@
  * the model tests derive their paths from its result. These rows are handwritten, so they do not share its mistakes.
  */
 
+import type { Severity } from '../../src/machines/engine/status/problem.ts';
 import type { KindDefinition } from '../../src/machines/engine/kind.ts';
 import {
   createStepStatus,
@@ -101,11 +102,12 @@ export const transitionTables: readonly TransitionTable[] = [
 ];
 
 function toMachineInput(kind: KindDefinition, { steps, deletion, isPlanned = false, ...rest }: Input): MachineInput {
+  const severity: Severity = isPlanned ? 'Planned' : 'Disrupted';
   const parseSteps = (names: readonly string[], marks = ''): Record<string, StepStatus> =>
     Object.fromEntries(
       names.map((name, index) => {
         const mark = marks[index] ?? '-';
-        const status = { ...createStepStatus(mark === '-' ? 'todo' : 'done'), isPlanned };
+        const status = { ...createStepStatus(mark === '-' ? 'todo' : 'done'), severity };
         return [name, mark === '!' ? { ...status, healthy: false } : status];
       }),
     );

@@ -120,7 +120,13 @@ function unreferencedStatus(scope: RenderContext<unknown>, referrer: ReferringRe
     return createStepStatus('done', 'No other custom resource refers to the one being deleted');
   const { isTerminating, ...involvedObject } = referrer;
   const [self, other] = [`${scope.kind}/${scope.name}`, `${involvedObject.kind}/${involvedObject.name}`];
-  const blocked = { progress: 'blocked', healthy: false, reason: 'StillReferenced', involvedObject } as const;
+  const blocked = {
+    progress: 'blocked',
+    healthy: false,
+    reason: 'StillReferenced',
+    involvedObject,
+    severity: 'Planned',
+  } as const;
   if (isTerminating)
     return {
       ...blocked,
@@ -129,7 +135,7 @@ function unreferencedStatus(scope: RenderContext<unknown>, referrer: ReferringRe
   const message =
     `The deletion of ${self} is blocked because ${other} refers to it. Delete ${other} or change its reference. ` +
     `A deletion cannot be canceled. To keep the workloads and data of ${self}, delete it again with --cascade=orphan and reapply its manifest`;
-  return { ...blocked, message, stalled: true };
+  return { ...blocked, message, severity: 'Stalled' };
 }
 
 /**
@@ -194,6 +200,7 @@ function planCrdDeletion(kind: KindDefinition, scope: RenderContext<unknown>): D
   const stopped: StepStatus | undefined = first && {
     progress: 'working',
     healthy: false,
+    severity: 'Planned',
     reason: 'CRDDeleted',
     message: `Removing the owner reference from ${first.object.kind}/${first.object.metadata.name} so that it is not garbage collected`,
     involvedObject: { kind: first.object.kind, name: first.object.metadata.name },
@@ -311,11 +318,11 @@ function removalStatus(remaining: readonly OwnedObject[], stoppedOrRemoved: stri
   const waitingFor = first.object.status?.waitingFor;
   const detail = first.isCustomResource && typeof waitingFor === 'string' ? `: ${waitingFor}` : '';
   const message = `Waiting for ${involvedObject.kind}/${involvedObject.name} to be deleted${detail}`;
-  return { ...terminatingStatus(message, involvedObject), ...(stalled && { stalled: true }) };
+  return { ...terminatingStatus(message, involvedObject), ...(stalled && { severity: 'Stalled' }) };
 }
 
 function terminatingStatus(message: string, involvedObject: ResourceObservation['involvedObject']): StepStatus {
-  return { progress: 'working', healthy: false, reason: 'Terminating', message, involvedObject };
+  return { progress: 'working', healthy: false, reason: 'Terminating', message, involvedObject, severity: 'Planned' };
 }
 
 function removalActions({ type, object, policy, isCustomResource }: OwnedObject): Action[] {

@@ -190,7 +190,7 @@ function reportUnpassedCheck(
   );
   const withCheck = Object.entries(steps).map(([name, step]) => {
     const hasCheck = plan.steps[name]?.resources.some(({ id }) => id === declarationId) === true;
-    const isReported = hasCheck && (step.healthy || check.stalled === true);
+    const isReported = hasCheck && (step.healthy || check.severity === 'Stalled');
     return [name, isReported ? { ...check, progress: step.progress } : step] as const;
   });
   const requeueTimes = [accepted, observation].flatMap(({ requeueAt }) => requeueAt ?? []);
@@ -202,7 +202,7 @@ function reportUnpassedCheck(
     requeueAt: requeueTimes.length === 0 ? undefined : Math.min(...requeueTimes),
     revision: accepted.revision && {
       ...accepted.revision,
-      ...(isSettled(accepted.machineInput, accepted.revision) && check.stalled === true && { isReady: true }),
+      ...(isSettled(accepted.machineInput, accepted.revision) && check.severity === 'Stalled' && { isReady: true }),
     },
   };
 }

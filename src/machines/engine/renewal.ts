@@ -27,10 +27,17 @@ export function expiringCondition(
   const [type, timestamp] = ['CertificateExpiring', toKubernetesTime(expiresAt)];
   if (!hasPassed(scope, overdueAt))
     return { type, status: 'False', reason: 'Valid', message: `${description} is valid until ${timestamp}` };
+  const problem = { severity: 'Warning' } as const;
   if (hasPassed(scope, expiresAt))
-    return { type, status: 'True', reason: 'CertificateExpired', message: `${description} expired at ${timestamp}` };
+    return {
+      type,
+      status: 'True',
+      reason: 'CertificateExpired',
+      problem,
+      message: `${description} expired at ${timestamp}`,
+    };
   const message = `${description} expires at ${timestamp} and has not been renewed`;
-  return { type, status: 'True', reason: 'RenewalOverdue', message };
+  return { type, status: 'True', reason: 'RenewalOverdue', problem, message };
 }
 
 /**
@@ -49,7 +56,19 @@ export function observeRenewals(
   const expiries = states.flatMap((state) => state.expiries ?? []).sort((a, b) => a.expiresAt - b.expiresAt);
   const overdue = expiries.find(({ overdueAt }) => scope.now >= overdueAt);
   const expired = expiries.find(({ expiresAt, isIdle }) => scope.now >= expiresAt && isIdle !== true);
-  const [condition, outage] = [overdue, expired].map((expiry) => expiry && expiringCondition(scope, expiry));
+  const outage = expired && expiringCondition(scope, expired);
+  const condition: ConditionInput | undefined = overdue && {
+    ...expiringCondition(scope, overdue),
+    ...(outage && {
+      problem: {
+        reason: outage.reason,
+        message: outage.message,
+        severity: 'Failing',
+        capability: scope.kind,
+        since: expired.expiresAt,
+      },
+    }),
+  };
   const actions = states.flatMap(({ action }) => action ?? []);
   const copies = actions.filter(({ type }) => type === Builtin.Secret);
   // A new Pod would read a damaged key, and the end of the old Pod would release a terminating volume.

@@ -1,7 +1,7 @@
 /** The gates of every kind. They depend on all objects of the custom resource, so the engine evaluates them last. */
 
 import type { Action, ActionGate, ObservedResource, PendingAction } from './managed-resource.ts';
-import { isFault } from './status/faults.ts';
+import { severityOf } from './status/severity.ts';
 
 interface SafetyGate {
   readonly name: string;
@@ -26,7 +26,7 @@ const changesDesiredState = (action: Action): boolean => action.verb === 'apply'
 
 const holdsChange = ({ observation }: ObservedResource): boolean => observation.delay?.holdsChange === true;
 const needsRepair = (resource: ObservedResource): boolean =>
-  resource.observation.available === false && !holdsChange(resource) && isFault(resource.observation);
+  resource.observation.available === false && !holdsChange(resource) && severityOf(resource.observation) !== 'Planned';
 
 // Keep the configuration, the passwords and the schema that the old Pods need. The accepted revision cannot keep them if
 // the change has another cause than the spec, such as a new operator version. Repairs and the renewal of certificates

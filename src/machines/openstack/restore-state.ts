@@ -68,8 +68,10 @@ export function withRestartByRestore<Spec>(
         Date.parse(pod.metadata.creationTimestamp ?? '') + restartDeadlineMs <= scope.now,
     );
     // The end of the restore triggers no reconcile.
-    const restart = { reason: 'RollingOut', impact: { isFault: false, podsLost: false }, requeueAt: scope.now + 5000 };
-    return isOverdue ? undefined : { ...restart, involvedObject: { kind, name: restore.metadata.name } };
+    const restart = { health: 'progressing', reason: 'RollingOut', impact: { severity: 'Planned' } } as const;
+    return isOverdue
+      ? undefined
+      : { ...restart, requeueAt: scope.now + 5000, involvedObject: { kind, name: restore.metadata.name } };
   });
 }
 

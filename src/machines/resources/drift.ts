@@ -121,7 +121,7 @@ function repairWithBackoff<Spec>(
       health: 'progressing',
       reason: 'Overridden',
       message: hint === '' ? message : `${message}. ${hint}`,
-      warning: true,
+      severity: 'Failing',
       ...(times >= stalledAfterRepairs ? { stalled: true } : {}),
       requeueAt: next,
     };

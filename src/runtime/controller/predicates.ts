@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { StoredResource } from '../../machines/engine/status/stored-status.ts';
+import { fingerprintProblems, readProblems } from '../../machines/engine/status/problem.ts';
 import { ifOpen } from '../../machines/engine/status/run.ts';
 import { Builtin, type KubeObject, type ResourceType, type Workload, asWorkload } from '../../kube/object.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
@@ -96,6 +97,7 @@ const commonStatusFields: readonly string[] = [
   'diagnosis',
   'waitingFor',
   'cause',
+  'problems',
   'run',
   'incident',
   'machine',
@@ -156,6 +158,7 @@ function dependencyFingerprint(kind: KindDefinition, cr: StoredResource): string
     status.machine?.revision?.isOutdated,
     status.machine?.revision?.isReady,
     status.cause?.isTolerated,
+    fingerprintProblems(readProblems(cr)),
     // During an incident, a change can end without a change of the conditions.
     ifOpen(status.incident) && status.run?.endTime,
     health,
@@ -168,5 +171,10 @@ function dependencyFingerprint(kind: KindDefinition, cr: StoredResource): string
 /** Serializes the state and the messages, which owners and dependents copy into their own status. */
 function messageFingerprint(cr: StoredResource): string {
   const { state, diagnosis, conditions = [] } = cr.status ?? {};
-  return JSON.stringify([state, diagnosis, conditions.find(({ type }) => type === 'Ready')?.message]);
+  return JSON.stringify([
+    state,
+    diagnosis,
+    readProblems(cr).filter(({ severity }) => severity !== 'Planned'),
+    conditions.find(({ type }) => type === 'Ready')?.message,
+  ]);
 }

@@ -13,6 +13,7 @@ import {
 } from '../../machines/engine/status/stored-status.ts';
 import { omitUndefined } from '../../kube/object.ts';
 import { withoutFieldWriters } from '../history/changes.ts';
+import { compareProblems, maxProblems, readProblems, type Problem } from '../../machines/engine/status/problem.ts';
 import { recordHistory } from '../history/record.ts';
 import type { ReconcileContext } from './context.ts';
 import type { ReconcileResult } from './reconcile-state.ts';
@@ -59,6 +60,8 @@ export async function reportRefusal(
   const degraded = isOperatingState(state) ? [condition('Degraded', 'True')] : [];
   const { name } = cr.metadata;
   const cause: NotReadyCause = { kind: cr.kind, name, reason, since: lastTransitionTime, needs: 'UserAction' };
+  const subject = { kind: cr.kind, name };
+  const refusal: Problem = { id: reason, reason, severity: 'Stalled', subject, message, since: lastTransitionTime };
   const status = {
     ...previousStatus,
     observedGeneration: generation,
@@ -68,6 +71,9 @@ export async function reportRefusal(
       : {}),
     waitingFor: message,
     cause,
+    problems: [refusal, ...readProblems(cr).filter(({ id }) => id !== reason)]
+      .sort(compareProblems)
+      .slice(0, maxProblems),
   };
   const stored = readStoredStatus({ ...cr, status });
   const transitions =

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { mentioning } from '../../../test/support/messages.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
-import type { BlockerCategory } from '../../machines/engine/status/blocker-category.ts';
+import type { NotReadyCause } from '../../machines/engine/status/stored-status.ts';
 import type { TransitionRecord, CustomResourceStatus } from '../../machines/engine/status/stored-status.ts';
 import type { Run } from '../../machines/engine/status/run.ts';
 import { buildRun } from '../../../test/support/runs.ts';
@@ -22,7 +22,7 @@ function toIncident({ kind, name, reason, message, ...times }: Outage): Run {
 interface StatusOptions {
   readonly state?: string;
   readonly reason?: string;
-  readonly needs?: BlockerCategory;
+  readonly needs?: NotReadyCause['needs'];
   readonly stalled?: boolean;
   readonly failures?: number;
   readonly outages?: readonly Outage[];

@@ -23,13 +23,13 @@ function findRepair({ repair, previous, cr, isUnavailable }: RunObservation) {
 
 /** Returns true if something has failed. `type` is the type of the change that is in progress, or `Wait`. */
 export function isFailing(observation: RunObservation, type: Run['type']): boolean {
-  const { previous, state, blocker, isUnavailable, isFaulty, isRefused, isReady } = observation;
+  const { previous, state, isUnavailable, isFaulty, isRefused, isReady } = observation;
   if (type === 'Restore') return false;
   const isOpen = ifOpen(previous?.incident) !== undefined;
   const hasFailedInUse = isFaulty && conditionStatus(previous, 'Available') === 'True';
   if (type === 'Deployment' && !isOpen && !hasFailedInUse) return false;
-  // A refused edit leaves the service as it was. A component that is being added has no users yet.
-  if (!isUnavailable) return state === 'Degraded' && !isRefused && blocker?.isBeingAdded !== true;
+  // A refused edit leaves the service as it was.
+  if (!isUnavailable) return state === 'Degraded' && !isRefused;
   const isStopped = isReady && observation.observed?.availability.reason === 'Stopped';
   return !isStopped && (isFaulty || isOpen || type === 'Pause' || findRepair(observation) !== undefined);
 }
@@ -107,12 +107,15 @@ function updatePeriods(
 }
 
 /** Returns when an incident is due for a Warning Event, in epoch milliseconds, or undefined if it needs none. */
-export function getReportTime(incident: Run | undefined, { state, blocker, now }: RunObservation): number | undefined {
+export function getReportTime(
+  incident: Run | undefined,
+  { state, status, observed, now }: RunObservation,
+): number | undefined {
   const period = incident?.disruptions.at(-1);
   if (period === undefined || period.endTime !== undefined || incident?.isReported === true) return undefined;
   // The deletion of a namespace is intentional.
-  if (state !== 'Degraded' || blocker?.namespaceTerminating === true) return undefined;
-  if (blocker?.podsLost === true) return now;
+  if (state !== 'Degraded' || status.cause?.reason === 'NamespaceTerminating') return undefined;
+  if (observed?.unfinished?.some(({ health, reason }) => health === 'lost' && reason === 'Degraded')) return now;
   return period.available
     ? Date.parse(incident?.startTime ?? '') + reportDelayWhileAvailableMs
     : Date.parse(period.startTime ?? '') + reportDelayMs;

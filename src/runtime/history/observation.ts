@@ -5,7 +5,6 @@ import { provisioningState } from '../../machines/engine/machine/state-value.ts'
 import type { ObservedState } from '../../machines/engine/observe.ts';
 import { assessHealth } from '../../machines/engine/status/health.ts';
 import type { ClusterSnapshot } from '../../machines/engine/cluster-snapshot.ts';
-import type { StepStatus } from '../../machines/engine/machine/machine-input.ts';
 import type { EventSpec } from '../../machines/engine/managed-resource.ts';
 import { getControllerRef } from '../../machines/engine/ownership.ts';
 import { ifOpen, type Run } from '../../machines/engine/status/run.ts';
@@ -28,8 +27,6 @@ export interface HistoryInput {
   /** Undefined if the spec is invalid. */
   readonly observed?: ObservedState;
   readonly snapshot?: ClusterSnapshot;
-  /** The problem that keeps the resource from being Ready. */
-  readonly blocker?: Partial<StepStatus> | undefined;
   /** The Event about a deleted object that this reconcile has recreated. */
   readonly repair?: EventSpec | undefined;
   /** Milliseconds since the epoch. */

@@ -1,7 +1,7 @@
 import type { KubeObject } from '../../kube/object.ts';
 import { parseSpec, type KindDefinition } from '../../machines/engine/kind.ts';
 import { getControllerRef } from '../../machines/engine/ownership.ts';
-import { classifyBlocker } from '../../machines/engine/status/blocker-category.ts';
+import { getNeed } from '../../machines/engine/status/dependencies.ts';
 import { readStoredStatus } from '../../machines/engine/status/stored-status.ts';
 
 /**
@@ -33,7 +33,7 @@ export function createInheritedConditionLister(resources: readonly KubeObject[])
     const stalled = findCondition(cr, 'Stalled');
     const isStalledByComponent =
       stalled !== undefined &&
-      classifyBlocker(kind.operator.runbook, stalled) === 'Dependency' &&
+      getNeed({ reason: stalled.reason, severity: 'Planned' }) === 'Dependency' &&
       components.some((component) => hasCondition(component, 'Stalled'));
     const isInherited = {
       Available: isUpstreamDown,

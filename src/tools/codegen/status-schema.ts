@@ -1,7 +1,8 @@
 import * as z from 'zod';
 import { memoizeByIdentity } from '../../kube/memoize.ts';
-import { blockerCategories } from '../../machines/engine/status/blocker-category.ts';
+import { blockerCategories } from '../../machines/engine/status/stored-status.ts';
 import { AcceptedRevision } from '../../machines/engine/status/accepted-revision.ts';
+import { maxProblems, Problem } from '../../machines/engine/status/problem.ts';
 import { RecorderState, Run } from '../../machines/engine/status/run.ts';
 
 type Schema = Record<string, unknown>;
@@ -220,6 +221,12 @@ export function buildStatusSchema(application: string, kindFields: Properties): 
         ...cause,
         description:
           'Machine-readable explanation of why this custom resource is not Ready. For a human-readable message, see status.waitingFor.',
+      },
+      problems: {
+        type: 'array',
+        maxItems: maxProblems,
+        description: `Everything that is wrong or unfinished, the most urgent first. The list includes the root causes in components, and has at most ${maxProblems} entries.`,
+        items: fromZod(Problem),
       },
       workflows: {
         type: 'array',

@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import type { KubeObject } from '../../kube/object.ts';
 import { readStoredStatus } from '../../machines/engine/status/stored-status.ts';
-import { blockerCategories } from '../../machines/engine/status/blocker-category.ts';
+import { blockerCategories } from '../../machines/engine/status/stored-status.ts';
 import { getStatusMessage, type ResourceSummary } from './summary.ts';
 import { formatResourceKey } from './keys.ts';
 import { healthValues } from './health.ts';

@@ -3,7 +3,7 @@ import { type KubeObject, type Condition, omitUndefined } from '../../kube/objec
 import type { KindOutline } from '../../machines/engine/kind-outline.ts';
 import { workflowStates } from '../../machines/engine/machine/state-value.ts';
 import { getControllerRef } from '../../machines/engine/ownership.ts';
-import { blockerCategories } from '../../machines/engine/status/blocker-category.ts';
+import { blockerCategories } from '../../machines/engine/status/stored-status.ts';
 import { assessHealth, healthValues } from '../../machines/engine/status/health.ts';
 import {
   readStoredStatus,

@@ -107,7 +107,7 @@ describe('aggregateStep', () => {
       reason: 'Isfailed',
     },
     {
-      observations: [observation('lost', false, { isFault: true })],
+      observations: [observation('lost', false, { severity: 'Disrupted' })],
       dependency: unreadyDependency,
       progress: 'lost',
       healthy: false,
@@ -128,7 +128,7 @@ describe('aggregateStep', () => {
       reason: 'Isprogressing',
     },
     {
-      observations: [observation('progressing', true, { isFault: true })],
+      observations: [observation('progressing', true, { severity: 'Disrupted' })],
       dependency: unreadyDependency,
       progress: 'done',
       healthy: false,
@@ -217,34 +217,37 @@ describe('aggregateStep', () => {
   });
 
   it('is planned if and only if it is unhealthy, and neither a resource nor the dependency has a fault', async () => {
-    const dependencies = fc.constantFrom(undefined, unreadyDependency, { ...unreadyDependency, isPlanned: true });
+    const dependencies = fc.constantFrom(undefined, unreadyDependency, {
+      ...unreadyDependency,
+      severity: 'Planned' as const,
+    });
     await fc.assert(
       fc.property(observationLists, dependencies, (observations, dependency) => {
-        const { healthy, isPlanned = false } = aggregate(observations, dependency);
+        const { healthy, severity } = aggregate(observations, dependency);
         const hasFault = dependency === unreadyDependency || observations.some(({ health }) => health === 'failed');
-        expect(isPlanned).toBe(!healthy && !hasFault);
+        expect(severity === 'Planned').toBe(!healthy && !hasFault);
       }),
     );
   });
 
   it('is stalled only if the most severe observation is stalled', () => {
-    expect(aggregate([observation('failed', false, { stalled: true }), observation('absent')], undefined).stalled).toBe(
-      true,
-    );
     expect(
-      aggregate([observation('failed'), observation('blocked', false, { stalled: true })], undefined).stalled,
-    ).toBeUndefined();
+      aggregate([observation('failed', false, { stalled: true }), observation('absent')], undefined).severity,
+    ).toBe('Stalled');
+    expect(
+      aggregate([observation('failed'), observation('blocked', false, { stalled: true })], undefined).severity,
+    ).toBe('Failing');
   });
 
-  it('prefers a stalled observation, and then a warning, among equally severe ones', () => {
+  it('prefers a stalled observation, and then a failing one, among equally severe ones', () => {
     const plain = observation('progressing');
-    const withWarning = observation('progressing', false, { warning: true, message: 'no such image' });
+    const failing = observation('progressing', false, { severity: 'Failing', message: 'no such image' });
     const stalled = observation('progressing', false, { stalled: true, message: 'manual action required' });
-    expect(aggregate([plain, withWarning], undefined)).toMatchObject({
+    expect(aggregate([plain, failing], undefined)).toMatchObject({
       progress: 'working',
       message: 'no such image',
     });
-    expect(aggregate([plain, withWarning, stalled], undefined)).toMatchObject({
+    expect(aggregate([plain, failing, stalled], undefined)).toMatchObject({
       message: 'manual action required',
     });
   });

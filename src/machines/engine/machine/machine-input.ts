@@ -1,7 +1,8 @@
 import type { KubeObject } from '../../../kube/object.ts';
 import type { OperatorDefinition } from '../operator-definition.ts';
 import type { ResourceObservation } from '../managed-resource.ts';
-import { isFault } from '../status/faults.ts';
+import { severities, type Severity } from '../status/problem.ts';
+import { severityOf } from '../status/severity.ts';
 import type { WorkflowStatus } from '../status/workflow-status.ts';
 import type { Runbook } from '../status/runbook-entry.ts';
 import { isPauseRequest } from '../annotations.ts';
@@ -18,22 +19,11 @@ export interface StepStatus {
   readonly reason: string;
   readonly message: string;
   readonly involvedObject?: { readonly kind: string; readonly name: string };
-  readonly stalled?: boolean;
-  /**
-   * True if the problem should be reported as a warning. It is copied from the observed object that determines the
-   * step's status.
-   */
-  readonly warning?: boolean;
-  readonly since?: number;
-  /**
-   * True if the step is unhealthy only because of an intended change, such as a rollout. An unhealthy step without this
-   * flag counts as a fault.
-   */
-  readonly isPlanned?: boolean;
+  /** The severity of an unhealthy step. The default is `Disrupted`. */
+  readonly severity?: Severity;
+  readonly since?: number | undefined;
   /** True if the step is done, and unhealthy only because of tolerated faults. See `ResourceObservation.isTolerated`. */
   readonly isTolerated?: boolean;
-  readonly podsLost?: boolean;
-  readonly isBeingAdded?: boolean;
   /**
    * True if the step is incomplete, but `reason` and `message` describe a different problem: the fault of an object
    * that had already completed.
@@ -76,6 +66,8 @@ export interface MachineInput {
   readonly activeWorkflows?: readonly WorkflowStatus[];
   /** The error from an action of the current reconcile, if one failed. */
   readonly failure?: StepStatus | undefined;
+  /** The most urgent fault that no step waits for, such as the loss of the last compute node. */
+  readonly finding?: StepStatus | undefined;
   /**
    * The guard results of each workflow (such as an upgrade), by workflow name. A guard without a result counts as not
    * satisfied.
@@ -100,30 +92,29 @@ export type NamedStatus = readonly [name: string, status: StepStatus];
  * Returns the fault to report, or undefined if there is none. The order of priority is:
  *
  * 1. A failed action of the current reconcile, under the name `failure`.
- * 2. A step with a fault. Tolerated faults, and then faults of objects that are still being added, come last.
+ * 2. A step with a fault. Tolerated faults come last.
  * 3. A workflow in a state with the category `fault`.
+ * 4. A fault that no step waits for, under the name `finding`.
  */
-export function findFault({ steps, failure, activeWorkflows = [] }: MachineInput): NamedStatus | undefined {
+export function findFault({ steps, failure, finding, activeWorkflows = [] }: MachineInput): NamedStatus | undefined {
   if (failure !== undefined) return ['failure', failure];
   const step =
-    findUnhealthyStep(
-      steps,
-      ({ isPlanned, isBeingAdded, isTolerated }) => !(isPlanned || isBeingAdded || isTolerated),
-    ) ??
-    findUnhealthyStep(steps, ({ isPlanned, isBeingAdded }) => isPlanned !== true && isBeingAdded !== true) ??
-    findUnhealthyStep(steps, ({ isPlanned }) => isPlanned !== true);
+    findUnhealthyStep(steps, (each) => !isPlanned(each) && each.isTolerated !== true) ??
+    findUnhealthyStep(steps, (each) => !isPlanned(each));
   const workflow = activeWorkflows.find(({ category }) => category === 'fault');
-  if (step !== undefined || workflow === undefined) return step;
+  if (step !== undefined || workflow === undefined) return step ?? (finding && ['finding', finding]);
   const message = `The ${workflow.name} workflow is in the state ${workflow.state}: ${workflow.message}`;
-  return [workflow.name, { progress: 'failed', healthy: false, reason: 'WorkflowFault', message, warning: true }];
+  return [workflow.name, { progress: 'failed', healthy: false, reason: 'WorkflowFault', message, severity: 'Failing' }];
 }
+
+const isPlanned = ({ severity }: StepStatus): boolean => severity === 'Planned';
 
 /**
  * Returns the intended change to report, or undefined if there is none. That is a step that is unhealthy only because
  * of a change, or else the first workflow in a state with the category `planned`.
  */
 export function findPlannedChange({ steps, activeWorkflows = [] }: MachineInput): NamedStatus | undefined {
-  const step = findUnhealthyStep(steps, ({ isPlanned }) => isPlanned === true);
+  const step = findUnhealthyStep(steps, isPlanned);
   const workflow = activeWorkflows.find(({ category }) => category === 'planned');
   if (step !== undefined || workflow === undefined) return step;
   return [workflow.name, { progress: 'working', healthy: false, reason: workflow.state, message: workflow.message }];
@@ -141,7 +132,9 @@ export function findUnhealthyStep(
   return unhealthy.find(([, step]) => step.progress !== 'done' && step.reportsCompletedObject !== true) ?? unhealthy[0];
 }
 
-const severityOrder = ['failed', 'lost', 'blocked', 'progressing', 'absent', 'ready'] as const;
+type Rated = Omit<ResourceObservation, 'severity'> & { readonly severity: Severity };
+
+const healthOrder = ['failed', 'lost', 'blocked', 'progressing', 'absent', 'ready'] as const;
 
 /**
  * Combines the observed states of a reconcile step's objects into one step status.
@@ -149,7 +142,6 @@ const severityOrder = ['failed', 'lost', 'blocked', 'progressing', 'absent', 're
  * The step is done when all required objects are complete. The object in the worst state provides the reason and
  * message. `dependencyStatus` describes the first unready dependency. That dependency blocks an incomplete step, and
  * makes a completed step unhealthy. If one object is being updated and another has a fault, the fault is reported.
- * A reason for which `runbook` requires user action always counts as a fault.
  */
 export function aggregateStep(
   observations: readonly ResourceObservation[],
@@ -158,7 +150,7 @@ export function aggregateStep(
 ): StepStatus {
   const blocking = observations
     .filter((observation) => observation.nonBlocking !== true)
-    .map((each) => (runbook[each.reason]?.requiresUserAction === true ? { ...each, isFault: true } : each));
+    .map((each): Rated => ({ ...each, severity: severityOf(each, runbook) }));
   const status = combineObservations(blocking, dependencyStatus);
   if (status === undefined) {
     const messages = observations.filter(({ isUnneeded }) => isUnneeded !== true).map(({ message }) => message);
@@ -168,20 +160,19 @@ export function aggregateStep(
   const awaited = blocking.filter((each) => each.isTolerated !== true || !each.completed || each.action !== undefined);
   if (awaited.length < blocking.length && combineObservations(awaited, dependencyStatus) === undefined)
     return { ...status, isTolerated: true };
-  if (status.isPlanned !== true && status.isBeingAdded !== true) return status;
-  const faults = blocking.filter(isFault);
-  const fault = mostSevere(faults.filter(({ isBeingAdded }) => isBeingAdded !== true)) ?? mostSevere(faults);
+  if (!isPlanned(status)) return status;
+  const fault = mostSevere(blocking.filter(({ severity }) => severity !== 'Planned'));
   if (fault !== undefined) {
     const source = fault.completed && status.progress !== 'done' ? { reportsCompletedObject: true } : {};
     return { ...statusDetails(fault), ...source, progress: status.progress, healthy: false };
   }
-  const hasDependencyFault = dependencyStatus !== undefined && dependencyStatus.isPlanned !== true;
+  const hasDependencyFault = dependencyStatus !== undefined && !isPlanned(dependencyStatus);
   return hasDependencyFault ? { ...dependencyStatus, progress: status.progress } : status;
 }
 
 /** Returns the status of a step, or undefined if the step is done and healthy. */
 function combineObservations(
-  blocking: readonly ResourceObservation[],
+  blocking: readonly Rated[],
   dependencyStatus: StepStatus | undefined,
 ): StepStatus | undefined {
   const incomplete = mostSevere(blocking.filter((observation) => !observation.completed));
@@ -208,34 +199,17 @@ function combineObservations(
   return { ...statusDetails(cause), progress: incomplete.health === 'absent' ? 'todo' : 'working', healthy: false };
 }
 
-/**
- * Returns the observation with the worst health. Ties go to a stalled observation, then to one with a warning, then to
- * the first.
- */
-function mostSevere(observations: readonly ResourceObservation[]): ResourceObservation | undefined {
-  for (const health of severityOrder) {
-    const matching = observations.filter((observation) => observation.health === health);
-    if (matching.length > 0)
-      return matching.find((each) => each.stalled) ?? matching.find((each) => each.warning) ?? matching[0];
-  }
-  return undefined;
+/** Returns the observation with the worst health. Ties go to the higher severity, and then to the first. */
+function mostSevere(observations: readonly Rated[]): Rated | undefined {
+  const rank = ({ health, severity }: Rated): number =>
+    healthOrder.indexOf(health) * severities.length + severities.indexOf(severity);
+  return observations.toSorted((a, b) => rank(a) - rank(b))[0];
 }
 
-function statusDetails(observation: ResourceObservation): Omit<StepStatus, 'progress' | 'healthy'> {
-  const { reason, message, involvedObject, since } = observation;
-  return {
-    reason,
-    message,
-    involvedObject,
-    // Omit `since` for an available resource. In that case, `since` marks the start of availability, not the start of a
-    // problem.
-    ...(since === undefined || observation.available === true ? {} : { since }),
-    ...(observation.stalled === true ? { stalled: true } : {}),
-    ...(observation.warning === true || observation.health === 'failed' ? { warning: true } : {}),
-    ...(isFault(observation) ? {} : { isPlanned: true }),
-    ...(observation.isBeingAdded === true ? { isBeingAdded: true } : {}),
-    ...(observation.podsLost === true ? { podsLost: true } : {}),
-  };
+function statusDetails(observation: Rated): Omit<StepStatus, 'progress' | 'healthy'> {
+  const { reason, message, involvedObject, severity, since, available } = observation;
+  // The time of an available workload is the start of its availability.
+  return { reason, message, involvedObject, severity, ...(since !== undefined && available !== true && { since }) };
 }
 
 /** Returns true if a step has no work left, and no fault that other work must wait for. */

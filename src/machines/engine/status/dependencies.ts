@@ -1,8 +1,9 @@
 import type { StepStatus } from '../machine/machine-input.ts';
 import { isOperatingState, provisioningState } from '../machine/state-value.ts';
 import type { RenderContext, ResolvedDependency } from '../render-context.ts';
-import type { StoredResource } from './stored-status.ts';
+import type { NotReadyCause, StoredResource } from './stored-status.ts';
 import type { KubeObject } from '../../../kube/object.ts';
+import { isSameSubject, needsAction, readProblems, type Problem, type Subject } from './problem.ts';
 import type { Runbook } from './runbook-entry.ts';
 
 /** Whether a custom resource is serving its clients, even if parts of it are being updated or are missing. */
@@ -39,7 +40,7 @@ export function dependencyNotReady(
     message,
     involvedObject,
     ...(Number.isNaN(since) ? {} : { since }),
-    ...(isPlanned ? { isPlanned } : {}),
+    severity: isPlanned ? 'Planned' : 'Disrupted',
   });
   if (dependency.object === undefined) return blocked(`${objectName} does not exist`);
   const { metadata, status = {} } = dependency.object;
@@ -116,25 +117,48 @@ export function findUnreadyDependency(
     .flatMap(
       (name) => dependencyNotReady(scope.operator, scope.dependency(name), declared?.[name]?.critical !== true) ?? [],
     );
-  return unready.find(({ isPlanned }) => isPlanned !== true) ?? unready[0];
+  return unready.find(({ severity }) => severity !== 'Planned') ?? unready[0];
 }
 
 /**
  * Returns why the dependency is unavailable, or undefined if it is available. If the dependency has no Available
- * condition, its Ready condition is used.
+ * condition, its Ready condition is used. A dependency that has only lost another capability, such as its nodes, still
+ * serves its clients.
  */
 export function dependencyUnavailable(
   dependency: ResolvedDependency,
-): Omit<ServiceAvailability, 'available'> | undefined {
+): (Omit<ServiceAvailability, 'available'> & { readonly involvedObject: Subject }) | undefined {
   const involvedObject = { kind: dependency.kind, name: dependency.name };
   const objectName = `${dependency.kind}/${dependency.name}`;
   const { conditions = [] } = dependency.object?.status ?? {};
   const condition =
     conditions.find(({ type }) => type === 'Available') ?? conditions.find(({ type }) => type === 'Ready');
   if (condition?.status === 'True') return undefined;
+  const missing = dependency.object
+    ? readProblems(dependency.object).flatMap(({ capability }) => capability ?? [])
+    : [];
+  if (missing.length > 0 && !missing.includes(dependency.kind)) return undefined;
   const since = Date.parse(condition?.lastTransitionTime ?? '');
   const message = dependency.object === undefined ? `${objectName} does not exist` : `${objectName} is not Available`;
   return { reason: 'DependencyNotAvailable', message, involvedObject, ...(Number.isNaN(since) ? {} : { since }) };
+}
+
+/** These reasons mean that a resource waits for a dependency, a dependent, a nested resource or a restore. */
+const dependencyReasons = new Set(['DependencyNotReady', 'StillReferenced', 'NotReady', 'RestoreInProgress']);
+
+/** Returns the other custom resource whose state a step or an observation of `self` only repeats. */
+export function findAwaitedResource(
+  self: Subject,
+  { reason, involvedObject }: Pick<StepStatus, 'reason' | 'involvedObject'>,
+): Subject | undefined {
+  return dependencyReasons.has(reason) && !isSameSubject(self, involvedObject) ? involvedObject : undefined;
+}
+
+/** Returns the value of `status.cause.needs` for a problem. */
+export function getNeed({ reason, severity }: Pick<Problem, 'reason' | 'severity'>): NotReadyCause['needs'] {
+  if (dependencyReasons.has(reason) && !(reason === 'StillReferenced' && severity === 'Stalled')) return 'Dependency';
+  if (needsAction({ severity })) return 'UserAction';
+  return severity === 'Failing' ? 'Retry' : 'Wait';
 }
 
 /** Returns true if a custom resource has applied its spec, and is Ready or has only tolerated faults. */

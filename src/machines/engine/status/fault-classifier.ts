@@ -3,12 +3,12 @@ import type { KindDefinition } from '../kind.ts';
 import type { ManagedResource, ResourceObservation } from '../managed-resource.ts';
 import type { RenderContext } from '../render-context.ts';
 import { dependencyNotReady, dependencyUnavailable } from './dependencies.ts';
-import { hasJobFailed } from './faults.ts';
+import { hasJobFailed } from './severity.ts';
 
 const deletionDeadlineMs = 60_000;
 
 /**
- * Returns a function that adjusts the `isFault` flag of a managed resource, using information from outside that
+ * Returns a function that adjusts the severity of a managed resource, using information from outside that
  * resource:
  *
  * - A failed Job counts as a fault until a retry succeeds.
@@ -22,18 +22,19 @@ export function createFaultClassifier(kind: KindDefinition, scope: RenderContext
       const dependency = scope.dependency(name);
       return (
         dependencyUnavailable(dependency) !== undefined &&
-        dependencyNotReady(scope.operator, dependency)?.isPlanned === true
+        dependencyNotReady(scope.operator, dependency)?.severity === 'Planned'
       );
     });
   return ({ type, name }: ManagedResource<unknown>, observation: ResourceObservation): ResourceObservation => {
-    const { completed, reason, podsLost } = observation;
+    const { completed, reason, health, severity } = observation;
+    const fault = { severity: severity === 'Failing' ? severity : 'Disrupted' } as const;
     if (reason === 'Terminating' && isProvisioned(scope.checkpoint, scope.cr)) {
       const live = scope.lookup.get(type, { namespace: scope.namespace, name: name(scope) });
       const deadline = (Date.parse(live?.metadata.deletionTimestamp ?? '') || scope.now) + deletionDeadlineMs;
-      return { ...observation, ...(deadline <= scope.now ? { isFault: true } : { requeueAt: deadline }) };
+      return { ...observation, ...(deadline <= scope.now ? fault : { requeueAt: deadline }) };
     }
-    if (!completed && hasJobFailed(observation)) return { ...observation, isFault: true };
-    const isExpected = reason === 'Degraded' && podsLost !== true && isDependencyRestarting();
-    return isExpected ? { ...observation, isFault: false, reason: 'DependencyNotReady' } : observation;
+    if (!completed && hasJobFailed(observation)) return { ...observation, ...fault };
+    const isExpected = reason === 'Degraded' && health !== 'lost' && isDependencyRestarting();
+    return isExpected ? { ...observation, severity: 'Planned', reason: 'DependencyNotReady' } : observation;
   };
 }

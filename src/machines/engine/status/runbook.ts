@@ -174,6 +174,10 @@ export const commonRunbook = (group: string): Runbook => ({
       'A Job has been running for more than 10 minutes. It may be waiting for a lock or an unresponsive server. Check the log of the Job. Database migration Jobs have no deadline, so the operator does not stop them.',
     commands: [logsCommand, describeObjectCommand],
   },
+  Stopped: {
+    description: 'The spec requests no replicas, so the service is unavailable. To start it, increase `replicas`.',
+    commands: [editSpecCommand],
+  },
   JobSuspended: {
     requiresUserAction: true,
     description: 'A user or a queueing controller suspended the Job. Resume the Job.',

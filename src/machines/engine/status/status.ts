@@ -3,19 +3,14 @@ import { omitUndefined, type KubeObject } from '../../../kube/object.ts';
 import { goalState, type KindDefinition, type ConditionInput } from '../kind.ts';
 import { type Checkpoint } from '../checkpoint.ts';
 import { evaluateGuard, type MachineDecision } from '../machine/next-state.ts';
-import {
-  findFault,
-  findUnhealthyStep,
-  isStepSettled,
-  type MachineInput,
-  type NamedStatus,
-  type StepStatus,
-} from '../machine/machine-input.ts';
+import { findUnhealthyStep, isStepSettled, type MachineInput, type StepStatus } from '../machine/machine-input.ts';
 import { findLeadingWorkflow } from '../workflow.ts';
-import { diagnoseOwnFault } from './diagnosis.ts';
+import { getNeed } from './dependencies.ts';
 import { assessHealth, type HealthAssessment } from './health.ts';
 import type { ObservedState } from '../observe.ts';
-import { classifyBlocker } from './blocker-category.ts';
+import { compareProblems, isFault, isLoss, isSameSubject, maxProblems, type Problem } from './problem.ts';
+import { addStartTimes, findAwaitedStep, listProblems, type ListedProblem } from './problem-list.ts';
+import type { ObservedFinding } from './problem-sources.ts';
 import { truncateMessage } from './truncate.ts';
 import {
   type NotReadyCause,
@@ -45,7 +40,7 @@ export interface ActionFailure {
  * unhealthy.
  */
 export function failureToStepStatus({ reason, message, terminal }: ActionFailure): StepStatus {
-  return { progress: 'failed', healthy: false, reason, message, warning: true, ...(terminal ? { stalled: true } : {}) };
+  return { progress: 'failed', healthy: false, reason, message, severity: terminal ? 'Stalled' : 'Failing' };
 }
 
 /**
@@ -59,21 +54,23 @@ export function buildStatus(
   decision: MachineDecision,
   now: number,
   takenTransitions: readonly TransitionRecord[],
-  failure?: ActionFailure,
   sign?: (completed: Checkpoint['completed']) => string,
 ): CustomResourceStatus {
   const previous = readStoredStatus(cr);
   const generation = cr.metadata.generation ?? 0;
   const at = new Date(now).toISOString();
-  const blocker = findReadinessBlocker(observed, failure);
   const hasMoved =
     previous?.state !== decision.state || takenTransitions.some(({ workflow }) => workflow === undefined);
   const since = hasMoved ? at : (previous?.machine.since ?? at);
-  const cause = blocker && buildCause(kind, cr, blocker, observed, now);
   const { activeWorkflows: workflows = [], lifecycle } = observed.machineInput;
+  const found = listProblems(cr, observed, now);
+  const blocker = findBlocker(found, observed);
+  const cause = blocker && buildCause(kind, blocker, observed);
   const waitingFor = blocker && truncateMessage(blocker.message);
   const { progressTime, overdue } = assessWait(kind, cr, observed, { cause, waitingFor }, now);
-  const stalled = stalledCondition(observed, failure, overdue);
+  const added = addStartTimes(cr, listStatusFindings(kind, observed, overdue, blocker), now);
+  const problems = [...found, ...added].sort(compareProblems);
+  const stalled = stalledCondition(problems, observed, overdue);
   const health = assessHealth(kind, {
     state: decision.state,
     workflows,
@@ -84,10 +81,10 @@ export function buildStatus(
     isRetrying: Object.keys(observed.attempts).length > 0,
   });
   const progress = describeProgress(kind, observed.machineInput, health, blocker);
-  const change = healthCondition(health, progress, blocker);
-  const desiredConditions = buildConditions(kind, observed, blocker, stalled, change);
+  const change = healthCondition(health, progress, observed.machineInput, problems);
+  const desiredConditions = buildConditions(kind, observed, problems, blocker, stalled, change);
   return {
-    conditions: desiredConditions.map(({ requeueAt: _, ...condition }) => {
+    conditions: desiredConditions.map(({ requeueAt: _, problem: __, ...condition }) => {
       const old = previous?.conditions.find((candidate) => candidate.type === condition.type);
       const lastTransitionTime = old?.status === condition.status ? old.lastTransitionTime : toKubernetesTime(now);
       return {
@@ -98,10 +95,11 @@ export function buildStatus(
       };
     }),
     observedGeneration: generation,
-    state: health.label,
+    state: health.label === 'Ready' && blocker?.severity === 'Unknown' ? 'Unknown' : health.label,
     ...omitUndefined({
       step: progress?.step,
-      diagnosis: diagnoseOwnFault(kind.operator.runbook, desiredConditions),
+      diagnosis: diagnose(kind, problems),
+      problems: omitIfEmpty(problems.slice(0, maxProblems).map(({ affectsReady: _, ...problem }) => problem)),
       waitingFor,
       cause,
       workflows: omitIfEmpty(workflows),
@@ -121,6 +119,46 @@ export function buildStatus(
   };
 }
 
+/** Returns the problem that the `Ready` condition reports. During a pause, the condition also names the pause. */
+function findBlocker(problems: readonly ListedProblem[], observed: ObservedState): Problem | undefined {
+  const first = problems.find(({ affectsReady }) => affectsReady);
+  const { machineInput, pauseCause } = observed;
+  if (first === undefined || machineInput.lifecycle !== 'paused' || (pauseCause ?? machineInput.failure)) return first;
+  const { subject, cause: _, ...problem } = first;
+  const message = `Reconciliation is paused; ${first.message}`;
+  return { ...problem, subject, reason: 'Paused', message, severity: 'Planned' };
+}
+
+/** Returns the findings that follow from the status itself. */
+function listStatusFindings(
+  { operator }: KindDefinition,
+  { machineInput, pauseCause, toleratedImageMessage, awaited = [] }: ObservedState,
+  overdue: Text | undefined,
+  blocker: Problem | undefined,
+): ObservedFinding[] {
+  const warn = (reason: string, message: string) => ({ id: reason, reason, message, severity: 'Warning' }) as const;
+  const isExplained = overdue?.reason !== 'WaitCycle' && (awaited.length > 0 || (blocker && isFault(blocker)));
+  const cause = isExplained === true ? (blocker?.cause ?? blocker?.subject) : undefined;
+  return [
+    ...(overdue ? [{ id: 'deadline', ...overdue, severity: 'Stalled' as const, ...(cause && { cause }) }] : []),
+    ...(machineInput.lifecycle === 'paused' && !pauseCause ? [warn('Paused', describePause(operator))] : []),
+    ...(toleratedImageMessage === undefined ? [] : [warn('ImageNotAllowed', toleratedImageMessage)]),
+  ].map((finding) => ({ ...finding, affectsReady: false }));
+}
+
+const describePause = ({ annotations }: KindDefinition['operator']): string =>
+  `Reconciliation is paused. To resume it, remove the annotation ${annotations.paused}`;
+
+/** Builds `status.diagnosis` for tools that read only one object, such as the health check of Argo CD. */
+function diagnose({ operator }: KindDefinition, problems: readonly Problem[]): string | undefined {
+  const fault = problems.find((problem) => isFault(problem) && problem.cause === undefined);
+  if (fault === undefined) return undefined;
+  const { resource, reason, message } = fault;
+  const text = resource === undefined ? message : `${resource.kind}/${resource.name}: ${message}`;
+  const action = operator.runbook[reason]?.description;
+  return action === undefined ? text : `${text.replace(/\.$/, '')}. Suggested action: ${action}`;
+}
+
 /** Returns the time of the last progress of a waiting resource, and the cause of its stall after the deadline. */
 function assessWait(
   kind: KindDefinition,
@@ -128,7 +166,7 @@ function assessWait(
   { machineInput, awaited = [] }: ObservedState,
   { cause, waitingFor }: { cause: NotReadyCause | undefined; waitingFor: string | undefined },
   now: number,
-): { progressTime?: string; overdue?: Blocker } {
+): { progressTime?: string; overdue?: Text } {
   const message = waitingFor ?? describeWorkflowWait(kind, machineInput.activeWorkflows ?? []);
   if (message === undefined || !hasUnfinishedWork(machineInput)) return {};
   const observedGeneration = cr.metadata.generation ?? 0;
@@ -161,7 +199,7 @@ function describeProgress(
   kind: KindDefinition,
   { activeWorkflows, steps }: MachineInput,
   { activity, label }: HealthAssessment,
-  blocker: Blocker | undefined,
+  blocker: Problem | undefined,
 ): ChangeProgress | undefined {
   if (activity === undefined && label !== 'Degraded') return undefined;
   const workflow = findLeadingWorkflow(kind.plan, activeWorkflows);
@@ -178,12 +216,14 @@ function describeProgress(
 function healthCondition(
   { activity, label }: HealthAssessment,
   progress: ChangeProgress | undefined,
-  blocker: Blocker | undefined,
+  { isProvisioned }: MachineInput,
+  problems: readonly ListedProblem[],
 ): ConditionInput | undefined {
   if (activity !== undefined && progress !== undefined)
     return { type: 'Progressing', status: 'True', reason: activity, message: progress.message };
-  if (label !== 'Degraded' || blocker === undefined) return undefined;
-  return { type: 'Degraded', status: 'True', reason: blocker.reason, message: blocker.message };
+  const fault = problems.find((problem) => problem.affectsReady && isFault(problem));
+  const isDegraded = label === 'Degraded' || (label === 'Paused' && isProvisioned === true);
+  return isDegraded && fault !== undefined ? toCondition('Degraded', true, fault) : undefined;
 }
 
 /**
@@ -206,118 +246,83 @@ export function isOutageTransition({ from, to }: Pick<TransitionRecord, 'from' |
   return (from === 'Ready' && to === 'Degraded') || (from === 'Degraded' && to === 'Ready');
 }
 
-/**
- * Builds `status.cause`. It keeps the previous `since` while the object and the reason are unchanged. The reason of a
- * Pod is ignored, because it alternates during one failure, for example between Error and CrashLoopBackOff.
- */
-function buildCause(
-  { operator, plan }: KindDefinition,
-  cr: KubeObject,
-  blocker: Blocker,
-  { machineInput: { steps, activeWorkflows = [] }, delays = [] }: ObservedState,
-  now: number,
-): NotReadyCause {
-  const previous = readStoredStatus(cr)?.cause;
-  const { kind, name } = blocker.involvedObject ?? { kind: cr.kind, name: cr.metadata.name };
-  const { reason } = blocker;
-  const isSame = previous?.kind === kind && previous.name === name && (kind === 'Pod' || previous.reason === reason);
-  const since = isSame ? previous.since : toKubernetesTime(blocker.since ?? now);
+function buildCause({ plan }: KindDefinition, blocker: Problem, observed: ObservedState): NotReadyCause {
+  const { subject, reason, since } = blocker;
+  const { machineInput: input, delays = [] } = observed;
   const isTolerated =
-    blocker.isTolerated === true &&
-    Object.values(steps).every(isStepSettled) &&
-    activeWorkflows.every(
+    input.lifecycle === 'live' &&
+    (findAwaitedStep(input)?.isTolerated ?? blocker.severity === 'Unknown') &&
+    Object.values(input.steps).every(isStepSettled) &&
+    (input.activeWorkflows ?? []).every(
       (active) =>
         active.category !== 'fault' ||
         plan.workflows?.find((each) => each.name === active.name)?.states[active.state]?.isTolerated,
     );
-  const gate = delays.find(
-    (delay) => delay.reason === reason && delay.involvedObject.kind === kind && delay.involvedObject.name === name,
-  )?.gate;
-  return {
-    kind,
-    name,
-    reason,
-    since,
-    needs: classifyBlocker(operator.runbook, blocker),
-    ...(gate !== undefined && { gate }),
-    ...(isTolerated && { isTolerated }),
-  };
+  const gate = delays.find((delay) => delay.reason === reason && isSameSubject(delay.involvedObject, subject))?.gate;
+  const needs = getNeed(blocker);
+  return { ...subject, reason, since, needs, ...omitUndefined({ gate }), ...(isTolerated && { isTolerated }) };
 }
 
-/** The step status or action failure that prevents a resource from being Ready. */
-type Blocker = Pick<StepStatus, 'reason' | 'message'> & Partial<StepStatus>;
-
-/**
- * Returns the first problem that prevents the resource from being Ready, or from being deleted. After the first
- * deployment, a fault is reported in preference to an intended change, such as a rollout. Before, only a failed Job is.
- */
-export function findReadinessBlocker(observed: ObservedState, failure?: ActionFailure): Blocker | undefined {
-  if (observed.machineInput.lifecycle === 'deleting') {
-    const incomplete = Object.values(observed.machineInput.deletion).find((step) => step.progress !== 'done');
-    return failure === undefined ? incomplete : failureToStepStatus(failure);
-  }
-  const { steps, isProvisioned } = observed.machineInput;
-  const fault = isProvisioned === true ? findFault({ ...observed.machineInput, failure: undefined }) : undefined;
-  const [, incomplete] = fault ?? findFirstProblem(steps) ?? [];
-  if (observed.machineInput.lifecycle === 'paused' && incomplete !== undefined) {
-    return observed.pauseCause ?? { reason: 'Paused', message: `Reconciliation is paused; ${incomplete.message}` };
-  }
-  return failure === undefined ? incomplete : failureToStepStatus(failure);
-}
-
-/** Returns the first unhealthy step. If that step is merely in progress, a later step with a failed Job has priority. */
-function findFirstProblem(steps: MachineInput['steps']): NamedStatus | undefined {
-  const first = findUnhealthyStep(steps);
-  if (first?.[1].progress !== 'working' || first[1].isPlanned !== true) return first;
-  return findUnhealthyStep(steps, (step) => step.progress === 'failed' && step.involvedObject?.kind === 'Job') ?? first;
-}
+type Text = Pick<Problem, 'reason' | 'message'>;
 
 function stalledCondition(
-  { machineInput: { lifecycle, steps, deletion }, pauseCause, awaited = [] }: ObservedState,
-  failure: ActionFailure | undefined,
-  overdue: Blocker | undefined,
+  problems: readonly ListedProblem[],
+  { awaited = [] }: ObservedState,
+  overdue: Text | undefined,
 ): ConditionInput {
-  const candidates = Object.values(lifecycle === 'deleting' ? deletion : steps);
-  const stalledStep = [lifecycle === 'paused' ? pauseCause : undefined, ...candidates].find((each) => each?.stalled);
-  const stalledBy = stalledStep ?? (failure?.terminal === true ? failure : overdue);
+  const stalled = problems.find(({ severity, affectsReady }) => severity === 'Stalled' && affectsReady);
+  const stalledBy = stalled ?? overdue;
   if (stalledBy === undefined)
     return { type: 'Stalled', status: 'False', reason: 'NotStalled', message: 'No user action is required' };
   // A step that inherits the stall of another resource may name only that resource.
-  const message = stalledStep && overdue ? appendRootCause(stalledBy.message, awaited) : stalledBy.message;
+  const message = stalled && overdue ? appendRootCause(stalledBy.message, awaited) : stalledBy.message;
   return { type: 'Stalled', status: 'True', reason: stalledBy.reason, message };
+}
+
+function availableCondition(problems: readonly Problem[]): ConditionInput {
+  const type = 'Available';
+  const missing = problems.find((each) => isLoss(each)) ?? problems.find(({ capability }) => capability !== undefined);
+  if (missing) return { ...toCondition(type, false, missing), status: isLoss(missing) ? 'False' : 'Unknown' };
+  const message = 'The service that this custom resource deploys is available';
+  return { type, status: 'True', reason: 'Serving', message };
 }
 
 const goalMessages = { Ready: 'All components are up to date and healthy', Succeeded: 'The operation has succeeded' };
 
-function describeGoal(kind: KindDefinition, { availability }: ObservedState): string {
-  return availability.reason === 'Stopped' ? availability.message : goalMessages[goalState(kind)];
-}
-
 function buildConditions(
   kind: KindDefinition,
   observed: ObservedState,
-  blocker: Blocker | undefined,
+  problems: readonly Problem[],
+  blocker: Problem | undefined,
   stalled: ConditionInput,
   health: ConditionInput | undefined,
 ): ConditionInput[] {
   const { lifecycle } = observed.machineInput;
-  const { availability, toleratedImageMessage } = observed;
+  const { toleratedImageMessage } = observed;
+  const available = availableCondition(problems);
+  const isUnknown = blocker?.severity === 'Unknown';
   const deleting = { reason: 'Deleting', message: 'This custom resource is being deleted' };
   const unready = blocker ?? (lifecycle === 'deleting' ? deleting : undefined);
-  const goal = { reason: goalState(kind), message: describeGoal(kind, observed) };
+  const goal = {
+    reason: goalState(kind),
+    message: available.reason === 'Stopped' ? available.message : goalMessages[goalState(kind)],
+  };
   // Following the kstatus convention, the Reconciling condition is present only while it is true. It is also true while
   // a workflow runs on a Ready resource, so that GitOps tools wait for the workflow.
-  const work = lifecycle === 'live' && stalled.status === 'False' ? (blocker ?? health) : undefined;
-  const pauseMessage = `Reconciliation is paused. To resume it, remove the annotation ${kind.operator.annotations.paused}`;
+  const work =
+    lifecycle === 'live' && stalled.status === 'False' ? ((isUnknown ? undefined : blocker) ?? health) : undefined;
   return [
-    toCondition('Ready', unready === undefined, unready ?? goal),
+    {
+      ...toCondition('Ready', unready === undefined, unready ?? goal),
+      ...(isUnknown && { status: 'Unknown' as const }),
+    },
     // An operation serves no requests.
-    kind.plan.operation ? undefined : toCondition('Available', availability.available, availability),
+    kind.plan.operation ? undefined : available,
     health,
     work && toCondition('Reconciling', true, work),
     stalled,
     lifecycle === 'paused'
-      ? toCondition('Paused', true, { reason: 'PauseRequested', message: pauseMessage })
+      ? toCondition('Paused', true, { reason: 'PauseRequested', message: describePause(kind.operator) })
       : undefined,
     toleratedImageMessage === undefined
       ? undefined
@@ -327,7 +332,7 @@ function buildConditions(
   ].filter((condition) => condition !== undefined);
 }
 
-function toCondition(type: string, isTrue: boolean, { reason, message }: Blocker): ConditionInput {
+function toCondition(type: string, isTrue: boolean, { reason, message }: Text): ConditionInput {
   return { type, status: isTrue ? 'True' : 'False', reason, message };
 }
 

@@ -54,7 +54,7 @@ export function withStoreOwner<Spec>(resource: ManagedResource<Spec>): ManagedRe
   return withReport(resource, (scope, { health }) => {
     const entries = installationEntry.write({ id: getInstallationID(scope), uids: listUIDs(scope) });
     const conflict = ['failed', 'progressing'].includes(health) ? describeConflict(scope, resource.id) : undefined;
-    const inUse = { reason: 'StoreInUse', stalled: true, impact: { warning: true } };
+    const inUse = { reason: 'StoreInUse', stalled: true };
     return { checkpointPatch: { entries }, ...(conflict && { ...conflict, ...inUse, ...pollForOverride(scope) }) };
   });
 }

@@ -7,7 +7,7 @@ import { invalidateJobRun, parseJobInputs, serializeJobInputs, type JobInputs } 
 import { unkeyedHash } from '../../engine/digest.ts';
 import type { Wait, ManagedResource, ResourceObservation, Report } from '../../engine/managed-resource.ts';
 import { cachedPerContext, managedResourceName, type RenderContext } from '../../engine/render-context.ts';
-import { hasJobFailed } from '../../engine/status/faults.ts';
+import { hasJobFailed } from '../../engine/status/severity.ts';
 import { dependencyUnavailable, findUnreadyDependency } from '../../engine/status/dependencies.ts';
 import { readStatusCheckpoint } from '../../engine/status/stored-status.ts';
 import { jobResource } from '../../resources/jobs/job.ts';
@@ -146,8 +146,14 @@ function findWait(scope: Scope, { dependencies, follows }: InventoryJobOptions):
     ...dependencies(scope),
   ]);
   if (dependency?.involvedObject !== undefined) {
-    const { reason, message, involvedObject, isPlanned } = dependency;
-    return { health: 'blocked', reason, message, involvedObject, impact: { isFault: isPlanned !== true } };
+    const { reason, message, involvedObject, severity } = dependency;
+    return {
+      health: 'blocked',
+      reason,
+      message,
+      involvedObject,
+      impact: { severity: severity === 'Planned' ? severity : 'Disrupted' },
+    };
   }
   const earlier = follows && observeResource(scope, follows);
   if (earlier === undefined || earlier.completed || hasJobFailed(earlier)) return undefined;

@@ -260,5 +260,10 @@ function describeMove<Spec>(
       ? `is waiting for ${cause}`
       : `is moving ${formatNodeList(batch)} to another node group`;
   const message = `DaemonSet/${name} ${progress} (nodes that have not moved: ${remaining})${failure ? `; ${failure.message}` : ''}`;
-  return { ...common, reason: 'RollingOut', message, ...(failure && { impact: { ...common.impact, isFault: true } }) };
+  return {
+    ...common,
+    reason: 'RollingOut',
+    message,
+    ...(failure && { impact: { ...common.impact, severity: 'Disrupted' } }),
+  };
 }

@@ -265,7 +265,7 @@ function explainWaitingPod<Spec>(
         ? `A node is moving to the node group '${group}', and its new Pod is waiting to be scheduled`
         : `Node/${waiting.node} is moving from the node group '${waiting.runningGroup}' to '${group}'`,
     stalled: false,
-    impact: { warning: false, isFault: false },
+    impact: { severity: 'Planned' },
     requeueAt: Math.min(overlapAt, scope.now + overlapGraceMs),
   };
 }

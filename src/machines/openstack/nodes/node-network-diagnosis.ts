@@ -97,6 +97,6 @@ export function withNodeNetworkDiagnosis<Spec>(
   return withReport(resource, (scope, { health, action }) => {
     if (health !== 'progressing' || action !== undefined) return undefined;
     const problem = findMisconfiguredNodes(scope, component, group) ?? findNodesWithLinkFault(scope, component, group);
-    return problem && { reason: problem.reason, message: problem.message, stalled: true, impact: { warning: true } };
+    return problem && { reason: problem.reason, message: problem.message, stalled: true };
   });
 }

@@ -6,7 +6,7 @@ import type { Checkpoint } from '../../engine/checkpoint.ts';
 import type { ConditionInput } from '../../engine/kind.ts';
 import type { ManagedResource, ResourceObservation } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
-import { hasJobFailed } from '../../engine/status/faults.ts';
+import { hasJobFailed } from '../../engine/status/severity.ts';
 import { readStatusCheckpoint, type StoredResource } from '../../engine/status/stored-status.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
 import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';

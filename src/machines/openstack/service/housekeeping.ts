@@ -7,7 +7,7 @@ import * as z from 'zod';
 import { toKubernetesTime, durationToSeconds } from '../../../kube/time.ts';
 import { type ManagedResource, type ResourceObservation, unneeded } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
-import { hasJobFailed } from '../../engine/status/faults.ts';
+import { hasJobFailed } from '../../engine/status/severity.ts';
 import { dependencyNotReady, isServingWithHeldChange } from '../../engine/status/dependencies.ts';
 import { optionalResource } from '../../resources/optional-resource.ts';
 import type { ContainerOptions } from '../../resources/pods/pod-spec.ts';

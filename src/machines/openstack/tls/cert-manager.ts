@@ -104,8 +104,8 @@ function assessCertificateHealth({ cr, now, checkpoint }: RenderContext<TlsSpec>
 }
 
 /** Returns a fault if the signing deadline has passed. Otherwise, schedules a reconcile for the deadline. */
-function signingDeadline(pendingSince: string | undefined, now: number): Pick<HealthResult, 'isFault' | 'requeueAt'> {
+function signingDeadline(pendingSince: string | undefined, now: number): Pick<HealthResult, 'severity' | 'requeueAt'> {
   if (pendingSince === undefined) return {};
   const deadline = Date.parse(pendingSince) + signingDeadlineMs;
-  return deadline > now ? { requeueAt: deadline } : { isFault: true };
+  return deadline > now ? { requeueAt: deadline } : { severity: 'Disrupted' };
 }

@@ -244,8 +244,8 @@ function holdNewImage<Spec>(
   const current = [...upgrade, ...rollback].find((stage) => stage.state === state);
   const blocker = current && findBlocker(scope, current);
   if (blocker === undefined) return { ...waiting, reason: 'Waiting', message };
-  const { reason, involvedObject, stalled = false, warning = false } = blocker;
-  const impact = { ...waiting.impact, warning };
+  const { reason, involvedObject, stalled = false, severity } = blocker;
+  const impact = { ...waiting.impact, ...(severity === 'Failing' && { severity }) };
   return { ...waiting, reason, message: `${message}: ${blocker.message}`, involvedObject, stalled, impact };
 }
 

@@ -1,6 +1,6 @@
 /** Decides the phase of a Job. `observeFailedJob` tells a rejection from a failure, and plans the retry. */
 
-import { hasJobFailed } from '../../engine/status/faults.ts';
+import { hasJobFailed } from '../../engine/status/severity.ts';
 import { serializeJobInputs, type JobInputs } from '../../engine/checkpoint.ts';
 import type { ResourceObservation, JobPhase } from '../../engine/managed-resource.ts';
 import type { CachedPod, CachedJob, RenderContext } from '../../engine/render-context.ts';
@@ -39,12 +39,12 @@ export function withJobPhase(
   observation: ResourceObservation,
   failures: number,
 ): ResourceObservation {
-  const { completed, reason, warning, stalled, jobPhase = 'pending' } = observation;
+  const { completed, reason, severity, stalled, jobPhase = 'pending' } = observation;
   if (completed) return { ...observation, jobPhase: 'passed' };
   if (hasJobFailed(observation)) return observation;
   const isStalled = failures >= stalledAfterAttempts && staysStalled(scope);
   if (reason === 'JobSuspended') return { ...observation, jobPhase: 'pending', ...(isStalled && { stalled: true }) };
-  const cannotRun = (warning === true || stalled === true) && reason !== 'JobSlow';
+  const cannotRun = (severity === 'Failing' || stalled === true) && reason !== 'JobSlow';
   if (failures === 0 && !cannotRun) return { ...observation, jobPhase };
   const failed: ResourceObservation = { ...observation, jobPhase: 'failed' };
   return isStalled ? { ...failed, ...describeJobFailure(failed, `${failures} times`), stalled: true } : failed;

@@ -62,7 +62,7 @@ export function describeActiveJob<Spec>(
     const message =
       `Job/${name} was suspended by a user or a Job queueing controller. To resume it, run: ` +
       `kubectl patch job ${name} --type merge -p '{"spec":{"suspend":false}}'`;
-    return { reason: 'JobSuspended', message, warning: true };
+    return { reason: 'JobSuspended', message, severity: 'Failing' };
   }
   const podFailure = findPodFailure(pods);
   if (podFailure !== undefined) {

@@ -443,7 +443,7 @@ describe('a Job that another client controls', () => {
       health: 'progressing',
       completed: false,
       reason: 'JobSuspended',
-      warning: true,
+      severity: 'Failing',
     });
     expect(observation.message).toContain('kubectl patch job a-sync');
     expect(observation.action).toBeUndefined();

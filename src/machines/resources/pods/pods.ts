@@ -187,22 +187,22 @@ const stalledAfterMs = 5 * 60_000;
 const normalSchedulingDelayMs = 30_000;
 
 /**
- * Returns the severity of a Pod failure. A failure starts as a warning and becomes stalled after five minutes. A crash
- * loop becomes stalled after five restarts. A short scheduling delay causes no warning.
+ * Returns the severity of a Pod failure. A failure starts as `Failing` and becomes stalled after five minutes. A crash
+ * loop becomes stalled after five restarts. A short scheduling delay is no failure.
  */
 export function escalatePodFailure(
   { reason, since, isPersistent }: PodFailure,
   now: number,
   stuckAt = Infinity,
-): { readonly warning?: true; readonly stalled?: true; readonly requeueAt?: number } {
-  if (isPersistent === true) return { warning: true, stalled: true };
-  if (since === undefined || reason === crashLoopBackOff) return { warning: true };
+): { readonly severity?: 'Failing'; readonly stalled?: true; readonly requeueAt?: number } {
+  if (isPersistent === true) return { severity: 'Failing', stalled: true };
+  if (since === undefined || reason === crashLoopBackOff) return { severity: 'Failing' };
   const warningAt = since + normalSchedulingDelayMs;
   if (reason === 'Unschedulable' && warningAt > now) return { requeueAt: Math.min(warningAt, stuckAt) };
   const stalledAt = since + stalledAfterMs;
   return stalledAt <= now
-    ? { warning: true, stalled: true }
-    : { warning: true, requeueAt: Math.min(stalledAt, stuckAt) };
+    ? { severity: 'Failing', stalled: true }
+    : { severity: 'Failing', requeueAt: Math.min(stalledAt, stuckAt) };
 }
 
 function diagnosePod(pod: CachedPod): PodFailure | undefined {

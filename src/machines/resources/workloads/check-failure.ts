@@ -34,11 +34,11 @@ export function diagnoseCheck<Spec>(
   if (failure === undefined || described === undefined) return undefined;
   const { isTransient, available, ...problem } = described;
   const { involvedObject, since } = failure;
-  const { warning, ...severity } =
+  const { severity, ...escalation } =
     isTransient === true
       ? escalatePodFailure({ ...problem, involvedObject, since }, scope.now)
-      : { warning: true, stalled: true };
-  return { ...problem, involvedObject, ...severity, impact: omitUndefined({ warning, available }) };
+      : { severity: 'Failing' as const, stalled: true };
+  return { ...problem, involvedObject, ...escalation, impact: omitUndefined({ severity, available }) };
 }
 
 /** A new check Pod has this long to pass for the first time. */

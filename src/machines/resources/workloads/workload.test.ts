@@ -432,6 +432,9 @@ describe.each([
   });
 
   it('reports a recent eviction until it has recovered', () => {
-    expect(observe(buildPod('Failed', 1), buildPod('Running', 90))).toMatchObject({ reason: 'Evicted', warning: true });
+    expect(observe(buildPod('Failed', 1), buildPod('Running', 90))).toMatchObject({
+      reason: 'Evicted',
+      severity: 'Failing',
+    });
   });
 });

@@ -187,7 +187,7 @@ function assessPolicyHealth(policy: KubeObject): HealthResult {
     completed: true,
     reason: 'PolicyNotAccepted',
     message: `${policyLabel}: ${detail}`,
-    isFault: rejection !== undefined,
+    severity: rejection === undefined ? 'Planned' : 'Disrupted',
   };
 }
 

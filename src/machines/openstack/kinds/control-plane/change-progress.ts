@@ -157,8 +157,8 @@ const isAvailable = (object: KubeObject): boolean =>
   dependencyUnavailable({ kind: object.kind, name: object.metadata.name, object }) === undefined;
 
 /** Returns false for a component that serves requests and only reports the fault of a dependency. */
-function isComponentFailing(live: KubeObject, { isFault }: ResourceObservation): boolean {
-  return isFault === true && (!isAvailable(live) || readStoredStatus(live)?.cause?.needs !== 'Dependency');
+function isComponentFailing(live: KubeObject, { severity = 'Planned' }: ResourceObservation): boolean {
+  return severity !== 'Planned' && (!isAvailable(live) || readStoredStatus(live)?.cause?.needs !== 'Dependency');
 }
 
 /** Queues an update, unless it changes only `unorderedFields`. Those fields of a queued update are applied first. */

@@ -179,12 +179,11 @@ function assessComponentHealth<Spec>(
     completed: wasReady,
     reason: 'NotReady',
     message: notReady.message,
-    ...(wasReady || !isOptionalService ? serving : { isBeingAdded: true }),
+    ...(wasReady || !isOptionalService ? serving : {}),
     since: notReady.since,
     isTolerated: isSettled(live),
     ...(isStalled ? { stalled: true } : {}),
-    ...(needsAttention ? { warning: true } : {}),
-    ...(notReady.isPlanned === true ? {} : { isFault: true }),
+    severity: needsAttention ? 'Failing' : notReady.severity === 'Planned' ? 'Planned' : 'Disrupted',
     ...(isRecovered ? { checkpointPatch: { completed: { [id]: 'Ready' } } } : {}),
   };
 }

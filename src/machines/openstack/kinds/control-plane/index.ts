@@ -9,7 +9,6 @@ import type { ConditionInput, KindDefinition, ReconcileStep } from '../../../eng
 import type { ManagedResource } from '../../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
 import { checksStatusSchema } from '../../../engine/status/checks.ts';
-import { diagnoseComponents } from '../../../engine/status/diagnosis.ts';
 import { isPrivilegeMissing } from '../../../engine/status/nodes.ts';
 import { readStoredStatus } from '../../../engine/status/stored-status.ts';
 import { findRestoreOfData } from '../../restore-state.ts';
@@ -299,9 +298,7 @@ function buildStatus(scope: RenderContext<Spec>, enabled: readonly ControlPlaneC
     ),
   );
   const firstPending = enabled.find(({ id }) => scope.checkpoint.completed[id] !== 'Ready');
-  const diagnosis = diagnoseComponents(enabled.flatMap(({ kind, id }) => getComponent(scope, kind, id) ?? []));
   return {
-    ...(diagnosis === undefined ? {} : { diagnosis }),
     phase: firstPending === undefined ? 'Ready' : phaseOf(firstPending),
     ...(computes === undefined ? {} : { computes }),
     ...(publicEndpoint === undefined ? {} : { publicEndpoint }),

@@ -14,6 +14,7 @@ import {
 import { checksConditionType, type ChecksStatus } from '../../../engine/status/checks.ts';
 import { dependencyUnavailable, isServingWithHeldChange, isSettled } from '../../../engine/status/dependencies.ts';
 import { readStoredStatus, type StoredResource } from '../../../engine/status/stored-status.ts';
+import { severityOf } from '../../../engine/status/severity.ts';
 import { monitorId, monitorResultId } from '../../monitor/result.ts';
 import { Annotation } from '../../operator.ts';
 import { annotate } from '../../../resources/operation.ts';
@@ -173,14 +174,16 @@ function assessFindings(scope: Scope, components: Components): Assessment {
 
 /** Returns the report with which the fault of a component stops hiding a failed check as the cause. */
 export function deferToFailedCheck(scope: Scope, components: Components, fault: ResourceObservation): Report {
-  if (fault.isFault !== true || !isMonitorEnabled(scope.cr.spec)) return {};
+  if (severityOf(fault) === 'Planned' || !isMonitorEnabled(scope.cr.spec)) return {};
   const { problem, isFault } = assessFindings(scope, components);
   if (!isFault || problem?.check === undefined) return {};
   if (fault.isTolerated === true) return { impact: { nonBlocking: true } };
   // A broker with an alarm is also unready, but only the check names the alarm.
   const { reason, message, involvedObject } = problem;
   const isSameServer = reason in serverOfCause && involvedObject.name === fault.involvedObject.name;
-  return isSameServer && fault.available === true ? { reason, message, involvedObject, impact: { warning: true } } : {};
+  return isSameServer && fault.available === true
+    ? { reason, message, involvedObject, impact: { severity: 'Failing' } }
+    : {};
 }
 
 function reportChecks(scope: Scope, components: Components): Report {
@@ -255,7 +258,7 @@ function reportProblem({ check, reason, message, involvedObject, since }: Proble
     nonBlocking: false,
     isTolerated: true,
     ...(check !== undefined && { available: false }),
-    ...(isFault && { warning: true }),
+    ...(isFault && { severity: 'Failing' as const }),
   };
   return { health: 'progressing', reason: isFault ? reason : 'Waiting', message, involvedObject, since, impact };
 }

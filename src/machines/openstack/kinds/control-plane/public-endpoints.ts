@@ -127,7 +127,7 @@ function desiredEndpointResource(slot: ExposureSlot): ManagedResource<ControlPla
         ...problem,
         health: 'progressing',
         completed: wasReady,
-        isFault,
+        severity: isFault ? 'Disrupted' : 'Planned',
         message: `${objectName}: ${problem.message}`,
       };
     },

@@ -354,7 +354,9 @@ function observeService(scope: Scope, kind: OpenStackServiceKind, inputs: Upgrad
 }
 
 function isChangePlanned({ operator }: Scope, object: StoredResource): boolean {
-  return dependencyNotReady(operator, { kind: object.kind, name: object.metadata.name, object })?.isPlanned === true;
+  return (
+    dependencyNotReady(operator, { kind: object.kind, name: object.metadata.name, object })?.severity === 'Planned'
+  );
 }
 
 function hasRefusedImage({ status }: StoredResource, state: string | undefined): boolean {

@@ -3,7 +3,7 @@
 import * as z from 'zod';
 import type { FileTemplates } from '../../../engine/managed-resource.ts';
 import type { RenderContext } from '../../../engine/render-context.ts';
-import { hasJobFailed } from '../../../engine/status/faults.ts';
+import { hasJobFailed } from '../../../engine/status/severity.ts';
 import { verifyDatabaseDataID } from '../../database/database.ts';
 import { imageFor } from '../../pods/images.ts';
 import { ownServiceUrl } from '../../clients/api.ts';

@@ -97,7 +97,10 @@ function withoutOutdatedData<Spec extends GaleraSpec>(
     message: `Deployment/${proxy.name(scope)} must not run, because the Galera cluster has only outdated data`,
     checkpointPatch: { completed: { [proxy.id]: undefined } },
   }));
-  const stopped = withReport(deleted, () => ({ health: 'progressing', impact: { isFault: true, available: false } }));
+  const stopped = withReport(deleted, () => ({
+    health: 'progressing',
+    impact: { severity: 'Disrupted', available: false },
+  }));
   return withVariant(proxy, (scope) =>
     hasOnlyOutdatedData(scope, volumes) && findRestoreOfData(scope, scope.name) === undefined ? stopped : undefined,
   );

@@ -1,0 +1,93 @@
+/** Builds `status.problems` from the findings and the steps of one observation. */
+
+import { omitUndefined, type KubeObject } from '../../../kube/object.ts';
+import { toKubernetesTime } from '../../../kube/time.ts';
+import { findFault, findUnhealthyStep, type MachineInput, type StepStatus } from '../machine/machine-input.ts';
+import type { ObservedState } from '../observe.ts';
+import { findAwaitedResource } from './dependencies.ts';
+import { compareProblems, isFault, isLoss, isSameSubject, readProblems, type Problem } from './problem.ts';
+import type { ObservedFinding } from './problem-sources.ts';
+import { truncateMessage } from './truncate.ts';
+
+/** A problem of the new status. `affectsReady` is not stored. */
+export interface ListedProblem extends Problem {
+  readonly affectsReady: boolean;
+}
+
+/**
+ * Returns the status that the machine waits for. After the first deployment, a fault precedes an intended change, such
+ * as a rollout.
+ */
+export function findAwaitedStep(input: MachineInput): StepStatus | undefined {
+  if (input.failure !== undefined) return input.failure;
+  if (input.lifecycle === 'deleting') return Object.values(input.deletion).find((step) => step.progress !== 'done');
+  return ((input.isProvisioned === true ? findFault(input) : undefined) ?? findUnhealthyStep(input.steps))?.[1];
+}
+
+/** Returns all problems of a custom resource, in order. */
+export function listProblems(cr: KubeObject, observed: ObservedState, now: number): ListedProblem[] {
+  const { machineInput, findings } = observed;
+  const self = { kind: cr.kind, name: cr.metadata.name };
+  const awaited = findAwaitedStep(machineInput);
+  const toFinding = (id: string, step: Omit<StepStatus, 'progress' | 'healthy'>): ObservedFinding => {
+    const { reason, message, involvedObject: subject, since, severity = 'Disrupted' } = step;
+    const found = findings.find(
+      (each) => each.affectsReady && each.reason === reason && isSameSubject(each.subject ?? self, subject ?? self),
+    );
+    const cause = findAwaitedResource(self, step);
+    const name = subject === undefined ? id : `${subject.kind}/${subject.name}/${reason}`;
+    return (
+      found ?? { id: name, reason, message, severity, subject, since, ...(cause && { cause }), affectsReady: true }
+    );
+  };
+  const first = awaited && toFinding(awaited.reason, awaited);
+  const pauseCause = machineInput.lifecycle === 'paused' ? observed.pauseCause : undefined;
+  const loss = findings.find((each) => isLoss(each));
+  // The objects of a resource that the operator stops are missing on purpose.
+  if (machineInput.lifecycle === 'deleting' || (pauseCause && first)) {
+    const stop = pauseCause ? toFinding('Paused', { ...pauseCause, severity: severityOfPause(pauseCause) }) : first;
+    return addStartTimes(cr, stop ? [{ ...stop, ...(loss && { capability: cr.kind }) }] : [], now);
+  }
+  const steps = Object.entries(machineInput.steps).flatMap(([name, step]) =>
+    step.healthy ? [] : toFinding(name, step),
+  );
+  const all = [...(first ? [first] : []), ...steps, ...findings].map((finding) =>
+    // What has never been deployed cannot be disrupted.
+    machineInput.isProvisioned !== true && finding.severity === 'Disrupted' && finding.resource === undefined
+      ? ({ ...finding, severity: 'Planned' } as const)
+      : finding,
+  );
+  // One entry describes a change, or two if it interrupts the service.
+  const planned = all.filter(({ severity }) => severity === 'Planned');
+  const kept = [planned[0], planned.find((each) => isLoss(each))];
+  const listed = all.filter((each) => each.severity !== 'Planned' || kept.includes(each));
+  return addStartTimes(cr, listed, now);
+}
+
+function severityOfPause({ stalled, reason }: NonNullable<ObservedState['pauseCause']>): Problem['severity'] {
+  if (stalled === true) return 'Stalled';
+  return reason === 'DependencyNotReady' ? 'Disrupted' : 'Planned';
+}
+
+/** Several components can report the problem of one node. */
+const keyOf = ({ resource, id, subject }: Pick<ObservedFinding, 'resource' | 'id' | 'subject'>): string =>
+  resource === undefined || subject?.kind === 'Node' ? id : `${resource.kind}/${resource.name}/${id}`;
+
+/** Sorts the findings and drops repetitions. A stored problem keeps its start, unless it has become or ceased to be a fault. */
+export function addStartTimes(cr: KubeObject, findings: readonly ObservedFinding[], now: number): ListedProblem[] {
+  const stored = new Map(readProblems(cr).map((problem) => [keyOf(problem), problem]));
+  const problems = new Map<string, ListedProblem>();
+  for (const { requeueAt: _, since = now, subject, ...finding } of findings.toSorted(compareProblems)) {
+    const key = keyOf({ ...finding, subject });
+    if (problems.has(key)) continue;
+    const old = finding.resource === undefined ? stored.get(key) : undefined;
+    const isContinued = old !== undefined && isFault(old) === isFault(finding);
+    problems.set(key, {
+      ...finding,
+      subject: subject ?? { kind: cr.kind, name: cr.metadata.name },
+      message: truncateMessage(finding.message),
+      since: isContinued ? old.since : toKubernetesTime(Math.min(since, now) || now),
+    });
+  }
+  return [...problems.values()];
+}

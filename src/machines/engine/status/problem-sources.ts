@@ -1,0 +1,110 @@
+/** Turns the observations of a custom resource into findings. `listProblems` adds those of the steps. */
+
+import { omitUndefined } from '../../../kube/object.ts';
+import type { ConditionInput, KindDefinition } from '../kind.ts';
+import type { StepStatus } from '../machine/machine-input.ts';
+import type { ObservedResource } from '../managed-resource.ts';
+import type { RenderContext } from '../render-context.ts';
+import { dependencyUnavailable, findAwaitedResource } from './dependencies.ts';
+import { compareProblems, isFault, readProblems, type Finding } from './problem.ts';
+import { severityOf } from './severity.ts';
+
+/** A finding, and whether the `Ready` condition may report it. */
+export interface ObservedFinding extends Finding {
+  readonly affectsReady: boolean;
+}
+
+/** The reasons with which a workload only says that Pods are not ready. The outage of a dependency explains them. */
+const symptomReasons: readonly string[] = ['Degraded', 'DependencyNotReady'];
+
+/** Returns the findings about the managed resources, the critical dependencies and the components. */
+export function listObjectFindings(
+  kind: KindDefinition,
+  scope: RenderContext<unknown>,
+  resources: readonly ObservedResource[],
+): ObservedFinding[] {
+  const outages = listDependencyOutages(kind, scope);
+  const own = resources.flatMap((resource) => describeObject(scope, resource, outages[0]));
+  return [...own, ...outages, ...resources.flatMap((resource) => listComponentFindings(scope, resource))];
+}
+
+/** Returns the findings of the kind's own hooks. No step waits for them. */
+export function listKindFindings(findings: readonly Finding[], conditions: readonly ConditionInput[]) {
+  const ofConditions = conditions.flatMap(({ type: id, reason, message, problem }) =>
+    problem === undefined ? [] : { id, reason, message, ...problem },
+  );
+  return [...findings, ...ofConditions].map((finding): ObservedFinding => ({
+    ...finding,
+    affectsReady: isFault(finding) || finding.severity === 'Unknown',
+  }));
+}
+
+/** Returns the most urgent fault among the findings of a kind, as the machine's guards read it. */
+export function toToleratedStatus(findings: readonly Finding[]): StepStatus | undefined {
+  const [fault] = findings.filter(isFault).sort(compareProblems);
+  if (fault === undefined) return undefined;
+  const { reason, message, severity, subject: involvedObject } = fault;
+  const details = { reason, message, severity, ...omitUndefined({ involvedObject }) };
+  return { progress: 'done', healthy: false, isTolerated: true, ...details };
+}
+
+function listDependencyOutages({ plan }: KindDefinition, scope: RenderContext<unknown>): ObservedFinding[] {
+  return Object.entries(plan.dependencies ?? {}).flatMap(([name, { critical }]) => {
+    const outage = critical && scope.hasDependency(name) && dependencyUnavailable(scope.dependency(name));
+    if (!outage) return [];
+    const { involvedObject: subject, ...details } = outage;
+    const impact = { severity: 'Warning', capability: scope.kind, affectsReady: false } as const;
+    return { id: `dependency/${name}`, ...details, subject, cause: subject, ...impact };
+  });
+}
+
+function describeObject(
+  scope: RenderContext<unknown>,
+  { managed: { id }, observation }: ObservedResource,
+  dependencyOutage: Finding | undefined,
+): ObservedFinding[] {
+  const { health, reason, message, involvedObject: subject, available, podFailure, nonBlocking } = observation;
+  const isAwaited = health !== 'ready' && nonBlocking !== true;
+  if (!isAwaited && available !== false) return [];
+  // The time of an available workload is the start of its availability.
+  const since = available === true ? undefined : observation.since;
+  const loss = { subject, since, capability: scope.kind, affectsReady: false };
+  if (!isAwaited) {
+    const stopped = { reason: 'Stopped', message: `${subject.kind}/${subject.name} is scaled to zero replicas` };
+    return [{ id, severity: 'Warning', ...(health === 'ready' ? stopped : { reason, message }), ...loss }];
+  }
+  const severity = severityOf(observation, scope.operator.runbook);
+  const { cause: origin } = observation;
+  const cause =
+    (origin && { kind: origin.kind, name: origin.name }) ??
+    (symptomReasons.includes(reason) ? dependencyOutage?.subject : undefined) ??
+    findAwaitedResource(scope, observation);
+  const capability = available === false && podFailure === undefined ? scope.kind : undefined;
+  const impact = { severity, since, ...omitUndefined({ capability }) };
+  return [
+    { id, reason, message, subject, ...impact, ...omitUndefined({ cause }), affectsReady: true },
+    ...(podFailure ? [{ id: `${id}/pods`, severity: 'Failing' as const, ...loss, ...textOf(podFailure) }] : []),
+    ...(origin && cause
+      ? [{ id: `${cause.kind}/${cause.name}`, ...textOf(origin), subject: cause, ...impact, affectsReady: false }]
+      : []),
+  ];
+}
+
+const textOf = ({ reason, message }: Pick<Finding, 'reason' | 'message'>) => ({ reason, message });
+
+/**
+ * Repeats the root causes of a nested custom resource, so that the status of its owner describes all of them. The
+ * loss of a component that the owner can do without takes no capability from the owner.
+ */
+function listComponentFindings(scope: RenderContext<unknown>, { managed, observation }: ObservedResource) {
+  const { type, name } = managed;
+  const isComponent = type.group === scope.operator.group && observation.isUnneeded !== true;
+  const component = isComponent ? scope.getCustomResource(type.kind, name(scope)) : undefined;
+  if (component === undefined) return [];
+  const resource = { kind: component.kind, name: component.metadata.name };
+  return readProblems(component).flatMap(({ capability, since, ...problem }): ObservedFinding[] => {
+    if (problem.cause !== undefined || problem.severity === 'Planned') return [];
+    const loss = capability !== undefined && observation.available !== undefined && { capability };
+    return [{ resource, ...problem, ...loss, since: Date.parse(since), affectsReady: false }];
+  });
+}
