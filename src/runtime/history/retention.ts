@@ -10,7 +10,6 @@ import {
   type SpecRevision,
 } from '../../machines/engine/status/run.ts';
 import { truncateMessage } from '../../machines/engine/status/truncate.ts';
-import { isSpecField } from './changes.ts';
 
 /** The sizes are in bytes. Runs beyond `minRuns` are kept only while there is room. */
 const changeLimits = { minRuns: 50, runSize: 24_576, listSize: 32_768 };
@@ -38,7 +37,8 @@ function limitDisruptions(disruptions: Disruption[], limit: number): Disruption[
 function limitChanges(changes: readonly Change[]): Change[] {
   const kept = changes.flatMap((change, index): Change[] => {
     if (index === 0 || index > changes.length - maxDetailedChanges) return [change];
-    return change.fields.some(isSpecField) ? [{ ...change, fields: [{ path: 'spec.*', action: 'changed' }] }] : [];
+    const isRevision = change.fields.some(({ path }) => path.split('.')[0] === 'spec');
+    return isRevision ? [{ ...change, fields: [{ path: 'spec', action: 'changed' }] }] : [];
   });
   return kept.toSpliced(1, Math.max(0, kept.length - maxChanges));
 }

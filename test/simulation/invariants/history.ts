@@ -22,7 +22,7 @@ interface Facts {
   readonly specs: unknown[];
   /** For each generation: whether the operator owned spec fields, and the generation that the parent had then. */
   readonly writes: Map<number, { isByOperator: boolean; parentGeneration: number }>;
-  /** The spec at the last status write of the operator. */
+  /** The spec at the last write of the operator that has reconciled a generation or saved its revision. */
   reconciledSpec?: unknown;
 }
 
@@ -206,8 +206,12 @@ export function createHistoryChecker(ctx: InvariantContext): InvariantChecker {
       // A user or an etcd restore has replaced the status, and with it the history.
       if (!isDeepStrictEqual(facts.latest['status'], expected))
         Object.assign(facts, { since: ctx.clock.now(), wasReady: false, downtime: [], reconciledSpec: undefined });
-      // The operator saves a revision before it reconciles that generation.
-      if (isStatusWrite && getPath(object, 'status', 'observedGeneration') === object.metadata.generation) {
+      // The operator saves a revision before it reconciles that generation. That write must record the edit.
+      const [oldRevision, revision] = [previous, object].map((cr) =>
+        getPath(cr, 'status', 'machine', 'revision', 'spec'),
+      );
+      const isObserved = getPath(object, 'status', 'observedGeneration') === object.metadata.generation;
+      if (isStatusWrite && (isObserved || oldRevision !== revision)) {
         checkSpecChange(facts, object);
         facts.reconciledSpec = object['spec'];
       }
