@@ -15,7 +15,8 @@ const healthDescriptions = {
   waiting: 'The resource is waiting for a dependency.',
   failed: 'An operation or a component failed. It is retried automatically.',
   actionRequired: 'Manual intervention is required. The resource page shows the suggested action.',
-  unknown: 'The operator has not reconciled the current spec. Check that the operator is running.',
+  unknown:
+    'The operator has not reconciled the current spec, or the status may be out of date. Check that the operator is running.',
   paused: 'Reconciliation is paused, so the operator makes no changes.',
 } as const;
 
