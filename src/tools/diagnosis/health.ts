@@ -1,4 +1,5 @@
 import type { ResourceHealth } from '../../machines/engine/status/health.ts';
+import { isFault, isLoss, isSameSubject, needsAction, type Problem } from '../../machines/engine/status/problem.ts';
 
 // Each health value has its own icon, label and border, so the UI does not rely on color alone.
 export { healthValues, type ResourceHealth } from '../../machines/engine/status/health.ts';
@@ -41,4 +42,33 @@ export function stepProgressLabel(progress: string): string {
 /** Returns true if the resource has failed or needs user action. */
 export function isFailure(health: ResourceHealth | undefined): boolean {
   return health === 'failed' || health === 'actionRequired';
+}
+
+export const healthBySeverity: readonly ResourceHealth[] = [
+  'actionRequired',
+  'failed',
+  'unknown',
+  'active',
+  'waiting',
+  'paused',
+  'done',
+];
+
+interface HealthInput {
+  readonly problems: readonly Problem[];
+  readonly paused: boolean;
+  /** The resource itself and its components. It only waits for a problem that another custom resource causes. */
+  readonly parts?: readonly Problem['subject'][];
+}
+
+/** Returns the health of a custom resource. A fault is a fault also during a pause. */
+export function assessHealth({ problems, paused, parts = [] }: HealthInput): ResourceHealth {
+  const origins = [...parts, ...problems.flatMap(({ cause, subject }) => (cause === undefined ? subject : []))];
+  const own = problems.filter(({ cause }) => !cause || origins.some((origin) => isSameSubject(origin, cause)));
+  if (own.some(needsAction)) return 'actionRequired';
+  if (own.some(isFault)) return 'failed';
+  if (problems.some(({ severity }) => severity === 'Unknown')) return 'unknown';
+  if (paused) return 'paused';
+  if (own.some(({ severity }) => severity === 'Planned')) return 'active';
+  return problems.some((problem) => problem.severity !== 'Warning' || isLoss(problem)) ? 'waiting' : 'done';
 }

@@ -17,6 +17,7 @@ const summary = (
   available,
   reason: 'Degraded',
   stalled: health === 'actionRequired',
+  problems: [],
   paused: false,
   failures: 0,
   generation: 1,

@@ -1,7 +1,7 @@
 import { followBlockingChain, type ResourceRef } from './root-cause.ts';
 import type { ResourceSummary } from './summary.ts';
 import { formatResourceKey } from './keys.ts';
-import type { ResourceHealth } from './health.ts';
+import { healthBySeverity } from './health.ts';
 
 /** A root cause and all the resources that it blocks. */
 export interface Incident {
@@ -13,15 +13,7 @@ export interface Incident {
   readonly affected: readonly ResourceSummary[];
 }
 
-export const healthBySeverity: readonly ResourceHealth[] = [
-  'actionRequired',
-  'failed',
-  'unknown',
-  'active',
-  'waiting',
-  'paused',
-  'done',
-];
+export { healthBySeverity };
 
 /**
  * Compares two problems by urgency. Failing, unavailable resources come first. Failing but available resources come

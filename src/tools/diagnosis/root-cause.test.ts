@@ -27,6 +27,7 @@ describe('findRootCause', () => {
             waitingFor: `${blockedBy} is not ready`,
             cause: { kind: blockerKind, name: blockerName, reason, since: '2026-01-01T00:00:00Z', needs: 'Dependency' },
           }),
+      problems: [],
       stalled: false,
       paused: false,
       failures: 0,

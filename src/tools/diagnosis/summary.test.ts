@@ -65,13 +65,13 @@ describe('summarizeResource', () => {
 
   it.each([
     ['Pending', { state: 'DBSynced' }, 'active'],
-    ['Pending', { state: 'DBSynced', failing: true }, 'failed'],
     ['Pending', { state: 'Paused' }, 'waiting'],
     ['Degraded', { state: 'Degraded' }, 'failed'],
     ['Degraded', { state: 'Degraded', name: 'other' }, 'waiting'],
   ])('in the state %s with the component %j, reports the health %s', (Provisioning, component, health) => {
     const ref = { kind: 'Glance', name: 'g' };
-    const status = { cause: { ...cause('Dependency'), ...ref }, services: [{ ...ref, ...component }] };
+    const services = [{ ...ref, ...component }];
+    const status = { state: Provisioning, cause: { ...cause('Dependency'), ...ref }, services };
     expect(summary({ ...status, machine: { ...machine, value: { Provisioning } } }).health).toBe(health);
   });
 

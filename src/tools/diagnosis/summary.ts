@@ -4,12 +4,14 @@ import type { KindOutline } from '../../machines/engine/kind-outline.ts';
 import { workflowStates } from '../../machines/engine/machine/state-value.ts';
 import { getControllerRef } from '../../machines/engine/ownership.ts';
 import { blockerCategories } from '../../machines/engine/status/stored-status.ts';
-import { assessHealth, healthValues } from '../../machines/engine/status/health.ts';
+import { compareProblems, isLoss, Problem, readProblems } from '../../machines/engine/status/problem.ts';
+import { findLeadingWorkflow } from '../../machines/engine/workflow.ts';
 import {
   readStoredStatus,
   type StoredResource,
   type CustomResourceStatus,
 } from '../../machines/engine/status/stored-status.ts';
+import { assessHealth, healthValues } from './health.ts';
 import { findLastSpecWriteTime } from './history/managed-fields.ts';
 import { formatResourceKey, parseResourceKey, type ResourceIdentity } from './keys.ts';
 import { isPauseRequest } from '../../machines/engine/annotations.ts';
@@ -68,6 +70,7 @@ export const ResourceSummary = z.object({
     })
     .optional()
     .describe('Machine-readable form of waitingFor'),
+  problems: z.array(Problem).readonly().describe('Everything that is wrong or unfinished, the most urgent first'),
   stalled: z.boolean().describe('Whether manual intervention is required'),
   paused: z.boolean(),
   failures: z.int().describe('Number of failed attempts of the Job that is being retried'),
@@ -99,20 +102,13 @@ export function summarizeResource(kind: KindOutline, cr: StoredResource, now?: n
     now !== undefined && now - unreconciledSince(cr, reconciledGeneration, now) > reconcileGracePeriodMs;
   const controllerRef = getControllerRef(cr);
   const { step, workflows }: Partial<CustomResourceStatus> = status ?? {};
-  const { health, activity } = assessHealth(kind, {
-    ...status,
-    state: state ?? 'Pending',
-    isReady: ready === 'True',
-    isStalled: stalled,
-    isPaused: paused,
-    isRetrying: failures > 0,
-  });
-  return {
+  const activity =
+    state === 'Progressing' ? (findLeadingWorkflow(kind.plan, workflows)?.activity ?? 'Progressing') : undefined;
+  const summary: Omit<ResourceSummary, 'health' | 'problems'> = {
     kind: kind.declaration.kind,
     namespace: metadata.namespace ?? '',
     name: metadata.name,
     uid: metadata.uid ?? '',
-    health: isReconcileOverdue ? 'unknown' : health,
     state: state ?? 'Pending',
     ready,
     available,
@@ -135,6 +131,34 @@ export function summarizeResource(kind: KindOutline, cr: StoredResource, now?: n
       owner: controllerRef && { kind: controllerRef.kind, name: controllerRef.name },
     }),
   };
+  const problems = addUnreportedProblem(summary, readProblems(cr), isReconcileOverdue);
+  const parts = [summary, ...listWorkingComponents(status)];
+  return { ...summary, health: isReconcileOverdue ? 'unknown' : assessHealth({ problems, paused, parts }), problems };
+}
+
+const Components = z.array(z.object({ kind: z.string(), name: z.string(), state: z.string() }));
+
+/** An owner is failing or in progress with its components. It only waits for those that are paused or being deleted. */
+function listWorkingComponents(status: CustomResourceStatus | undefined): Problem['subject'][] {
+  if (status?.['services'] === undefined || status.state.startsWith('Deleting')) return [];
+  return Components.safeParse(status['services']).data?.filter(({ state }) => state !== 'Paused') ?? [];
+}
+
+/** Describes what no stored problem can: a spec that the operator has not seen, or a change on a Ready resource. */
+function addUnreportedProblem(
+  summary: Omit<ResourceSummary, 'health' | 'problems'>,
+  stored: readonly Problem[],
+  isOverdue: boolean,
+): readonly Problem[] {
+  const { kind, name, reason, ready, activity, stalled, failures, since = summary.created ?? '' } = summary;
+  const isExplained = (ready === 'True' && !activity) || stored.some(({ severity }) => severity !== 'Warning');
+  if (isExplained && !isOverdue) return stored;
+  const message = getStatusMessage({ ...summary, problems: [], health: isOverdue ? 'unknown' : 'active' });
+  const common = { id: 'status', subject: { kind, name }, message, since };
+  const added: Problem = isOverdue
+    ? { ...common, reason: 'NotSeen', severity: 'Unknown' }
+    : { ...common, reason: activity ?? reason, severity: stalled ? 'Stalled' : failures > 0 ? 'Failing' : 'Planned' };
+  return [...stored, added].sort(compareProblems);
 }
 
 /** Knows the time, and whether a stored status is current. */
@@ -226,6 +250,7 @@ export function getStatusMessage({
   observedGeneration,
   activity,
   workflows,
+  problems,
 }: ResourceSummary): string {
   if (ready === 'Unknown') return waitingFor ?? 'The operator has not reconciled this resource yet';
   if (health === 'unknown' && observedGeneration < generation)
@@ -233,6 +258,7 @@ export function getStatusMessage({
   return (
     waitingFor ??
     (activity && workflows?.[0]?.message) ??
+    problems.find((problem) => problem.severity !== 'Warning' || isLoss(problem))?.message ??
     (health === 'unknown' ? 'The resource was Ready when the operator last reconciled it' : 'The resource is Ready')
   );
 }

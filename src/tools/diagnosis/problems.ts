@@ -1,0 +1,185 @@
+/** Joins the problems of several custom resources. The CLI, the web UI and the metrics all show the result (ADR 6). */
+
+import {
+  compareProblems,
+  isFault,
+  isLoss,
+  isSameSubject,
+  type Problem,
+  type Subject,
+} from '../../machines/engine/status/problem.ts';
+import { assessHealth, healthBySeverity } from './health.ts';
+import { formatResourceKey } from './keys.ts';
+import type { ResourceSummary } from './summary.ts';
+
+/** An independent problem, together with everything that follows from it. */
+export interface RootCause {
+  /** It has a `cause` only if the given resources report nothing that explains it. */
+  readonly problem: Problem;
+  /** The custom resource that the problem concerns. */
+  readonly resource: ResourceSummary;
+  /** The custom resource that reports the problem. It is `resource` or its owner. Runbook commands refer to it. */
+  readonly reporter: ResourceSummary;
+  /** The capabilities that are missing because of the problem or its consequences. */
+  readonly capabilities: readonly string[];
+  /** The other custom resources that report the problem or one of its consequences. */
+  readonly affected: readonly ResourceSummary[];
+  /** The problem and its consequences. `chain` leads from the reporter of each to the resource of its root cause. */
+  readonly reports: readonly (Report & { readonly chain: readonly ResourceSummary[] })[];
+}
+
+type Report = Pick<RootCause, 'problem' | 'resource' | 'reporter'>;
+
+/** Returns each independent cause once, the most urgent first. Pass only the resources that the user may see. */
+export function listRootCauses(resources: readonly ResourceSummary[]): RootCause[] {
+  const reports = listReports(resources).sort((a, b) => compareProblems(a.problem, b.problem));
+  const findExplanation = indexExplanations(reports);
+  const traced = reports.map((report) => {
+    const path = [report];
+    let next = findExplanation(report);
+    for (; next !== undefined && !path.includes(next); next = findExplanation(next)) path.push(next);
+    // Every path into a cycle must choose the same member of it.
+    const cycle = path.slice(next === undefined ? -1 : path.indexOf(next));
+    const root = (cycle.length === 1 ? cycle[0] : reports.find((each) => cycle.includes(each))) ?? report;
+    const chain = new Set([report.reporter, ...path.slice(0, path.indexOf(root) + 1).map((each) => each.resource)]);
+    return { ...report, root, chain: [...chain] };
+  });
+  const ownerKinds = new Set(
+    reports.map(({ problem, reporter }) => (problem.resource ? reporter : reporter.owner)?.kind),
+  );
+  const causes = [...Map.groupBy(traced, ({ root }) => identifyRoot(root)).values()].flatMap((group) => {
+    const root = (group.find((each) => each.root.problem === each.problem) ?? group[0])?.root;
+    // The copy of a problem that has just ended in a component is not a cause.
+    if (root === undefined || (root.problem.resource !== undefined && root.resource !== root.reporter)) return [];
+    const lost = [...new Set([root, ...group].flatMap(({ problem }) => (isLoss(problem) && problem.capability) || []))];
+    // An owner is unavailable whenever it lacks a component, so the name of the component says more.
+    const specific = lost.filter((capability) => !ownerKinds.has(capability));
+    const affected = [...new Set(group.map(({ reporter }) => reporter))].filter((each) => each !== root.resource);
+    return { ...root, capabilities: specific.length > 0 ? specific : lost, affected, reports: group };
+  });
+  return causes.sort(
+    (a, b) =>
+      compareProblems(toRanked(a), toRanked(b)) ||
+      b.affected.length - a.affected.length ||
+      a.problem.since.localeCompare(b.problem.since),
+  );
+}
+
+const toRanked = ({ problem: { severity }, capabilities: [capability] }: RootCause) => ({
+  severity,
+  ...(capability !== undefined && { capability }),
+});
+
+const keyIn = ({ namespace }: ResourceSummary, { kind, name }: Subject): string =>
+  formatResourceKey({ kind, namespace: kind === 'Node' ? '' : namespace, name });
+
+function listReports(resources: readonly ResourceSummary[]): Report[] {
+  const byKey = new Map(resources.map((each) => [formatResourceKey(each), each]));
+  return resources.flatMap((reporter) => {
+    const find = (ref: Subject | undefined) => ref && byKey.get(keyIn(reporter, ref));
+    const ofOwner = listFoundIn(reporter, find(reporter.owner));
+    return reporter.problems.flatMap((problem) => {
+      if (ofOwner.some((found) => isSameProblem(found, problem))) return [];
+      const subject = find(problem.subject);
+      const isInComponent = subject && isSameSubject(subject.owner, reporter) && isFoundIn(subject, problem);
+      return { problem, reporter, resource: find(problem.resource) ?? (isInComponent === true ? subject : reporter) };
+    });
+  });
+}
+
+const isSameProblem = (a: Problem, b: Problem): boolean => a.id === b.id && isSameSubject(a.subject, b.subject);
+
+const isFoundIn = (component: Subject, { subject, cause, resource, severity }: Problem): boolean =>
+  isSameSubject(subject, component) && (cause ?? resource) === undefined && severity !== 'Planned';
+
+const listFoundIn = (component: Subject, owner: ResourceSummary | undefined): Problem[] =>
+  owner?.problems.filter((problem) => isFoundIn(component, problem)) ?? [];
+
+/** Returns a function that finds the report from which another one follows. `reports` must be in order. */
+function indexExplanations(reports: readonly Report[]): (report: Report) => Report | undefined {
+  const originals = reports.filter(({ problem, resource, reporter }) => !problem.resource || resource === reporter);
+  const byResource = Map.groupBy(originals, ({ resource, problem }) => keyIn(resource, problem.resource ?? resource));
+  const bySubject = Map.groupBy(originals, ({ resource, problem }) => keyIn(resource, problem.subject));
+  return (report) => {
+    const { problem, resource, reporter } = report;
+    if (problem.resource !== undefined && resource !== reporter)
+      return byResource.get(keyIn(resource, resource))?.find((each) => each.problem.id === problem.id);
+    if (problem.cause === undefined) return undefined;
+    const key = keyIn(reporter, problem.cause);
+    const candidates = (byResource.get(key) ?? bySubject.get(key) ?? []).filter(
+      (each) => !isSameSubject(each.problem.cause, problem.cause) && canExplain(each, problem),
+    );
+    return candidates.find((each) => isLoss(problem) && isLoss(each.problem)) ?? candidates[0];
+  };
+}
+
+/** A warning explains nothing. A change explains no fault, and no wait while it is paused. */
+function canExplain({ problem, resource }: Report, consequence: Problem): boolean {
+  if (isFault(problem) || isLoss(problem)) return true;
+  return problem.severity !== 'Warning' && !isFault(consequence) && !resource.paused;
+}
+
+/** Several resources can report the same node, or wait for the same missing object. */
+function identifyRoot({ problem: { id, reason, subject, cause, resource }, reporter }: Report): string {
+  if (cause !== undefined) return keyIn(reporter, cause);
+  if (subject.kind === 'Node') return `${keyIn(reporter, subject)}/${reason}`;
+  return `${keyIn(reporter, resource ?? reporter)}/${id}`;
+}
+
+/**
+ * Adds the problems that the owner has found in a component, such as a read-only database, and lowers the health and
+ * the availability of the component accordingly.
+ */
+export function withOwnerProblems(summary: ResourceSummary, owner: ResourceSummary | undefined): ResourceSummary {
+  const found = listFoundIn(summary, owner).filter((each) => !summary.problems.some((own) => isSameProblem(own, each)));
+  if (found.length === 0) return summary;
+  const problems = [...summary.problems, ...found].sort(compareProblems);
+  if (summary.staleness !== undefined) return { ...summary, problems };
+  const added = assessHealth({ problems: found, paused: summary.paused });
+  const health = healthBySeverity.find((each) => each === added || each === summary.health) ?? added;
+  return { ...summary, problems, health, ...(found.some(isLoss) && { available: 'False' }) };
+}
+
+/** Applies `withOwnerProblems` to each resource whose owner is in the list. */
+export function withAllOwnerProblems(resources: readonly ResourceSummary[]): ResourceSummary[] {
+  const byKey = new Map(resources.map((each) => [formatResourceKey(each), each]));
+  return resources.map((each) => withOwnerProblems(each, each.owner && byKey.get(keyIn(each, each.owner))));
+}
+
+/** The headline of a cloud. The four counts add up to the number of `causes`. */
+export interface CloudSummary {
+  readonly availability: 'available' | 'unavailable' | 'unknown';
+  /** The missing capabilities. An available cloud can lack that of an auxiliary service. */
+  readonly capabilities: readonly string[];
+  readonly causes: readonly RootCause[];
+  readonly faults: number;
+  readonly unknowns: number;
+  readonly changes: number;
+  readonly warnings: number;
+}
+
+/** Summarizes the custom resources of one cloud, such as those of a namespace. */
+export function summarizeCloud(resources: readonly ResourceSummary[]): CloudSummary {
+  const causes = listRootCauses(resources);
+  const count = (severity: Problem['severity']) => causes.filter(({ problem }) => problem.severity === severity).length;
+  return {
+    availability: assessAvailability(resources),
+    capabilities: [...new Set(causes.flatMap(({ capabilities }) => capabilities))],
+    causes,
+    faults: causes.filter(({ problem }) => isFault(problem)).length,
+    unknowns: count('Unknown'),
+    changes: count('Planned'),
+    warnings: count('Warning'),
+  };
+}
+
+/** An owner decides which of its components it can do without, so only the topmost resources count. */
+function assessAvailability(resources: readonly ResourceSummary[]): CloudSummary['availability'] {
+  const keys = new Set(resources.map(formatResourceKey));
+  const topmost = resources.filter((each) => each.owner === undefined || !keys.has(keyIn(each, each.owner)));
+  if (topmost.some(({ available }) => available === 'False')) return 'unavailable';
+  const isInDoubt = topmost.some(
+    ({ staleness, problems }) => staleness !== undefined || problems.some(({ capability }) => capability !== undefined),
+  );
+  return isInDoubt || topmost.every(({ available }) => available !== 'True') ? 'unknown' : 'available';
+}
