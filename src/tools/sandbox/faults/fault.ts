@@ -30,7 +30,7 @@ export interface FaultControls {
   readonly disconnectNode: (name: string) => () => void;
   /** Multiplies all simulated delays by `factor`. */
   readonly setDelayFactor: (factor: number) => void;
-  readonly monitor: Pick<MonitorSimulator, 'controller' | 'inject'>;
+  readonly monitor: Pick<MonitorSimulator, 'controller' | 'inject' | 'isBroken'>;
 }
 
 /** Lists the valid targets in an error message. */

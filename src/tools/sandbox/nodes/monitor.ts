@@ -103,6 +103,11 @@ export class MonitorSimulator {
     };
   }
 
+  /** Returns true if an active fault breaks what the check tests, whether or not a monitor is running. */
+  isBroken(check: Pick<Check, 'service' | 'name'>): boolean {
+    return this.#faults.keys().some(({ fails }) => fails(check));
+  }
+
   /** Ends the fault that the Pod has repaired. Returns false if there is none. */
   #repairByJob(pod: KubeObject, previous: KubeObject | undefined): boolean {
     const fault = [...this.#faults.keys()].find(
