@@ -6,6 +6,7 @@ const placeholders = `| Placeholder | Meaning | Example |
 | \`$RESOURCE\` | Custom resource that reports the reason | \`keystone/cloud-keystone\` |
 | \`$SPEC\` | Custom resource whose spec you edit. This is the control plane if a control plane created the failing custom resource. | \`openstackcontrolplane/cloud\` |
 | \`$OBJECT\` | Object that the condition message names | \`job/cloud-keystone-db-sync\` |
+| \`$NAME\` | Name of that object | \`cloud-keystone-db-sync\` |
 | \`$CONTAINER\` | Flag that selects the affected container | \`-c api\` |
 | \`$OPERATOR\` | Namespace of the operator | \`openstack-operator\` |`;
 

@@ -25,6 +25,7 @@ export function buildSuggestedAction(
   const placeholders: Readonly<Record<string, string>> = {
     $NS: namespace,
     $OBJECT: toKubectlRef(cause),
+    $NAME: cause.name,
     $CONTAINER: container === undefined ? '--all-containers --ignore-errors' : `-c ${container}`,
     $RESOURCE: toKubectlRef({ kind, name }),
     $SPEC: toKubectlRef(owner ?? { kind, name }),

@@ -11,6 +11,7 @@ export interface RunbookEntry {
    *
    * - `$NS`: the namespace.
    * - `$OBJECT`: the involved object, such as `pod/book-server-0`.
+   * - `$NAME`: the name of that object.
    * - `$CONTAINER`: the container flag, such as `-c api`.
    * - `$RESOURCE`: the custom resource, such as `guestbook/book`.
    * - `$SPEC`: the resource to edit, which is the parent for a nested resource.

@@ -27,7 +27,7 @@ export const monitorRunbook: Runbook = {
     description:
       'The database rejects writes because `read_only` is set. Find out who set it and why. Then run `SET GLOBAL read_only = 0` on the server. In a Galera cluster, do this on each member.',
     commands: [
-      "kubectl -n $NS exec $OBJECT -- mariadb --defaults-file=/etc/mariadb/admin.cnf -e 'SELECT @@hostname, @@read_only'",
+      "kubectl -n $NS exec statefulset/$NAME -- mariadb --defaults-file=/etc/mariadb/admin.cnf -e 'SELECT @@hostname, @@read_only'",
     ],
     docsPage,
   },
@@ -35,7 +35,7 @@ export const monitorRunbook: Runbook = {
     requiresUserAction: true,
     description:
       'A RabbitMQ server is low on memory or disk space. An alarm on one server blocks the publishers on all servers. Raise the memory limit, expand the volume, or delete a queue that has no consumer.',
-    commands: ['kubectl -n $NS exec $OBJECT -- rabbitmq-diagnostics alarms'],
+    commands: ['kubectl -n $NS exec statefulset/$NAME -- rabbitmq-diagnostics alarms'],
     docsPage,
   },
   AccountDisabled: {
@@ -61,7 +61,7 @@ export const monitorRunbook: Runbook = {
   },
   MonitorNotReporting: {
     description:
-      'The monitor has had no complete result for five minutes, so the status describes only the Pods. Check the Pod of the monitor, and the Job that creates its account.',
+      'The monitor has no complete result, so the status describes only the Pods. Check the Pod of the monitor, and the Job that creates its account.',
     commands: ["kubectl -n $NS get pods -l 'app.kubernetes.io/component in (monitor,monitor-account)'"],
     docsPage,
   },

@@ -37,7 +37,7 @@ it.each(Object.entries(runbookByReason))(
   (_, { description, commands }) => {
     expect(description).toMatch(/^[A-Z].*\.$/);
     const placeholders = commands.flatMap((command) => command.match(/\$\w+/g) ?? []);
-    expect(['$NS', '$OBJECT', '$CONTAINER', '$RESOURCE', '$SPEC', '$OPERATOR']).toEqual(
+    expect(['$NS', '$OBJECT', '$NAME', '$CONTAINER', '$RESOURCE', '$SPEC', '$OPERATOR']).toEqual(
       expect.arrayContaining(placeholders),
     );
   },

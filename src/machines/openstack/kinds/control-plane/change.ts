@@ -12,7 +12,6 @@ import { observeProgress, saveProgress, type ComponentProgress } from './change-
 import { componentResource, hasBeenDeployed, type ControlPlaneComponent } from './component-resource.ts';
 import type { HaRollout } from './ha-rollout.ts';
 import { getFindings, nameOfCheck, roundEntry } from './monitor-findings.ts';
-import { deferToFailedCheck } from './monitor-status.ts';
 import { isMonitorEnabled } from './monitor.ts';
 import type { ControlPlaneSpec } from './spec.ts';
 import type { ControlPlaneUpgrade } from './upgrade.ts';
@@ -252,14 +251,13 @@ export function defineChange(
   });
 
   const resources = entries.map(({ id, resource, getMember }) =>
-    withReport(resource, (scope, observation) => {
+    withReport(resource, (scope) => {
       const { readyDigest, change, isQueued } = getMember(scope);
       // A component that fails after it was Ready still stops the edit, so keep its record while others wait.
       const isKept = change?.firstGeneration !== 0 || hasQueuedUpdate(scope);
       const { entries: saved, digests } = saveProgress(id, { readyDigest, ...(isKept && { change, isQueued }) });
       return {
         ...(isQueued === true && change && { generation: change.lastGeneration }),
-        ...deferToFailedCheck(scope, components, observation),
         checkpointPatch: { entries: { ...saved, ...savePassedChecks(scope) }, digests },
       };
     }),

@@ -37,7 +37,7 @@ import {
   upgradeFor,
 } from './components.ts';
 import { infrastructureCurrentCondition } from './infrastructure-versions.ts';
-import { buildChecksStatus, withFindings } from './monitor-status.ts';
+import { buildChecksStatus, defineMonitorStatus } from './monitor-status.ts';
 import { monitorIngressRules, monitorResources } from './monitor.ts';
 import { listPublicApis, optionalApiHostnameRule } from './public-endpoints-spec.ts';
 import { publicEndpointResources } from './public-endpoints.ts';
@@ -138,6 +138,7 @@ export function defineControlPlane(services: readonly OpenStackServiceKind[]): K
   const tls = tlsWorkflowsFor(services, apis);
   const components = defineComponents(services, apis, haRollout, tls, upgrade);
   const change = defineChange(components, haRollout, upgrade);
+  const monitor = defineMonitorStatus(monitorResources(services), components);
   const inPhase = (phase: ReturnType<typeof phaseOf>) =>
     change.resources.filter(({ id }) =>
       components.some((component) => component.id === id && phaseOf(component) === phase),
@@ -219,7 +220,7 @@ export function defineControlPlane(services: readonly OpenStackServiceKind[]): K
             'deployCoreServices',
             'core services deployed',
             `${joinWithAnd(requiredCoreKinds)} have each become Ready at least once.`,
-            [...inPhase('CoreServices'), ...withFindings(monitorResources(services), components)],
+            [...inPhase('CoreServices'), ...monitor.resources],
           ),
           startsEarly: isWaitingForRestore,
         },
@@ -234,6 +235,7 @@ export function defineControlPlane(services: readonly OpenStackServiceKind[]): K
       },
       allowFrom: monitorIngressRules,
       ...defineCapabilities(components, apis),
+      problems: monitor.problems,
       conditions: (scope) => [
         ...copyCondition(getComponent(scope, nova, 'nova'), 'ComputesAvailable'),
         ...copyCondition(getComponent(scope, nova, 'nova'), 'NodesDrainable'),
@@ -262,6 +264,7 @@ export function defineControlPlane(services: readonly OpenStackServiceKind[]): K
         ].flatMap((type) =>
           worstCondition(components.flatMap(({ kind, id }) => copyCondition(getComponent(scope, kind, id), type))),
         ),
+        ...monitor.conditions(scope),
       ],
       status: (scope) => ({
         ...buildStatus(

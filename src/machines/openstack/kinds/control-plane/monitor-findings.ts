@@ -20,6 +20,11 @@ export const roundEntry = defineEntry('monitor-round', 'resource', z.object({ id
 /** Returns the name that identifies a check within its control plane, such as `nova/write`. */
 export const nameOfCheck = ({ service, name }: Check): string => `${service}/${name}`;
 
+export function describeDrift({ object, reason }: Findings['drift'][number]): string {
+  const state = reason === 'Disabled' ? 'disabled' : reason === 'EndpointChanged' ? 'changed' : 'missing';
+  return `The ${object} is ${state} in Keystone`;
+}
+
 /** Returns the name of the restore that has stopped the services, if any. */
 export function findRestoreOfCloud(scope: Scope): string | undefined {
   const keystone = scope.getCustomResource('Keystone', managedResourceName(scope, 'keystone'));
@@ -27,7 +32,7 @@ export function findRestoreOfCloud(scope: Scope): string | undefined {
 }
 
 /** Returns true if a component is unavailable as its spec requests, because it has no replicas. */
-export function isScaledToZero(object: KubeObject | undefined): boolean {
+function isScaledToZero(object: KubeObject | undefined): boolean {
   if (object === undefined || isResourceNotReady(object)) return false;
   return dependencyUnavailable({ kind: object.kind, name: object.metadata.name, object }) !== undefined;
 }

@@ -6,6 +6,7 @@ import { Builtin } from '../../../../kube/object.ts';
 import { recordAt } from '../../../../tools/sandbox/json.ts';
 import { Label } from '../../../engine/annotations.ts';
 import { isResourceNotReady } from '../../../engine/status/dependencies.ts';
+import { isFault, readProblems } from '../../../engine/status/problem.ts';
 import { isIncident, listRuns } from '../../../engine/status/run.ts';
 import { Annotation } from '../../operator.ts';
 
@@ -29,6 +30,10 @@ async function startCloud(overrides: object = {}) {
     cloud,
     statusOf,
     patch,
+    listRoots: () =>
+      readProblems(cloud())
+        .filter((problem) => problem.cause === undefined && problem.severity !== 'Warning')
+        .map(({ reason, subject, severity }) => `${reason} ${subject.kind}/${subject.name} ${severity}`),
     waitForReady: () => waitFor(() => !isResourceNotReady(cloud()) && cloud().status?.state === 'Ready'),
     listFaults: () =>
       listRuns(cloud())
@@ -80,17 +85,74 @@ it.each([
   expect(listPods()).toEqual(pods);
 });
 
-it('reports Unknown for a broken monitor, and does not take its silence for a recovery', async () => {
-  const { world, clock, cloud, statusOf, waitFor, failPods, cli } = await startCloud();
+it('names each of four causes once, and ends each one with its own check', async () => {
+  const { world, clock, cloud, listRoots } = await startCloud();
+  const start = clock.now();
+  for (const fault of ['database-read-only', 'broker-alarm', 'service-errors:glance', 'account-disabled:placement'])
+    world.faults.inject(fault);
+  await clock.advance(2 * minuteMs);
+  expect(listRoots().toSorted()).toEqual([
+    'AccountDisabled Placement/c-placement Blocked',
+    'BrokerAlarm RabbitMQ/c-rabbitmq Blocked',
+    'CheckFailed Glance/c-glance Failing',
+    'DatabaseReadOnly MariaDB/c-mariadb Blocked',
+  ]);
+  for (const { since, capability } of readProblems(cloud()).filter(isFault)) {
+    expect(Date.parse(since)).toBeCloseTo(start, -3.5);
+    expect(capability).toBeDefined();
+  }
+  world.faults.clear('database-read-only');
+  await clock.advance(minuteMs / 4);
+  expect(listRoots().map((root) => root.split(' ')[0])).toEqual(expect.not.arrayContaining(['DatabaseReadOnly']));
+  expect(listRoots()).toHaveLength(3);
+});
+
+it('keeps a read-only database beside a crash, whose failed checks are no root cause', async () => {
+  const { world, clock, cloud, listRoots } = await startCloud();
+  world.faults.inject('database-read-only');
+  await clock.advance(2 * minuteMs);
+  world.faults.inject('pod-crash:c-glance-api');
+  await clock.advance(5 * minuteMs);
+  expect(listRoots()).toEqual([expect.stringContaining('/c-glance-api'), 'DatabaseReadOnly MariaDB/c-mariadb Blocked']);
+  expect(readProblems(cloud()).find(({ reason }) => reason === 'CheckFailed')?.cause?.name).toBe('c-glance');
+});
+
+it('reports a check that fails just after an edit as a fault', async () => {
+  const { world, clock, patch, waitForReady, listRoots } = await startCloud();
+  await patch({ spec: { glance: { podLabels: { team: 'a' } } } });
+  await waitForReady();
+  world.faults.inject('service-errors:glance');
+  await clock.advance(1.1 * minuteMs);
+  expect(listRoots()).toEqual(['CheckFailed Glance/c-glance Failing']);
+});
+
+it('reports Unknown for a silent monitor after the time of a restart', async () => {
+  const { clock, cloud, patch, statusOf, failPods, waitForReady } = await startCloud();
+  failPods('c', 'monitor');
+  await clock.advance(1.5 * minuteMs);
+  expect(['Ready', 'Available', 'ChecksPassing'].map(statusOf)).toEqual(['True', 'True', 'Unknown']);
+  await clock.advance(1.5 * minuteMs);
+  expect(['Ready', 'Available', 'Degraded'].map(statusOf)).toEqual(['Unknown', 'Unknown', undefined]);
+  expect(cloud().status?.cause).toMatchObject({ reason: 'MonitorNotReporting', name: 'c-monitor' });
+  await patch({ spec: { monitor: { enabled: false } } });
+  await waitForReady();
+});
+
+it('does not take the silence of the monitor for a recovery', async () => {
+  const { world, clock, cloud, patch, statusOf, waitFor, waitForReady, failPods, listRoots } = await startCloud();
   world.faults.inject('database-read-only');
   await waitFor(() => statusOf('Degraded') === 'True');
   failPods('c', 'monitor');
-  await clock.advance(2 * minuteMs);
-  expect(['ChecksPassing', 'Available'].map(statusOf)).toEqual(['Unknown', 'False']);
-  await clock.advance(9 * minuteMs);
+  await clock.advance(60 * minuteMs);
   expect(conditionOf(cloud(), 'ChecksPassing')).toMatchObject({ status: 'Unknown', reason: 'MonitorNotReporting' });
-  expect([isReady(cloud()), cloud().status?.['checks']]).toEqual([true, undefined]);
-  expect(await cli('why')).toContain('deployment/c-monitor');
+  expect(['Ready', 'Available', 'Degraded'].map(statusOf)).toEqual(['False', 'False', 'True']);
+  expect(listRoots()).toEqual([
+    'DatabaseReadOnly MariaDB/c-mariadb Blocked',
+    'MonitorNotReporting Deployment/c-monitor Unknown',
+  ]);
+  await patch({ spec: { monitor: { enabled: false } } });
+  await waitForReady();
+  expect(listRoots()).toEqual([]);
 });
 
 it('continues an outage while the monitor confirms the failure again after the loss of its result', async () => {
