@@ -152,7 +152,7 @@ function renderWrite({ verb, object, summary, fields }: StepWrite): Html {
 function renderDiagrams(kind: KindDefinition, steps: readonly TraceStep[], redact: Redact): Html[] {
   const graph = getDiagram(kind);
   const toMoment = (cr: KubeObject): MachineMoment => {
-    const moment = currentMoment(cr, summarizeResource(kind, cr));
+    const moment = currentMoment(kind, cr, summarizeResource(kind, cr));
     return {
       ...moment,
       frames: moment.frames.flatMap((frame) => expandTransition(graph, frame)),

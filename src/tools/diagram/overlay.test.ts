@@ -13,7 +13,7 @@ function overlayOf(kindName: string, value: object, status: object, history: obj
     metadata: { name: 'a', namespace: 'openstack' },
     status: { ...status, run: { transitions: history }, machine: { version: 1, value } },
   };
-  return buildResourceOverlay(buildStateMachineGraph(kind), currentMoment(cr, summarizeResource(kind, cr)));
+  return buildResourceOverlay(buildStateMachineGraph(kind), currentMoment(kind, cr, summarizeResource(kind, cr)));
 }
 
 it('marks the step with the fault as failing, and not an earlier step that is being updated', () => {

@@ -9,12 +9,14 @@ import { follow } from './visible-nodes.ts';
 import { formatStepDuration } from '../diagnosis/duration.ts';
 import { healthLabels, isFailure, type ResourceHealth } from '../diagnosis/health.ts';
 import { isOperatingState } from '../../machines/engine/machine/state-value.ts';
-import { listReplayFrames, listStateVisits, stateAtFrame, type ReplayFrame } from '../diagnosis/history/replay.ts';
+import { listReplayFrames, stateAtFrame, type ReplayFrame } from '../diagnosis/history/replay.ts';
+import { findLastWork, listStateVisits, type StateVisit } from '../diagnosis/history/visits.ts';
 import { findBlockingStep, getBlockingObject } from '../diagnosis/root-cause.ts';
 import { summarizeResource, type ResourceSummary } from '../diagnosis/summary.ts';
 
 /** The state of a resource at one point in time, either now or after a recorded transition. */
 export interface MachineMoment {
+  readonly kind: KindDefinition;
   readonly cr: KubeObject;
   readonly state: string;
   readonly workflowStates: readonly string[];
@@ -32,10 +34,11 @@ export interface MachineMoment {
 }
 
 /** Returns the current state of a resource, computed only from its status. */
-export function currentMoment(cr: KubeObject, summary: ResourceSummary): MachineMoment {
+export function currentMoment(kind: KindDefinition, cr: KubeObject, summary: ResourceSummary): MachineMoment {
   const { conditions = [], workflows } = readStoredStatus(cr) ?? {};
   const blocker = getBlockingObject(summary);
   return {
+    kind,
     cr,
     state: summary.state,
     workflowStates: summary.workflowStates ?? [],
@@ -58,6 +61,7 @@ export function pastMoment(now: MachineMoment, index: number): MachineMoment {
     cause,
   } = now.frames.slice(index).find((frame) => frame.health !== undefined && frame.at === frames.at(-1)?.at) ?? {};
   return {
+    kind: now.kind,
     cr: now.cr,
     state: recorded === 'Deleting' ? 'Deleting.Requested' : recorded,
     workflowStates: now.workflowStates.map((state) => stateAtFrame(now.frames, index, state.split('.')[0]) ?? state),
@@ -102,8 +106,9 @@ export function buildResourceOverlay(
   graph: StateMachineGraph,
   moment: MachineMoment,
 ): DiagramOverlay & { readonly hasFailedStep: boolean } {
-  const provisioning = annotateProvisioning(graph, moment);
-  const workflows = moment.workflowStates.map((state) => annotateWorkflow(graph, moment, state));
+  const visits = listStateVisits(moment.kind, moment.cr, moment.frames);
+  const provisioning = annotateProvisioning(graph, moment, visits);
+  const workflows = moment.workflowStates.map((state) => annotateWorkflow(graph, moment, visits, state));
   const { hasFailedStep = false } = provisioning;
   const byPriority = hasFailedStep ? [provisioning, ...workflows] : [...workflows, provisioning];
   const { kind, metadata } = moment.cr;
@@ -120,7 +125,11 @@ export function buildResourceOverlay(
  * Returns the diagram annotations of the provisioning region. A provisioning state is named after the last completed
  * step, so work in progress and failures are drawn on the state after the current one.
  */
-function annotateProvisioning(graph: StateMachineGraph, moment: MachineMoment): RegionOverlay {
+function annotateProvisioning(
+  graph: StateMachineGraph,
+  moment: MachineMoment,
+  visits: readonly StateVisit[],
+): RegionOverlay {
   const { state, health, blocker } = moment;
   const lane = graph.nodes.find(({ id }) => id === state)?.parent;
   const order = graph.nodes.filter(({ parent }) => lane !== undefined && parent === lane).map(({ id }) => id);
@@ -129,7 +138,7 @@ function annotateProvisioning(graph: StateMachineGraph, moment: MachineMoment): 
   const { position, next, completed } = locateState(chain, moment);
   const unhealthy = completed.filter((step) => moment.unhealthySteps.includes(step));
   const cause = moment.pastCause ?? findBlockingStep(moment.cr, unhealthy) ?? unhealthy[0];
-  const states = annotateCompletedSteps(moment, completed, cause, next === undefined);
+  const states = annotateCompletedSteps(moment, visits, completed, cause, next === undefined);
   const edges = markTakenEdges(chain.slice(0, position + 1), states);
   if (next === undefined) {
     states[state] = { health, note: health === 'done' ? 'current' : healthLabels[health], isCurrent: true };
@@ -180,44 +189,58 @@ function markTakenEdges(path: readonly string[], states: RegionOverlay['states']
  * the unhealthy step that keeps the resource from being Ready. It is drawn as failed only if `isCause` is true.
  */
 function annotateCompletedSteps(
-  { cr, frames, health, unhealthySteps: unhealthy }: MachineMoment,
+  { health, unhealthySteps: unhealthy }: MachineMoment,
+  visits: readonly StateVisit[],
   completed: readonly string[],
   cause: string | undefined,
   isCause: boolean,
 ): Record<string, StateAnnotation> {
-  const visits = listStateVisits(cr, frames);
-  const annotate = (step: string, index: number): StateAnnotation => {
+  const annotate = (step: string): StateAnnotation => {
     if (unhealthy.includes(step) && health === 'active')
       return step === cause ? { health, note: healthLabels.active } : { note: healthLabels.waiting };
     if (isCause && step === cause && isFailure(health)) return { health, note: healthLabels[health] };
     if (unhealthy.includes(step)) return { health: 'waiting', note: healthLabels.waiting };
-    const visit = visits.findLast(({ state, next }) => state === completed[index - 1] && next === step);
-    return { health: 'done', note: describeDone(visit) };
+    return annotateDone(findLastWork(visits, step));
   };
-  return Object.fromEntries(completed.map((step, index) => [step, annotate(step, index)]));
+  return Object.fromEntries(completed.map((step) => [step, annotate(step)]));
 }
 
-function describeDone(visit: { readonly start: number; readonly end: number | undefined } | undefined): string {
+function annotateDone(visit: StateVisit | undefined): StateAnnotation {
   const ms = visit?.end === undefined ? 0 : visit.end - visit.start;
-  return ms < 100 ? 'done' : `took ${formatStepDuration(ms)}`;
+  return { health: 'done', note: ms < 100 ? 'done' : `took ${formatStepDuration(ms)}` };
 }
 
-function annotateWorkflow(graph: StateMachineGraph, moment: MachineMoment, state: string): RegionOverlay {
+/** Returns the edge with which a workflow began a transition that passed several states, possibly the initial one. */
+function findFirstEdge(graph: StateMachineGraph, sources: readonly (string | undefined)[], to: string) {
+  const leadsTo = follow(graph, to, 'to', 'from');
+  const source = sources.find((id) => id !== undefined && leadsTo.has(id));
+  const [edge, other] = graph.edges.filter(
+    (each) => each.from === source && each.direction === 'forward' && leadsTo.has(each.to),
+  );
+  return other === undefined ? edge : undefined;
+}
+
+function annotateWorkflow(
+  graph: StateMachineGraph,
+  moment: MachineMoment,
+  visits: readonly StateVisit[],
+  state: string,
+): RegionOverlay {
   const { parent: workflow = '', category = 'idle' } = graph.nodes.find(({ id }) => id === state) ?? {};
   if (category === 'idle') return { states: { [state]: { note: 'current', isCurrent: true } }, edges: {} };
-  const history = moment.frames.filter((frame) => frame.workflow === workflow);
+  const history = visits.filter(({ entry }) => entry.workflow === workflow);
   const initial = graph.nodes.find(({ parent, isInitial }) => parent === workflow && isInitial)?.id;
-  const run = history.slice(history.findLastIndex(({ to }) => to === initial) + 1);
-  const visits = listStateVisits(moment.cr, run);
+  const run = history.slice(history.findLastIndex((visit) => visit.state === initial) + 1);
   const states: Record<string, StateAnnotation> = {};
   const edges: Record<string, EdgeAnnotation> = {};
   const isPlanned = (id: string): boolean => graph.nodes.find((node) => node.id === id)?.category !== 'fault';
-  for (const { from, to } of run) {
+  for (const visit of run) {
+    const { from, to } = visit.entry;
+    const edge = findEdge(graph, visit.entry) ?? findFirstEdge(graph, [from, initial], to);
     // Do not mark an edge into a fault state as taken. Taken edges are green, which would suggest progress.
-    if (isPlanned(to)) edges[findEdge(graph, { from, to })?.id ?? ''] = { mark: 'taken' };
-    if (!isPlanned(from)) states[from] = { note: 'earlier' };
-    else if (from !== initial)
-      states[from] = { health: 'done', note: describeDone(visits.findLast((visit) => visit.state === from)) };
+    if (edge !== undefined && isPlanned(to)) edges[edge.id] = { mark: 'taken' };
+    if (visit.isAbandoned) states[to] = { ...(visit.hasFailed && { health: 'failed' }), note: 'abandoned' };
+    else states[to] = isPlanned(to) ? annotateDone(visit) : { note: 'earlier' };
   }
   const health = workflowHealth(category, moment.health);
   // Find the transitions that the workflow waits for. Exclude those that lead to a fault state.

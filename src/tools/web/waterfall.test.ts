@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { buildResourceWithRuns, buildRun } from '../../../test/support/runs.ts';
+import { listRuns } from '../../machines/engine/status/run.ts';
 import { kinds } from '../../machines/index.ts';
 import { findFrameIndex, listReplayFrames } from '../diagnosis/history/replay.ts';
 import { buildWaterfall, type TracedResource } from './waterfall.ts';
@@ -97,6 +98,7 @@ describe('a waterfall', () => {
 
   it('counts the failed attempts of a workflow state', () => {
     const glance = resource('Glance', 0, [
+      ['Ready', 1],
       ['Upgrade.MigratingSchema', 10],
       ['Degraded', 15, 3],
       ['Upgrade.UpgradingAPI', 60],
@@ -123,4 +125,18 @@ describe('a replay', () => {
     [at(1), -1],
     ['last night', undefined],
   ])('resolves %s to the frame %s', (time, index) => expect(findFrameIndex(frames, time)).toBe(index));
+});
+
+it('shows the first step of a stored run whose start is later than its first transitions', () => {
+  const nova = resource('Nova', 5, [
+    ['CredentialRotation.Pending', 1],
+    ['SecretsReady', 4],
+    ['DBCreated', 9],
+  ]);
+  const { start, groups } = buildWaterfall(nova, [], listRuns(nova.cr)[0]!, 9000);
+  expect([start, ...(groups[0]?.spans ?? [])]).toMatchObject([
+    1000,
+    { state: 'SecretsReady', start: 1000, end: 4000 },
+    { state: 'DBCreated', start: 4000, end: 9000 },
+  ]);
 });

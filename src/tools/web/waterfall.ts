@@ -1,11 +1,9 @@
 import type { KubeObject } from '../../kube/object.ts';
-import { goalState, type KindDefinition } from '../../machines/engine/kind.ts';
+import type { KindDefinition } from '../../machines/engine/kind.ts';
 import { isOperatingState } from '../../machines/engine/machine/state-value.ts';
-import { stateCategory } from '../../machines/engine/workflow.ts';
-import { shortStateName } from '../diagram/geometry.ts';
-import { getTransitionHistory, type Run, type RunTransition } from '../../machines/engine/status/run.ts';
+import { getTransitionHistory, type Run } from '../../machines/engine/status/run.ts';
 import { toInterval } from '../diagnosis/history/disruptions.ts';
-import { listStateVisits, type StateVisit } from '../diagnosis/history/replay.ts';
+import { isStepVisit, listStateVisits, type StateVisit } from '../diagnosis/history/visits.ts';
 
 /** A custom resource with the definition of its kind. */
 export interface TracedResource {
@@ -13,19 +11,18 @@ export interface TracedResource {
   readonly cr: KubeObject;
 }
 
-/** One bar of a waterfall chart. Times are in epoch milliseconds. */
-export interface Span {
+/** One bar of a waterfall chart. It has the recorded times, so it can extend beyond the chart. */
+export interface Span extends Pick<StateVisit, 'start' | 'failedAttempts' | 'hasFailed' | 'isAbandoned'> {
   readonly cr: KubeObject;
   /** The ID of the provisioning step or the workflow state. */
   readonly state: string;
-  readonly start: number;
   readonly end: number;
   readonly isRunning: boolean;
-  /** The number of Jobs that failed during the span. */
-  readonly failedAttempts: number;
   /** The kind of the dependency that the step waited for during this span. Undefined if the step was working. */
-  readonly waitsFor?: string;
+  readonly waitsFor?: string | undefined;
 }
+
+type Interval = Pick<Span, 'start' | 'end'>;
 
 export interface Waterfall {
   readonly start: number;
@@ -38,20 +35,6 @@ export interface Waterfall {
   readonly longest: Span | undefined;
 }
 
-/**
- * Returns the step or workflow state that the operator worked on while the resource was in `state`, or undefined if the
- * operator was idle. A provisioning state is named after the last completed step, so the result is the next step.
- */
-function workDuring({ stepNames, plan }: KindDefinition, { state, workflow }: StateVisit): string | undefined {
-  if (workflow === undefined) {
-    if (['Progressing', 'Degraded', 'Paused'].includes(state)) return state;
-    const chain = ['Pending', ...stepNames];
-    return chain.includes(state) ? (chain[chain.indexOf(state) + 1] ?? goalState({ plan })) : undefined;
-  }
-  const definition = plan.workflows?.find(({ name }) => name === workflow);
-  return definition === undefined || stateCategory(definition, shortStateName(state)) === 'idle' ? undefined : state;
-}
-
 /** Builds the waterfall chart for `run`, a period of work on `owner`. `members` are the custom resources it owns. */
 export function buildWaterfall(
   owner: TracedResource,
@@ -60,63 +43,71 @@ export function buildWaterfall(
   now: number,
 ): Waterfall {
   const interval = toInterval(run, now);
-  const [start, end] = [interval.start, Math.max(interval.end, interval.start + 1)];
-  const spansOf = ({ kind, cr }: TracedResource): Span[] => {
-    const transitions = getTransitionHistory(cr);
-    const spans = listStateVisits(cr, transitions).flatMap((visit) => {
-      const state = workDuring(kind, visit);
-      const span = { start: Math.max(visit.start, start), end: Math.min(visit.end ?? end, end) };
-      if (state === undefined || span.end <= span.start) return [];
-      const isRunning = visit.end === undefined && run.endTime === undefined;
-      const failedAttempts = transitions
-        .filter(({ at }) => Date.parse(at) >= span.start && Date.parse(at) < span.end)
-        .reduce((sum, transition) => sum + (transition.failedAttempts ?? 0), 0);
-      const waitsFor = state === 'Degraded' ? findAwaitedKind(transitions, visit) : undefined;
-      return { cr, state, ...span, isRunning, failedAttempts, workflow: visit.workflow, ...(waitsFor && { waitsFor }) };
-    });
-    // The states of a workflow say more than `Progressing`. A first deployment has its own steps.
-    const shown =
-      run.type === 'Deployment' ? undefined : spans.find(({ workflow }) => workflow !== undefined)?.workflow;
-    return spans.filter(({ workflow }) => workflow === shown);
-  };
-  const own = spansOf(owner);
+  const chart = { start: interval.start, end: Math.max(interval.end, interval.start + 1) };
+  const spansOf = (resource: TracedResource, dependencies: readonly TracedResource[]): Span[] =>
+    listSpans(resource, chart, now)
+      .flatMap((span) => splitWaiting(span, resource, dependencies))
+      .filter((span) => overlapOf(span, chart) > 0);
+  const own = spansOf(owner, []);
   const memberGroups = members
-    .map((member) => ({
-      cr: member.cr,
-      spans: spansOf(member).flatMap((span) => splitWaiting(span, member, members, run)),
-    }))
+    .map((member) => ({ cr: member.cr, spans: spansOf(member, members) }))
     .filter(({ spans }) => spans.length > 0)
     .sort((a, b) => (a.spans[0]?.start ?? 0) - (b.spans[0]?.start ?? 0));
   // Compute the critical path from the owned resources, because the owner's steps mostly wait for them. Add a step of
   // the owner only if that path covers less than a quarter of the step's duration.
   const ofMembers = findCriticalPath(memberGroups.flatMap(({ spans }) => spans));
-  const coverage = (span: Span): number =>
-    ofMembers.reduce(
-      (sum, other) => sum + Math.max(0, Math.min(span.end, other.end) - Math.max(span.start, other.start)),
-      0,
-    );
-  const path = [...ofMembers, ...own.filter((span) => coverage(span) < durationOf(span) / 4)];
+  const coverage = (span: Span): number => ofMembers.reduce((sum, other) => sum + overlapOf(span, other), 0);
+  const path = [...ofMembers, ...own.filter((span) => coverage(span) < overlapOf(span, chart) / 4)];
   return {
-    start,
-    end,
+    ...chart,
     groups: [{ cr: owner.cr, spans: own }, ...memberGroups],
     criticalPath: new Set(path),
-    longest: path.toSorted((a, b) => durationOf(b) - durationOf(a))[0],
+    longest: path.toSorted((a, b) => overlapOf(b, chart) - overlapOf(a, chart))[0],
   };
 }
 
-/** Returns the kind of the failed dependency, if the resource had no problem of its own during the visit. */
-function findAwaitedKind(transitions: readonly RunTransition[], { state, start }: StateVisit): string | undefined {
-  const { health, cause } = transitions.findLast(({ to, at }) => to === state && Date.parse(at) === start) ?? {};
-  return health === 'waiting' ? cause?.split('/')[0] : undefined;
+export const durationOf = ({ start, end }: Interval): number => end - start;
+export const overlapOf = (a: Interval, b: Interval): number =>
+  Math.max(0, Math.min(a.end, b.end) - Math.max(a.start, b.start));
+
+/** Returns the parts of an interval that none of `others` covers. */
+export function subtract(interval: Interval, others: readonly Interval[]): Interval[] {
+  const cut = (part: Interval, other: Interval): Interval[] =>
+    overlapOf(part, other) === 0
+      ? [part]
+      : [
+          { start: part.start, end: other.start },
+          { start: other.end, end: part.end },
+        ];
+  return others
+    .reduce((parts, other) => parts.flatMap((part) => cut(part, other)), [interval])
+    .filter((part) => durationOf(part) > 0);
 }
 
-export function durationOf({ start, end }: Pick<Span, 'start' | 'end'>): number {
-  return end - start;
+/** Returns the work of a resource. A provisioning step hides the workflows, which hide `Progressing` and `Degraded`. */
+function listSpans({ kind, cr }: TracedResource, chart: Interval, now: number): Span[] {
+  const visits = listStateVisits(kind, cr).flatMap((visit) => {
+    const rank = isStepVisit(visit) ? 0 : visit.entry.workflow === undefined ? 2 : 1;
+    return visit.work === undefined
+      ? []
+      : { visit, state: visit.work, rank, start: visit.start, end: visit.end ?? now };
+  });
+  const spans = visits.flatMap(({ visit, state, rank, ...whole }) => {
+    if (overlapOf(whole, chart) === 0) return [];
+    const above = visits.filter((other) => other.rank < rank && overlapOf(other, whole) > 0);
+    const { entry, hasFailed, isAbandoned } = visit;
+    const failedAttempts = above.some((other) => other.visit.failedAttempts > 0) ? 0 : visit.failedAttempts;
+    const waitsFor = state === 'Degraded' && entry.health === 'waiting' ? entry.cause?.split('/')[0] : undefined;
+    return subtract(whole, above).map((part): Span => {
+      const isRunning = visit.end === undefined && part.end === now;
+      return { cr, state, ...part, isRunning, failedAttempts, hasFailed, isAbandoned, waitsFor };
+    });
+  });
+  return spans.sort((a, b) => a.start - b.start);
 }
 
 /** Splits a span into the time that the step waited for its dependencies and the time that it worked. */
-function splitWaiting(span: Span, { kind }: TracedResource, members: readonly TracedResource[], run: Run): Span[] {
+function splitWaiting(span: Span, { kind }: TracedResource, members: readonly TracedResource[]): Span[] {
   if (span.waitsFor !== undefined) return [span];
   const { steps, dependencies = {} } = kind.plan;
   // A resource reports `Progressing` while any dependency is being updated, so consider all dependencies in that state.
@@ -125,7 +116,7 @@ function splitWaiting(span: Span, { kind }: TracedResource, members: readonly Tr
   const kinds = awaited.map((name) => dependencies[name]?.kind);
   const readyTimes = members.flatMap(({ cr: other }) => {
     const times = getTransitionHistory(other).flatMap(({ to, at }) => (to === 'Ready' ? [Date.parse(at)] : []));
-    const isStillAwaited = span.isRunning && run.type === 'Deployment' && times.length === 0;
+    const isStillAwaited = span.isRunning && !isOperatingState(span.state) && times.length === 0;
     return (isStillAwaited ? [span.end] : times)
       .filter((at) => at > span.start && at <= span.end)
       .map((at) => ({ kind: other.kind, at }));
@@ -137,6 +128,7 @@ function splitWaiting(span: Span, { kind }: TracedResource, members: readonly Tr
       ...span,
       end: last.at,
       failedAttempts: 0,
+      isAbandoned: false,
       waitsFor: last.kind,
       isRunning: span.isRunning && last.at === span.end,
     },

@@ -147,6 +147,12 @@ export function decodeRuns(encoded: string | undefined): Run[] {
   return (encoded === undefined ? undefined : Runs.safeParse(decompressJson(encoded)).data) ?? [];
 }
 
+/** A stored change can have the end of its first reconcile as its start, which is after its first transitions. */
+function coverTransitions(run: Run): Run {
+  const at = run.transitions[0]?.at;
+  return at !== undefined && at < run.startTime && !isIncident(run) ? { ...run, startTime: at } : run;
+}
+
 /** The values are weak references, so that a page view does not keep the history of every resource in memory. */
 const decodedRuns = new WeakMap<KubeObject, WeakRef<readonly Run[]>>();
 
@@ -156,7 +162,9 @@ export function listRuns(cr: ResourceWithHistory): readonly Run[] {
   if (cached !== undefined) return cached;
   const { run, incident, machine } = cr.status ?? {};
   const { earlierRuns, earlierIncidents } = machine?.recorder ?? {};
-  const runs = [...decodeRuns(earlierRuns), run ?? [], ...decodeRuns(earlierIncidents), incident ?? []].flat();
+  const runs = [...decodeRuns(earlierRuns), run ?? [], ...decodeRuns(earlierIncidents), incident ?? []]
+    .flat()
+    .map(coverTransitions);
   runs.sort((a, b) => a.id - b.id);
   decodedRuns.set(cr, new WeakRef(runs));
   return runs;

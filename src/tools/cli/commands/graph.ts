@@ -18,7 +18,7 @@ export const graphCommand: CommandDefinition<{ output: 'mermaid' | 'svg' | 'json
   async run(context, { output }) {
     const { kind, summary, cr } = (await loadResource(context, 'file')).entry;
     const geometry = getResourceDiagram(kind, listStatesOfAbsentServices(kind, cr), summary.workflowStates);
-    const overlay = { ...buildResourceOverlay(geometry, currentMoment(cr, summary)), isStandalone: true };
+    const overlay = { ...buildResourceOverlay(geometry, currentMoment(kind, cr, summary)), isStandalone: true };
     const renderers = {
       mermaid: () => renderMermaid(geometry, [summary.state, ...(summary.workflowStates ?? [])]),
       svg: () => renderSvg(geometry, overlay),

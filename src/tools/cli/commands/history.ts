@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { Option } from 'commander';
 import { stringify } from 'yaml';
 import {
@@ -12,9 +13,10 @@ import {
   type TimelineEntry,
 } from '../../diagnosis/history/activity.ts';
 import { describePeriods, toInterval } from '../../diagnosis/history/disruptions.ts';
-import { toStateVisits } from '../../diagnosis/history/replay.ts';
+import { listStateVisits, type StateVisit } from '../../diagnosis/history/visits.ts';
+import type { KindDefinition } from '../../../machines/engine/kind.ts';
 import type { KubeObject } from '../../../kube/object.ts';
-import { describeFields, listRevisions } from '../../../machines/engine/status/run.ts';
+import { describeFields, getTransitionHistory, listRevisions, type Run } from '../../../machines/engine/status/run.ts';
 import { sanitizeForTerminal } from '../../../kube/sanitize.ts';
 import { UsageError } from '../../../runtime/usage-error.ts';
 import { allNamespacesOption, ExitCode, outputOption, parseDurationMs, toJson } from '../command.ts';
@@ -55,7 +57,8 @@ export const historyCommand: CommandDefinition<{
     const { cli, namespace } = context;
     const { all } = await loadResources(context, revision === undefined ? output : 'file');
     const now = cli.clock.now();
-    const [selected = [], others] = [selectResources(context, all), all].map((entries) => entries.map(({ cr }) => cr));
+    const resources = selectResources(context, all);
+    const [selected = [], others] = [resources, all].map((entries) => entries.map(({ cr }) => cr));
     const [cr, another] = selected;
     if ((run ?? revision) !== undefined && another !== undefined)
       throw new UsageError(
@@ -78,7 +81,8 @@ export const historyCommand: CommandDefinition<{
     const entry = items.find(({ id }) => String(id) === run);
     if (entry === undefined)
       throw new UsageError(`Run ${run} is not in the history. To list the recorded runs, omit --run.`);
-    cli.print(output === 'json' ? toJson(entry) : formatRun(entry, now));
+    const visits = resources.flatMap((resource) => listVisitsOfRun(resource.kind, resource.cr, entry));
+    cli.print(output === 'json' ? toJson(entry) : formatRun(entry, visits, now));
     return ExitCode.success;
   },
 };
@@ -141,9 +145,17 @@ function formatRuns(entries: readonly TimelineEntry[], now: number, withNamespac
   return formatMessageTable([header, ...rows], isWide);
 }
 
-function formatRun(entry: TimelineEntry, now: number): string {
-  const { kind, name, id, type, outcome, message, changes, disruptions, transitions, affected, deletedData } = entry;
-  const visits = toStateVisits(transitions);
+/** Returns the visits that began in a run. The transition that ends one can belong to a later run. */
+function listVisitsOfRun(kind: KindDefinition, cr: KubeObject, { startTime, transitions }: Run): StateVisit[] {
+  const isOwn = (entry: StateVisit['entry']): boolean => transitions.some((each) => isDeepStrictEqual(each, entry));
+  const history = getTransitionHistory(cr);
+  return listStateVisits(kind, cr, history.some(isOwn) ? history : transitions).filter(
+    ({ entry }) => isOwn(entry) || (entry.from === '' && entry.at === startTime),
+  );
+}
+
+function formatRun(entry: TimelineEntry, visits: readonly StateVisit[], now: number): string {
+  const { kind, name, id, type, outcome, message, changes, disruptions, affected, deletedData } = entry;
   const table = (header: string[], rows: string[][]) => (rows.length === 0 ? [] : formatTable([header, ...rows]));
   const sections = [
     formatTable([
@@ -176,17 +188,15 @@ function formatRun(entry: TimelineEntry, now: number): string {
       ]),
     ),
     table(
-      ['TIME', 'STATE', 'DURATION', 'FAILED ATTEMPTS', 'CAUSE'],
-      transitions.map(({ at, to, reason, failedAttempts = '' }, index) => {
-        const end = visits[index]?.end;
-        return [
-          formatTime(at),
-          to,
-          end === undefined ? '' : formatDuration(end - Date.parse(at)),
-          String(failedAttempts),
-          reason,
-        ];
-      }),
+      ['TIME', 'STATE', 'STEP', 'DURATION', 'FAILED ATTEMPTS', 'CAUSE'],
+      visits.map(({ entry: { at, to, reason }, work, start, end, failedAttempts, isAbandoned }) => [
+        formatTime(at),
+        isAbandoned ? `${to} (abandoned)` : to,
+        work === to ? '' : (work ?? ''),
+        end === undefined || work === undefined ? '' : formatDuration(end - start),
+        String(failedAttempts || ''),
+        reason,
+      ]),
     ),
     entry.truncated === true ? 'Earlier states of this run are no longer recorded.\n' : [],
   ];

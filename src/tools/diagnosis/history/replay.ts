@@ -1,5 +1,5 @@
 import type { KubeObject } from '../../../kube/object.ts';
-import { getTransitionHistory, listRuns, type RunTransition } from '../../../machines/engine/status/run.ts';
+import { getTransitionHistory, type RunTransition } from '../../../machines/engine/status/run.ts';
 
 /** One recorded transition of a resource. The replay slider of the state diagram has one position for each frame. */
 export interface ReplayFrame extends RunTransition {
@@ -41,34 +41,4 @@ export function stateAtFrame(
 ): string | undefined {
   const isInRegion = (frame: ReplayFrame): boolean => frame.workflow === workflow;
   return frames.slice(0, index + 1).findLast(isInRegion)?.to ?? frames.find(isInRegion)?.from;
-}
-
-/** A period that a region spent in one state. The times are in epoch milliseconds. */
-export interface StateVisit {
-  readonly state: string;
-  readonly workflow: string | undefined;
-  readonly start: number;
-  /** Undefined if the region is still in the state. */
-  readonly end: number | undefined;
-  /** The state that the region entered next. Undefined if the region is still in `state`. */
-  readonly next: string | undefined;
-}
-
-/** Returns the period that follows each transition, until the next transition of the same region. */
-export function toStateVisits(transitions: readonly Pick<RunTransition, 'at' | 'to' | 'workflow'>[]): StateVisit[] {
-  return transitions.map(({ at, to, workflow }, index) => {
-    const next = transitions.find((later, position) => position > index && later.workflow === workflow);
-    // The history records only the compound state `Deleting`. Replace it with its initial child state.
-    const state = to === 'Deleting' ? 'Deleting.Requested' : to;
-    return { state, workflow, start: Date.parse(at), end: next && Date.parse(next.at), next: next?.to };
-  });
-}
-
-/** Like `toStateVisits`, but starts with the time in `Pending` if the history reaches back to the first deployment. */
-export function listStateVisits(cr: KubeObject, transitions: readonly RunTransition[] = getTransitionHistory(cr)) {
-  const runs = listRuns(cr);
-  const [first] = runs;
-  const isComplete =
-    (first?.type === 'Deployment' || first?.type === 'Operation') && runs.every(({ truncated }) => truncated !== true);
-  return toStateVisits([...(isComplete ? [{ at: first.startTime, to: 'Pending' }] : []), ...transitions]);
 }

@@ -208,7 +208,7 @@ export const apiRoutes: readonly ApiRoute[] = [
       const evaluation = await context.view.evaluate(kind, cr, abortSignalForRequest(request));
       const skipped = typeof evaluation === 'string' ? [] : evaluation.skippedStates;
       const geometry = getResourceDiagram(kind, skipped, summary.workflowStates);
-      const overlay = buildResourceOverlay(geometry, currentMoment(cr, summary));
+      const overlay = buildResourceOverlay(geometry, currentMoment(kind, cr, summary));
       sendDiagram(response, params['format'], geometry, overlay, [summary.state, ...(summary.workflowStates ?? [])]);
     },
   ),

@@ -1,6 +1,15 @@
 import { estimateTextWidth, fontSizesPx, shortStateName } from '../../diagram/geometry.ts';
 import { formatStepDuration } from '../../diagnosis/duration.ts';
-import { buildWaterfall, durationOf, type Span, type TracedResource, type Waterfall } from '../waterfall.ts';
+import { toInterval } from '../../diagnosis/history/disruptions.ts';
+import {
+  buildWaterfall,
+  durationOf,
+  overlapOf,
+  subtract,
+  type Span,
+  type TracedResource,
+  type Waterfall,
+} from '../waterfall.ts';
 import { html, type Html } from '../../markup/html.ts';
 import { getResourceIdentity } from '../../diagnosis/keys.ts';
 import { listRuns, type Run } from '../../../machines/engine/status/run.ts';
@@ -20,7 +29,8 @@ const minRowFraction = 0.005;
 const minLabeledWidth = 700;
 
 /**
- * Renders the waterfall chart of one run. `selected` is the number of the run, and defaults to the latest run.
+ * Renders the waterfall chart of one run. `selected` is the number of the run, and defaults to the run that
+ * ended last.
  */
 export function renderWaterfallCard(
   owner: TracedResource,
@@ -28,7 +38,9 @@ export function renderWaterfallCard(
   { now, selected }: { readonly now: number; readonly selected: string | undefined },
 ): Html {
   const runs = listRuns(owner.cr);
-  const run = runs.find(({ id }) => String(id) === selected) ?? runs.at(-1);
+  const run =
+    runs.find(({ id }) => String(id) === selected) ??
+    runs.toSorted((a, b) => toInterval(a, now).end - toInterval(b, now).end).at(-1);
   if (run === undefined)
     return renderCard(
       'Step durations',
@@ -59,12 +71,19 @@ export function renderWaterfallCard(
   </section>`;
 }
 
+/** Returns the time that the spans cover. Gaps do not count, and overlaps count once. */
+function totalOf(spans: readonly Span[]): number {
+  return spans
+    .flatMap((span, index) => subtract(span, spans.slice(0, index)))
+    .reduce((sum, part) => sum + durationOf(part), 0);
+}
+
 /** Returns the service that took longest in the first deployment. Returns undefined for an update or a workflow. */
 function findSlowestService({ type }: Run, { groups }: Waterfall): { kind: string; ms: number } | undefined {
   if (type !== 'Deployment') return undefined;
   return groups
     .slice(1)
-    .map(({ cr, spans }) => ({ kind: cr.kind, ms: (spans.at(-1)?.end ?? 0) - (spans[0]?.start ?? 0) }))
+    .map(({ cr, spans }) => ({ kind: cr.kind, ms: totalOf(spans) }))
     .sort((a, b) => b.ms - a.ms)[0];
 }
 
@@ -82,7 +101,7 @@ function renderHeadline(run: Run, chart: Waterfall): Html {
       html`The longest single step on the critical path is
         <a class="ref" href="${spanPath(longest)}">${longest.cr.kind} ${shortStateName(longest.state)}</a>, with
         <strong>${formatStepDuration(durationOf(longest))}</strong>
-        (${Math.round((100 * durationOf(longest)) / durationOf(chart))}%).`
+        (${Math.round((100 * overlapOf(longest, chart)) / durationOf(chart))}% of the run).`
     }
   </p>`;
 }
@@ -95,16 +114,18 @@ function spanPath({ cr, state, end, isRunning }: Span): string {
 
 /** Renders one resource as a summary row that expands to one row for each step. */
 function renderGroup(chart: Waterfall, run: Run, { cr, spans }: Waterfall['groups'][number]): Html | '' {
-  const [first, last] = [spans[0], spans.at(-1)];
-  if (first === undefined || last === undefined) return '';
+  if (spans.length === 0) return '';
   const isOpen =
-    chart.groups.length === 1 || chart.longest?.cr === cr || findSlowestService(run, chart)?.kind === cr.kind;
+    chart.groups.length === 1 ||
+    chart.longest?.cr === cr ||
+    spans.some(({ failedAttempts }) => failedAttempts > 0) ||
+    findSlowestService(run, chart)?.kind === cr.kind;
   const rows = spans.filter((span) => span.isRunning || durationOf(span) >= durationOf(chart) * minRowFraction);
   return html`<details id="waterfall-${run.id}-${cr.kind}" ${isOpen && html`open`}>
     <summary class="waterfall-row">
       <span class="waterfall-name">${renderIcon('chevron-right')}<strong>${cr.kind}</strong></span>
       ${renderBars(chart, spans, true)}
-      <span>${formatStepDuration(last.end - first.start)}</span>
+      <span>${formatStepDuration(totalOf(spans))}</span>
     </summary>
     ${rows.map(
       (span) =>
@@ -117,8 +138,9 @@ function renderGroup(chart: Waterfall, run: Run, { cr, spans }: Waterfall['group
   </details>`;
 }
 
-function describeSpan({ state, waitsFor, failedAttempts }: Span): string {
+function describeSpan({ state, waitsFor, failedAttempts, isAbandoned }: Span): string {
   if (failedAttempts > 0) return `${shortStateName(state)} (${failedAttempts} failed)`;
+  if (isAbandoned) return `${shortStateName(state)} (abandoned)`;
   return waitsFor === undefined ? shortStateName(state) : `Waiting for ${waitsFor}`;
 }
 
@@ -131,24 +153,24 @@ function renderBars(chart: Waterfall, spans: readonly Span[], isLabeled: boolean
     aria-label="${isCritical ? 'On the critical path' : 'Not on the critical path'}"
   >
     ${spans.map((span) => {
-      const hasFailed = span.failedAttempts > 0 || span.state === 'Degraded';
+      const hasFailed = span.hasFailed || span.state === 'Degraded';
+      const [x, visible] = [toPercent(Math.max(0, span.start - chart.start)), overlapOf(span, chart)];
       const work = hasFailed ? 'failure' : chart.criticalPath.has(span) ? 'critical' : 'work';
       const type = span.waitsFor === undefined ? work : 'wait';
       const height = { failure: 20, critical: 20, work: 16, wait: 4 }[type];
       const hasLabel =
         isLabeled &&
         type !== 'wait' &&
-        (minLabeledWidth * durationOf(span)) / durationOf(chart) >
-          estimateTextWidth(describeSpan(span), fontSizesPx.label) + 6;
+        (minLabeledWidth * visible) / durationOf(chart) > estimateTextWidth(describeSpan(span), fontSizesPx.label) + 6;
       return html`<rect
           class="${type}"
-          x="${toPercent(span.start - chart.start)}"
-          width="${toPercent(durationOf(span))}"
+          x="${x}"
+          width="${toPercent(visible)}"
           y="${13 - height / 2}"
           height="${height}"
           rx="3"
           ><title>${describeSpan(span)}: ${formatStepDuration(durationOf(span))}</title></rect
-        >${hasLabel && html`<text x="${toPercent(span.start - chart.start)}" dx="6" y="17">${describeSpan(span)}</text>`}`;
+        >${hasLabel && html`<text x="${x}" dx="6" y="17">${describeSpan(span)}</text>`}`;
     })}
   </svg>`;
 }

@@ -9,7 +9,8 @@ import { shortStateName } from '../../../diagram/geometry.ts';
 import type { GraphEdge, GraphNode } from '../../../diagram/graph.ts';
 import { laneTitle, type DiagramOverlay, type StateAnnotation } from '../../../diagram/svg.ts';
 import { formatStepDuration } from '../../../diagnosis/duration.ts';
-import { listStateVisits, type ReplayFrame, type StateVisit } from '../../../diagnosis/history/replay.ts';
+import type { ReplayFrame } from '../../../diagnosis/history/replay.ts';
+import { findLastWork, listStateVisits, type StateVisit } from '../../../diagnosis/history/visits.ts';
 import { html, type Html } from '../../../markup/html.ts';
 import { findEdge, type MachineMoment } from '../../../diagram/overlay.ts';
 import {
@@ -96,30 +97,18 @@ export function renderMachineDetails(tab: ResourceTabContext, view: MachineDetai
 function describeState(tab: ResourceTabContext, view: MachineDetailsView, node: GraphNode): Details {
   const annotation = view.overlay.states?.[node.id] ?? {};
   const { isCurrent = false } = annotation;
-  const visits = listStateVisits(tab.cr, view.moment.frames);
-  const own = visits.filter(({ state }) => state === node.id);
-  const isStep = tab.kind.stepNames.includes(node.id);
-  // A provisioning state is named after the last completed step. The duration of a step is therefore the time that the
-  // resource spent in the preceding state.
-  const chain = ['Pending', ...tab.kind.stepNames];
-  const work = visits.findLast(
-    ({ state, next }) => state === chain[chain.indexOf(node.id) - 1] && (next ?? node.id) === node.id,
-  );
   const message = view.frame === undefined ? renderStatusMessage(tab, view, node.id) : undefined;
+  // A transition that passes several states has no edge of its own.
+  const entry = view.frame?.to === node.id && !findEdge(tab.geometry, view.frame) ? view.frame : undefined;
   return {
     title: renderStateTitle(node, annotation),
     // The message of a workflow is a more specific description of its state.
-    description: message && !isStep ? '' : describeNode(tab, node),
+    description: message && !tab.kind.stepNames.includes(node.id) ? '' : describeNode(tab, node),
     message,
     facts: [
-      ['Step duration', isStep && renderVisitDuration(tab, view, work)],
-      [
-        'Time in state',
-        (isCurrent || !isStep) &&
-          !node.isOutcome &&
-          (renderVisitDuration(tab, view, own.at(-1)) || 'No visit recorded'),
-      ],
-      ['Recorded visits', own.length > 1 && String(own.length)],
+      ...describeVisits(tab, view, node, isCurrent),
+      ['Entered from', entry && shortStateName(entry.from)],
+      ...(entry ? describeLastUse(tab, view, entry) : []),
     ],
     edges: listRelevantEdges(tab, view, node.id),
     step: node.id,
@@ -127,8 +116,28 @@ function describeState(tab: ResourceTabContext, view: MachineDetailsView, node: 
   };
 }
 
+function describeVisits(
+  tab: ResourceTabContext,
+  view: MachineDetailsView,
+  node: GraphNode,
+  isCurrent: boolean,
+): Fact[] {
+  const visits = listStateVisits(tab.kind, tab.cr, view.moment.frames);
+  const [own, work] = [visits.filter(({ state }) => state === node.id), findLastWork(visits, node.id)];
+  const isStep = tab.kind.stepNames.includes(node.id);
+  const hasTime = (isCurrent || !isStep) && !node.isOutcome;
+  return [
+    ['Step duration', isStep && renderVisitDuration(tab, view, work)],
+    ['Time in state', hasTime && (renderVisitDuration(tab, view, own.at(-1)) || 'No visit recorded')],
+    ['Result', work?.isAbandoned === true && 'Left before its work was done'],
+    ['Failed attempts', String(work?.failedAttempts || '')],
+    ['Recorded visits', own.length > 1 && String(own.length)],
+  ];
+}
+
 function renderStateTitle({ id, isFinal }: GraphNode, { health, note, isCurrent }: StateAnnotation): Html {
-  const label = health === 'done' && note !== 'current' ? 'done' : note === 'blocked' ? note : undefined;
+  const label =
+    health === 'done' && note !== 'current' ? 'done' : note === 'blocked' || note === 'abandoned' ? note : undefined;
   return html`<span class="note">${isCurrent ? 'Current state' : isFinal ? 'Final state' : 'State'}</span>
     ${shortStateName(laneTitle(id))} ${health !== undefined && renderHealthBadge(health, label)}`;
 }
@@ -160,8 +169,8 @@ function renderStatusMessage(tab: ResourceTabContext, { moment }: MachineDetails
 function describeEdge(tab: ResourceTabContext, view: MachineDetailsView, edge: GraphEdge): Details {
   const { mark, health } = view.overlay.edges?.[edge.id] ?? {};
   const taken = view.moment.frames.findLast((frame) => findEdge(tab.geometry, frame) === edge);
-  const source = listStateVisits(tab.cr, view.moment.frames).findLast(({ state, next }) =>
-    mark === 'blocked' ? state === edge.from : state === taken?.from && next === taken.to,
+  const source = listStateVisits(tab.kind, tab.cr, view.moment.frames).findLast(({ state, end }) =>
+    mark === 'blocked' ? state === edge.from : state === taken?.from && end === Date.parse(taken.at),
   );
   const isBlocked = mark === 'blocked';
   const work = findWorkingState(tab, edge);

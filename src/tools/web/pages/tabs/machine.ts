@@ -3,7 +3,8 @@ import { inspectedCanvasWidth, shortStateName, type DiagramLayout } from '../../
 import { getResourceDiagram, layoutStateMachine } from '../../../diagram/layout.ts';
 import { selectVisibleNodes, type VisibleNodes } from '../../../diagram/visible-nodes.ts';
 import { renderSvg, type DiagramInteraction } from '../../../diagram/svg.ts';
-import { findFrameIndex, listStateVisits, type ReplayFrame } from '../../../diagnosis/history/replay.ts';
+import { findFrameIndex, type ReplayFrame } from '../../../diagnosis/history/replay.ts';
+import { listStateVisits } from '../../../diagnosis/history/visits.ts';
 import { html, unescapedHtml, type Html } from '../../../markup/html.ts';
 import {
   buildResourceOverlay,
@@ -45,7 +46,7 @@ export function renderMachineTab(tab: ResourceTabContext, width = inspectedCanva
   const { context, kind, cr, summary, request, query, href } = tab;
   const { at, select, show } = query;
   const link: LinkBuilder = (changes) => withQuery(href, { ...query, ...changes });
-  const now = currentMoment(cr, summary);
+  const now = currentMoment(kind, cr, summary);
   const { requested, index, moment, frame } = selectMoment(now, at);
   const skipped = listSkippedStates(tab, now, moment);
   const geometry = getResourceDiagram(kind, skipped, moment.workflowStates);
@@ -102,12 +103,12 @@ function selectMoment(now: MachineMoment, at: string | undefined) {
  * state, it excludes the states in which the resource spent time, because the spec may have been different then.
  */
 function listSkippedStates(
-  { evaluation, cr }: ResourceTabContext,
+  { evaluation, kind, cr }: ResourceTabContext,
   now: MachineMoment,
   moment: MachineMoment,
 ): string[] {
   if (typeof evaluation === 'string') return [];
-  const worked = moment === now ? [] : listStateVisits(cr, now.frames).filter(({ start, end }) => end !== start);
+  const worked = moment === now ? [] : listStateVisits(kind, cr).filter(({ start, end }) => end !== start);
   return evaluation.skippedStates.filter((id) => !worked.some(({ state }) => state === id));
 }
 
