@@ -130,6 +130,7 @@ export class ObservationCache {
       isLoading: (query) => call('isLoading', query, (lookup) => lookup.isLoading?.(query) === true),
       isServed: (type) => call('isServed', type, (lookup) => lookup.isServed(type)),
       diagnosis: (uid) => call('diagnosis', uid, (lookup) => lookup.diagnosis(uid)),
+      imagePull: (uid) => call('imagePull', uid, (lookup) => lookup.imagePull(uid)),
       replacementVerdict: (key) => call('replacementVerdict', key, (lookup) => lookup.replacementVerdict(key)),
       listLabeled: (type, owner) =>
         call('listLabeled', [type.group, type.kind, owner?.kind, owner?.name], (lookup) =>

@@ -111,6 +111,17 @@ export interface ResolvedDependency<Spec = unknown, Status = unknown> {
   readonly object: StoredResource<Spec, Status> | undefined;
 }
 
+/** The latest image pull of a Pod, according to its Events. Times are in milliseconds since the epoch. */
+export interface ImagePull {
+  /** The container whose image the node is pulling. Undefined if the last attempt has ended. */
+  readonly container: string | undefined;
+  readonly attempts: number;
+  /** The start of the first attempt. */
+  readonly startedAt: number;
+  readonly failingSince: number | undefined;
+  readonly finishedAt: number | undefined;
+}
+
 /** Read-only access to the cache at one instant. Pure code reads the cluster only through this interface. */
 export interface CacheReader {
   get<T extends KubeObject>(type: ResourceType<T>, ref: ObjectRef): Cached<T> | undefined;
@@ -133,6 +144,8 @@ export interface CacheReader {
    * or a failing probe. Returns undefined if no cause has been fetched.
    */
   diagnosis(uid: string): string | undefined;
+  /** Returns the image pull of the Pod with this UID, once a `pendingDiagnosis` has found one. */
+  imagePull(uid: string): ImagePull | undefined;
   /** Returns the result for the `pendingDiagnosis` with this key, or undefined until the operator has checked it. */
   replacementVerdict(key: string): ReplacementVerdict | undefined;
   /**

@@ -36,6 +36,7 @@ const retainedFields: readonly (keyof KubeEvent)[] = [
   'note',
   'regarding',
   'reportingController',
+  'deprecatedFirstTimestamp',
   'deprecatedLastTimestamp',
   'deprecatedCount',
   'deprecatedSource',
@@ -49,4 +50,14 @@ function trimEvent(event: KubeEvent): KubeObject {
   return JSON.parse(
     JSON.stringify({ ...fields, metadata: { name, namespace, creationTimestamp } }, truncate),
   ) as KubeObject;
+}
+
+/** Returns the time of an Event's last occurrence, in milliseconds since the epoch. */
+export function lastObservedAt({ series, deprecatedLastTimestamp, eventTime, metadata }: KubeEvent): number {
+  const text = series?.lastObservedTime ?? deprecatedLastTimestamp ?? eventTime ?? metadata.creationTimestamp;
+  return Date.parse(text ?? '') || 0;
+}
+
+export function firstObservedAt({ deprecatedFirstTimestamp, eventTime, metadata }: KubeEvent): number {
+  return Date.parse(deprecatedFirstTimestamp ?? eventTime ?? metadata.creationTimestamp ?? '') || 0;
 }

@@ -2,9 +2,10 @@ import { isDeepStrictEqual } from 'node:util';
 import type { KubeClient } from '../../kube/client.ts';
 import { isApiError } from '../../kube/errors.ts';
 import type { Clock } from '../../kube/clock.ts';
-import type { KubeEvent } from '../../kube/object.ts';
 import type { PendingDiagnosis } from '../../machines/engine/managed-resource.ts';
-import { listEventsForObject } from './list-events.ts';
+import type { ImagePull } from '../../machines/engine/render-context.ts';
+import { readImagePull } from './image-pull-events.ts';
+import { lastObservedAt, listEventsForObject } from './list-events.ts';
 import { checkReplacement } from './replacement-check.ts';
 import type { PodReplacement, ReplacementVerdict } from '../../machines/engine/pod-replacement.ts';
 
@@ -28,14 +29,16 @@ interface Diagnosis {
   readonly target: PendingDiagnosis;
   readonly nextPollAt: number;
   readonly message?: string | undefined;
+  readonly imagePull?: ImagePull | undefined;
   readonly failingSince?: number;
   readonly verdict?: ReplacementVerdict | undefined;
 }
 
 /**
- * Explains why admission rejects the Pods of a workload or Job, or why a Pod's probe fails. Only Events contain this
- * information, and there are too many Events to watch. The diagnoser polls them, but only while the problem has no
- * other explanation. It also polls `checkReplacement` while the replacement of a Pod is pending.
+ * Explains why admission rejects the Pods of a workload or Job, why a Pod's probe fails, or which image a Pod waits
+ * for. Only Events contain this information, and there are too many Events to watch. The diagnoser polls them, but only
+ * while the problem has no other explanation. It also polls `checkReplacement` while the replacement of a Pod is
+ * pending.
  */
 export class PodDiagnoser {
   readonly #client: Pick<KubeClient, 'list' | 'get' | 'create'>;
@@ -56,6 +59,10 @@ export class PodDiagnoser {
   /** Returns the latest Event message that explains the workload or Pod with this UID. */
   messageFor(uid: string): string | undefined {
     return this.#find(uid)?.message;
+  }
+
+  imagePullFor(uid: string): ImagePull | undefined {
+    return this.#find(uid)?.imagePull;
   }
 
   verdictFor(key: string): ReplacementVerdict | undefined {
@@ -81,25 +88,30 @@ export class PodDiagnoser {
       return false;
     }
     const now = this.#clock.now();
+    const findPrevious = ({ uid, isForImagePull }: PendingDiagnosis) =>
+      previous.find(({ target }) => target.uid === uid && target.isForImagePull === isForImagePull);
     const diagnoses = await Promise.all(
       pending.map(async (target): Promise<Diagnosis> => {
-        const existing = previous.find((diagnosis) => diagnosis.target.uid === target.uid);
+        const existing = findPrevious(target);
         if (existing !== undefined && existing.nextPollAt > now) return existing;
         if (target.replacement !== undefined)
           return { target, ...(await this.#checkReplacement(target.namespace, target.replacement, existing, signal)) };
-        // Skip the grace period for a workload that already lacked Pods when this process started.
-        const predatesStartup =
-          now < this.#startedAt + startupWindowMs && (target.createdAt ?? now) + gracePeriodMs < this.#startedAt;
-        if (existing === undefined && !predatesStartup) return { target, nextPollAt: now + gracePeriodMs };
-        const message = await this.#readLatestMessage(target, signal);
-        return { target, nextPollAt: now + pollIntervalMs, message };
+        if (existing === undefined && !this.#isOverdue(target, now)) return { target, nextPollAt: now + gracePeriodMs };
+        return { target, nextPollAt: now + pollIntervalMs, ...(await this.#readEvents(target, existing, signal)) };
       }),
     );
     this.#diagnoses.set(key, diagnoses);
-    return diagnoses.some(({ target, message, verdict }) => {
-      const before = previous.find((diagnosis) => diagnosis.target.uid === target.uid);
-      return message !== before?.message || !isDeepStrictEqual(verdict, before?.verdict);
-    });
+    const resultOf = (diagnosis?: Diagnosis) => [diagnosis?.message, diagnosis?.verdict, diagnosis?.imagePull];
+    return diagnoses.some((each) => !isDeepStrictEqual(resultOf(each), resultOf(findPrevious(each.target))));
+  }
+
+  /**
+   * Returns true if the first poll needs no grace period. That applies to a workload that already lacked Pods when this
+   * process started, and to an older Pod whose deadline depends on its image pull.
+   */
+  #isOverdue({ createdAt = Infinity, isForImagePull }: PendingDiagnosis, now: number): boolean {
+    if (isForImagePull === true) return createdAt + gracePeriodMs <= now;
+    return now < this.#startedAt + startupWindowMs && createdAt + gracePeriodMs < this.#startedAt;
   }
 
   /** Stops polling Events for the custom resource `key` and discards the results. */
@@ -136,21 +148,21 @@ export class PodDiagnoser {
     }
   }
 
-  async #readLatestMessage(target: PendingDiagnosis, signal: AbortSignal): Promise<string | undefined> {
+  async #readEvents(
+    target: PendingDiagnosis,
+    existing: Diagnosis | undefined,
+    signal: AbortSignal,
+  ): Promise<Pick<Diagnosis, 'message' | 'imagePull'>> {
     try {
       const events = await listEventsForObject(this.#client, target, signal);
+      if (target.isForImagePull === true) return { imagePull: readImagePull(events) };
       const relevant = events.filter(({ reason = '' }) => relevantReasons.has(reason));
       const [last] = relevant.sort((a, b) => lastObservedAt(b) - lastObservedAt(a));
-      return last?.reason === 'SuccessfulCreate' ? undefined : last?.note?.trim();
+      return { message: last?.reason === 'SuccessfulCreate' ? undefined : last?.note?.trim() };
     } catch (error) {
       // Ignore API errors. Events only add detail to the status, which is correct without them.
-      if (isApiError(error)) return undefined;
+      if (isApiError(error)) return { imagePull: existing?.imagePull };
       throw error;
     }
   }
-}
-
-function lastObservedAt({ series, deprecatedLastTimestamp, eventTime, metadata }: KubeEvent): number {
-  const text = series?.lastObservedTime ?? deprecatedLastTimestamp ?? eventTime ?? metadata.creationTimestamp;
-  return Date.parse(text ?? '') || 0;
 }

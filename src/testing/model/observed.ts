@@ -66,6 +66,7 @@ const emptyCache: CacheReader = {
   isServed: () => true,
   nodesRunning: () => [],
   diagnosis: () => undefined,
+  imagePull: () => undefined,
   replacementVerdict: () => ({}),
   listLabeled: () => [],
   namespaceResources: () => [],

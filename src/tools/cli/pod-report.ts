@@ -1,6 +1,8 @@
+import type { V1ContainerStatus } from '@kubernetes/client-node';
 import { ignoreApiError } from '../../kube/errors.ts';
 import type { KubeClient } from '../../kube/client.ts';
-import { Builtin, type ResourceType, type Workload, type Pod, omitUndefined } from '../../kube/object.ts';
+import { Builtin, type ResourceType, type Workload, type Pod, type Wire, omitUndefined } from '../../kube/object.ts';
+import { toKubernetesTime } from '../../kube/time.ts';
 import { getControllerRef } from '../../machines/engine/ownership.ts';
 import { hasTerminalPhase } from '../../machines/resources/pods/pods.ts';
 import { listEventsForObject } from '../../runtime/controller/list-events.ts';
@@ -17,6 +19,8 @@ export interface PodReport {
   readonly restarts: number;
   /** The most recent termination of the container. */
   readonly lastTermination?: { readonly at: string; readonly exitCode: number; readonly reason: string };
+  /** When the kubelet restarts a container that is in its back-off, in RFC 3339 format. */
+  readonly nextRestartAt?: string;
   /** The most recent probe failure. */
   readonly probe?: { readonly at: string; readonly message: string; readonly count: number };
   /** The Pod's node, if that node is not Ready. */
@@ -49,6 +53,7 @@ export async function fetchPodReport(
     exitCode: termination.exitCode ?? 0,
     reason: termination.reason ?? '',
   };
+  const nextRestartAt = getNextRestartTime(containerStatus);
   const probe = await findProbeFailure(client, namespace, pod);
   const unreachableNode = await findUnreachableNode(client, pod.spec?.nodeName);
   // Do not report a DaemonSet Pod on an unreachable node. A DaemonSet rollout skips such nodes, so the Pod cannot be
@@ -57,8 +62,17 @@ export async function fetchPodReport(
   return {
     name,
     restarts: containerStatus?.restartCount ?? 0,
-    ...omitUndefined({ deletionTimestamp, container, lastTermination, probe, unreachableNode }),
+    ...omitUndefined({ deletionTimestamp, container, lastTermination, nextRestartAt, probe, unreachableNode }),
   };
+}
+
+/** The kubelet publishes its back-off only in a text such as `back-off 2m40s restarting failed container=api`. */
+function getNextRestartTime(container: Wire<V1ContainerStatus> | undefined): string | undefined {
+  const { message: waitingMessage = '' } = container?.state?.waiting ?? {};
+  const { finishedAt = '' } = container?.lastState?.terminated ?? {};
+  const [, minutes = 0, seconds] = /^back-off (?:(\d{1,3})m)?(\d{1,2})s restarting /.exec(waitingMessage) ?? [];
+  const time = Date.parse(finishedAt) + (Number(minutes) * 60 + Number(seconds)) * 1000;
+  return Number.isNaN(time) ? undefined : toKubernetesTime(time);
 }
 
 const ifReadable = <T>(request: Promise<T>) => ignoreApiError(request, 'NotFound', 'Forbidden');

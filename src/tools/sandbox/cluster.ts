@@ -79,6 +79,7 @@ export function startSimulatedCluster(options: SimulatedClusterOptions): Simulat
     monitor,
     overridePodBehavior: (match, behavior) => kubelet.overridePodBehavior(match, behavior),
     disconnectNode: (name) => kubelet.disconnectNode(name),
+    rebootNode: (name, bootMs) => kubelet.rebootNode(name, bootMs),
     setDelayFactor: (factor) => void (delayFactor = factor),
   };
   const faults = new SandboxFaultInjector(controls);

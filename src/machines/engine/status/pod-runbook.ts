@@ -39,7 +39,17 @@ export const podRunbook: Readonly<Record<string, RunbookEntry>> = {
       'The node or its container runtime has restarted, which stopped all of its containers. Kubernetes starts them again, and the operator runs an interrupted Job again. If you did not plan the restart, check the system log of the node.',
     commands: ['kubectl get nodes', describeObjectCommand],
   },
+  NodeUnreachable: {
+    description:
+      'The kubelet of the node has stopped reporting. Check the power and the network of the node. Kubernetes evicts its Pods after five minutes, but replaces a Pod of a StatefulSet only when the node returns or is deleted. If the node is permanently lost, delete the Node object. Do not delete a Node that may still be running, because two Pods could then write to the same volume.',
+    commands: ['kubectl get nodes', describeObjectCommand],
+  },
   OOMKilled: outOfMemory,
+  PullingImage: {
+    description:
+      'A node is downloading a container image, which can take a long time on a slow connection. If the download makes no progress, check the disk space of the node and its connection to the registry.',
+    commands: [describeObjectCommand],
+  },
   ErrImagePull: imagePullFailure,
   ImagePullBackOff: imagePullFailure,
   InvalidImageName: {

@@ -65,7 +65,7 @@ function describeObject(
 ): ObservedFinding[] {
   const { health, reason, message, involvedObject: subject, available, podFailure, nonBlocking } = observation;
   const isAwaited = health !== 'ready' && nonBlocking !== true;
-  if (!isAwaited && available !== false) return [];
+  if (!isAwaited && available !== false) return describeBackgroundJob(id, observation);
   // The time of an available workload is the start of its availability.
   const since = available === true ? undefined : observation.since;
   const loss = { subject, since, capability: scope.kind, affectsReady: false };
@@ -88,6 +88,13 @@ function describeObject(
       ? [{ id: `${cause.kind}/${cause.name}`, ...textOf(origin), subject: cause, ...impact, affectsReady: false }]
       : []),
   ];
+}
+
+/** Reports a background Job whose Pod cannot start, unless the condition of that Job reports a problem. */
+function describeBackgroundJob(id: string, observation: ObservedResource['observation']): ObservedFinding[] {
+  const { jobPhase, involvedObject: subject, condition } = observation;
+  if (jobPhase !== 'failed' || subject.kind !== 'Pod' || condition?.problem !== undefined) return [];
+  return [{ id, ...textOf(observation), subject, severity: 'Warning', affectsReady: false }];
 }
 
 const textOf = ({ reason, message }: Pick<Finding, 'reason' | 'message'>) => ({ reason, message });

@@ -110,11 +110,11 @@ interface Wait {
 
 /**
  * Returns the deadline in milliseconds since the epoch, or undefined if there is none. The progress of an awaited
- * resource extends it. A running Job has its own deadline.
+ * resource extends it. A running Job has its own deadline, and an image pull has none.
  */
 export function getWaitDeadline({ cause, progressTime, awaited }: Wait): number | undefined {
   const root = awaited.at(-1)?.status?.cause ?? cause;
-  if (progressTime === undefined || isJobRunning(root)) return undefined;
+  if (progressTime === undefined || isJobRunning(root) || root?.reason === 'PullingImage') return undefined;
   const times = awaited.flatMap(({ status }) => status?.machine?.progressTime ?? status?.cause?.since ?? []);
   return Math.max(...[progressTime, ...times].map((time) => Date.parse(time) || 0)) + waitDeadlineMinutes * 60_000;
 }

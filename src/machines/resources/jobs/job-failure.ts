@@ -2,6 +2,7 @@ import { Builtin } from '../../../kube/object.ts';
 import type { Action, ResourceObservation, ManagedResource } from '../../engine/managed-resource.ts';
 import type { RenderContext, CachedPod, CachedJob } from '../../engine/render-context.ts';
 import { buildDeleteAction } from '../delete-action.ts';
+import { findRestartedPod } from '../pods/node-cause.ts';
 import { findPodFailure } from '../pods/pods.ts';
 import { failureResult, selectByCode, type Failure } from '../pods/result.ts';
 import type { Observation } from '../../engine/observation.ts';
@@ -91,6 +92,7 @@ export function observeFailedJob<Spec>(
     failures: attempt,
     jobPhase: isRejected ? 'rejected' : 'failed',
     ...(attempt >= stalledAfterAttempts || isRejected ? { stalled: true } : {}),
+    ...blameRestart(pods, scope.now),
     ...problem,
   };
   if (attempt >= (policy.maxAttempts ?? Infinity))
@@ -110,6 +112,11 @@ export function observeFailedJob<Spec>(
   return scope.now >= retryAt
     ? { ...base, ...deleteJobForRerun(live, `deleting the failed Job to run it again (attempt ${nextAttempt})`) }
     : { ...base, requeueAt: retryAt };
+}
+
+function blameRestart(pods: readonly CachedPod[], now: number): Pick<ResourceObservation, 'cause'> {
+  const restart = findRestartedPod(pods, now);
+  return restart === undefined ? {} : { cause: restart.cause };
 }
 
 /** Returns the attempt number of a Job. Any client can write the annotation, so an invalid value counts as 1. */

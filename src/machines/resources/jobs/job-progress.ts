@@ -3,6 +3,8 @@
 import type { ResourceObservation } from '../../engine/managed-resource.ts';
 import type { RenderContext, CachedPod, CachedJob } from '../../engine/render-context.ts';
 import { findPodFailure, findStuckTerminatingPod, escalatePodFailure } from '../pods/pods.ts';
+import { getFirstStartTime, observeImagePull } from '../pods/image-pull.ts';
+import { findLostNode } from '../pods/node-cause.ts';
 import { podAdmissionDenied, diagnoseMissingPods } from '../pods/missing-pods.ts';
 import { Builtin } from '../../../kube/object.ts';
 import { conditionOf } from './live-job.ts';
@@ -30,7 +32,8 @@ function describeRunningJob<Spec>(
   const running = { reason: 'JobRunning', message: `${name} is running` };
   const since = Date.parse(live.status?.startTime ?? '');
   if (Number.isNaN(since)) return running;
-  if (scope.now < since + slowJobThresholdMs) return { ...running, since, requeueAt: since + slowJobThresholdMs };
+  const slowAt = Math.max(since, ...pods.map(getFirstStartTime)) + slowJobThresholdMs;
+  if (scope.now < slowAt) return { ...running, since, requeueAt: slowAt };
 
   const deadline = since + deadlineSeconds * 1000;
   const node = pods.map((pod) => pod['nodeName']).find((nodeName) => typeof nodeName === 'string');
@@ -64,16 +67,19 @@ export function describeActiveJob<Spec>(
       `kubectl patch job ${name} --type merge -p '{"spec":{"suspend":false}}'`;
     return { reason: 'JobSuspended', message, severity: 'Failing' };
   }
+  const { progress, finishedAt: _, ...pull } = observeImagePull(scope, pods);
+  if (progress !== undefined) return { ...pull, ...progress, message: `Job/${name}: ${progress.message}` };
   const podFailure = findPodFailure(pods);
   if (podFailure !== undefined) {
     const { reason, involvedObject, since } = podFailure;
     const message = `Job/${name} is blocked: ${podFailure.message}`;
-    return { reason, message, involvedObject, since, ...escalatePodFailure(podFailure, scope.now) };
+    return { reason, message, involvedObject, since, ...pull, ...escalatePodFailure(podFailure, scope.now) };
   }
   const { denialMessage, ...diagnosis } = diagnoseMissingPods(scope, Builtin.Job, live, pods) ?? {};
   return denialMessage === undefined
     ? {
         ...describeRunningJob(scope, live, pods, options.isMigration === true, getDeadlineSeconds(scope, options)),
+        ...pull,
         ...diagnosis,
       }
     : { message: `Job/${name} cannot create its Pod: ${denialMessage}`, ...podAdmissionDenied, ...diagnosis };
@@ -85,7 +91,8 @@ export function withStuckPod<Spec>({ scope, pods }: JobState<Spec>, waiting: Res
   if (stuck === undefined) return waiting;
   if (typeof stuck === 'number') return { ...waiting, requeueAt: Math.min(stuck, waiting.requeueAt ?? stuck) };
   const { reason, message, involvedObject } = stuck;
-  return { ...waiting, reason, message, involvedObject, stalled: true };
+  const cause = findLostNode(pods);
+  return { ...waiting, reason, message, involvedObject, stalled: true, ...(cause && { cause }) };
 }
 
 /** Returns an observation for a managed resource that is progressing and needs no action. */

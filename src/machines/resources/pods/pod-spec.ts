@@ -235,6 +235,13 @@ export function restrictedPodSpec(
   };
 }
 
+/** Lets a Pod be scheduled on a cordoned node. */
+export const cordonToleration = {
+  key: 'node.kubernetes.io/unschedulable',
+  operator: 'Exists',
+  effect: 'NoSchedule',
+} as const;
+
 /** Omits the empty fields of tolerations, as the API server does when it stores a Pod template. */
 export function toPodTolerations(tolerations: readonly object[]): V1Toleration[] {
   return tolerations.map((each) => Object.fromEntries(Object.entries(each).filter(([, value]) => value !== '')));

@@ -94,9 +94,15 @@ export function findPodFailure(pods: readonly CachedPod[]): PodFailure | undefin
 
 const isFailing = memoizeByIdentity((pod: CachedPod) => !isPodTerminating(pod) && diagnosePod(pod) !== undefined);
 
+export const createdAt = ({ metadata }: KubeObject): number => Date.parse(metadata.creationTimestamp ?? '') || 0;
+
+/** Returns the statuses of a Pod's containers, with those of the init containers first. */
+export function listContainers({ status }: CachedPod): Wire<V1ContainerStatus>[] {
+  return [...(status?.initContainerStatuses ?? []), ...(status?.containerStatuses ?? [])];
+}
+
 function newestFirst(pods: readonly CachedPod[]): readonly CachedPod[] {
   const failedRank = (pod: CachedPod): number => (pod.status?.phase === 'Failed' ? 1 : 0);
-  const createdAt = ({ metadata }: KubeObject): number => Date.parse(metadata.creationTimestamp ?? '') || 0;
   return pods.length < 2
     ? pods
     : [...pods].sort((a, b) => failedRank(a) - failedRank(b) || createdAt(b) - createdAt(a));
@@ -181,7 +187,7 @@ export function podReadinessTimes(
 }
 
 /** A Pod failure is reported as stalled after this time, because it then rarely resolves without intervention. */
-const stalledAfterMs = 5 * 60_000;
+export const stalledAfterMs = 5 * 60_000;
 
 /** On a full node, a new Pod often waits until another one has exited. */
 const normalSchedulingDelayMs = 30_000;
@@ -210,7 +216,7 @@ function diagnosePod(pod: CachedPod): PodFailure | undefined {
   const involvedObject = { kind: Builtin.Pod.kind, name: pod.metadata.name };
   const podRef = `Pod/${pod.metadata.name}`;
   const { since } = podReadinessTimes(pod);
-  for (const container of [...(status.initContainerStatuses ?? []), ...(status.containerStatuses ?? [])]) {
+  for (const container of listContainers(pod)) {
     const failure = diagnoseContainer(podRef, container, since);
     if (failure !== undefined) return { ...failure, involvedObject, since };
   }
@@ -330,12 +336,24 @@ function isReadySinceCrash(container: Wire<V1ContainerStatus>, readySince: numbe
 const stabilizationMs = 10_000;
 
 /**
- * Returns true if the container restarted after a crash and has yet to become stably ready. A crash is ignored once the
- * container has recovered, because it cannot explain a later failure.
+ * Returns true if the container has yet to become stably ready since its last exit. That exit cannot explain a failure
+ * that began after a recovery.
  */
-function isUnreadySinceCrash(container: Wire<V1ContainerStatus>, unreadySince = NaN): boolean {
-  const startedAt = Date.parse(container.state?.running?.startedAt ?? '');
-  return !container.ready && isRestartedAfterFailure(container) && !(unreadySince > startedAt + stabilizationMs);
+function isUnreadySinceExit({ ready, state }: Wire<V1ContainerStatus>, unreadySince = NaN): boolean {
+  return !ready && !(unreadySince > Date.parse(state?.running?.startedAt ?? '') + stabilizationMs);
+}
+
+function isUnreadySinceCrash(container: Wire<V1ContainerStatus>, unreadySince: number | undefined): boolean {
+  return isRestartedAfterFailure(container) && isUnreadySinceExit(container, unreadySince);
+}
+
+/** Returns true if a container has stopped with its node, and has not been ready since. */
+export function isWaitingSinceNodeRestart(pod: CachedPod): boolean {
+  return (pod.status?.containerStatuses ?? []).some(
+    (container) =>
+      isStoppedWithNode(container.state?.terminated ?? container.lastState?.terminated) &&
+      isUnreadySinceExit(container, podReadinessTimes(pod).since),
+  );
 }
 
 const hasCrashed = memoizeByIdentity(({ status }: CachedPod) =>
@@ -416,9 +434,8 @@ function areContainersReady(pod: CachedPod): boolean {
  */
 export function hasAnyPodStarted(pods: readonly CachedPod[]): boolean {
   return pods.some((pod) => {
-    const { containerStatuses = [], initContainerStatuses = [] } = pod.status ?? {};
     const main = mainContainerStatus(pod);
-    return (main === undefined ? [...initContainerStatuses, ...containerStatuses] : [main]).some(
+    return (main === undefined ? listContainers(pod) : [main]).some(
       (container) =>
         container.state?.running !== undefined ||
         container.state?.terminated !== undefined ||
@@ -457,6 +474,7 @@ export function podFingerprint(pod: CachedPod): string {
     hasAnyPodStarted(pods),
     nodesWithReadyPods(pods),
     findUnreadyPod(pods),
+    isWaitingSinceNodeRestart(pod),
     pod.status?.hostIP,
     pod.isDetached,
     // An init container can report a fact about its node.

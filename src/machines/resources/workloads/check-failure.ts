@@ -50,7 +50,7 @@ const checkGraceMs = 120_000;
  */
 export function asServiceCheck<Spec>(workload: ManagedResource<Spec>): ManagedResource<Spec> {
   return withReport(workload, (scope, { reason }) => {
-    if (reason !== 'Degraded') return undefined;
+    if (reason !== 'Degraded' && reason !== 'NodeRestarted') return undefined;
     const pods = listWorkloadPods(scope, workload.id);
     const uid = findUnreadyPod(pods)?.uid;
     const pod = pods.find(({ metadata }) => uid !== undefined && metadata.uid === uid);

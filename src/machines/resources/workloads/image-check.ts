@@ -21,7 +21,7 @@ import { cachedPerContext, type RenderContext } from '../../engine/render-contex
 import { wrapWithInstances } from '../for-each.ts';
 import { jobResource } from '../jobs/job.ts';
 import { optionalResource } from '../optional-resource.ts';
-import { minimalResourceRequests, type PodScheduling } from '../pods/pod-spec.ts';
+import { cordonToleration, minimalResourceRequests, type PodScheduling } from '../pods/pod-spec.ts';
 import { findStuckTerminatingPod, hasPodFinished, hasPodSucceeded, listComponentPods } from '../pods/pods.ts';
 import { isCheckSkipped, reportHeldChange } from './change-checks.ts';
 import { hasImage, specReplicas, workloadImage } from './rollout.ts';
@@ -40,7 +40,6 @@ const reportsEntry = defineEntry(
   z.array(z.object({ image: z.string(), report: z.string(), isRunning: z.boolean() })),
 );
 const pullFailures = new Set(['ErrImagePull', 'ImagePullBackOff', 'InvalidImageName']);
-const cordonToleration = { key: 'node.kubernetes.io/unschedulable', operator: 'Exists', effect: 'NoSchedule' } as const;
 const nobodyUid = 65_534;
 
 type CheckedSpec = PodScheduling & { readonly image?: string | undefined; readonly imagePins?: unknown };

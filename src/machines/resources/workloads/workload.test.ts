@@ -297,12 +297,15 @@ describe('a Deployment', () => {
       message: mentioning('StatefulSet/a-api', 'pods "a-api-0" is forbidden: exceeded quota: small'),
       pendingDiagnosis: unexplained,
     });
-    // For a Pod that is starting normally, the operator must not search the Kubernetes Events for a failure.
+    // For a Pod that is starting normally, the operator reads the Kubernetes Events only for an image pull.
     const startingPod = buildComponentPod('api', {
       phase: 'Pending',
       containerStatuses: [{ name: 'api', ready: false }],
     });
-    expect(observeStatefulSet({ objects: [live, startingPod] })).not.toHaveProperty('pendingDiagnosis');
+    expect(observeStatefulSet({ objects: [live, startingPod] }).pendingDiagnosis).toMatchObject({
+      uid: startingPod.metadata.uid,
+      isForImagePull: true,
+    });
   });
 
   it('is left unchanged while it is terminating or has another owner', () => {

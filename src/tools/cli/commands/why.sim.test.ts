@@ -161,3 +161,16 @@ it('finds the unready Pod of a workload with more than 100 Pods', async () => {
   const report = await fetchPodReport(admin, namespace, { kind: 'Deployment', name: 'keystone-api' });
   expect(report).toMatchObject({ name: 'unready' });
 });
+
+it('reports the time at which a crashing container restarts', async () => {
+  await startCliFixture(keystoneStack);
+  const { admin, clock, world } = cliTestCluster;
+  const report = () => fetchPodReport(admin, namespace, { kind: 'Pod', name: 'mariadb-0' });
+  world.faults.inject('pod-crash:mariadb-server');
+  await clock.advance(200_000);
+  const { nextRestartAt = '', restarts = 0 } = (await report()) ?? {};
+  await clock.advance(Date.parse(nextRestartAt) - clock.now() - 1000);
+  expect(await report()).toMatchObject({ restarts });
+  await clock.advance(3000);
+  expect(await report()).toMatchObject({ restarts: restarts + 1 });
+});

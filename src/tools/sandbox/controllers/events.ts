@@ -2,10 +2,6 @@ import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import type { SandboxApi } from '../api/api.ts';
 import { recordAt } from '../json.ts';
 
-/**
- * Records a Warning Event for `object`. A repeat with the same reason and note increments the count of the existing
- * Event.
- */
 export function recordWarningEvent(
   api: SandboxApi,
   object: KubeObject,
@@ -13,8 +9,23 @@ export function recordWarningEvent(
   note: string,
   reporter: string,
 ): void {
+  recordEvent(api, object, { type: 'Warning', reason, note, reporter });
+}
+
+interface SimulatedEvent {
+  readonly type: 'Normal' | 'Warning';
+  readonly reason: string;
+  readonly note: string;
+  readonly reporter: string;
+  /** The affected part of the object, such as `spec.containers{api}`. */
+  readonly fieldPath?: string;
+}
+
+/** Records an Event for `object`. A repeat increments the count of the existing Event. */
+export function recordEvent(api: SandboxApi, object: KubeObject, event: SimulatedEvent): void {
+  const { type, reason, note, reporter, fieldPath = '' } = event;
   const { name, namespace = 'default', uid = '' } = object.metadata;
-  const eventRef = { name: `${name}.${nameSafeHash(`${uid}${reason}${note}`)}`, namespace };
+  const eventRef = { name: `${name}.${nameSafeHash(`${uid}${reason}${note}${fieldPath}`)}`, namespace };
   const now = new Date(api.clock.now()).toISOString().replace('Z', '000Z');
   const existing = api.find(Builtin.Event, eventRef);
   if (existing !== undefined) {
@@ -29,13 +40,20 @@ export function recordWarningEvent(
     kind: 'Event',
     metadata: eventRef,
     eventTime: now,
-    type: 'Warning',
+    type,
     reason,
     note,
     action: reason,
     reportingController: reporter,
     reportingInstance: `${reporter}-sandbox`,
-    regarding: { apiVersion: object.apiVersion, kind: object.kind, name, namespace, uid },
+    regarding: {
+      apiVersion: object.apiVersion,
+      kind: object.kind,
+      name,
+      namespace,
+      uid,
+      ...(fieldPath && { fieldPath }),
+    },
   });
 }
 

@@ -1,6 +1,6 @@
 /** The faults of nodes, storage and the API server. Each target is a text, and an empty text selects the default. */
 
-import { Builtin, qualifiedResourceName, type ResourceType } from '../../../kube/object.ts';
+import { Builtin, qualifiedResourceName, type KubeObject, type ResourceType } from '../../../kube/object.ts';
 import { recordAt } from '../json.ts';
 import { markNodeUnreachable } from '../nodes/node-faults.ts';
 import { badRequestError, forbiddenError, internalServerError } from '../status-errors.ts';
@@ -16,6 +16,14 @@ export const clusterFaults = {
     appliesTo: 'node',
     description: 'The node becomes unreachable. Its Pods become not ready and are evicted after 30 seconds',
     inject: loseNode,
+  },
+  'node-reboot': {
+    appliesTo: 'node',
+    description: 'The node restarts once. Its containers stop, and start again after 30 seconds',
+    inject: (cluster, name): Repair => {
+      cluster.rebootNode(getNode(cluster.api, name).metadata.name, 30_000);
+      return () => {};
+    },
   },
   'nodes-cordoned': {
     appliesTo: 'cluster',
@@ -55,7 +63,7 @@ export const clusterFaults = {
   },
 } satisfies Record<string, Fault<'node' | 'PVC' | 'resource type' | 'cluster', FaultControls, string>>;
 
-function loseNode({ api, disconnectNode }: FaultControls, name: string): Repair {
+function getNode(api: FaultControls['api'], name: string): KubeObject {
   const nodes = api.store.list(Builtin.Node);
   const node = nodes.find(({ metadata }) => metadata.name === name);
   if (node === undefined) {
@@ -63,6 +71,11 @@ function loseNode({ api, disconnectNode }: FaultControls, name: string): Repair 
       `Node '${name}' does not exist. Existing nodes: ${formatNames(nodes.map(({ metadata }) => metadata.name))}`,
     );
   }
+  return node;
+}
+
+function loseNode({ api, disconnectNode }: FaultControls, name: string): Repair {
+  const node = getNode(api, name);
   const reconnect = disconnectNode(name);
   const markReachable = markNodeUnreachable(api, node);
   return () => {

@@ -28,6 +28,8 @@ export interface FaultControls {
   readonly overridePodBehavior: (match: (pod: KubeObject) => boolean, behavior: PodBehavior) => () => void;
   /** Disconnects a node from the API server until the returned function is called. */
   readonly disconnectNode: (name: string) => () => void;
+  /** Stops all containers of a node. They start again after `bootMs`. */
+  readonly rebootNode: (name: string, bootMs: number) => void;
   /** Multiplies all simulated delays by `factor`. */
   readonly setDelayFactor: (factor: number) => void;
   readonly monitor: Pick<MonitorSimulator, 'controller' | 'inject' | 'isBroken'>;

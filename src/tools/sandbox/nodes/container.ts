@@ -67,6 +67,22 @@ export function exitContainer(container: SimulatedContainer, now: number, exitCo
   container.nextTransitionAt = undefined;
 }
 
+/** Ends a container as containerd reports it after a reboot. Without `restartAt`, the container does not start again. */
+export function killWithNode(container: SimulatedContainer, now: number, restartAt: number | undefined): void {
+  container.exit = {
+    exitCode: 255,
+    reason: 'Unknown',
+    message: undefined,
+    startedAt: container.startedAt,
+    finishedAt: now,
+  };
+  container.state = restartAt === undefined ? 'terminated' : 'backOff';
+  container.reason = 'ContainerCreating';
+  container.message = '';
+  container.ready = false;
+  container.nextTransitionAt = restartAt;
+}
+
 export function isContainerTransitionDue(container: SimulatedContainer, now: number): boolean {
   return container.nextTransitionAt !== undefined && container.nextTransitionAt <= now;
 }

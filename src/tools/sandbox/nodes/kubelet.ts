@@ -1,7 +1,7 @@
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import type { SandboxApi } from '../api/api.ts';
 import { SimulatedController, type RequeueHandle, enqueueObject, objectRefFromKey } from '../controllers/controller.ts';
-import { recordWarningEvent } from '../controllers/events.ts';
+import { recordEvent, recordWarningEvent } from '../controllers/events.ts';
 import { isPodFinished, isPodReady, isSidecar, isTerminating, hasNodeChanged } from '../controllers/pods.ts';
 import { isJsonEqual, recordAt, recordsAt } from '../json.ts';
 import { objectStoreKey, type StoreEvent } from '../store/store.ts';
@@ -11,6 +11,7 @@ import {
   exitContainer,
   isContainerTransitionDue,
   isImageMissing,
+  killWithNode,
   newSimulatedContainer,
   upcomingTransitionTimes,
   type SimulatedContainer,
@@ -19,6 +20,7 @@ import {
 import { BackupStorageSimulator, type StoredBackups } from './backup-behavior.ts';
 import { readMountedCertificates, reloadTimeoutMs, type LoadedCertificate } from './certificates.ts';
 import type { DelaySampler } from './delays.ts';
+import { unfinishedPodsOnNode } from './node-faults.ts';
 import { getNodeAddress } from './nodes.ts';
 import { buildPodStatus } from './pod-status.ts';
 import { isMemberCountSecret, emulateComponentBehavior } from './component-behavior.ts';
@@ -109,6 +111,22 @@ export class Kubelet {
       for (const key of this.#pods.keys()) this.controller.add(key);
       for (const pod of this.#api.store.list(Builtin.Pod)) this.controller.add(objectStoreKey(pod));
     };
+  }
+
+  /** Stops all containers of a node at once. After `bootMs`, its Pods start again with their init containers. */
+  rebootNode(node: string, bootMs: number): void {
+    const now = this.#api.clock.now();
+    for (const pod of unfinishedPodsOnNode(this.#api, node)) {
+      const simulated = this.#pods.get(objectStoreKey(pod));
+      const running = simulated?.main.filter(({ state }) => state === 'running') ?? [];
+      if (simulated === undefined || running.length === 0) continue;
+      const restartAt = recordAt(pod, 'spec')['restartPolicy'] === 'Never' ? undefined : now + bootMs;
+      for (const container of running) killWithNode(container, now, restartAt);
+      if (restartAt !== undefined)
+        for (const container of simulated.init)
+          Object.assign(container, { state: 'backOff', reason: 'PodInitializing', nextTransitionAt: restartAt });
+      this.controller.add(objectStoreKey(pod));
+    }
   }
 
   /**
@@ -213,7 +231,8 @@ export class Kubelet {
       this.#advance(pod, simulated, now);
     }
     this.#writeStatus(pod, simulated, now);
-    const transitionTimes = [...simulated.init, ...simulated.main].flatMap(upcomingTransitionTimes);
+    const currentInit = simulated.init.find(({ state }) => state !== 'terminated');
+    const transitionTimes = (currentInit ? [currentInit] : simulated.main).flatMap(upcomingTransitionTimes);
     if (problem === undefined && transitionTimes.length > 0)
       queue.addAfter(key, Math.max(0, Math.min(...transitionTimes) - now));
   }
@@ -252,13 +271,15 @@ export class Kubelet {
   #advanceContainer(pod: KubeObject, container: SimulatedContainer, now: number, isInit: boolean): void {
     if (container.state === 'created') {
       container.behavior = this.#resolveBehavior(pod);
-      container.state = 'pulling';
-      container.nextTransitionAt = now + (container.behavior.pullMs ?? this.#delay('pull'));
+      this.#pull(pod, container, now);
     }
     if (container.state === 'pulling' && isContainerTransitionDue(container, now)) {
       if (container.behavior.imageMissing === true || isImageMissing(container.spec['image']))
         this.#failImagePull(pod, container, now);
-      else this.#start(pod, container, now, isInit);
+      else {
+        if (isSlowPull(container)) this.#recordPull(pod, container, 'Pulled', 'Successfully pulled image');
+        this.#start(pod, container, now, isInit);
+      }
     } else if (container.state === 'imagePullFailed' && isContainerTransitionDue(container, now)) {
       container.reason = 'ImagePullBackOff';
       container.message = `Back-off pulling image "${String(container.spec['image'])}"`;
@@ -280,13 +301,30 @@ export class Kubelet {
     if (!isInit && shouldRestart(pod, container)) this.#backOff(pod, container, now);
   }
 
+  #pull(pod: KubeObject, container: SimulatedContainer, now: number): void {
+    container.state = 'pulling';
+    container.nextTransitionAt = now + (container.behavior.pullMs ?? this.#delay('pull'));
+    if (isSlowPull(container)) this.#recordPull(pod, container, 'Pulling', 'Pulling image');
+  }
+
+  #recordPull(pod: KubeObject, { name, spec }: SimulatedContainer, reason: string, text: string, detail = ''): void {
+    const isInit = recordsAt(pod, 'spec', 'initContainers').some((each) => each['name'] === name);
+    recordEvent(this.#api, pod, {
+      type: reason === 'Failed' ? 'Warning' : 'Normal',
+      reason,
+      note: `${text} "${String(spec['image'])}"${detail}`,
+      reporter: 'kubelet',
+      fieldPath: `spec.${isInit ? 'initContainers' : 'containers'}{${name}}`,
+    });
+  }
+
   #failImagePull(pod: KubeObject, container: SimulatedContainer, now: number): void {
     const image = String(container.spec['image']);
     container.state = 'imagePullFailed';
     container.reason = 'ErrImagePull';
     container.message = `failed to pull and unpack image "${image}": failed to resolve reference "${image}": ${image}: not found`;
     container.nextTransitionAt = now + this.#delay('pullRetry');
-    recordWarningEvent(this.#api, pod, 'Failed', `Failed to pull image "${image}": not found`, 'kubelet');
+    this.#recordPull(pod, container, 'Failed', 'Failed to pull image', ': not found');
   }
 
   #start(pod: KubeObject, container: SimulatedContainer, now: number, isInit: boolean): void {
@@ -340,7 +378,7 @@ export class Kubelet {
       container.restarts === 0 ? 0 : Math.min(2 ** (container.restarts - 1), 30) * this.#delay('backOff');
     container.state = 'backOff';
     container.reason = 'CrashLoopBackOff';
-    container.message = `back-off restarting failed container=${container.name} pod=${pod.metadata.name}_${pod.metadata.namespace ?? ''}(${pod.metadata.uid ?? ''})`;
+    container.message = `back-off ${formatGoDuration(backOffMs)} restarting failed container=${container.name} pod=${pod.metadata.name}_${pod.metadata.namespace ?? ''}(${pod.metadata.uid ?? ''})`;
     container.nextTransitionAt = now + backOffMs;
   }
 
@@ -391,14 +429,16 @@ export class Kubelet {
           this.#scheduleTransitions(pod, container, false, now);
         } else if (container.state === 'imagePullFailed') {
           container.behavior = behavior;
-          container.state = 'pulling';
-          container.nextTransitionAt = now + this.#delay('pull');
+          this.#pull(pod, container, now);
         }
       }
       this.controller.add(key);
     }
   }
 }
+
+/** The default delay stands for an image that the node already has, so only a pull with `pullMs` records its progress. */
+const isSlowPull = ({ behavior }: SimulatedContainer): boolean => behavior.pullMs !== undefined;
 
 const EVICTED_STATUS = {
   phase: 'Failed',
@@ -413,6 +453,11 @@ const EVICTED_STATUS = {
 function isBindingOrDeletion(event: StoreEvent): boolean {
   const { object, previous } = event;
   return hasNodeChanged(event) || object.metadata.deletionTimestamp !== previous?.metadata.deletionTimestamp;
+}
+
+function formatGoDuration(ms: number): string {
+  const seconds = Math.round(ms / 1000);
+  return `${seconds < 60 ? '' : `${Math.floor(seconds / 60)}m`}${seconds % 60}s`;
 }
 
 function shouldRestart(pod: KubeObject, container: SimulatedContainer): boolean {

@@ -34,6 +34,15 @@ export function isNodeCordoned(scope: RenderContext<unknown>, name: string): boo
   return specs && (unschedulable || taints.some(({ key }) => toolTaints.includes(key)));
 }
 
+/** Returns true if cordons leave no node for a Pod with these settings, as on a cluster with one node. */
+export function areAllNodesCordoned(scope: RenderContext<unknown>, { nodeSelector = {} }: PodScheduling): boolean {
+  const selector = Object.entries(nodeSelector);
+  const nodes = (scope.lookup.query(allNodes) ?? []).filter(({ metadata: { labels } }) =>
+    selector.every(([key, value]) => labels?.[key] === value),
+  );
+  return nodes.length > 0 && nodes.every(({ metadata }) => isNodeCordoned(scope, metadata.name));
+}
+
 const isCustomTaint = (key: string): boolean => !key.startsWith('node.kubernetes.io/') && !toolTaints.includes(key);
 
 /**

@@ -12,6 +12,7 @@ import { conditionOf, isReady } from '../../../../../test/support/test-cluster.t
 import { Builtin, type KubeObject } from '../../../../kube/object.ts';
 import { recordAt, recordsAt } from '../../../../tools/sandbox/json.ts';
 import { Label } from '../../../engine/annotations.ts';
+import { readProblems } from '../../../engine/status/problem.ts';
 import { passWith } from '../../../../tools/sandbox/nodes/behavior.ts';
 
 let cloud: ComputeCluster;
@@ -62,6 +63,28 @@ describe('node maintenance', () => {
     await setCordon('n1', false);
     await cloud.waitFor(() => state() === 'Idle');
     expect([runs.size, lastRun()]).toMatchObject([2, { CORDONED: '' }]);
+  });
+
+  it('runs the Job on a cordoned node if all nodes are cordoned, and reports that no instance can move', async () => {
+    await setInstances('n1', 2, 2);
+    for (const name of ['control', ...computeNodeNames]) await setCordon(name, true);
+    await cloud.waitFor(() => state() === 'Cordoned');
+    expect(cloud.drain('n1')()).toBe(false);
+    await cloud.waitFor(() => state() === 'Blocked');
+    expect(conditionOf(nova(), 'NodesDrainable')?.message).toMatch(/Node\/n1.*all compute nodes are cordoned/);
+  });
+
+  it('names the Pod of the Job if it cannot be scheduled', async () => {
+    const taints = [{ key: 'other', effect: 'NoSchedule' }];
+    await cloud.admin.mergePatch(Builtin.Node, { name: 'control' }, { spec: { taints } });
+    for (const name of computeNodeNames) await setCordon(name, true);
+    await cloud.clock.advance(10_000);
+    expect(progress()?.['message']).toMatch(/Pod\/c-nova-node-maintenance-\w+ cannot be scheduled/);
+    await cloud.clock.advance(30_000);
+    expect(conditionOf(nova(), 'NodesDrainable')).toMatchObject({ status: 'False', reason: 'Unschedulable' });
+    expect(readProblems(nova()!)).toContainEqual(
+      expect.objectContaining({ reason: 'Unschedulable', severity: 'Warning' }),
+    );
   });
 
   it('holds a drain until the instances have moved, shows the progress, and stays Ready', async () => {

@@ -8,7 +8,8 @@ import type { WorkflowProgress } from '../../../engine/status/workflow-status.ts
 import { defineWorkflow } from '../../../engine/workflow.ts';
 import { formatNodeList } from '../../../resources/workloads/daemon-set-rollout.ts';
 import { jobResource } from '../../../resources/jobs/job.ts';
-import type { ContainerOptions } from '../../../resources/pods/pod-spec.ts';
+import { cordonToleration, type ContainerOptions, type PodScheduling } from '../../../resources/pods/pod-spec.ts';
+import { findPodFailure, listComponentPods } from '../../../resources/pods/pods.ts';
 import {
   drainGuards,
   findUnguardedHosts,
@@ -19,7 +20,7 @@ import {
 } from './drain-guard.ts';
 import { auditJobId, auditResult } from '../../service/audit.ts';
 import { describeBlockedInstances, drainReportsEntry, maxReportedHosts, drainResult } from './drain-report.ts';
-import { allNodes, isNodeCordoned } from './drain-tools.ts';
+import { allNodes, areAllNodesCordoned, isNodeCordoned } from './drain-tools.ts';
 import { listRegisteredHosts } from './host-jobs.ts';
 import { isHashOfHosts, isHostListHash, splitHostList, toHostListInput } from './host-list.ts';
 import { defineEntry } from '../../../engine/checkpoint-entry.ts';
@@ -97,10 +98,27 @@ function hasUnrecordedGuests(scope: Scope): boolean {
 function listDrainObstacles(scope: Scope): string[] {
   const unrecorded =
     'The audit has found instances on nodes for which Nova does not list them. Run kubectl openstack audit, and repair them';
+  const { reports } = readMaintenance(scope);
+  const missingTarget = reports.some(({ remaining }) => remaining > 0) ? describeMissingTarget(scope) : undefined;
   return [
-    ...describeBlockedInstances(readMaintenance(scope).reports),
+    ...(missingTarget === undefined ? describeBlockedInstances(reports) : [missingTarget]),
     ...(hasUnrecordedGuests(scope) ? [unrecorded] : []),
   ];
+}
+
+/** Returns a sentence if no compute node is left to which a drain could migrate instances. */
+function describeMissingTarget(scope: Scope): string | undefined {
+  const { cordoned, draining } = readMaintenance(scope);
+  const hosts = listComputeHosts(scope);
+  if (cordoned.length < hosts.length) return undefined;
+  const cause = hosts.length === 1 ? 'no other compute node exists' : 'all compute nodes are cordoned';
+  return `No instance can leave ${formatNodeList(draining)}, because ${cause}`;
+}
+
+/** Names the Pod of the maintenance Job if it cannot run, for example because it cannot be scheduled. */
+function describeJobPod(scope: Scope): Partial<WorkflowProgress> {
+  const failure = findPodFailure(listComponentPods(scope, jobId));
+  return failure === undefined ? {} : { message: `The maintenance Job is blocked: ${failure.message}` };
 }
 
 const hostGuard = (hosts: readonly string[], state: string) =>
@@ -139,6 +157,7 @@ export const nodeMaintenance = defineWorkflow({
     Disabling: {
       description: 'A Job disables the compute services of the cordoned nodes.',
       runs: [jobId],
+      progress: describeJobPod,
       transitions: [{ guard: 'compute services disabled', target: 'Cordoned' }],
     },
     Cordoned: {
@@ -171,7 +190,10 @@ function drainProgress(scope: Scope): WorkflowProgress {
   const nodes = formatNodeList(draining.filter((host) => !drained.includes(host)));
   const total = reports.reduce((sum, report) => sum + report.total, 0);
   const moved = reports.reduce((sum, report) => sum + report.total - report.remaining, 0);
-  if (total === 0) return { step: 1, total: 1, message: `Draining ${nodes}: listing the instances` };
+  if (total === 0) {
+    const message = describeMissingTarget(scope) ?? `Draining ${nodes}: listing the instances`;
+    return { step: 1, total: 1, message };
+  }
   const message = `Draining ${nodes}: ${moved} of ${total} instances migrated`;
   return { step: Math.min(moved + 1, total), total, message };
 }
@@ -207,13 +229,18 @@ export function nodeMaintenanceResources<Spec extends LibvirtSpec>(options: {
     container: (scope) => {
       const { lastRun, cordoned, draining, drained, reports } = readMaintenance(scope);
       const unfinished = jobInputs(scope).draining === '' ? [] : draining.filter((host) => !drained.includes(host));
-      return options.container(scope, jobId, nodeMaintenanceScript, {
+      const container = options.container(scope, jobId, nodeMaintenanceScript, {
         CORDONED: cordoned.join(','),
         DRAINING: unfinished.join(','),
         RECOUNT: jobInputs(scope).recount === lastRun?.['recount'] ? '' : drained.join(','),
         PREVIOUS_HOSTS: JSON.stringify(reports.filter(({ host }) => unfinished.includes(host))),
         WAIT_SECONDS: String(Math.min(600, Math.floor(scope.settings.jobDeadlineSeconds / 2))),
       });
+      // Otherwise, the Pod avoids cordoned nodes, because a drain would evict it.
+      const { scheduling = scope.cr.spec as PodScheduling } = container;
+      if (!areAllNodesCordoned(scope, scheduling)) return container;
+      const tolerations = [...(scheduling.tolerations ?? []), cordonToleration];
+      return { ...container, scheduling: { ...scheduling, tolerations } };
     },
   });
   const listed = withPrecondition(job, 'node-list', (scope) => {
