@@ -91,13 +91,14 @@ function hasDuration(text: string, ms: number): boolean {
 
 function checkActivity({ history, activity, outageCount, now }: Moment): Finding[] {
   const rows = history.filter(isOutage);
+  // An Outage row can also be a fault without downtime. The overview may leave those out.
   const withDowntime = rows.filter((row) => listDowntime(row).length > 0).length;
   const counts = (count: number | undefined, expected: number) =>
     `has ${count} outages, but the history has ${expected}`;
   return [
     ...findIf(activity.length !== rows.length, 'activity', 'count-differs', counts(activity.length, rows.length)),
     ...findIf(
-      (outageCount ?? withDowntime) !== withDowntime,
+      ![undefined, withDowntime, rows.length].includes(outageCount),
       'overview',
       'count-differs',
       counts(outageCount, withDowntime),
