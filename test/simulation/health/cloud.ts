@@ -2,6 +2,7 @@
 
 import type { KubeClient } from '../../../src/kube/client.ts';
 import type { KubeObject } from '../../../src/kube/object.ts';
+import { observeCustomResource } from '../../../src/machines/engine/promotion.ts';
 import { kinds } from '../../../src/machines/index.ts';
 import { defaultOperatorConfig } from '../../../src/machines/openstack/operator.ts';
 import type { Operator } from '../../../src/runtime/operator.ts';
@@ -15,7 +16,7 @@ export const settings = { ...defaultOperatorConfig, allowPrivileged: true };
 export const gateways = ['gateway-1', 'gateway-2'];
 export const hypervisors = ['hypervisor-1', 'hypervisor-2'];
 
-const taints = [{ key: 'dedicated', effect: 'NoSchedule' }];
+const taints = [{ key: 'dedicated', effect: 'NoSchedule' }] as const;
 const chassis = { 'openstack.k8s.io/network': `${namespace}.cloud-ovn` };
 const compute = { ...chassis, 'openstack.k8s.io/compute': `${namespace}.cloud-nova` };
 const nodes = [
@@ -70,7 +71,8 @@ class OperatorProcess {
     const client = new Proxy<KubeClient>(direct, {
       get: (_, name) => Reflect.get(name === 'watch' || this.network.areFaultsEnabled ? faulty : direct, name),
     });
-    this.#cluster.start({ client, clock: process.clock, settings, observe: undefined }).then(
+    // The default of a test cluster would observe each resource twice.
+    this.#cluster.start({ client, clock: process.clock, settings, observe: observeCustomResource }).then(
       (operator) => (process.isDead ? operator.kill() : (this.current = operator)),
       () => process.kill(),
     );

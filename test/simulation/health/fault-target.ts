@@ -1,5 +1,6 @@
 /** Adapts the cloud to the faults that the model tests inject into one custom resource. */
 
+import { ofType } from '../../../src/kube/object.ts';
 import { kinds } from '../../../src/machines/index.ts';
 import { openStackOperator } from '../../../src/machines/openstack/operator.ts';
 import { loadDigestFunction } from '../../../src/runtime/digest.ts';
@@ -27,6 +28,7 @@ export async function targetGlance(cloud: Cloud): Promise<FaultTarget> {
     list: (type, labels) =>
       world.api.store
         .list(type, namespace)
+        .flatMap((object) => ofType(type, object) ?? [])
         .filter(({ metadata }) => Object.entries(labels).every(([key, value]) => metadata.labels?.[key] === value)),
     waitFor: (predicate) => clock.advanceUntil(predicate),
     startOperator: () => operator.start(),

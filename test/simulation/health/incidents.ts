@@ -245,7 +245,8 @@ export const incidents: readonly Incident[] = [
 
   glanceFault('name-taken', 'network-policy', { cause: /NetworkPolicy/ }),
   glanceFault('owner-foreign', 'network-policy', { cause: /NetworkPolicy/ }),
-  glanceFault('reference-missing', 'database-secret', { cause: /nowhere/, isEdit: true }),
+  // The control plane can revert this edit of its child. `password-missing` is the same mistake in the control plane.
+  glanceFault('reference-missing', 'database-secret', { cause: /nowhere/, isEdit: true, isOptional: true }),
   glanceFault('checkpoint-entry-lost', 'endpoint-create', { isOptional: true }),
   glanceFault('checkpoint-stale', 'endpoint-create', { isOptional: true }),
   {
