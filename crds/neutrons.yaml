@@ -1093,6 +1093,7 @@ spec:
                       - rpc-requeue
                       - first-error
                       - uwsgi-signals
+                      - neutron-gateway-ports
                       - neutron-hash-ring
                       - neutron-metadata-checksums
                       - neutron-migrated-port

@@ -4648,6 +4648,7 @@ spec:
                           - rpc-requeue
                           - first-error
                           - uwsgi-signals
+                          - neutron-gateway-ports
                           - neutron-hash-ring
                           - neutron-metadata-checksums
                           - neutron-migrated-port

@@ -129,6 +129,7 @@ export const neutron = defineOpenStackService({
       patches['neutron-ovsdb-reconnect'],
       patches['neutron-migrated-port'],
       patches['neutron-hash-ring'],
+      patches['neutron-gateway-ports'],
     ],
     container: (scope, { liveness }) => ({
       ...ovnClientLivenessProbe(getOvnConnectionInfo(scope), ['nb', 'sb'], liveness),

@@ -6,6 +6,19 @@ const metadataAgent = 'neutron.agent.ovn.metadata.agent';
 const ovsdb = 'neutron.plugins.ml2.drivers.ovn.mech_driver.ovsdb';
 
 export const patches = definePatches({
+  'neutron-gateway-ports': {
+    images: ['neutron-server'],
+    reason:
+      'Under load, the gateway port of a new router can stay `DOWN` and unbound, although the router carries traffic. Neutron misses one OVN event, and never repeats the binding.',
+    upstream: { reference: `The event handler comes from ${commit('neutron', 'fdb3f05055')}. No report is known.` },
+    targets: [
+      `${ovsdb}.ovsdb_monitor:OvnSbIdl.post_connect(self) uses _portbinding_event`,
+      `${ovsdb}.ovsdb_monitor:OvnIdlDistributedLock.notify uses _hash_ring get_node _node_uuid`,
+      `${ovsdb}.ovsdb_monitor:PortBindingChassisEvent.run uses l3_plugin update_router_gateway_port_bindings`,
+    ],
+    onFailure: 'skip',
+    source: pythonProgram(import.meta.url, 'scripts/bind_gateway_ports.py'),
+  },
   'neutron-hash-ring': {
     images: ['neutron-server'],
     releases: ['2026.2', reviewed],
