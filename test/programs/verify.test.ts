@@ -18,6 +18,8 @@ interface Run {
   readonly activeRuns?: number;
   /** Selects the SSH test. */
   readonly ssh?: Site;
+  /** Gives the smoke test an external network. */
+  readonly site?: Site;
 }
 
 interface Site {
@@ -27,8 +29,13 @@ interface Site {
   readonly user?: string;
   /** The message with which the build of the instance fails. */
   readonly fault?: string;
-  /** The node of the gateway port. */
+  /** The node of the gateway port, or '' if the port is unbound. */
   readonly gateway?: string;
+  /** The type and the bridge mappings of the only chassis, which is in the availability zone `a`. */
+  readonly agentType?: string;
+  readonly mappings?: string;
+  /** The availability zone hints of the router. */
+  readonly zones?: readonly string[];
   /** The node whose ovn-controller is down: `node` or `gateway`. */
   readonly lostNode?: string;
   readonly unreachable?: boolean;
@@ -41,6 +48,7 @@ interface RunResult {
   readonly failed: string[];
   /** The messages of the failed steps. */
   readonly messages: string[];
+  readonly subjects: (object | null)[];
   /** The failed steps that could not test their hop. */
   readonly inconclusive: string[];
   /** The type of each resource that exists after the run. */
@@ -98,6 +106,24 @@ describe('the smoke test of verify', () => {
     { forbid: 'authorize', step: 'token' },
   ])('fails and cleans up if only admin can pass the step $step', async ({ forbid, step }) => {
     expect(await execute({ forbid })).toMatchObject([{ failed: [step], remaining: [] }]);
+  });
+
+  it.each<Site>([{}, { gateway: '' }, { gateway: '', zones: ['a'] }])(
+    'passes with a live gateway and %j',
+    async (site) => {
+      expect(await execute({ site })).toMatchObject([{ ...success, creators: { router: 'member' } }]);
+    },
+  );
+
+  it.each<Site>([
+    { lostNode: 'gateway' },
+    { agentType: 'OVN Controller agent' },
+    { mappings: 'myphysnet1:br-a,physnet10:br-b' },
+    { zones: ['b'] },
+  ])('fails the step gateway with an unbound port and %j', async (site) => {
+    expect(await execute({ site: { ...site, gateway: '' } })).toMatchObject([
+      { failed: ['gateway'], subjects: [{ providerNetwork: 'physnet1' }], remaining: [] },
+    ]);
   });
 
   it('skips a removed service whose catalog entry was retained', async () => {
@@ -159,7 +185,8 @@ describe('the SSH test of verify', () => {
     [{ console: `${cloudInit}cc_final_message.py[WARNING]: Used fallback datasource` }, 'metadata', 'node'],
     [{ console: 'This image prints no address' }, 'metadata', 'node'],
     [{ console: `${cirros}openstack-verify: user=;` }, 'metadata', 'key'],
-    [{ ...unreachable, gateway: '' }, 'gateway', 'physnet1'],
+    [{ ...unreachable, gateway: '', mappings: '' }, 'gateway', 'physnet1'],
+    [{ ...unreachable, gateway: '' }, 'external', 'VLAN 100'],
     [{ ...unreachable, lostNode: 'gateway' }, 'gateway', 'ovn-controller on gateway'],
     [unreachable, 'external', 'VLAN 100'],
     [{ ...unreachable, console: `${ssh.console}openstack-verify: router=up` }, 'external', 'firewall'],
@@ -168,6 +195,15 @@ describe('the SSH test of verify', () => {
     expect(await execute({ ssh: site })).toMatchObject([
       { failed: [step], messages: [expect.stringContaining(detail)], inconclusive: [], remaining: [] },
     ]);
+  });
+
+  it('passes if the router carries traffic, whatever Neutron reports about its gateway', async () => {
+    expect(await execute({ ssh: { ...ssh, gateway: '', lostNode: 'gateway' } })).toMatchObject([success]);
+  });
+
+  it('reports the nodes and the provider network of a failed hop', async () => {
+    const [result] = await execute({ ssh: unreachable });
+    expect(result?.subjects).toEqual([{ node: 'node', gatewayNode: 'gateway', providerNetwork: 'physnet1' }]);
   });
 
   it('blames no hop if a request for the console log fails', async () => {

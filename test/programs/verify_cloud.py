@@ -60,20 +60,30 @@ def add(kind, **fields):
 
 def describe_site(path, params):
     """Returns the responses that depend on the images, the nodes and the guest. Returns None for other requests."""
-    site = run.get("ssh", {})
+    site = run.get("ssh", run.get("site", {}))
     if "router:external" in params:
-        return {"networks": [EXTERNAL] if "ssh" in run else []}
+        return {"networks": [EXTERNAL] if "ssh" in run or "site" in run else []}
     if params.get("device_owner") == "network:router_gateway":
-        return {"ports": [{"status": "ACTIVE", "binding:host_id": site.get("gateway", "gateway")}]}
+        host = site.get("gateway", "gateway")
+        return {"ports": [{"status": "ACTIVE" if host else "DOWN", "binding:host_id": host}]}
     if path[0] == "servers" and len(path) == 2 and "fault" in site:
         return {"server": {"status": "ERROR", "fault": {"message": site["fault"]}}}
     is_scheduled = "No valid host" not in site.get("fault", "")
-    is_alive = params.get("host") != site.get("lostNode")
+    host = params.get("host", "gateway")
+    agent = {
+        "binary": "ovn-controller",
+        "host": host,
+        "alive": host != site.get("lostNode"),
+        "agent_type": site.get("agentType", "OVN Controller Gateway agent"),
+        "configurations": {"bridge-mappings": site.get("mappings", "other:br-other,physnet1:br-ex")},
+        "availability_zone": "a",
+    }
     return {
         "images": {"images": [{**IMAGE, "name": "kernel", "disk_format": "aki"}, IMAGE]},
         "networks/public": {"network": EXTERNAL},
         "subnets/public": {"subnet": {"cidr": "198.51.100.0/24", "gateway_ip": "198.51.100.1"}},
-        "agents": {"agents": [{"binary": "ovn-controller", "alive": is_alive}]},
+        "agents": {"agents": [agent]},
+        **({"routers/ID": {"router": {"availability_zone_hints": site["zones"]}}} if "zones" in site else {}),
         "os-services": {"services": []},
         "flavors/ID/action": {"flavor_access": []},
         "servers/ID/action": {"output": site.get("console")},
@@ -209,6 +219,7 @@ for run in INPUT["runs"]:
         exec(SCRIPT, {"__name__": "__main__"})
     failures = [step for step in map(json.loads, output.getvalue().splitlines()) if not step["ok"]]
     result.update(failed=[step["step"] for step in failures], messages=[step["message"] for step in failures])
+    result["subjects"] = [step.get("subject") for step in failures]
     result["inconclusive"] = [step["step"] for step in failures if step.get("inconclusive")]
     results.append({**result, "remaining": sorted(each["kind"] for each in resources.values())})
 print(json.dumps(results))

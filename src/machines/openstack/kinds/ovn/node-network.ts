@@ -172,7 +172,11 @@ export function gatewayConditions(scope: RenderContext<NodeNetworkSpec>): Condit
   const total = nodeNamesOf(gateways).length;
   const impact = 'Routers and floating IPs carry no external traffic';
   if (total === 0) {
-    const message = `${impact}, because no node is a gateway. Add a group of gateway nodes to spec.nodeGroups`;
+    const hasGroup = scope.cr.spec.nodeGroups?.some(({ gateway }) => gateway === true) === true;
+    const advice = hasGroup
+      ? 'Check that a network node matches a gateway group in'
+      : 'Add a group of gateway nodes to';
+    const message = `${impact}, because no node is a gateway. ${advice} spec.nodeGroups`;
     return [{ type, status: 'False', reason: 'NoGatewayNodes', message }];
   }
   const withController = nodeNamesOf(gateways.filter((pod) => isPodReady(pod) && !isPodNodeDown(scope, pod)));

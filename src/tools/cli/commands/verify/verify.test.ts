@@ -56,10 +56,7 @@ it('prints each step result, and diagnostics for a failed step', async () => {
   flags = ['--image', 'cirros'];
   expect(await runVerify()).toMatchObject({ code: 3, output: expect.stringContaining('--ssh') });
   flags = ['--ssh', ...flags];
-  expect(await runVerify(resultLine('metadata', false, 'no user data'))).toMatchObject({
-    code: 1,
-    output: expect.stringMatching(/kubectl get pods -n default .*=metadata-agent\n/),
-  });
+  expect(await runVerify(resultLine('metadata', false, 'no user data'))).toMatchObject({ code: 1 });
   expect(JSON.stringify(cloud.world.api.store.list(Builtin.Job, 'default'))).toContain('\\"image\\":\\"cirros\\"');
   const apiFailure = { step: 'dhcp', ok: false, seconds: 1, message: 'HTTP 503', inconclusive: true };
   expect((await runVerify(JSON.stringify(apiFailure))).output).toMatch(/HTTP 503\n.*that hop may work/);

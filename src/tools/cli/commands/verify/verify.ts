@@ -18,7 +18,8 @@ import {
 } from '../../command.ts';
 import { loadResources } from '../../resources.ts';
 import { buildAdminJob, findStartBlocker, isJobRunning, podStartGraceMs, readJobLog } from './admin-job.ts';
-import { describeFailedHop } from './hops.ts';
+import { adviseOnStep, isHop, type Subject } from './advice.ts';
+import { readSite } from './site.ts';
 import { pythonProgram } from '../../../../machines/engine/asset.ts';
 
 interface Flags {
@@ -37,7 +38,7 @@ export const verifyCommand: CommandDefinition<Flags> = {
     'Run a Job that creates a temporary project and a user with the role member. As that user, the Job uploads an image, creates a network and boots an instance. If ' +
     'an external network exists, it also checks that a router gets a gateway. It then uses each optional service of the cloud. For example, it attaches a volume to the instance, stores an object and signs in to the dashboard. Finally, the Job deletes everything that it created, even if you interrupt this command. If the Job is killed or a service is down, the next run completes the cleanup.\n\n' +
     'With --ssh, the Job instead boots a public image with a floating IP, and runs a command in it over SSH. It stops at the first hop that fails, and prints what to check next. The image must run shell scripts from user data, as CirrOS and images with cloud-init do. Pods must be able to reach the external network.\n\n' +
-    'Requires permission to list the custom resources, to get Deployments, to create and list Jobs and to read Pods and their logs.',
+    'Requires permission to list the custom resources, to get Deployments, to create and list Jobs and to read Pods and their logs. With permission to list Nodes, the command also reports missing node labels.',
   arguments: [
     new Argument(
       '[resource...]',
@@ -80,6 +81,7 @@ interface StepResult {
   readonly message: string;
   /** Set if an error, such as a failed API request, prevented the test of a hop. */
   readonly inconclusive?: true;
+  readonly subject?: Subject;
 }
 
 /**
@@ -139,7 +141,7 @@ async function verify(context: CommandContext, flags: Flags): Promise<number> {
   }
   if (format === 'json') cli.print(toJson({ items: steps }));
   const failedStep = steps.find(({ ok }) => !ok);
-  if (failedStep !== undefined) cli.printError(describeFailedStep(failedStep, all, namespace, flags));
+  if (failedStep !== undefined) cli.printError(await describeFailedStep(context, failedStep, keystone, all));
   else if (hasJobSucceeded && steps.length > 0) return ExitCode.success;
   else cli.printError(describeEarlyExit(job, log));
   return ExitCode.incomplete;
@@ -149,17 +151,18 @@ async function verify(context: CommandContext, flags: Flags): Promise<number> {
  * Returns a hint for a failed smoke test step: the advice for a hop, or the command that prints the OpenStack service's
  * log. Returns '' if the step has no service.
  */
-function describeFailedStep(
-  { step, inconclusive }: StepResult,
+async function describeFailedStep(
+  { client }: CommandContext,
+  { step, inconclusive, subject }: StepResult,
+  { cr: keystone, summary: { namespace } }: ResourceEntry,
   all: readonly ResourceEntry[],
-  namespace: string,
-  { ssh }: Flags,
-): string {
-  const advice = ssh && describeFailedHop(step, namespace);
-  if (advice !== undefined)
-    return inconclusive
-      ? `The error above prevented the test of the step ${step}, so that hop may work. Fix the error, and run the command again.\n`
-      : advice;
+): Promise<string> {
+  if (inconclusive && isHop(step))
+    return `The error above prevented the test of the step ${step}, so that hop may work. Fix the error, and run the command again.\n`;
+  if (subject !== undefined) {
+    const site = await readSite(client, all, keystone);
+    if (site !== undefined) return sanitizeForTerminal(adviseOnStep(site, step, subject));
+  }
   const service = listServices(all).find(({ checks, catalogType }) =>
     step in catalogTypeByStep ? catalogType === catalogTypeByStep[step] : checks?.smokeTest?.step === step,
   );

@@ -1,7 +1,7 @@
 """The smoke test of `kubectl openstack verify`. Prints one JSON line per step: {step, ok, seconds, message}.
 
 In the SSH test, a step that fails with an error other than CheckError, such as a failed API request, also has
-`inconclusive: true`.
+`inconclusive: true`. A step that finds a fault on the way to an instance has a `subject` (see advice.ts).
 
 $VERIFY_INPUT is a JSON object:
   services       The service types to test. The catalog must contain them.
@@ -43,7 +43,7 @@ from nova_checks import boot_instance
 from pods.cloud_checks import CheckError, Client, Context, describe_error
 from pods.paging import list_all
 from pods.smoke_step import Run, Step
-from ssh_checks import SshTest, create_private_flavor, find_external_networks, wait_for_gateway
+from ssh_checks import HopError, SshTest, create_private_flavor, find_external_networks, wait_for_gateway
 
 PROJECT_TAG = "openstack-verify"
 KEYPAIR_HEADERS = {"OpenStack-API-Version": "compute 2.10"}
@@ -131,12 +131,14 @@ def describe_failure(error: Exception, service: Optional[str] = None) -> str:
 
 def run_step(step: str, check: Callable[[], str], service: Optional[str] = None) -> None:
     start = time.monotonic()
-    details: dict[str, bool] = {}
+    details: dict[str, Any] = {}
     try:
         passed[step], message = True, check()
     except Exception as error:
         passed[step], message = False, describe_failure(error, service)
-        if "ssh" in settings and not isinstance(error, CheckError):
+        if isinstance(error, HopError):
+            details["subject"] = error.subject
+        elif "ssh" in settings and not isinstance(error, CheckError):
             details["inconclusive"] = True
     seconds = round(time.monotonic() - start, 1)
     print(json.dumps({"step": step, "ok": passed[step], "seconds": seconds, "message": message, **details}), flush=True)
@@ -214,8 +216,9 @@ def check_network() -> str:
 
 def check_gateway(network: Any) -> str:
     router = member.network.create_router(name=name, external_gateway_info={"network_id": network["id"]})
-    host = wait_for_gateway(context, router.id, network)
-    return f"A router on the external network {network['name']} has its gateway on {host}"
+    if host := wait_for_gateway(context, router.id, network):
+        return f"A router on the external network {network['name']} has its gateway on {host}"
+    return f"All gateways of {network['name']} are alive, but Neutron names none for the router. To test it, add --ssh"
 
 
 def check_gateways() -> str:

@@ -12,6 +12,7 @@ import re
 import socket
 import time
 from collections.abc import Callable
+from functools import partial
 from typing import Any, Optional
 
 from neutron_checks import update_network
@@ -24,6 +25,8 @@ BUILD_SECONDS = 420
 QUIET_SECONDS = 120
 # Longer than Neutron's `agent_down_time`, so that Neutron has noticed a lost gateway by then.
 CONNECT_SECONDS = 80
+# Longer than `agent_down_time`, and than the patch `neutron-gateway-ports` needs after the loss of an API process.
+GATEWAY_SECONDS = 90
 # CirrOS and cloud-init print these messages when they stop waiting for the metadata service.
 NO_METADATA = "failed to read iid from metadata|Used fallback datasource"
 # No server listens on the discard port, so its rejection shows that the guest has a network without exposing it.
@@ -39,6 +42,14 @@ report "user=${{file##*/}};"
 (for _ in $(seq 200); do ping -c 1 -W 2 '{router}' >/dev/null 2>&1 && report router=up && break; sleep 1; done) &\n"""
 
 
+class HopError(CheckError):
+    """A fault on the way to an instance. The command derives its advice from `subject` and the cloud's settings."""
+
+    def __init__(self, message: str, **subject: str) -> None:
+        super().__init__(message)
+        self.subject = subject
+
+
 def find_external_networks(context: Context) -> list[Any]:
     """Returns the member's external networks that are connected to a physical network and have a subnet."""
     visible = context.member.list_all("network", "/v2.0/networks", "networks", **{"router:external": True})
@@ -46,18 +57,48 @@ def find_external_networks(context: Context) -> list[Any]:
     return [network for network in networks if network.get("provider:physical_network") and network["subnets"]]
 
 
-def wait_for_gateway(context: Context, router_id: str, network: Any) -> str:
-    """Returns the node of the gateway port. Neutron reports a router as ACTIVE even if no node carries its traffic."""
+def find_gateway_node(context: Context, router_id: str) -> Optional[str]:
+    """Neutron reports a router as ACTIVE even if no node carries its traffic, so this function reads its port."""
     query = {"device_id": router_id, "device_owner": "network:router_gateway"}
-    for is_late in poll(60):
-        for port in context.admin.list_all("network", "/v2.0/ports", "ports", **query):
-            if port["status"] == "ACTIVE" and port["binding:host_id"]:
-                return str(port["binding:host_id"])
+    ports = context.admin.list_all("network", "/v2.0/ports", "ports", **query)
+    return next((port["binding:host_id"] for port in ports if port["status"] == "ACTIVE"), None) or None
+
+
+def list_gateway_agents(context: Context, provider_network: str, zones: list[str]) -> list[Any]:
+    """Returns the chassis among which Neutron selects the gateway of a router with these availability zone hints."""
+    return [
+        agent
+        for agent in context.admin.list_all("network", "/v2.0/agents", "agents")
+        if agent["agent_type"] == "OVN Controller Gateway agent"
+        and f",{provider_network}:" in f",{agent['configurations']['bridge-mappings']}"
+        and (not zones or {*zones} & {*agent["availability_zone"].split(", ")})
+    ]
+
+
+def wait_for_gateway(context: Context, router_id: str, network: Any) -> Optional[str]:
+    """Returns the node of the gateway port, or None if the port is unbound although all possible gateways are alive.
+
+    OVN forwards traffic without that binding, which Neutron can miss. An unbound port alone is therefore no fault.
+    """
+    provider_network = network["provider:physical_network"]
+    zones = context.admin.get("network", f"/v2.0/routers/{router_id}")["router"].get("availability_zone_hints", [])
+    for is_late in poll(GATEWAY_SECONDS):
+        if node := find_gateway_node(context, router_id):
+            return node
+        # Neutron probes the agents only when a client lists them.
+        agents = list_gateway_agents(context, provider_network, zones)
         if is_late:
             break
-    raise CheckError(
-        f"A router on the external network {network['name']} got no gateway within 60 s. A ready node needs the role "
-        f"gateway and a network mapping for {network['provider:physical_network']} in spec.nodeGroups"
+    down = [agent["host"] for agent in agents if not agent["alive"]]
+    if agents and not down:
+        return None
+    place = ", ".join(down) or f"a gateway of {provider_network}" + (
+        f" in the zone {' or '.join(zones)}" if zones else ""
+    )
+    raise HopError(
+        f"A router on the external network {network['name']} got no gateway within {GATEWAY_SECONDS} s. "
+        f"Neutron has no live ovn-controller on {place}",
+        providerNetwork=provider_network,
     )
 
 
@@ -76,14 +117,15 @@ def create_private_flavor(context: Context, memory_mib: int, disk_gib: int) -> s
     return str(flavor_id)
 
 
-def select_named(found: list[Any], wanted: Optional[str], noun: str, flag: str) -> Any:
+def select_named(found: list[Any], wanted: Optional[str], noun: str, kind: str) -> Any:
     """Returns the entry with the name or ID `wanted`, or else the first one."""
     for each in found:
         if wanted in (None, each["name"], each["id"]):
             return each
     if not found:
-        raise CheckError(f"The cloud has no {noun}. Declare one in an OpenStackInventory")
-    raise CheckError(f"No {noun} is named {wanted}. Set {flag} to one of: {', '.join(each['name'] for each in found)}")
+        raise HopError(f"The cloud has no {noun}", missing=kind)
+    names = ", ".join(each["name"] for each in found)
+    raise CheckError(f"No {noun} is named {wanted}. Set --{kind} to one of: {names}")
 
 
 class SshTest:
@@ -92,10 +134,10 @@ class SshTest:
     def __init__(self, context: Context, options: dict[str, str]) -> None:
         self.context, self.options = context, options
         self.is_reachable = False
+        self.subject: dict[str, str] = {}
 
     def list_steps(self) -> list[tuple[str, Callable[[], str]]]:
-        return [
-            ("prepare", self.prepare),
+        hops = [
             ("schedule", self.check_scheduling),
             ("binding", self.check_binding),
             ("boot", self.check_boot),
@@ -105,6 +147,13 @@ class SshTest:
             ("external", self.check_external_network),
             ("ssh", self.check_login),
         ]
+        return [("prepare", self.prepare), *((name, partial(self.check_hop, check)) for name, check in hops)]
+
+    def check_hop(self, check: Callable[[], str]) -> str:
+        try:
+            return check()
+        except CheckError as error:
+            raise HopError(str(error), **self.subject) from error
 
     def create(self, kind: str, **fields: Any) -> Any:
         path = f"/v2.0/{kind.replace('_', '-')}s"
@@ -122,9 +171,10 @@ class SshTest:
         query = {"visibility": "public", "status": "active", "sort": "size:asc", "limit": 1000}
         images = member.list_all("image", "/v2/images", "images", **query)
         disks = [image for image in images if image["disk_format"] not in ("aki", "ari", "iso") and image["name"]]
-        self.image = select_named(disks, self.options.get("image"), "public image", "--image")
+        self.image = select_named(disks, self.options.get("image"), "public image", "image")
         networks = find_external_networks(self.context)
-        self.external = select_named(networks, self.options.get("network"), "external provider network", "--network")
+        self.external = select_named(networks, self.options.get("network"), "external provider network", "network")
+        self.subject["providerNetwork"] = self.external["provider:physical_network"]
 
         self.port = self.create("port", name=name, network_id=update_network(self.context)["id"])
         self.open_port(CLOSED_PORT)
@@ -194,7 +244,7 @@ class SshTest:
         for is_late in poll():
             server = self.read_server()
             if host := self.find_host(server):
-                self.host = host
+                self.host = self.subject["node"] = host
                 return f"Nova selected {host}"
             if server["status"] == "ERROR" or is_late:
                 break
@@ -213,7 +263,7 @@ class SshTest:
                 raise CheckError(". ".join(filter(None, [self.describe_state(server), agent])))
             return f"Neutron reports no error for the port on {self.host}"
         # Nova may have retried the build on another host.
-        self.host = server["OS-EXT-SRV-ATTR:host"]
+        self.host = self.subject["node"] = server["OS-EXT-SRV-ATTR:host"]
         for is_late in poll(30):
             port = self.context.admin.get("network", f"/v2.0/ports/{self.port['id']}")["port"]
             if port["status"] == "ACTIVE":
@@ -285,16 +335,22 @@ class SshTest:
         return True
 
     def check_gateway(self) -> str:
-        """The port stays bound to a gateway that has stopped, so this step also tries the floating IP."""
-        host = wait_for_gateway(self.context, self.router["id"], self.external)
+        """Only traffic proves a gateway. Its port can be unbound, or stay bound to a node that has stopped."""
         for is_late in poll(CONNECT_SECONDS):
             self.is_reachable = self.connects()
             if self.is_reachable or is_late:
                 break
-        if not self.is_reachable:
+        if self.is_reachable:
+            host = find_gateway_node(self.context, self.router["id"])
+        else:
             host = wait_for_gateway(self.context, self.router["id"], self.external)
-            if agent := self.describe_agent("ovn-controller", host):
-                raise CheckError(f"The router has its gateway on {host}, and no other node took over. {agent}")
+            self.is_reachable = self.connects()
+        if host is None:
+            evidence = "The router carries traffic" if self.is_reachable else "All gateways are alive"
+            return f"{evidence}, but Neutron has not bound the gateway port"
+        self.subject["gatewayNode"] = host
+        if not self.is_reachable and (agent := self.describe_agent("ovn-controller", host)):
+            raise CheckError(f"The router has its gateway on {host}, and no other node took over. {agent}")
         return f"The router has its gateway on {host}"
 
     def check_external_network(self) -> str:
