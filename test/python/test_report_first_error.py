@@ -28,10 +28,9 @@ class Service:
 
 @pytest.fixture
 def service(tmp_path, monkeypatch):
-    factory = logging.getLogRecordFactory()
+    monkeypatch.setattr(logging.Logger, "handle", logging.Logger.handle)
     (tmp_path / "message").touch()
-    yield Service(tmp_path / "message", monkeypatch)
-    logging.setLogRecordFactory(factory)
+    return Service(tmp_path / "message", monkeypatch)
 
 
 @pytest.mark.parametrize(

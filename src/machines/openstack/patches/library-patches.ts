@@ -50,7 +50,7 @@ export const libraryPatches = definePatches({
     reason:
       'Kubernetes reports only the end of the log of a crashed container. A service logs further errors while it stops, so the status would not show the cause.',
     upstream: { none: 'It is not a defect. The status needs the error in the termination message of the container.' },
-    targets: ['oslo_log.log:setup'],
+    targets: ['logging:Logger.handle(self, record)'],
     onFailure: 'skip',
     onImport: 'oslo_log.log',
     source: pythonProgram(import.meta.url, 'scripts/report_first_error.py'),

@@ -28,7 +28,7 @@ RECENT_SECONDS = 10
 MAX_LENGTH = 600
 
 recent_errors: deque[tuple[float, str]] = deque(maxlen=100)
-create_record = logging.getLogRecordFactory()
+handle = logging.Logger.handle
 
 
 def format_error(error: BaseException) -> str:
@@ -65,9 +65,8 @@ def report(code: str, message: str) -> None:
             file.truncate()
 
 
-def create_and_inspect_record(*args: Any, **kwargs: Any) -> logging.LogRecord:
-    record = create_record(*args, **kwargs)
-    # A failure here must not affect the service. `logging.makeLogRecord` creates a record without a level.
+def inspect_and_handle(self: logging.Logger, record: logging.LogRecord) -> None:
+    # A failure here must not affect the service.
     with contextlib.suppress(Exception):
         if record.levelno >= logging.ERROR:
             error = record.exc_info[1] if record.exc_info else None
@@ -76,7 +75,7 @@ def create_and_inspect_record(*args: Any, **kwargs: Any) -> logging.LogRecord:
             # oslo.log reports an uncaught exception with the level CRITICAL.
             if error is not None and (record.levelno >= logging.CRITICAL or LAUNCHER.match(record.name)):
                 report("fatalError", message)
-    return record
+    handle(self, record)
 
 
 def report_recent_error() -> None:
@@ -86,5 +85,5 @@ def report_recent_error() -> None:
             report("recentError", messages[0])
 
 
-logging.setLogRecordFactory(create_and_inspect_record)
+logging.Logger.handle = inspect_and_handle  # type: ignore[method-assign]
 atexit.register(report_recent_error)
