@@ -26,7 +26,7 @@ export function createFaultClassifier(kind: KindDefinition, scope: RenderContext
       );
     });
   return ({ type, name }: ManagedResource<unknown>, observation: ResourceObservation): ResourceObservation => {
-    const { completed, reason, health, severity } = observation;
+    const { completed, reason, severity } = observation;
     const fault = { severity: severity === 'Failing' ? severity : 'Disrupted' } as const;
     if (reason === 'Terminating' && isProvisioned(scope.checkpoint, scope.cr)) {
       const live = scope.lookup.get(type, { namespace: scope.namespace, name: name(scope) });
@@ -34,7 +34,7 @@ export function createFaultClassifier(kind: KindDefinition, scope: RenderContext
       return { ...observation, ...(deadline <= scope.now ? fault : { requeueAt: deadline }) };
     }
     if (!completed && hasJobFailed(observation)) return { ...observation, ...fault };
-    const isExpected = reason === 'Degraded' && health !== 'lost' && isDependencyRestarting();
+    const isExpected = reason === 'Degraded' && isDependencyRestarting();
     return isExpected ? { ...observation, severity: 'Planned', reason: 'DependencyNotReady' } : observation;
   };
 }

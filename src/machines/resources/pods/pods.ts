@@ -401,11 +401,6 @@ export function isPodOutdated(pod: CachedPod, revision: string | undefined): boo
 
 export const revisionOf = (pod: KubeObject): string | undefined => pod.metadata.labels?.[KubernetesLabel.revision];
 
-/** Returns true if the workload is short of ready Pods while one of its Pods is terminating. */
-export function isDegradedByPodDeletion(pods: readonly CachedPod[], desiredReplicas: number): boolean {
-  return pods.some(isPodTerminating) && pods.filter(isPodReady).length < desiredReplicas;
-}
-
 /** Returns the sorted names of the nodes that these Pods are bound to. */
 export function nodeNamesOf(pods: readonly CachedPod[]): string[] {
   return [...new Set(pods.flatMap(({ nodeName }) => nodeName ?? []))].sort();

@@ -49,7 +49,7 @@ import {
   type AgentIds,
 } from './broken-nodes.ts';
 import { recordSettledRollout, findPodsLostInRollout } from './rollout-losses.ts';
-import { isShortOfPods, workloadResource, type WorkloadOptions } from './workload.ts';
+import { workloadResource, type WorkloadOptions } from './workload.ts';
 import { isCheckSkipped } from './change-checks.ts';
 import { applyReport } from '../../engine/report.ts';
 import { deleteUnchangedPod } from '../delete-action.ts';
@@ -178,7 +178,7 @@ export function daemonSetResource<Spec>(options: DaemonSetOptions<Spec>): Manage
         ...dependentsEntry(options.id).write(dependents),
       };
       const requeueAt = Math.min(pausedUntil, nextBrokenAt || Infinity);
-      const fallback = isShortOfPods(observation) && replacement && { action: replacement };
+      const fallback = observation.health === 'progressing' && replacement && { action: replacement };
       return applyReport(
         { ...fallback, ...observation },
         { ...soak, ...failure, requeueAt, checkpointPatch: { entries } },
@@ -273,7 +273,7 @@ function diagnoseNodes<Spec>(
   options: DaemonSetOptions<Spec>,
   { health, reason, message }: ResourceObservation,
 ): Report | undefined {
-  if (!isShortOfPods({ health })) return undefined;
+  if (health !== 'progressing') return undefined;
   if (reason === 'PodStuckTerminating') return { reason: 'NodePodStuckTerminating' };
   const pods = listOwnPods(scope, options).filter((pod) => !isPodNodeDown(scope, pod));
   const hasPolicies = (scope.cr.spec as DaemonSpec).networkPolicy !== undefined && options.isNodeLocal !== true;

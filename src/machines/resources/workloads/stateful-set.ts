@@ -35,7 +35,7 @@ import {
 import { findPodFailure, listComponentPods, findUnreadyPod, isPodOutdated, podReadinessTimes } from '../pods/pods.ts';
 import { checkMemberReplacement } from './change-checks.ts';
 import { statefulSetRolloutStatus } from './rollout.ts';
-import { isShortOfPods, hasRolledOut, workloadResource, type ReplicatedWorkloadOptions } from './workload.ts';
+import { hasRolledOut, workloadResource, type ReplicatedWorkloadOptions } from './workload.ts';
 import { applyGates, targetOf } from '../../engine/gate.ts';
 import { applyReport } from '../../engine/report.ts';
 
@@ -115,7 +115,7 @@ function withClusterState<Spec>(
   const { live, pods } = plan.cluster;
   const outage = live !== undefined &&
     !hasQuorum(live, pods) && {
-      ...(isShortOfPods(observation) && findUnreachableMembers(live, pods)),
+      ...(observation.health === 'progressing' && findUnreachableMembers(live, pods)),
       impact: { available: false },
     };
   const checkpointPatch = { entries: recordUnconfirmedCopies(scope, id, plan.cluster) };
