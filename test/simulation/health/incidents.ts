@@ -207,6 +207,8 @@ export const incidents: readonly Incident[] = [
   loseNodes('one-gateway', ['gateway-1'], /gateway-1/, 'gateways'),
   loseNodes('all-gateways', gateways, /gateway-\d/, 'gateways'),
   loseNodes('control', ['control-1'], /control-1/),
+  sandboxFault('node-reboot:control-1'),
+  sandboxFault('node-reboot:hypervisor-1'),
   {
     name: 'nodes-removed:all-gateways',
     inject: async ({ admin }) => {
@@ -292,7 +294,7 @@ export const incidents: readonly Incident[] = [
       await patch('MariaDB', 'cloud-mariadb', { metadata: { annotations } });
       return () => recordBackup(world);
     },
-    cause: /BackupExpired|backup[^.]*(expired|older|too old)|no recent backup|expired backup/i,
+    cause: /BackupExpired|backup[^.]*(expired|more than 48h ago)|no recent backup|expired backup/i,
     area: 'backup',
     isDeliberate: true,
   },

@@ -41,7 +41,7 @@ export interface HistoryRow {
 export interface Views {
   readonly readings: readonly Reading[];
   readonly history: readonly HistoryRow[];
-  /** The text of each outage row of the Activity page. */
+  /** The text of each outage or degradation on the Activity page. */
   readonly activity: readonly string[];
   /** The number of recent outages on the overview. */
   readonly outageCount: number | undefined;
@@ -150,7 +150,9 @@ function readWorkbench(html: string): Reading {
 }
 
 function readActivity(html: string): string[] {
-  return (html.match(/<tr\b.*?<\/tr>/gs) ?? []).map(toText).filter((row) => /^[^/]*\b\d+ Outage\b/.test(row));
+  return (html.match(/<tr\b.*?<\/tr>/gs) ?? [])
+    .map(toText)
+    .filter((row) => /^[^/]*\b\d+ (Outage|Degrad\w+)\b/.test(row));
 }
 
 /** Returns the main content of each page. */
