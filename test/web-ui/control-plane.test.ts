@@ -62,7 +62,7 @@ it.each([
 it('links to the root cause and updates to Ready after the fault is fixed', async () => {
   const { page, context, pageErrors } = await openMonitoredPage(browser);
   await page.goto(harness.url + path);
-  await page.locator('#cause a').click();
+  await page.locator('.cause-line a').click();
   await page.waitForURL(/Neutron\/openstack\/cloud-neutron$/);
   // Waits until the page reports ImagePullBackOff for the Neutron server. The reason alternates between
   // ImagePullBackOff and ErrImagePull.
@@ -77,7 +77,7 @@ it('links to the root cause and updates to Ready after the fault is fixed', asyn
   await page.locator('#services .card.done').nth(8).waitFor();
   expect(extractIntegers(await page.locator('#services h2').innerText())).toEqual([9, 9]);
   expect(await page.locator('#message.done').innerText()).toBe(await harness.message(path));
-  expect(await page.locator('#cause').count()).toBe(0);
+  expect(await page.locator('.cause-line').count()).toBe(0);
   expect(pageErrors).toEqual([]);
   await context.close();
 });

@@ -2,6 +2,7 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { runCli } from '../../src/tools/cli/run.ts';
 import type { Clock } from '../../src/kube/clock.ts';
+import { isFault, type Problem } from '../../src/machines/engine/status/problem.ts';
 import { kinds } from '../../src/machines/index.ts';
 import { HttpKubeClient } from '../../src/runtime/client/client.ts';
 import { KubeCredentials } from '../../src/runtime/client/credentials.ts';
@@ -11,7 +12,7 @@ import type { FaultName } from '../../src/tools/sandbox/faults/fault-spec.ts';
 import { cephFaultCodes } from '../../src/tools/sandbox/faults/service-faults.ts';
 import { startSandboxHttpServer } from '../../src/tools/sandbox/http/server.ts';
 import { loopbackAuthenticator } from '../../src/tools/web/access/access.ts';
-import { healthGlyphs, type ResourceHealth } from '../../src/tools/diagnosis/health.ts';
+import { healthGlyphs, isFailure, type ResourceHealth } from '../../src/tools/diagnosis/health.ts';
 import { createCephKeySecrets, testCeph } from '../support/ceph.ts';
 import { createTestCli, renewOperatorLease } from '../support/cli.ts';
 import { visibleText } from '../support/messages.ts';
@@ -171,19 +172,29 @@ async function expectAgreement(
   const overview = await (await fetch(ui)).text();
   const cliOutput = await captureCli(cloud, clock, 'status', '-o', 'wide');
   const healths = new Map<string, string>();
+  const causes = await listRootCauses(ui);
+  const found = causes.flatMap(({ problem: { subject } }) => `${subject.kind}/${subject.name}`);
+  const cards = /id="problems-by-root-cause".*?<\/section>/s.exec(overview)?.[0].match(/<article/g) ?? [];
+  expect(visibleText(overview), 'the count of the cards').toContain(`Problems ${cards.length} open`);
+  if (/<h1>[^<]* is unavailable/.test(overview)) expect(cards, 'the cards of an outage').not.toEqual([]);
+  for (const { problem } of causes.filter((each) => isFault(each.problem)))
+    expect(visibleText(overview), `${problem.id} on the overview`).toContain(problem.reason);
   for (const { kind, cells } of await readPrinterColumns(api)) {
     const id = `${kind}/${cells['Name']}`;
     const path = `/resources/${kind}/default/${cells['Name']}`;
     const page = await (await fetch(`${ui}${path}/yaml`)).text();
-    const [, health = '', badge = ''] = /id="health"\s*>\s*<span class="pill (\w+)"(.*?)<\/span/s.exec(page) ?? [];
+    const [, tone = '', badge = ''] = /id="health"\s*>\s*<span class="pill (\w+)"(.*?)<\/span/s.exec(page) ?? [];
     const label = visibleText(`<${badge}`);
+    const health = tone === 'warned' ? 'done' : tone;
+    const isFoundByOwner = kind !== 'OpenStackControlPlane' && found.includes(id);
     healths.set(id, health);
 
     const onOverview =
       kind === 'OpenStackControlPlane'
         ? /class="chips badges".*?<span class="pill (\w+)"\s*><svg/s
         : new RegExp(`class="resource-chip (\\w+)"\\s+href="${path}"`);
-    expect(onOverview.exec(overview)?.[1], `${id} on the overview`).toBe(health);
+    // The chip of a Ready service also shows its failed checks.
+    expect(onOverview.exec(overview)?.[1]?.replace('warned', 'done'), `${id} on the overview`).toBe(health);
 
     const state = visibleText(/id="state"[^>]*>(.*?)<\/span/s.exec(page)?.[1] ?? '');
     const cliLine = cliOutput.split('\n').find((line) => line.includes(` ${id} `) && line.indexOf(id) === 2);
@@ -194,17 +205,24 @@ async function expectAgreement(
     const message = visibleText(/id="message"[^>]*>(.*?)<\/p>/s.exec(page)?.[1] ?? '');
     const isPlanned = ['Upgrading', 'Progressing'].includes(cells['State'] ?? '');
     expect(state.split(' ')[0], `${id} STATE`).toBe(cells['State']);
+    // A problem that the monitor finds in a component is only in the status of the control plane.
+    if (isFoundByOwner && cells['Ready'] === 'True') continue;
     expect(health === 'done', `${id} READY`).toBe(cells['Ready'] === 'True' && !isPlanned);
     if (isPlanned) expect([health, label], `${id} planned change`).toEqual(['active', cells['State']]);
     if (cells['State'] === 'Degraded')
       expect(['failed', 'waiting', 'actionRequired'], `${id} Degraded`).toContain(health);
     expect(/i-unplug/.test(page), `${id} AVAILABLE`).toBe(
-      cells['Available'] === 'False' && cells['State'] === 'Degraded',
+      cells['Available'] === 'False' &&
+        (isPlanned || isFailure(health as ResourceHealth) || ['Ready', 'Degraded'].includes(cells['State'] ?? '')),
     );
     if (cells['Waiting-For']) expect(message, `${id} WAITING-FOR`).toBe(cells['Waiting-For']);
   }
   expect(healths.size).toBe(resourceCount);
   return healths;
+}
+
+async function listRootCauses(ui: string): Promise<{ problem: Problem }[]> {
+  return ((await (await fetch(`${ui}/api/v1/root-causes`)).json()) as { items: { problem: Problem }[] }).items;
 }
 
 /** Requests the tables that `kubectl get` prints. The API server fills them from the printer columns of the CRDs. */

@@ -12,6 +12,7 @@ import {
 } from '../../kube/object.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
 import { getStatusMessage, summarizeCurrent, type StatusReader } from './summary.ts';
+import { isFault, type Problem } from '../../machines/engine/status/problem.ts';
 import { healthValues } from './health.ts';
 
 /** The health and status message of an object that a custom resource owns. */
@@ -23,10 +24,14 @@ export const ChildSummary = z.object({
 });
 export type ChildSummary = z.infer<typeof ChildSummary>;
 
-/** Summarizes an owned object from its status. Kinds that report no status, such as Secret, count as healthy. */
+/**
+ * Summarizes an owned object from its status. Kinds that report no status, such as Secret, count as healthy. An unready
+ * object is failing if one of the `problems` of its owner is a fault of the object or of one of its Pods.
+ */
 export function summarizeChild(
   object: KubeObject,
   view: StatusReader & { readonly kinds: readonly KindDefinition[] },
+  problems: readonly Problem[] = [],
 ): ChildSummary {
   const { kind, metadata } = object;
   const definition = view.kinds.find(({ declaration }) => declaration.kind === kind);
@@ -38,7 +43,12 @@ export function summarizeChild(
     metadata.deletionTimestamp === undefined ? summarizeStatus(object) : (['active', 'Terminating'] as const);
   if (result === undefined) return { kind, name: metadata.name, health: 'done' };
   const [health, message] = result;
-  return { kind, name: metadata.name, health, message };
+  const concerns = ({ subject }: Problem): boolean =>
+    subject.kind === kind
+      ? subject.name === metadata.name
+      : subject.kind === 'Pod' && subject.name.startsWith(`${metadata.name}-`);
+  const isFailing = health === 'active' && problems.some((problem) => isFault(problem) && concerns(problem));
+  return { kind, name: metadata.name, health: isFailing ? 'failed' : health, message };
 }
 
 /**

@@ -1,5 +1,6 @@
 import type { ResourceHealth } from '../../machines/engine/status/health.ts';
-import { isFault, isLoss, isSameSubject, needsAction, type Problem } from '../../machines/engine/status/problem.ts';
+import { isFault, isLoss, isSameSubject, needsAction } from '../../machines/engine/status/problem-predicates.ts';
+import type { Problem } from '../../machines/engine/status/problem.ts';
 
 // Each health value has its own icon, label and border, so the UI does not rely on color alone.
 export { healthValues, type ResourceHealth } from '../../machines/engine/status/health.ts';

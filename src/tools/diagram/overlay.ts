@@ -24,6 +24,8 @@ export interface MachineMoment {
   readonly health: ResourceHealth;
   /** The object that blocks the provisioning region, as `Kind/name`. */
   readonly blocker?: string | undefined;
+  /** The reasons of the current problems. */
+  readonly reasons?: readonly string[];
   /** The types of the conditions that are False. */
   readonly unhealthySteps: readonly string[];
   /** The step that had the problem. Set only for a past moment, because the conditions identify the current one. */
@@ -44,6 +46,7 @@ export function currentMoment(kind: KindDefinition, cr: KubeObject, summary: Res
     workflowStates: summary.workflowStates ?? [],
     health: summary.health,
     blocker: blocker && `${blocker.kind}/${blocker.name}`,
+    reasons: [...new Set(summary.problems.map(({ reason }) => reason))],
     unhealthySteps: conditions.filter(({ status }) => status === 'False').map(({ type }) => type),
     workflows: Array.isArray(workflows) ? workflows : [],
     frames: listReplayFrames(cr),
@@ -130,7 +133,8 @@ function annotateProvisioning(
   moment: MachineMoment,
   visits: readonly StateVisit[],
 ): RegionOverlay {
-  const { state, health, blocker } = moment;
+  const { state, health, reasons = [] } = moment;
+  const blocker = reasons.length > 1 && isFailure(health) ? reasons.join(', ') : moment.blocker;
   const lane = graph.nodes.find(({ id }) => id === state)?.parent;
   const order = graph.nodes.filter(({ parent }) => lane !== undefined && parent === lane).map(({ id }) => id);
   const goal = order.find((id) => id === 'Ready' || id === 'Succeeded');
@@ -143,7 +147,10 @@ function annotateProvisioning(
   if (next === undefined) {
     states[state] = { health, note: health === 'done' ? 'current' : healthLabels[health], isCurrent: true };
     if (state === goal && health === 'done')
-      states[liveFrameId] = { health, note: 'All steps are complete and healthy' };
+      states[liveFrameId] =
+        reasons.length === 0
+          ? { health, note: 'All steps are complete and healthy' }
+          : { health: 'waiting', note: `Ready, with warnings: ${reasons.join(', ')}` };
     else if (lane !== undefined) states[lane] = { health, note: describeHealth(health, blocker) };
     const recovery = findEdge(graph, { from: state, to: state === 'Paused' ? 'Pending' : 'Ready' });
     if (recovery !== undefined) edges[recovery.id] = { mark: 'blocked', health };

@@ -1,11 +1,13 @@
 /** Renders the workbench. `web/client/workbench.ts` adds the editor, and sends the action of each `data-action` button. */
 import { formatDuration } from '../diagnosis/duration.ts';
-import { isFailure, type ResourceHealth } from '../diagnosis/health.ts';
+import type { ResourceHealth } from '../diagnosis/health.ts';
 import { listReplayFrames } from '../diagnosis/history/replay.ts';
 import { isControlledBy, type ResourceWithSummary } from '../diagnosis/owned.ts';
-import { summarizeCurrent, type ResourceSummary } from '../diagnosis/summary.ts';
+import { listRootCauses, type RootCause } from '../diagnosis/problems.ts';
+import type { ResourceSummary } from '../diagnosis/summary.ts';
 import { shortStateName } from '../diagram/geometry.ts';
 import { Builtin, type KubeObject } from '../../kube/object.ts';
+import { isFault } from '../../machines/engine/status/problem.ts';
 import { html, type Html } from '../markup/html.ts';
 import type { SimulatedCluster } from '../sandbox/cluster.ts';
 import { listComponentNames } from '../sandbox/faults/components.ts';
@@ -14,9 +16,12 @@ import { cephFaultCodes } from '../sandbox/faults/service-faults.ts';
 import { recordAt } from '../sandbox/json.ts';
 import { unfinishedPodsOnNode } from '../sandbox/nodes/node-faults.ts';
 import type { SkippableClock } from '../sandbox/skippable-clock.ts';
-import { requireStateMachine, type WebContext } from '../web/context.ts';
+import { requireStateMachine, summarizeVisible, type WebContext } from '../web/context.ts';
 import {
   getStatusLabel,
+  getTone,
+  renderElapsedSince,
+  renderMessage,
   renderCard,
   renderEmptyState,
   renderHealthBadge,
@@ -30,6 +35,7 @@ import {
 } from '../web/pages/components.ts';
 import { linkifyResourceNames } from '../web/pages/linkify.ts';
 import { loadResourceTab } from '../web/pages/resource.ts';
+import { describeCloud, getCauseTone, groupCauses } from '../web/pages/root-causes.ts';
 import { renderMachineTab } from '../web/pages/tabs/machine.ts';
 import type { ResourceTabContext } from '../web/pages/tabs/tab.ts';
 import { formatManifest, type EditedResource } from './manifest.ts';
@@ -83,10 +89,10 @@ export async function renderWorkbench(workbench: Workbench, page: PageRequest): 
       <div class="card">
         ${renderEmptyState('cloud', 'No control plane', 'Select a control plane or deploy the site above, or apply an OpenStackControlPlane with kubectl.')}
       </div>`;
-  const machines = listMachines(page.context, cloud);
+  const machines = listMachines(page, cloud);
   return html`${header}
     <div class="workbench" id="workbench" data-cloud="${keyOf(cloud)}">
-      <div id="wb-live">${await renderLiveDiagram(page, machines)}</div>
+      <div id="wb-live">${await renderLiveDiagram(world, page, machines)}</div>
       <div id="wb-edit">${renderEditor({ api: world.api, type, live: cloud })}</div>
       <div id="wb-disturb">
         ${renderFaults(world, page.context, cloud)} ${renderNodes(workbench, cloud)}
@@ -153,60 +159,62 @@ function renderEditor(resource: EditedResource): Html {
     ${renderCard('Plan', html`<div id="plan" aria-live="polite" data-preserve></div>`)}`;
 }
 
-/** Returns the control plane, followed by its services and by its backups and restores that have not succeeded. */
-function listMachines(context: WebContext, cloud: KubeObject) {
+/** Returns the control plane, followed by its services, its backups and its restores. */
+function listMachines({ context, authorizer }: PageRequest, cloud: KubeObject) {
   const { view } = context;
-  const machines = view.kinds.flatMap((kind) =>
-    view
-      .all(kind)
-      .filter(({ metadata }) => metadata.namespace === cloud.metadata.namespace)
-      .filter(
-        (cr) =>
-          isControlledBy(cr, cloud) ||
-          (recordAt(cr, 'spec')['controlPlaneRef'] === cloud.metadata.name &&
-            recordAt(cr, 'status')['state'] !== 'Succeeded'),
-      ),
-  );
-  return [cloud, ...machines].map((cr) => {
+  const toMachine = (cr: KubeObject) => {
     const machine = requireStateMachine(context, cr.kind);
-    return { ...machine, cr, summary: summarizeCurrent(machine.kind, cr, view) };
-  });
+    return { ...machine, cr, summary: summarizeVisible(view, authorizer, machine.kind, cr) };
+  };
+  const others = view.kinds
+    .flatMap((kind) => view.all(kind))
+    .filter(({ metadata }) => metadata.namespace === cloud.metadata.namespace)
+    .filter((cr) => isControlledBy(cr, cloud) || recordAt(cr, 'spec')['controlPlaneRef'] === cloud.metadata.name);
+  return [toMachine(cloud), ...others.map(toMachine)] as const;
 }
 
-/** Returns how much a state machine explains of the current activity. The diagram follows the highest rank. */
-function rankActivity(
-  { kind, health, activity, workflows = [], cause, owner }: ResourceSummary,
-  all: readonly ResourceSummary[],
-): number {
-  const isControlPlane = kind === controlPlaneKind;
-  const isRootCause = !all.some((other) => other.kind === cause?.kind && other.kind !== kind);
-  if (!isControlPlane && isFailure(health) && isRootCause) return 5;
-  // A backup or a restore is running.
-  if (!isControlPlane && owner === undefined && health === 'active') return 4;
-  if (!isControlPlane) return workflows.length > 0 ? 2 : 0;
-  const isFirstDeployment = health === 'active' && activity === undefined;
-  return isFirstDeployment || workflows.length > 0 ? 3 : 1;
-}
+type Machines = ReturnType<typeof listMachines>;
 
-async function renderLiveDiagram(page: PageRequest, machines: ReturnType<typeof listMachines>): Promise<Html> {
-  const { context, authorizer, query } = page;
-  const summaries = machines.map(({ summary }) => summary);
-  const pinned = machines.find(({ summary }) => idOf(summary) === query['resource']);
-  const shown =
-    pinned ??
-    machines.reduce((best, each) =>
-      rankActivity(each.summary, summaries) > rankActivity(best.summary, summaries) ? each : best,
+/**
+ * Returns the state machine that the diagram follows: that of the first fault, or else that of a change. A failed backup
+ * or restore is followed only until something else happens.
+ */
+function findActivity(machines: Machines, causes: readonly RootCause[]): Machines[number] {
+  const [cloud] = machines;
+  const faulty = causes.flatMap(({ problem, resource }) => {
+    const machine = machines.find(({ summary }) => summary === resource);
+    const isOver = machines.some(
+      (other) => other !== machine && Date.parse(other.summary.since ?? '') > Date.parse(resource.since ?? ''),
     );
+    return machine && isFault(problem) && !(machine.kind.plan.operation && isOver) ? machine : [];
+  });
+  const running = machines.find(
+    ({ kind, summary }) => kind.plan.operation && !summary.owner && summary.health === 'active',
+  );
+  const isNew = cloud.summary.health === 'active' && cloud.summary.activity === undefined;
+  const changing = isNew ? cloud : machines.find(({ summary }) => summary.workflows?.length);
+  return faulty[0] ?? running ?? changing ?? cloud;
+}
+
+async function renderLiveDiagram(world: SimulatedCluster, page: PageRequest, machines: Machines): Promise<Html> {
+  const { context, authorizer, query } = page;
+  const causes = listRootCauses(machines.map(({ summary }) => summary));
+  const { problems, warnings } = groupCauses(causes);
+  const listed = [...problems, ...warnings];
+  const summaries = machines.map(({ summary }) => summary).filter(({ state }) => state !== 'Succeeded');
+  const pinned = machines.find(({ summary }) => idOf(summary) === query['resource']);
+  const shown = pinned ?? findActivity(machines, causes);
+  const isExplained = problems.some(({ resource }) => resource === shown.summary);
   const tab = await loadResourceTab({ ...page, ...shown, href: path });
   const chips = summaries.map(
     (summary) =>
       html`<a
-        class="resource-chip ${summary.health}"
+        class="resource-chip ${getTone(summary)}"
         id="machine-${summary.kind}-${summary.name}"
         href="${linkTo(page, idOf(summary))}"
         title="${idOf(summary)}: ${getStatusLabel(summary)}"
         ${summary === shown.summary && html`aria-current="true"`}
-        >${renderHealthIcon(summary.health)}${labelOf(summary.kind)}</a
+        >${renderHealthIcon(getTone(summary))}${labelOf(summary.kind)}</a
       >`,
   );
   const isIdle = summaries.every(({ health, workflows = [] }) => health === 'done' && workflows.length === 0);
@@ -217,6 +225,13 @@ async function renderLiveDiagram(page: PageRequest, machines: ReturnType<typeof 
       data-in-place
       ${isIdle && html`data-idle`}
     >
+      <h2 id="headline">${describeCloud(machines[0].summary, causes)}</h2>
+      ${
+        listed.length > 0 &&
+        html`<ul class="causes" aria-label="Root causes">
+          ${listed.map((cause) => renderCause(world, page, cause))}
+        </ul>`
+      }
       <nav class="chips" aria-label="State machines">${chips}</nav>
       <div class="toolbar">
         <h2>${renderResourceLink(shown.summary)}</h2>
@@ -224,10 +239,37 @@ async function renderLiveDiagram(page: PageRequest, machines: ReturnType<typeof 
         ${shown.summary.health !== 'done' && shown.summary.available === 'True' && renderHealthBadge('done', 'available')}
         ${pinned ? html`<a class="follow" href="${linkTo(page)}">Follow the activity</a>` : html`<span class="note follow">Following the activity</span>`}
       </div>
-      <p id="message">${linkifyResourceNames(context, authorizer, shown.cr, tab.diagnosis.message)}</p>
+      <p id="message" ${isExplained && html`hidden`}>
+        ${linkifyResourceNames(context, authorizer, shown.cr, tab.diagnosis.message)}
+      </p>
       ${renderBackupChoice(machines)}
     </section>
     ${renderMachineTab(tab, diagramWidth)}`;
+}
+
+/** Renders a root cause in two lines. It adds the pending restart after a cleared fault, or a button for a failed operation. */
+function renderCause({ api, kubelet }: SimulatedCluster, page: PageRequest, cause: RootCause): Html {
+  const { problem, resource, capabilities } = cause;
+  const {
+    subject: { kind, name },
+    message,
+    since,
+  } = problem;
+  const pod = kind === 'Pod' ? api.find(Builtin.Pod, { namespace: resource.namespace, name }) : undefined;
+  const recoveryMs = pod && kubelet.findRecoveryTime(pod);
+  const restartAt = recoveryMs === undefined ? undefined : new Date(recoveryMs).toISOString();
+  const [id, tone] = [idOf(resource), getCauseTone(cause)];
+  const isOperation = requireStateMachine(page.context, resource.kind).kind.plan.operation !== undefined;
+  return html`<li class="${tone}">
+    <div class="toolbar">
+      ${renderHealthIcon(tone)} <a class="ref" href="${linkTo(page, id)}">${id}</a>
+      ${capabilities.length > 0 && html`<span>takes away <strong>${capabilities.join(', ')}</strong></span>`}
+      <span class="follow">${renderElapsedSince(since || undefined, page.context.view.now())}</span>
+      ${isOperation && renderAction(`dismiss-${resource.name}-${problem.id}`, 'dismiss', id, 'Delete', `Delete ${id}`)}
+    </div>
+    <blockquote title="${message}">${renderMessage(message)}</blockquote>
+    ${restartAt !== undefined && html`<p class="restart">The fault is cleared. The container restarts <time datetime="${restartAt}" data-until>${restartAt}</time>, after its back-off delay. To avoid the wait, skip ahead.</p>`}
+  </li>`;
 }
 
 /** Offers the two ways to start an upgrade that waits for a backup, unless a backup is already running. */

@@ -5,6 +5,7 @@ import {
   isReady,
   type TestCluster,
 } from '../../../test/support/test-cluster.ts';
+import { visibleText } from '../../../test/support/messages.ts';
 import { startTestWebServer, type TestWebServer } from '../../../test/support/web-server.ts';
 import { Builtin } from '../../kube/object.ts';
 import { defaultOperatorConfig } from '../../machines/openstack/operator.ts';
@@ -149,6 +150,40 @@ it('backs up and restores the cloud, and lists both on the Backups page instead 
   expect(await read('/')).toContain('default/cloud is');
   const [restore] = cloud.world.api.store.list(cloud.typeOf('OpenStackRestore'));
   expect((await pages.request(`/resources/OpenStackRestore/default/${restore?.metadata.name}`)).status).toBe(200);
+});
+
+const readStatus = async (path = '/workbench'): Promise<string> =>
+  visibleText(/<h2 id="headline".*?<\/section>/s.exec(await read(path))?.[0] ?? '');
+const readFollowed = async (): Promise<string | undefined> =>
+  /<h2>\s*<a class="ref"[^>]*>(\w+)/.exec(await read('/workbench'))?.[1];
+
+it('shows the pending restart only after a crash fault is cleared', async () => {
+  await post('inject', 'pod-crash:cloud-keystone-api');
+  await cloud.clock.advance(200_000);
+  expect(await readStatus()).toMatch(/^default\/cloud is unavailable, with 1 problem Keystone\/cloud-keystone takes/);
+  expect([await readFollowed(), await read('/workbench')]).toEqual([
+    'Keystone',
+    expect.not.stringContaining('data-until'),
+  ]);
+  await post('clear');
+  const restartAt = /class="restart".*?datetime="(.*?)"/s.exec(await read('/workbench'))?.[1] ?? '';
+  expect(Date.parse(restartAt)).toBeGreaterThan(cloud.clock.now());
+  await cloud.clock.advance(Date.parse(restartAt) - cloud.clock.now() + 60_000);
+  expect(await readStatus()).toMatch(/^default\/cloud is available Control plane/);
+});
+
+it('follows a failed operation only until the next activity, and deletes it on request', async () => {
+  const listBackups = () => cloud.world.api.store.list(cloud.typeOf('OpenStackBackup'));
+  await post('inject', 'job-fail:upload');
+  await post('start', 'backup');
+  await waitFor(() => listBackups()[0]?.status?.state === 'Failed');
+  expect(await readFollowed()).toBe('OpenStackBackup');
+  await cloud.clock.advance(5_000);
+  await runWorkflow('start', 'rotate-ca', 'CARollover');
+  const id = `OpenStackBackup/${listBackups()[0]?.metadata.name}`;
+  expect([await readFollowed(), await readStatus()]).toEqual(['OpenStackControlPlane', expect.stringContaining(id)]);
+  expect([await post('dismiss', 'Keystone/cloud-keystone'), await post('dismiss', id)]).toEqual([400, 200]);
+  await waitFor(() => listBackups().length === 0);
 });
 
 /** Sends an action, and checks that it runs the workflow to its end. */

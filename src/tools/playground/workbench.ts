@@ -99,6 +99,13 @@ function listActions({ world, clock, drainer }: Workbench, context: WebContext):
         { manager },
       );
     },
+    dismiss: async (id, requireCloud) => {
+      const [kind = '', name = ''] = id.split('/');
+      const { type, plan } = requireStateMachine(context, kind).kind;
+      if (plan.operation === undefined)
+        throw new HttpProblemError(400, 'Bad request', 'value must name a backup or a restore.');
+      await world.client({ manager }).delete(type, { ...refOf(requireCloud().live), name });
+    },
     inject: (fault) => world.faults.inject(fault),
     clear: (fault) => void world.faults.clear(fault === '' ? undefined : fault),
     drain: (node) => drainer.drain(node),

@@ -48,7 +48,7 @@ export interface SimulatedClusterSnapshot {
 /** An in-process Kubernetes cluster with an API server, controllers and nodes. */
 export interface SimulatedCluster extends FaultControls {
   readonly client: (options?: SandboxClientOptions) => KubeClient;
-  readonly kubelet: Pick<Kubelet, 'loadedCertificates'>;
+  readonly kubelet: Pick<Kubelet, 'loadedCertificates' | 'findRecoveryTime'>;
   /** Starts and stops injected faults. */
   readonly faults: SandboxFaultInjector;
   readonly snapshot: () => SimulatedClusterSnapshot;

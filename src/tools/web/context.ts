@@ -6,6 +6,7 @@ import type { KindDefinition } from '../../machines/engine/kind.ts';
 import type { OperatorView } from '../../runtime/server/operator-view.ts';
 import { findForbiddenKinds, type RequestAuthenticator, type DryRunPatch, type Authorizer } from './access/access.ts';
 import type { ConcurrencyLimiter } from './access/concurrency-limiter.ts';
+import { findVisibleResource, selectVisibleProblems } from './access/visibility.ts';
 import { HttpProblemError } from './api/problem.ts';
 import type { DiagramLayout } from '../diagram/geometry.ts';
 import { getDiagram } from '../diagram/layout.ts';
@@ -16,6 +17,7 @@ import {
   type ResourceFilter,
   type ResourceSummary,
 } from '../diagnosis/summary.ts';
+import { isControlledBy, type ResourceWithSummary } from '../diagnosis/owned.ts';
 import type { Planner } from './preview.ts';
 import type { ResourceChangeStream } from './stream.ts';
 
@@ -71,18 +73,41 @@ export function requireVisibleResource(
       'Resource not found',
       `${machine.kind.declaration.kind} ${namespace}/${resourceName} does not exist, or you do not have permission to list it.`,
     );
-  return { ...machine, cr, summary: summarizeCurrent(machine.kind, cr, context.view) };
+  return { ...machine, cr, summary: summarizeVisible(context.view, authorizer, machine.kind, cr) };
+}
+
+/** Summarizes a custom resource with all problems that concern it and that the user may read. */
+export function summarizeVisible(view: OperatorView, authorizer: Authorizer, kind: KindDefinition, cr: KubeObject) {
+  return selectVisibleProblems(view, authorizer, summarizeCurrent(kind, cr, view));
+}
+
+/** Returns the custom resources that `cr` controls and that the user may list. */
+export function listVisibleComponents(
+  view: OperatorView,
+  authorizer: Authorizer,
+  kind: KindDefinition,
+  cr: KubeObject,
+): ResourceWithSummary[] {
+  return view.managedResources(kind, cr).flatMap((child) => {
+    const ref = { kind: child.kind, name: child.metadata.name };
+    const found = isControlledBy(child, cr) && findVisibleResource(view, authorizer, cr.metadata.namespace, ref);
+    return found ? { cr: child, summary: summarizeVisible(view, authorizer, found.kind, child) } : [];
+  });
 }
 
 /** Returns sorted summaries of the resources that match the filter and that the user may list. */
 export function listVisibleSummaries(
-  { view }: WebContext,
+  { view }: Pick<WebContext, 'view'>,
   authorizer: Authorizer,
   filter: ResourceFilter = {},
 ): ResourceSummary[] {
   const kinds = view.kinds.filter(({ type }) => type.kind.toLowerCase() === (filter.kind ?? type.kind).toLowerCase());
   const found = kinds
-    .flatMap((kind) => listVisibleOfKind(view, authorizer, kind).map((cr) => summarizeCurrent(kind, cr, view)))
+    .flatMap((kind) =>
+      listVisibleOfKind(view, authorizer, kind, filter.namespace).map((cr) =>
+        summarizeVisible(view, authorizer, kind, cr),
+      ),
+    )
     .filter((summary) => matchesFilter(summary, filter));
   return sortSummaries(view.kinds, found);
 }

@@ -1,11 +1,11 @@
 import * as z from 'zod';
 import { parseCustomResource } from '../../runtime/controller/snapshot.ts';
 import type { Authorizer } from './access/access.ts';
-import { type WebContext, listVisibleOfKind } from './context.ts';
-import { ResourceSummary, summarizeCurrent, isBlockedBy } from '../diagnosis/summary.ts';
+import { findVisibleResource } from './access/visibility.ts';
+import { type WebContext, listVisibleOfKind, summarizeVisible } from './context.ts';
+import { ResourceSummary, isBlockedBy } from '../diagnosis/summary.ts';
 import { formatResourceKey } from '../diagnosis/keys.ts';
 import { isControlledBy, getOwnedCustomKinds } from '../diagnosis/owned.ts';
-import { findVisibleResource } from './diagnosis.ts';
 import type { ResourceRef } from '../diagnosis/root-cause.ts';
 
 /** The dependency graph of custom resources. Each edge stands for a reference in a spec or for ownership. */
@@ -52,7 +52,7 @@ export function buildDependencyGraph(
   for (const kind of view.kinds) {
     const ownedKinds = getOwnedCustomKinds(kind);
     for (const cr of listVisibleOfKind(view, authorizer, kind, namespace)) {
-      const summary = summarizeCurrent(kind, cr, view);
+      const summary = summarizeVisible(view, authorizer, kind, cr);
       nodes.push({ ...summary, depth: depthOf(kind.declaration.kind) });
       const addEdge = (ref: ResourceRef, exists: boolean, owned: boolean): void => {
         if (!authorizer.canView(ref.kind, summary.namespace)) return;

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import type { KubeObject } from '../../kube/object.ts';
+import { omitUndefined, type KubeObject } from '../../kube/object.ts';
 import { goalState, type KindDefinition } from '../../machines/engine/kind.ts';
 import { evaluateGuard, outgoingTransitions } from '../../machines/engine/machine/next-state.ts';
 import { deletionSteps, type StepStatus } from '../../machines/engine/machine/machine-input.ts';
@@ -7,25 +7,13 @@ import type { MachineTransition } from '../../machines/engine/machine/state-valu
 import { readStoredStatus } from '../../machines/engine/status/stored-status.ts';
 import type { ResourceEvaluation, OperatorView } from '../../runtime/server/operator-view.ts';
 import type { Authorizer } from './access/access.ts';
-import { SuggestedAction, buildSuggestedAction } from '../diagnosis/advice.ts';
-import {
-  RootCause,
-  findBlockingStep,
-  findRootCause,
-  getBlockingObject,
-  ResourceRef,
-  followBlockingChain,
-} from '../diagnosis/root-cause.ts';
-import { findFailingContainer } from '../diagnosis/children.ts';
-import {
-  getStatusMessage,
-  summarizeCurrent,
-  summarizeResource,
-  isBlockedBy,
-  type ResourceSummary,
-} from '../diagnosis/summary.ts';
-import { getOperatorOf } from '../../machines/engine/operator-definition.ts';
-import { listVisibleOfKind } from './context.ts';
+import { getNeed } from '../../machines/engine/status/dependencies.ts';
+import { isSameSubject } from '../../machines/engine/status/problem.ts';
+import { SuggestedAction } from '../diagnosis/advice.ts';
+import { RootCause, findBlockingStep, ResourceRef } from '../diagnosis/root-cause.ts';
+import { getStatusMessage, isBlockedBy } from '../diagnosis/summary.ts';
+import { listVisibleSummaries, summarizeVisible } from './context.ts';
+import { RootCauseResponse, toRootCauseResponse, traceCauses, type TracedCause } from './problems.ts';
 
 /** The result of a state machine guard, with the observed value and the required value. */
 export const GuardDiagnosis = z.object({
@@ -78,11 +66,12 @@ export const ResourceDiagnosis = z.object({
     .array(z.object({ gate: z.string(), action: z.string().optional(), message: z.string() }))
     .describe('Closed gates, each with the action that it delays. The action is omitted while an input is missing.'),
   blockedBy: z.array(ResourceRef).describe('Object that blocks the resource'),
-  cause: RootCause.optional().describe('Root cause. Present only if the resource is waiting for another resource.'),
+  rootCauses: z.array(RootCauseResponse).describe('Root causes of all problems of the resource, the most urgent first'),
+  cause: RootCause.optional().describe('First root cause. Present only if it is in another resource.'),
   blocks: z.array(ResourceRef).describe('Resources in the same namespace that are waiting for this one'),
   attempts: z.record(z.string(), z.int()).describe('Number of failed attempts for each owned object'),
   retryAt: z.string().optional(),
-  advice: SuggestedAction.optional().describe('Suggested action for the root cause'),
+  advice: SuggestedAction.optional().describe('Suggested action for the first root cause'),
   commands: z.array(z.string()).describe('Commands of the suggested action'),
 });
 export type ResourceDiagnosis = z.infer<typeof ResourceDiagnosis>;
@@ -99,25 +88,22 @@ export function diagnoseResource(
   evaluation: ResourceEvaluation | string,
 ): ResourceDiagnosis {
   const status = readStoredStatus(cr);
-  const summary = summarizeCurrent(kind, cr, view);
+  const summary = summarizeVisible(view, authorizer, kind, cr);
   const attempts = Object.fromEntries(
     Object.entries(status?.machine.attempts ?? {}).map(([child, { failures }]) => [child, failures]),
   );
-  const findSummary = createSummaryLookup(view, authorizer, summary.namespace);
-  const cause = findRootCause(summary, findSummary);
-  const advice = suggestActionForResource(
-    view,
-    authorizer,
-    followBlockingChain(summary, findSummary).at(-1) ?? summary,
-  );
+  const causes = traceCauses(view, authorizer, summary);
+  const rootCauses = causes.map((cause) => toRootCauseResponse(view, authorizer, cause));
+  const { advice } = rootCauses[0] ?? {};
   const common = {
     message: getStatusMessage(summary),
     attempts,
-    blocks: findBlockedResources(view, authorizer, kind, cr),
-    ...(cause === undefined ? {} : { cause }),
-    ...(advice === undefined ? {} : { advice }),
+    blocks: listVisibleSummaries({ view }, authorizer, { namespace: summary.namespace })
+      .filter((other) => isBlockedBy(other, summary))
+      .map((other) => ResourceRef.parse(other)),
+    rootCauses,
     commands: advice?.commands ?? [],
-    ...(summary.retryAt === undefined ? {} : { retryAt: summary.retryAt }),
+    ...omitUndefined({ cause: causes[0] && describeChain(causes[0]), advice, retryAt: summary.retryAt }),
   };
   if (typeof evaluation === 'string') {
     return { ...common, state: summary.state, transitions: [], steps: [], gates: [], blockedBy: [] };
@@ -142,23 +128,18 @@ export function diagnoseResource(
   };
 }
 
-/**
- * Returns the suggested action for a resource. If a cached Pod blocks the resource, the commands name its failing
- * container.
- */
-export function suggestActionForResource(
-  view: OperatorView,
-  authorizer: Authorizer,
-  summary: ResourceSummary,
-): SuggestedAction | undefined {
-  const object = getBlockingObject(summary);
-  const found = object === undefined ? undefined : findVisibleResource(view, authorizer, summary.namespace, summary);
-  const pod =
-    found &&
-    view
-      .managedResources(found.kind, found.cr)
-      .find((child) => child.kind === object?.kind && child.metadata.name === object.name);
-  return buildSuggestedAction(getOperatorOf(view.kinds), summary, { container: pod && findFailingContainer(pod) });
+function describeChain({ chain, problem, resource }: TracedCause): RootCause | undefined {
+  if (chain.length === 0) return undefined;
+  const { subject, message, reason, since } = problem;
+  return {
+    chain: chain.map((each) => ResourceRef.parse(each)),
+    health: resource.health,
+    ...(!isSameSubject(subject, resource) && { object: subject }),
+    message,
+    reason,
+    since,
+    needs: getNeed(problem),
+  };
 }
 
 /**
@@ -225,39 +206,4 @@ function directionOf(
   // that runs alongside provisioning) is also `other`, because an idle workflow is not expected to advance.
   if (source < 0 || target < 0 || (workflow !== undefined && source === 0)) return 'other';
   return target > source ? 'forward' : 'backward';
-}
-
-function findBlockedResources(
-  view: OperatorView,
-  authorizer: Authorizer,
-  kind: KindDefinition,
-  cr: KubeObject,
-): ResourceRef[] {
-  const self = { kind: kind.declaration.kind, name: cr.metadata.name };
-  return view.kinds.flatMap((other) =>
-    listVisibleOfKind(view, authorizer, other, cr.metadata.namespace ?? '')
-      .filter((dependent) => isBlockedBy(summarizeResource(other, dependent), self))
-      .map(({ metadata }) => ({ kind: other.declaration.kind, name: metadata.name })),
-  );
-}
-
-/** Returns a function that summarizes a custom resource in `namespace`, if it exists and the user may list it. */
-function createSummaryLookup(view: OperatorView, authorizer: Authorizer, namespace: string) {
-  return (ref: ResourceRef): ResourceSummary | undefined => {
-    const found = findVisibleResource(view, authorizer, namespace, ref);
-    return found && summarizeCurrent(found.kind, found.cr, view);
-  };
-}
-
-/** Returns the referenced custom resource if it exists and the user may list it. */
-export function findVisibleResource(
-  view: OperatorView,
-  authorizer: Authorizer,
-  namespace = '',
-  ref: ResourceRef,
-): { readonly kind: KindDefinition; readonly cr: KubeObject } | undefined {
-  const kind = view.kinds.find(({ declaration }) => declaration.kind === ref.kind);
-  if (kind === undefined || !authorizer.canView(ref.kind, namespace)) return undefined;
-  const cr = view.find(kind, { namespace, name: ref.name });
-  return cr === undefined ? undefined : { kind, cr };
 }

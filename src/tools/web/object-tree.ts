@@ -1,5 +1,5 @@
 import { summarizeChild, withoutNodeName, type ChildSummary } from '../diagnosis/children.ts';
-import type { ResourceHealth } from '../diagnosis/health.ts';
+import { healthBySeverity } from '../diagnosis/health.ts';
 import { isControlledBy } from '../diagnosis/owned.ts';
 import type { KubeObject } from '../../kube/object.ts';
 import { listVisibleChildren } from './context.ts';
@@ -10,16 +10,6 @@ export interface ObjectTreeRow extends ChildSummary {
   /** The number of ancestors in the tree, from 0 to 2. */
   readonly depth: number;
 }
-
-const healthRank: Readonly<Record<ResourceHealth, number>> = {
-  actionRequired: 0,
-  failed: 0,
-  unknown: 1,
-  paused: 1,
-  active: 2,
-  waiting: 3,
-  done: 4,
-};
 
 /** The value of `maxSiblings` for a shortened list. Nova has six objects for each compute node. */
 export const maxShownSiblings = 10;
@@ -36,7 +26,7 @@ const maxNamePrefix = 58;
  * `omitted` counts the other objects.
  */
 export async function buildObjectTree(
-  { context, authorizer, cr, children }: ResourceTabContext,
+  { context, authorizer, cr, summary, children }: ResourceTabContext,
   maxSiblings = Infinity,
 ): Promise<{ rows: ObjectTreeRow[]; hidden: string[]; omitted: number }> {
   const { kinds } = context.view;
@@ -47,11 +37,13 @@ export async function buildObjectTree(
     const controllers = indexByPodPrefix(objects.filter(({ kind }) => podControllerKinds.has(kind)));
     const byParent = Map.groupBy(objects, (object) => findController(object, controllers));
     const siblings = (byParent.get(undefined) ?? [])
-      .map((object) => ({ object, depth, ...summarizeChild(object, context.view) }))
+      .map((object) => ({ object, depth, ...summarizeChild(object, context.view, summary.problems) }))
       .filter(({ kind, health }) => depth === 0 || kind !== 'Job' || health !== 'done')
       .sort(
         (a, b) =>
-          healthRank[a.health] - healthRank[b.health] || a.kind.localeCompare(b.kind) || a.name.localeCompare(b.name),
+          healthBySeverity.indexOf(a.health) - healthBySeverity.indexOf(b.health) ||
+          a.kind.localeCompare(b.kind) ||
+          a.name.localeCompare(b.name),
       );
     const counts: Record<string, number> = {};
     for (const row of siblings) {

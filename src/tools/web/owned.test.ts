@@ -79,7 +79,7 @@ it.each([
     expect(why).toContain(
       `kubectl -n default ${cause.object.kind === 'Job' ? 'logs' : 'describe'} ${blockingObject.toLowerCase()}`,
     );
-    const line = /<p id="cause">(.*?)<\/p>/s.exec(text)?.[1] ?? '';
+    const line = /<p class="cause-line">(.*?)<\/p>/s.exec(text)?.[1] ?? '';
     expect(line).toContain(`href="/resources/${kind}/default/${name}"`);
     expect(visibleText(line)).toContain(`→ ${blockingObject}`);
     expect(await captureCliOutput('trace', 'oscp/cloud')).toMatch(
@@ -123,8 +123,7 @@ describe('a control plane in which Placement is not Ready and blocks Nova', () =
 
   it('shows the services by step, including blocked services and those not created yet', async () => {
     const services = async (path = controlPlanePath) =>
-      /id="services">(.*?<\/h2>.*?)<(?:h2|p class="warning")/s.exec((await requestPath(`${path}/summary`)).text)?.[1] ??
-      '';
+      /id="services">(.*?<\/h2>.*?)<h2/s.exec((await requestPath(`${path}/summary`)).text)?.[1] ?? '';
     const text = visibleText(await services());
     expect(text).toMatch(/\b7\D+9\D+CoreServices\b/);
     expect(text).toMatch(/1\. InfrastructureReady \D*4\D+4/);

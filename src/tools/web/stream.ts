@@ -3,7 +3,9 @@ import type { Clock } from '../../kube/clock.ts';
 import type { OperatorView } from '../../runtime/server/operator-view.ts';
 import type { Authorizer } from './access/access.ts';
 import { matchesFilter, summarizeCurrent, type ResourceFilter, type ResourceSummary } from '../diagnosis/summary.ts';
-import { parseResourceKey } from '../diagnosis/keys.ts';
+import { selectVisibleProblems } from './access/visibility.ts';
+import { getOwnedCustomKinds } from '../diagnosis/owned.ts';
+import { formatResourceKey, parseResourceKey } from '../diagnosis/keys.ts';
 
 /** A change to a resource or to one of its owned objects. `summary` is undefined if the resource was deleted. */
 export interface ResourceChange {
@@ -38,6 +40,8 @@ export class ResourceChangeStream {
   readonly #options: Required<ChangeStreamOptions>;
   readonly #ring: ResourceChange[] = [];
   readonly #clients = new Set<StreamClient>();
+  /** The keys of the components in which a resource has found a problem, by the key of that resource. */
+  readonly #concerned = new Map<string, readonly string[]>();
   readonly #unsubscribe: () => void;
   #seq = 0;
 
@@ -115,6 +119,16 @@ export class ResourceChangeStream {
     this.#ring.push(change);
     if (this.#ring.length > this.#options.ringSize) this.#ring.shift();
     for (const client of this.#clients) client.enqueue(change, this.#options.epoch);
+    // The summary of a component includes the problems that its owner has found in it.
+    const subjects = (change.summary?.problems ?? []).flatMap(({ subject, cause, resource }) =>
+      (cause ?? resource) === undefined && getOwnedCustomKinds(kind).includes(subject.kind)
+        ? formatResourceKey({ ...ref, ...subject })
+        : [],
+    );
+    const components = new Set([...subjects, ...(this.#concerned.get(key) ?? [])]);
+    if (subjects.length === 0) this.#concerned.delete(key);
+    else this.#concerned.set(key, subjects);
+    for (const component of components) this.#onResourceChanged(component);
   }
 
   /** Returns the changes that a reconnecting client missed. Returns undefined if the ring buffer cannot supply them. */
@@ -135,6 +149,7 @@ class StreamClient {
   readonly #filter: ResourceFilter & { name?: string | undefined };
   readonly #pending = new Map<string, string>();
   readonly #clock: Clock;
+  readonly #view: OperatorView;
   #isBlocked = false;
   #cancelHeartbeat = (): void => {};
   #cancelStallTimer = (): void => {};
@@ -142,7 +157,7 @@ class StreamClient {
 
   constructor(
     response: Response,
-    { clock }: Required<ChangeStreamOptions>,
+    { clock, view }: Required<ChangeStreamOptions>,
     authorizer: Authorizer,
     filter: ResourceFilter & { name?: string | undefined },
     onClose: () => void,
@@ -151,6 +166,7 @@ class StreamClient {
     this.#authorizer = authorizer;
     this.#filter = filter;
     this.#clock = clock;
+    this.#view = view;
     const cancelExpiry =
       authorizer.validForMs === undefined ? () => {} : clock.after(authorizer.validForMs, () => response.end());
     response.on('close', () => {
@@ -187,11 +203,12 @@ class StreamClient {
     this.#write(`id: ${version}\nevent: reset\ndata: {}\n\n`);
   }
 
-  enqueue({ seq, key, summary }: ResourceChange, epoch: string): void {
+  enqueue({ seq, key, summary: unfiltered }: ResourceChange, epoch: string): void {
     const { kind, namespace, name } = parseResourceKey(key);
     if (!this.#authorizer.canView(kind, namespace)) return;
     const { name: nameFilter, ...filter } = this.#filter;
     if (nameFilter !== undefined && name !== nameFilter) return;
+    const summary = unfiltered && selectVisibleProblems(this.#view, this.#authorizer, unfiltered);
     // Build a reduced filter for deleted resources. They have no summary, so they can be matched only by kind and
     // namespace.
     const scopeFilter = {

@@ -1,12 +1,10 @@
 /** The field `status.problems`. The conditions, the history, the alerts and every view are derived from it (ADR 6). */
 
 import * as z from 'zod';
+import { isFault, isLoss, severities } from './problem-predicates.ts';
 import type { StoredResource } from './stored-status.ts';
 
-/** The severities of faults, the most urgent one first. */
-const faultSeverities = ['Stalled', 'Blocked', 'Failing', 'Disrupted'] as const;
-export const severities = [...faultSeverities, 'Unknown', 'Planned', 'Warning'] as const;
-export type Severity = (typeof severities)[number];
+export { isFault, isLoss, isSameSubject, needsAction, severities, type Severity } from './problem-predicates.ts';
 
 export const maxProblems = 16;
 
@@ -49,23 +47,6 @@ export interface Finding extends Omit<Problem, 'since' | 'subject'> {
   /** The time at which the finding can change without a watch event, in milliseconds since the epoch. */
   readonly requeueAt?: number | undefined;
 }
-
-type Rated = { readonly severity?: Severity | undefined };
-
-/** Returns true if something has failed, as opposed to a planned change, a warning or missing evidence. */
-export function isFault({ severity }: Rated): boolean {
-  return faultSeverities.some((each) => each === severity);
-}
-
-/** Returns true if the problem ends only after an action of the user. */
-export const needsAction = ({ severity }: Rated): boolean => severity === 'Stalled' || severity === 'Blocked';
-
-/** Returns true if a capability is known to be missing. */
-export const isLoss = ({ capability, severity }: Pick<Problem, 'capability' | 'severity'>): boolean =>
-  capability !== undefined && severity !== 'Unknown';
-
-export const isSameSubject = (a: Subject | undefined, b: Subject | undefined): boolean =>
-  a?.kind === b?.kind && a?.name === b?.name;
 
 type Ranked = Pick<Problem, 'capability' | 'severity' | 'cause'>;
 

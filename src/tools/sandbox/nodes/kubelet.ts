@@ -153,6 +153,13 @@ export class Kubelet {
     return simulated.main.flatMap(({ state, certificates }) => (state === 'running' ? certificates : []));
   }
 
+  /** Returns the time at which a crashed container of a Pod restarts, if no fault makes it crash again. */
+  findRecoveryTime(pod: KubeObject): number | undefined {
+    if (this.#overrides.some((override) => override(pod)?.crash === true)) return undefined;
+    const { main = [] } = this.#pods.get(objectStoreKey(pod)) ?? {};
+    return main.find(({ state }) => state === 'backOff')?.nextTransitionAt;
+  }
+
   snapshot(): KubeletSnapshot {
     return {
       pods: new Map([...this.#pods].map(([key, simulated]) => [key, cloneSimulatedPod(simulated)])),

@@ -33,6 +33,8 @@ import { Plan } from '../../plan/schema.ts';
 import { maxRequestBytes, RemotePlanRequest } from '../../plan/remote-request.ts';
 import { previewChange, PreviewRequest } from '../preview.ts';
 import { authorizePlan, planManifests } from '../remote-plan.ts';
+import { listRootCauses } from '../../diagnosis/problems.ts';
+import { RootCauseResponse, toRootCauseResponse } from '../problems.ts';
 import { ResourceDiagnosis, diagnoseResource } from '../diagnosis.ts';
 import { getOperatorOf } from '../../../machines/engine/operator-definition.ts';
 import { buildOpenApiDocument } from './openapi.ts';
@@ -52,6 +54,7 @@ const ListQuery = ResourceFilter.extend({
   continue: z.string().optional(),
 });
 const StreamQuery = ResourceFilter.extend({ name: z.string().optional() });
+const NamespaceQuery = ResourceFilter.pick({ namespace: true });
 const OverlayQuery = z.strictObject({ overlay: z.enum(['none', 'counts', 'coverage']).default('none') });
 const diagramMediaTypes = ['image/svg+xml', 'text/plain', 'application/json'];
 
@@ -182,10 +185,10 @@ export const apiRoutes: readonly ApiRoute[] = [
     '/children',
     'List the objects that a resource owns.',
     z.object({ items: z.array(ChildSummary), hidden: hiddenKindsSchema }),
-    async ({ kind, cr }, { context, authorizer }) => {
+    async ({ kind, cr, summary }, { context, authorizer }) => {
       const children = await listVisibleChildren(context, authorizer, kind, cr);
       return {
-        items: children.shown.map((child) => summarizeChild(child, context.view)),
+        items: children.shown.map((child) => summarizeChild(child, context.view, summary.problems)),
         hidden: children.hidden,
       };
     },
@@ -231,9 +234,21 @@ export const apiRoutes: readonly ApiRoute[] = [
   },
   {
     method: 'get',
+    path: '/root-causes',
+    description: 'List each independent cause of a problem once, the most urgent first.',
+    query: NamespaceQuery,
+    responseSchema: z.object({ items: z.array(RootCauseResponse) }),
+    handle: ({ context, authorizer, query }) => ({
+      items: listRootCauses(listVisibleSummaries(context, authorizer, query as z.infer<typeof NamespaceQuery>)).map(
+        (cause) => toRootCauseResponse(context.view, authorizer, cause),
+      ),
+    }),
+  },
+  {
+    method: 'get',
     path: '/dependencies',
     description: 'Get the dependency graph of the resources, including which dependencies are blocking.',
-    query: z.strictObject({ namespace: z.string().optional() }),
+    query: NamespaceQuery,
     responseSchema: DependencyGraph,
     handle: ({ context, authorizer, query }) =>
       buildDependencyGraph(context, authorizer, (query as { namespace?: string }).namespace),

@@ -69,6 +69,11 @@ function subscribeToChanges(): void {
     if (staleBanner !== null && document.body.dataset['connection'] === 'lost' && Date.now() - lastEventAt > 2500)
       staleBanner.textContent = `The connection to the operator was lost. This page was last updated ${formatDuration(Date.now() - lastEventAt)} ago. Reconnecting…`;
   }, 1000);
+  // The server computes downtimes and availability bars, which grow without an event while a problem lasts.
+  setInterval(() => {
+    if (source?.readyState === EventSource.OPEN && document.querySelector(':is(.cause, .runs) [data-elapsed]'))
+      scheduleRefresh(0);
+  }, 10_000);
   // Refresh the page when the user clears a text selection. Live updates skip selected text, so that text may be
   // outdated.
   let wasSelecting = false;

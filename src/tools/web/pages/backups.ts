@@ -1,25 +1,32 @@
-import { summarizeCurrent } from '../../diagnosis/summary.ts';
+import { listRootCauses } from '../../diagnosis/problems.ts';
 import { formatBytes } from '../../../kube/quantity.ts';
 import type { StoredResource } from '../../../machines/engine/status/stored-status.ts';
 import { html, type Html } from '../../markup/html.ts';
 import type { Authorizer } from '../access/access.ts';
-import { listVisibleResources, requireStateMachine, type WebContext } from '../context.ts';
+import {
+  listVisibleResources,
+  listVisibleSummaries,
+  requireStateMachine,
+  summarizeVisible,
+  type WebContext,
+} from '../context.ts';
 import {
   renderCard,
   renderCommands,
   renderEmptyState,
   renderHtmlTable,
-  renderMessage,
   renderPageHeader,
+  renderProblemMessages,
   renderResourceBadge,
   renderResourceLink,
   renderTimestamp,
   withQuery,
 } from './components.ts';
 import type { WebPage } from './page.ts';
+import { renderCauseCard } from './root-causes.ts';
 
 type Resource = StoredResource<
-  { schedule: string; suspend: boolean; keep: number },
+  { controlPlaneRef: string; schedule: string; suspend: boolean; keep: number },
   Record<
     'backupID' | 'lastBackupID' | 'undoBackupID' | 'nextBackupTime' | 'startTime' | 'completionTime' | 'release',
     string
@@ -49,7 +56,8 @@ const sections: Readonly<
       Schedule: ({ spec }) => renderID(spec?.schedule),
       Keeps: ({ spec }) => spec?.keep ?? '',
       'Last backup': ({ status }) => renderID(status?.lastBackupID),
-      'Next backup': ({ spec, status }) => (spec?.suspend === true ? 'Suspended' : (status?.nextBackupTime ?? '')),
+      'Next backup': ({ spec, status }) =>
+        spec?.suspend === true ? 'Suspended' : renderTimestamp(status?.nextBackupTime),
     },
   },
   Backups: {
@@ -69,12 +77,25 @@ export function renderBackupsPage(context: WebContext, authorizer: Authorizer, n
   const all: Resource[] = listVisibleResources(context, authorizer, namespace).toSorted((a, b) =>
     (b.metadata.creationTimestamp ?? '').localeCompare(a.metadata.creationTimestamp ?? ''),
   );
+  // The database reports an overdue backup, which is also a problem of the schedules of its control plane.
+  const overdue = listRootCauses(listVisibleSummaries(context, authorizer, { namespace })).filter(
+    ({ problem }) => problem.id === 'BackedUp',
+  );
+  const listOverdue = ({ kind, metadata, spec }: Resource) =>
+    overdue.flatMap(({ problem, reporter }) =>
+      kind === 'OpenStackBackupSchedule' &&
+      reporter.namespace === metadata.namespace &&
+      (reporter.owner ?? reporter).name === spec?.controlPlaneRef
+        ? problem
+        : [],
+    );
   const cards = Object.entries(sections).flatMap(([title, { kind, columns }]) => {
     const rows = all
       .filter((cr) => cr.kind === kind)
       .map((cr) => {
-        const summary = summarizeCurrent(requireStateMachine(context, kind).kind, cr, context.view);
-        const status = html`${renderResourceBadge(summary)} ${summary.waitingFor && renderMessage(summary.waitingFor)}`;
+        const own = summarizeVisible(context.view, authorizer, requireStateMachine(context, kind).kind, cr);
+        const summary = { ...own, problems: [...own.problems, ...listOverdue(cr)] };
+        const status = html`${renderResourceBadge(summary)} ${renderProblemMessages(summary)}`;
         return [
           renderResourceLink(summary),
           summary.namespace,
@@ -94,6 +115,13 @@ export function renderBackupsPage(context: WebContext, authorizer: Authorizer, n
   const commands = ['backup', 'backup list', 'restore BACKUP'].map((command) => `kubectl openstack ${command} ${flag}`);
   const description = 'The backups that have a resource in the cluster. The storage can contain more.';
   const body = html`${renderPageHeader('Backups', description)}
+  ${
+    overdue.length > 0 &&
+    html`<section aria-label="Warnings">
+      <h2>Warnings</h2>
+      ${overdue.map((cause) => renderCauseCard(context.view, authorizer, cause))}
+    </section>`
+  }
   ${cards.length === 0 ? html`<div class="card">${empty}</div>` : [...cards, renderCard('Commands', html`<div class="card-body">${renderCommands(commands)}</div>`)]}`;
   return { title: 'Backups', path: '/backups', streamQuery: withQuery('', { namespace }), body };
 }

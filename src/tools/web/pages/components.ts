@@ -1,3 +1,5 @@
+import { isOperatingState } from '../../../machines/engine/machine/state-value.ts';
+import { isFault, isLoss } from '../../../machines/engine/status/problem-predicates.ts';
 import { healthIconPaths } from '../../diagram/icons.ts';
 import { html, unescapedHtml, type Html } from '../../markup/html.ts';
 import type { ResourceSummary } from '../../diagnosis/summary.ts';
@@ -5,17 +7,40 @@ import { formatDuration } from '../../diagnosis/duration.ts';
 import { healthLabels, type ResourceHealth } from '../../diagnosis/health.ts';
 import { iconShapes, type IconName } from './icon-shapes.ts';
 
-export function renderHealthIcon(health: ResourceHealth): Html {
-  return html`<svg class="icon" viewBox="0 0 16 16" aria-hidden="true"><path d="${healthIconPaths[health]}" /></svg>`;
+/** Selects the color and the icon of a status. `warned` is a health that would be green without its warnings. */
+export type Tone = ResourceHealth | 'warned';
+export const toneLabels: Readonly<Record<Tone, string>> = { ...healthLabels, warned: 'warning' };
+
+export function getTone({ health, problems }: ResourceSummary): Tone {
+  const hasOnlyWarnings =
+    problems.length > 0 && problems.every(({ severity, cause }) => severity === 'Warning' && !cause);
+  return (health === 'done' && problems.length > 0) || (health === 'waiting' && hasOnlyWarnings) ? 'warned' : health;
 }
 
-export function renderHealthBadge(health: ResourceHealth, label: string = healthLabels[health]): Html {
-  return html`<span class="pill ${health}">${renderHealthIcon(health)} ${capitalize(label)}</span>`;
+export function renderHealthIcon(tone: Tone): Html {
+  if (tone === 'warned') return renderIcon('triangle-alert');
+  return html`<svg class="icon" viewBox="0 0 16 16" aria-hidden="true"><path d="${healthIconPaths[tone]}" /></svg>`;
+}
+
+export function renderHealthBadge(tone: Tone, label: string = toneLabels[tone]): Html {
+  return html`<span class="pill ${tone}">${renderHealthIcon(tone)} ${capitalize(label)}</span>`;
 }
 
 /** Renders the status of a custom resource. Every page uses this badge, so that all pages show the same status. */
 export function renderResourceBadge(summary: ResourceSummary): Html {
-  return renderHealthBadge(summary.health, getStatusLabel(summary));
+  return renderHealthBadge(getTone(summary), getStatusLabel(summary));
+}
+
+/** Renders a compact link to a resource, with the icon and color of its status. */
+export function renderResourceChip(summary: ResourceSummary, text: string, tone = getTone(summary)): Html {
+  const label = `${summary.kind}/${summary.name}: ${getStatusLabel(summary)}${isDown(summary) ? ', unavailable' : ''}`;
+  return html`<a
+    class="resource-chip ${tone}"
+    href="${resourcePagePath(summary)}"
+    title="${label}"
+    aria-label="${text}, ${label}"
+    >${renderHealthIcon(tone)}${text}</a
+  >`;
 }
 
 /**
@@ -30,13 +55,34 @@ export function renderUnavailableBadge(): Html {
   return html`<span class="pill failed">${renderIcon('unplug')} Unavailable</span>`;
 }
 
-/** Returns true if a resource was deployed successfully but does not serve requests now. */
-export function isDown({ available, state }: ResourceSummary): boolean {
-  return available === 'False' && state === 'Degraded';
+/** Returns true if a resource lacks a capability, unless that is only because it is being created or deleted. */
+export function isDown({ available, state, problems }: ResourceSummary): boolean {
+  const hasFailed = problems.some((problem) => isFault(problem) && isLoss(problem));
+  return available === 'False' && (hasFailed || isOperatingState(state) || state === 'Paused');
 }
 
-export function getStatusLabel({ health, activity }: ResourceSummary): string {
+export function getStatusLabel(summary: ResourceSummary): string {
+  const { health, activity, problems } = summary;
+  if (getTone(summary) === 'warned')
+    return `${health === 'done' ? 'Ready, ' : ''}${formatCount(problems.length, 'warning')}`;
   return health === 'active' && activity !== undefined ? activity : healthLabels[health];
+}
+
+/** Returns a phrase such as `1 warning` or `2 warnings`. */
+export const formatCount = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`;
+
+/** Returns the status message of a resource that is not Ready, followed by the messages of its other problems. */
+export function listProblemMessages({ waitingFor, problems }: ResourceSummary): string[] {
+  const messages = [...new Set([waitingFor ?? [], problems.map(({ message }) => message)].flat())];
+  // The message of an owner can repeat that of its component.
+  return messages.filter((message) => !messages.some((other) => other !== message && other.includes(message)));
+}
+
+/** Renders the problems of a resource for a table cell. */
+export function renderProblemMessages(summary: ResourceSummary): Html {
+  const messages = listProblemMessages(summary);
+  const more = messages.length - 3;
+  return html`${messages.slice(0, 3).map((message) => html`<div class="problem-message">${renderMessage(message)}</div>`)}${more > 0 && html`<a href="${resourcePagePath(summary)}/summary">${more} more</a>`}`;
 }
 
 export function capitalize(text: string): string {
@@ -175,7 +221,7 @@ export function renderResourceRow(summary: ResourceSummary): Html {
       ? html`<span class="chips">${renderResourceBadge(summary)} ${renderUnavailableBadge()}</span>`
       : renderResourceBadge(summary),
     html`<span class="mono">${summary.activity ?? summary.state}</span>`,
-    renderMessage(summary.waitingFor ?? ''),
+    renderProblemMessages(summary),
     renderTimestamp(summary.since),
   ];
   return renderRow(resourceColumns, cells, key);

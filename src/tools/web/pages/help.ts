@@ -11,7 +11,8 @@ import {
 
 const healthDescriptions = {
   active: 'The operator is creating, updating or deleting objects. The status message shows the current step.',
-  done: 'All steps are complete and healthy.',
+  done: 'All steps are complete, and the resource has no problem.',
+  warned: 'The resource has a problem that does not affect its readiness, such as an expired backup.',
   waiting: 'The resource is waiting for a dependency.',
   failed: 'An operation or a component failed. It is retried automatically.',
   actionRequired: 'Manual intervention is required. The resource page shows the suggested action.',
@@ -28,7 +29,7 @@ const shortcuts = {
 };
 
 export function renderHelpPage(command: string): WebPage {
-  const statuses = healthValues.map(
+  const statuses = [...healthValues, 'warned' as const].map(
     (health) =>
       html`<dt>${renderHealthBadge(health)}</dt>
         <dd>${healthDescriptions[health]}</dd>`,
@@ -46,7 +47,7 @@ export function renderHelpPage(command: string): WebPage {
           html`<dl class="facts stacked">
               ${statuses}
               <dt>${renderUnavailableBadge()}</dt>
-              <dd>The resource does not serve requests. This badge appears next to the status.</dd>
+              <dd>Users cannot use a capability of the resource. This badge appears next to the status.</dd>
             </dl>
             <p class="note">
               The status summarizes the health of a resource. The state is the current step of its state machine. The

@@ -1,8 +1,8 @@
 import type { KubeObject } from '../../../kube/object.ts';
 import type { Authorizer } from '../access/access.ts';
+import { findVisibleResource } from '../access/visibility.ts';
 import type { WebContext } from '../context.ts';
 import { html, type Html } from '../../markup/html.ts';
-import { findVisibleResource } from '../diagnosis.ts';
 import { renderMessage, resourcePagePath } from './components.ts';
 
 /** Matches `Kind/name`. */

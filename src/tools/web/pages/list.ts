@@ -2,9 +2,8 @@ import * as z from 'zod';
 import type { Authorizer } from '../access/access.ts';
 import { HttpProblemError } from '../api/problem.ts';
 import { listVisibleSummaries, type WebContext } from '../context.ts';
-import { healthValues, healthLabels } from '../../diagnosis/health.ts';
+import { healthBySeverity, healthValues, healthLabels } from '../../diagnosis/health.ts';
 import { html, type Html } from '../../markup/html.ts';
-import { healthBySeverity } from '../../diagnosis/incidents.ts';
 import { ResourceFilter, type ResourceSummary } from '../../diagnosis/summary.ts';
 import {
   capitalize,

@@ -4,18 +4,17 @@ import { getOperatorOf } from '../../../machines/engine/operator-definition.ts';
 import { readStoredStatus } from '../../../machines/engine/status/stored-status.ts';
 import type { Authorizer } from '../access/access.ts';
 import { listVisibleSummaries, type WebContext } from '../context.ts';
-import { findVisibleResource } from '../diagnosis.ts';
-import { healthLabels, type ResourceHealth } from '../../diagnosis/health.ts';
-import { buildAvailabilitySpans } from '../../diagnosis/history/availability.ts';
+import { summarizeChecks } from '../../diagnosis/checks.ts';
+import { healthBySeverity } from '../../diagnosis/health.ts';
 import { html, type Html } from '../../markup/html.ts';
-import { groupIntoIncidents, healthBySeverity, type Incident } from '../../diagnosis/incidents.ts';
-import { formatResourceKey, getResourceIdentity } from '../../diagnosis/keys.ts';
+import { formatResourceKey } from '../../diagnosis/keys.ts';
+import { listRootCauses, type RootCause } from '../../diagnosis/problems.ts';
 import { countReadyResources, getStatusMessage, type ResourceSummary } from '../../diagnosis/summary.ts';
-import { collectUniqueWarnings } from '../../diagnosis/warnings.ts';
 import { isActiveSince } from '../../diagnosis/history/activity.ts';
 import { listActivity, renderActivityTable } from './activity.ts';
-import { renderChecks } from './checks.ts';
 import {
+  formatCount,
+  getTone,
   isDown,
   renderOutageBadge,
   renderCard,
@@ -26,17 +25,20 @@ import {
   renderIcon,
   renderPageHeader,
   renderResourceBadge,
+  renderResourceChip,
   renderResourceLink,
   resourcePagePath,
+  toneLabels,
   withQuery,
+  type Tone,
 } from './components.ts';
-import { renderIncidentCard, renderResourceChip } from './incident.ts';
 import { overviewPath, type WebPage } from './page.ts';
+import { describeCloud, describeCounts, getCauseTone, groupCauses, renderCauseCard } from './root-causes.ts';
 import { describeDowntime, renderAvailabilityTimeline } from './timeline.ts';
 import { renderWorkflowProgress } from './workflows.ts';
 
 /** The maximum number of items in each section of the overview page. Each section links to the complete list. */
-const maxShown = { incidents: 5, controlPlanes: 12, changes: 5, activity: 10 };
+const maxShown = { causes: 10, controlPlanes: 12, changes: 5, activity: 10 };
 
 /** A control plane and the services that it owns. */
 interface ControlPlane {
@@ -45,7 +47,7 @@ interface ControlPlane {
   readonly members: readonly ResourceSummary[];
 }
 
-/** Renders the health summary, the incidents by root cause, one card per control plane and the recent activity. */
+/** Renders the health summary, one card per root cause, one card per control plane and the recent activity. */
 export function renderOverviewPage(
   context: WebContext,
   authorizer: Authorizer,
@@ -60,33 +62,34 @@ export function renderOverviewPage(
   const { noun = 'resource' } = getOperatorOf(view.kinds).root ?? {};
   const title = `${noun.charAt(0).toUpperCase()}${noun.slice(1)}s`;
   const controlPlanes = listControlPlanes(context, all);
-  const incidents = listIncidents(all.filter(({ staleness }) => staleness === undefined));
+  const causes = listRootCauses(all);
+  const { problems, warnings } = groupCauses(causes);
   const staleness = all.find((summary) => summary.staleness !== undefined)?.staleness;
-  const changes = all.filter(({ health }) => isExpected(health));
+  const changes = all.filter(({ health }) => health === 'active');
   const byStatus = withQuery('/resources', { namespace, sort: 'Status' });
   const activity = listActivity(context, authorizer, namespace);
   const outageCount = activity.filter(
     (entry) => entry.type === 'Outage' && isActiveSince(entry, now - 86_400_000),
   ).length;
-  const body = html`${renderPageHeader(headline(title, controlPlanes, all, now))}
+  const renderCauses = (heading: string, list: readonly RootCause[]) =>
+    renderSection(
+      heading,
+      list,
+      maxShown.causes,
+      byStatus,
+      (shown) => html`${shown.map((cause) => renderCauseCard(view, authorizer, cause))}`,
+    );
+  const body = html`${renderPageHeader(headline(title, controlPlanes, all, causes))}
   ${staleness !== undefined && html`<p class="warning" id="staleness">${staleness}</p>`}
-  ${renderHealthSummary(title, controlPlanes, all, incidents, outageCount, namespace)}
-  ${renderSection(
-    'Incidents by root cause',
-    incidents,
-    maxShown.incidents,
-    byStatus,
-    (shown) => html`${shown.map((incident, index) => renderIncidentCard(view, authorizer, incident, index === 0))}`,
-  )}
+  ${renderHealthSummary(title, controlPlanes, all, causes, outageCount, namespace)}
+  ${renderCauses('Problems by root cause', problems)} ${renderCauses('Warnings', warnings)}
   ${renderSection(
     title,
     controlPlanes,
     maxShown.controlPlanes,
     byStatus,
     (shown) =>
-      html`<div class="control-planes">
-        ${shown.map((controlPlane) => renderControlPlaneCard(context, authorizer, controlPlane))}
-      </div>`,
+      html`<div class="control-planes">${shown.map((controlPlane) => renderControlPlaneCard(controlPlane, now))}</div>`,
   )}
   ${renderSection(
     'In progress',
@@ -116,26 +119,6 @@ export function renderOverviewPage(
     >`,
   )}`;
   return { ...page, body };
-}
-
-/**
- * Returns the incidents to show, grouped by root cause. A root cause is not an incident if it is only being changed, is
- * paused, or waits for another resource in `all`.
- */
-function listIncidents(all: readonly ResourceSummary[]): Incident[] {
-  let keys: ReadonlySet<string> | undefined;
-  const exists = ({ cause, namespace }: ResourceSummary): boolean =>
-    cause !== undefined &&
-    (keys ??= new Set(all.map(formatResourceKey))).has(formatResourceKey({ ...cause, namespace }));
-  return groupIntoIncidents(all).filter(
-    ({ root }) =>
-      !isExpected(root.health) && !(root.cause?.needs === 'Dependency' && root.health !== 'unknown' && exists(root)),
-  );
-}
-
-/** Returns true if this health results from a requested change or a requested pause. */
-function isExpected(health: ResourceHealth): boolean {
-  return health === 'active' || health === 'paused';
 }
 
 function renderLoading(): Html {
@@ -219,60 +202,48 @@ function headline(
   title: string,
   controlPlanes: readonly ControlPlane[],
   all: readonly ResourceSummary[],
-  now: number,
+  causes: readonly RootCause[],
 ): string {
   const [first, second] = controlPlanes;
   if (all.every(({ staleness }) => staleness !== undefined)) return 'The current status is unknown';
+  if (first !== undefined && second === undefined) return describeCloud(first.summary, causes);
   if (first === undefined) {
     const ready = countReadyResources(all.filter(({ staleness }) => staleness === undefined));
-    return ready === all.length
-      ? `All ${all.length} resources are Ready`
-      : `${ready} of ${all.length} resources are Ready`;
+    return `${ready === all.length ? 'All' : `${ready} of`} ${all.length} resources are Ready${describeCounts(causes)}`;
   }
-  if (second === undefined)
-    return `${first.summary.namespace}/${first.summary.name} is ${describeAvailability(first, now)}`;
-  const available = countAvailable(controlPlanes);
-  return available === controlPlanes.length
-    ? `All ${title.toLowerCase()} are available`
-    : `${available} of ${controlPlanes.length} ${title.toLowerCase()} are available`;
+  const [available, { length }] = [countAvailable(controlPlanes), controlPlanes];
+  return `${available === length ? 'All' : `${available} of ${length}`} ${title.toLowerCase()} are available${describeCounts(causes)}`;
 }
 
 function countAvailable(controlPlanes: readonly ControlPlane[]): number {
   return controlPlanes.filter(({ summary }) => summary.available === 'True').length;
 }
 
-function describeAvailability({ cr, summary }: ControlPlane, now: number): string {
-  if (summary.staleness !== undefined) return 'in an unknown state';
-  if (summary.available === 'True') return 'available';
-  return buildAvailabilitySpans(cr, now).some(({ phase }) => phase === 'available')
-    ? 'unavailable'
-    : 'not available yet';
-}
-
 function renderHealthSummary(
   title: string,
   controlPlanes: readonly ControlPlane[],
   all: readonly ResourceSummary[],
-  incidents: readonly Incident[],
+  causes: readonly RootCause[],
   outageCount: number,
   namespace: string | undefined,
 ): Html {
-  const byHealth = Map.groupBy(all, ({ health }) => health);
-  const counts = healthBySeverity.flatMap((health) => {
-    const count = byHealth.get(health)?.length;
-    return count === undefined ? [] : [{ health, count }];
-  });
-  const affected = incidents.reduce((sum, incident) => sum + 1 + incident.affected.length, 0);
+  const byTone = Map.groupBy(all, getTone);
+  const counts = healthBySeverity
+    .flatMap((health) => (health === 'done' ? (['warned', health] as const) : health))
+    .flatMap((tone) => {
+      const members = byTone.get(tone) ?? [];
+      return members[0] === undefined ? [] : { tone, health: members[0].health, count: members.length };
+    });
+  const { problems, warnings } = groupCauses(causes);
   return html`<div class="stats">
     <div class="card stat">
       <span class="note">${renderIcon('cloud')} ${title}</span>
       <span><b>${countAvailable(controlPlanes)}</b> of ${controlPlanes.length} available</span>
     </div>
-    <div class="card stat ${incidents.length > 0 ? 'failed' : ''}">
-      <span class="note">${renderIcon('triangle-alert')} Incidents</span>
+    <div class="card stat ${problems[0] && getCauseTone(problems[0])}">
+      <span class="note">${renderIcon('triangle-alert')} Problems</span>
       <span
-        ><b>${incidents.length}</b>
-        open${affected > 0 && `, in ${affected} ${affected === 1 ? 'resource' : 'resources'}`}</span
+        ><b>${problems.length}</b> open${warnings.length > 0 && `, ${formatCount(warnings.length, 'warning')}`}</span
       >
     </div>
     <a class="card stat" href="${withQuery('/activity', { namespace, type: 'outages', hours: '24' })}">
@@ -281,35 +252,43 @@ function renderHealthSummary(
     </a>
     <div class="card stat wide">
       <span class="note"
-        >${renderIcon('boxes')} ${all.length} ${all.length === 1 ? 'resource' : 'resources'}
-        ${renderHealthBar(counts, all.length)}</span
+        >${renderIcon('boxes')} ${formatCount(all.length, 'resource')} ${renderHealthBar(counts, all.length)}</span
       >
       <span class="chips"
-        >${counts.map(({ health, count }) => html`<a href="${withQuery('/resources', { namespace, health })}">${renderHealthBadge(health, `${count} ${healthLabels[health]}`)}</a>`)}</span
+        >${counts.map(({ tone, health, count }) => html`<a href="${withQuery('/resources', { namespace, health })}">${renderHealthBadge(tone, `${count} ${tone === 'warned' ? 'with warnings' : toneLabels[tone]}`)}</a>`)}</span
       >
     </div>
   </div>`;
 }
 
 /** Renders a bar whose segments are proportional to the number of resources with each health. */
-function renderHealthBar(counts: readonly { health: ResourceHealth; count: number }[], total: number): Html {
+function renderHealthBar(counts: readonly { tone: Tone; count: number }[], total: number): Html {
   const offsetOf = (index: number): number => counts.slice(0, index).reduce((sum, { count }) => sum + count, 0);
   return html`<svg class="health-bar" viewBox="0 0 ${total} 1" preserveAspectRatio="none" aria-hidden="true">
-    ${counts.map(({ health, count }, index) => html`<rect class="${health}" x="${offsetOf(index)}" width="${count}" height="1" />`)}
+    ${counts.map(({ tone, count }, index) => html`<rect class="${tone}" x="${offsetOf(index)}" width="${count}" height="1" />`)}
   </svg>`;
 }
 
-function renderControlPlaneCard({ view }: WebContext, authorizer: Authorizer, controlPlane: ControlPlane): Html {
-  const { cr, summary, members } = controlPlane;
-  const now = view.now();
+function renderControlPlaneCard({ cr, summary, members }: ControlPlane, now: number): Html {
   const release = readStoredStatus(cr)?.['release'];
-  const warnings = collectUniqueWarnings(
-    [...members, summary].flatMap((member) => findVisibleResource(view, authorizer, member.namespace, member) ?? []),
-  );
+  const checks = summarizeChecks(cr, summary.health);
+  const chips = members.map((member) => {
+    const { notPassed = [] } =
+      checks?.services.find(({ name, health }) => name === member.kind.toLowerCase() && health === 'failed') ?? {};
+    if (notPassed.length === 0) return renderResourceChip(member, member.kind);
+    return renderResourceChip(
+      member,
+      `${member.kind} (${notPassed.join(', ')})`,
+      member.health === 'done' ? 'warned' : undefined,
+    );
+  });
+  // The cards describe a failed check, and passing checks say nothing about a capability that they do not cover.
+  const hasCheckNote =
+    checks !== undefined && checks.health !== 'failed' && !(checks.health === 'done' && isDown(summary));
   const key = formatResourceKey(summary);
   return html`<article class="card control-plane" id="control-plane-${key}">
     <div class="control-plane-header">
-      <span class="avatar ${isDown(summary) ? 'failed' : summary.health}">${renderIcon('cloud')}</span>
+      <span class="avatar ${isDown(summary) ? 'failed' : getTone(summary)}">${renderIcon('cloud')}</span>
       <div>
         <h3><a href="${resourcePagePath(summary)}">${summary.name}</a></h3>
         <span class="note"
@@ -318,19 +297,12 @@ function renderControlPlaneCard({ view }: WebContext, authorizer: Authorizer, co
       </div>
       <span class="chips badges">${renderResourceBadge(summary)}${renderOutageBadge(summary)}</span>
     </div>
-    ${renderChecks(cr, summary.health)} ${renderWorkflowProgress(cr, summary.health, members)}
-    <div class="chips">${members.map((member) => renderResourceChip(member, member.kind))}</div>
-    ${renderAvailabilityTimeline(cr, now)}
+    ${renderWorkflowProgress(cr, summary.health, members)}
+    <div class="chips" role="group" aria-label="Services">${chips}</div>
+    ${hasCheckNote && html`<p class="note checks">${checks.message}</p>`} ${renderAvailabilityTimeline(cr, now)}
     <div class="control-plane-footer">
       <span class="note">${describeDowntime(cr, now)}</span>
       <a href="${resourcePagePath(summary)}/timeline">Durations and outages ${renderIcon('arrow-right')}</a>
     </div>
-    ${
-      warnings.length > 0 &&
-      html`<details id="warnings-${key}" class="warnings">
-        <summary>${warnings.length} ${warnings.length === 1 ? 'warning' : 'warnings'}</summary>
-        ${warnings.map(({ resource, message }) => html`<p class="warning">${renderResourceLink(getResourceIdentity(resource))}: ${message}</p>`)}
-      </details>`
-    }
   </article>`;
 }

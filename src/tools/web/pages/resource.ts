@@ -2,21 +2,28 @@ import type { Request } from 'express';
 import { isApiError } from '../../../kube/errors.ts';
 import type { Authorizer } from '../access/access.ts';
 import { HttpProblemError } from '../api/problem.ts';
-import { abortSignalForRequest, listVisibleChildren, requireVisibleResource, type WebContext } from '../context.ts';
-import { diagnoseResource, type ResourceDiagnosis } from '../diagnosis.ts';
-import { isFailure } from '../../diagnosis/health.ts';
-import { html, type Html } from '../../markup/html.ts';
-import { isControlPlaneKind, summarizeOwnedResources } from '../../diagnosis/owned.ts';
-import { describeState } from '../../diagnosis/summary.ts';
-import { getResourceWarnings } from '../../diagnosis/warnings.ts';
 import {
+  abortSignalForRequest,
+  listVisibleChildren,
+  listVisibleComponents,
+  requireVisibleResource,
+  type WebContext,
+} from '../context.ts';
+import { isSameSubject } from '../../../machines/engine/status/problem.ts';
+import { diagnoseResource } from '../diagnosis.ts';
+import { traceCauses, type TracedCause } from '../problems.ts';
+import { html, type Html } from '../../markup/html.ts';
+import { isControlPlaneKind } from '../../diagnosis/owned.ts';
+import { describeState } from '../../diagnosis/summary.ts';
+import {
+  getTone,
   isDown,
   renderElapsedSince,
   renderIcon,
   renderOutageBadge,
   renderResourceBadge,
   renderResourceLink,
-  renderResourceLinks,
+  renderMessage,
   resourcePagePath,
   withQuery,
 } from './components.ts';
@@ -44,6 +51,8 @@ interface ResourceTab {
   /** True if rendering the tab sends requests to the API server. Such a tab has no live updates. */
   readonly queriesApiServer?: boolean;
 }
+
+const maxListedCauses = 4;
 
 const topologyTab: ResourceTab = { id: 'topology', label: 'Topology', icon: 'network', render: renderTopologyTab };
 const commonTabs: readonly ResourceTab[] = [
@@ -89,8 +98,8 @@ export async function renderResourcePage(
     ${typeof evaluation === 'string' && html`<p class="warning">Steps and guards are not shown, because the state machine cannot be evaluated: ${evaluation}</p>`}
     <div id="tab-${current.id}">${await current.render(tab)}</div>`;
   const { namespace, name } = summary;
-  // A control plane page also shows its services, so it must receive the changes of the whole namespace.
-  const streamQuery = withQuery('', isControlPlane ? { namespace } : { kind: summary.kind, namespace, name });
+  // The root cause of a problem can be in any resource of the namespace.
+  const streamQuery = withQuery('', { namespace });
   return {
     title: `${summary.kind}/${name}`,
     path: '/resources',
@@ -102,7 +111,7 @@ export async function renderResourcePage(
 
 /** Evaluates a resource and lists its objects, which completes the input of a tab. */
 export async function loadResourceTab(
-  input: Omit<ResourceTabContext, 'evaluation' | 'diagnosis' | 'children'>,
+  input: Omit<ResourceTabContext, 'evaluation' | 'diagnosis' | 'causes' | 'children'>,
 ): Promise<ResourceTabContext> {
   const { context, authorizer, request, kind, cr } = input;
   // `evaluate` can send requests to the API server. If one fails, keep the error as a message, so that the page still
@@ -113,17 +122,17 @@ export async function loadResourceTab(
   });
   const diagnosis = diagnoseResource(context.view, authorizer, kind, cr, evaluation);
   const children = await listVisibleChildren(context, authorizer, kind, cr);
-  return { ...input, evaluation, diagnosis, children };
+  return { ...input, evaluation, diagnosis, children, causes: traceCauses(context.view, authorizer, input.summary) };
 }
 
-function renderHeader({ context, authorizer, kind, cr, summary, diagnosis, children, href }: ResourceTabContext): Html {
+function renderHeader({ context, authorizer, kind, cr, summary, diagnosis, causes, href }: ResourceTabContext): Html {
   const { namespace, owner, failures, retryAt } = summary;
-  const warnings = getResourceWarnings(kind, cr);
-  const members = summarizeOwnedResources(context.view, cr, children.shown).map((member) => member.summary);
-  const otherFailures = members.filter(
-    (member) =>
-      isFailure(member.health) &&
-      diagnosis.cause?.chain.some((ref) => ref.kind === member.kind && ref.name === member.name) === false,
+  const members = listVisibleComponents(context.view, authorizer, kind, cr).map((member) => member.summary);
+  // The message already describes the first problem of the resource itself, and the current step of a change.
+  const listed = causes.filter(({ problem, chain }, index) =>
+    chain.length > 0
+      ? index === 0 || problem.severity !== 'Planned'
+      : problem.severity !== 'Planned' && !diagnosis.message.includes(problem.message),
   );
   const summaryPath = `${resourcePagePath(summary)}/summary`;
   return html`<div class="resource-header">
@@ -137,18 +146,17 @@ function renderHeader({ context, authorizer, kind, cr, summary, diagnosis, child
         </li>
         ${summary.available === 'True' && html`<li>Available</li>`}
         ${owner && authorizer.canView(owner.kind, namespace) && html`<li>Part of <a href="${resourcePagePath({ ...owner, namespace })}">${owner.name}</a></li>`}
-        ${warnings.length > 0 && html`<li><a class="degraded" href="${summaryPath}">${warnings.length} ${warnings.length === 1 ? 'warning' : 'warnings'}</a></li>`}
       </ul>
     </div>
-    <div class="banner ${isDown(summary) ? 'failed' : summary.health}">
+    <div class="banner ${isDown(summary) ? 'failed' : getTone(summary)}">
       <div>
         <p class="message ${summary.health}" id="message">
           ${linkifyResourceNames(context, authorizer, cr, diagnosis.message)}
         </p>
         <div class="banner-details">
           ${summary.staleness !== undefined && html`<p id="staleness">${summary.staleness}</p>`}
-          ${renderRootCause(diagnosis, namespace)}
-          ${otherFailures.length > 0 && html`<p id="other-failures">Also failing: ${renderResourceLinks(otherFailures)}</p>`}
+          ${listed.slice(0, maxListedCauses).map(renderCauseLine)}
+          ${listed.length > maxListedCauses && html`<p><a href="${summaryPath}">${listed.length - maxListedCauses} more</a></p>`}
           ${(failures > 0 || retryAt !== undefined) && html`<p>${failures > 0 && `Failed attempts: ${failures}. `}${retryAt !== undefined && html`Next retry <time datetime="${retryAt}" data-until>${retryAt}</time>.`}</p>`}
           ${summary.observedGeneration !== summary.generation && html`<p>The operator has not reconciled the latest spec change yet.</p>`}
         </div>
@@ -158,15 +166,14 @@ function renderHeader({ context, authorizer, kind, cr, summary, diagnosis, child
     ${renderWorkflowProgress(cr, summary.health, members)}`;
 }
 
-/** Renders the chain of blocking resources as links, ending with the root cause. */
-function renderRootCause({ cause }: ResourceDiagnosis, namespace: string): Html | '' {
-  if (cause === undefined) return '';
-  const { chain, object, health, reason } = cause;
-  const links = chain.map(
-    (ref, index) => html`${index === 0 ? '' : ' → '}${renderResourceLink({ ...ref, namespace })}`,
-  );
-  return html`<p id="cause">
-    ${health === 'active' ? 'Waiting for' : 'Root cause'}:
-    ${links}${object && html` → <strong>${object.kind}/${object.name}</strong>`}${isFailure(health) && reason !== undefined && ` (${reason})`}
-  </p>`;
+/** Renders the links that lead to a root cause, or the message of a problem that the resource has itself. */
+function renderCauseLine({ chain, problem, resource }: TracedCause): Html {
+  const { severity, subject, reason, message } = problem;
+  const label = severity === 'Planned' ? 'Waiting for' : severity === 'Warning' ? 'Warning' : 'Root cause';
+  const links = chain.map((each, index) => html`${index > 0 && ' → '}${renderResourceLink(each)}`);
+  const details =
+    chain.length === 0 || severity === 'Warning'
+      ? html`${chain.length > 0 && ': '}${renderMessage(message)}`
+      : html`${!isSameSubject(subject, resource) && html` → <strong>${subject.kind}/${subject.name}</strong>`}${severity !== 'Planned' && ` (${reason})`}`;
+  return html`<p class="cause-line">${label}: ${links}${details}</p>`;
 }

@@ -2,20 +2,25 @@ import type { StoredResource } from '../../../machines/engine/status/stored-stat
 import type { KindDefinition } from '../../../machines/engine/kind.ts';
 import type { Authorizer } from '../access/access.ts';
 import type { ResourceRef } from '../../diagnosis/root-cause.ts';
-import type { WebContext } from '../context.ts';
+import { listVisibleComponents, type WebContext } from '../context.ts';
 import { html, type Html } from '../../markup/html.ts';
-import { getStatusMessage } from '../../diagnosis/summary.ts';
 import {
   getOwnedCustomKinds,
   groupOwnedResourcesByStep,
-  summarizeOwnedResources,
   type OwnedResourceNode,
   type OwnedResourceStage,
 } from '../../diagnosis/owned.ts';
 import { describeRunningRelease } from '../running-release.ts';
-import type { ResourceHealth } from '../../diagnosis/health.ts';
+import { healthBySeverity } from '../../diagnosis/health.ts';
 import { linkifyResourceNames } from './linkify.ts';
-import { resourcePagePath, renderHealthBadge, isDown, renderResourceBadge } from './components.ts';
+import {
+  getTone,
+  listProblemMessages,
+  resourcePagePath,
+  renderHealthBadge,
+  isDown,
+  renderResourceBadge,
+} from './components.ts';
 
 /** Renders the custom resources that `cr` owns, with one column per step. Returns an empty string if it owns none. */
 export function renderOwnedResourcesSection(
@@ -26,8 +31,7 @@ export function renderOwnedResourcesSection(
 ): Html | '' {
   const { namespace = '' } = cr.metadata;
   if (getOwnedCustomKinds(kind).length === 0) return '';
-  const visible = context.view.managedResources(kind, cr).filter((child) => authorizer.canView(child.kind, namespace));
-  const owned = summarizeOwnedResources(context.view, cr, visible);
+  const owned = listVisibleComponents(context.view, authorizer, kind, cr);
   const stages = groupOwnedResourcesByStep(kind, cr, owned, (name) => authorizer.canView(name, namespace));
   const members = stages.flatMap((stage) => stage.members);
   if (members.length === 0) return '';
@@ -44,7 +48,7 @@ export function renderOwnedResourcesSection(
     <h2>
       Services by phase
       <span class="segments" aria-hidden="true"
-        >${members.map((member) => html`<i class="${healthOf(member) ?? 'later'}"></i>`)}</span
+        >${members.map((member) => html`<i class="${member.summary ? getTone(member.summary) : 'later'}"></i>`)}</span
       >
       <span class="note"
         >${countReadyMembers(members)} of ${members.length}
@@ -87,15 +91,15 @@ function renderServiceCard(
       <strong>${kind}/${name}</strong> <span class="note">not created yet</span>
     </div>`;
   const isReady = summary.ready === 'True';
-  const statusText =
+  const texts =
     blockedBy === undefined
-      ? renderMessage(getStatusMessage(summary))
-      : html`${isDown(summary) ? 'Unavailable, needs' : 'Waiting for'} ${link(blockedBy)}`;
-  return html`<div class="card ${summary.health}">
+      ? listProblemMessages(summary).map(renderMessage)
+      : [html`${isDown(summary) ? 'Unavailable, needs' : 'Waiting for'} ${link(blockedBy)}`];
+  return html`<div class="card ${getTone(summary)}">
     <strong>${link(member)}</strong> ${renderResourceBadge(summary)}
     ${release === undefined ? '' : html`<span class="mono note">${release}</span>`}
     ${['Ready', 'Degraded'].includes(summary.state) ? '' : html`<span class="mono note">${summary.state}</span>`}
-    ${isReady ? '' : html`<p>${statusText}</p>`}
+    ${texts.map((text) => html`<p>${text}</p>`)}
     ${isReady || blocks.length === 0 ? '' : html`<p class="note">Also affected: ${blocks.map((ref, index) => html`${index === 0 ? '' : ', '}${link(ref)}`)}</p>`}
   </div>`;
 }
@@ -105,24 +109,11 @@ function renderServiceCard(
  * and how many are Ready.
  */
 function renderStageBadge({ members }: OwnedResourceStage): Html {
-  const healths = members.flatMap((member) => healthOf(member) ?? []);
-  if (healths.length === 0) return html`<span class="note">not started</span>`;
-  const order: readonly ResourceHealth[] = [
-    'actionRequired',
-    'failed',
-    'unknown',
-    'paused',
-    'active',
-    'waiting',
-    'done',
-  ];
-  const fallback = healths.length < members.length ? 'active' : 'done';
-  const health = order.find((candidate) => healths.includes(candidate) && candidate !== 'done') ?? fallback;
+  const tones = members.flatMap(({ summary }) => (summary ? getTone(summary) : []));
+  if (tones.length === 0) return html`<span class="note">not started</span>`;
+  const fallback = tones.length < members.length ? 'active' : tones.includes('warned') ? 'warned' : 'done';
+  const health = healthBySeverity.find((each) => tones.includes(each) && each !== 'done') ?? fallback;
   return renderHealthBadge(health, `${countReadyMembers(members)} of ${members.length}`);
-}
-
-function healthOf({ summary }: OwnedResourceNode): ResourceHealth | undefined {
-  return summary?.health;
 }
 
 function countReadyMembers(members: readonly OwnedResourceNode[]): number {

@@ -1,3 +1,4 @@
+import { isFault } from '../../../machines/engine/status/problem.ts';
 import type { WorkflowProgress } from '../../../machines/engine/status/workflow-status.ts';
 import type { WebContext } from '../context.ts';
 import { canvasWidth, fontSizesPx, truncateText, type BoundingBox } from '../../diagram/geometry.ts';
@@ -8,14 +9,14 @@ import {
   type RoutedDependencyEdge,
 } from '../../diagram/layered-layout.ts';
 import { renderArrowhead, renderSvgIcon, roundedPath } from '../../diagram/svg.ts';
-import { isFailure } from '../../diagnosis/health.ts';
+import { isFailure, type ResourceHealth } from '../../diagnosis/health.ts';
 import { html, type Html } from '../../markup/html.ts';
 import { formatResourceKey, parseResourceKey } from '../../diagnosis/keys.ts';
-import { followBlockingChain } from '../../diagnosis/root-cause.ts';
+import { listRootCauses } from '../../diagnosis/problems.ts';
 import { getStatusMessage, type ResourceSummary } from '../../diagnosis/summary.ts';
 import { describeRunningRelease } from '../running-release.ts';
 import { renderLegend } from './canvas.ts';
-import { capitalize, getStatusLabel, isDown, resourcePagePath } from './components.ts';
+import { capitalize, getStatusLabel, getTone, isDown, listProblemMessages, resourcePagePath } from './components.ts';
 
 export interface TopologyNode {
   readonly kind: string;
@@ -54,17 +55,17 @@ export function renderTopologySvg(
     [...byKey.keys()],
     removeTransitiveEdges(edges, ({ blocking, owned }) => blocking || owned !== true),
   );
-  const rootOf = (summary: ResourceSummary): ResourceSummary | undefined =>
-    followBlockingChain(
-      summary,
-      (ref) => byKey.get(formatResourceKey({ ...ref, namespace: summary.namespace }))?.summary,
-    ).at(-1);
+  const faults = listRootCauses(nodes.flatMap(({ summary }) => summary ?? [])).filter(
+    ({ problem }) => isFault(problem) && problem.cause === undefined,
+  );
   const isRootCause = (summary: ResourceSummary | undefined): boolean =>
-    summary !== undefined && isFailure(summary.health) && rootOf(summary) === summary;
+    faults.some(({ resource }) => resource === summary);
   const blockedClass = ({ from, to }: RoutedDependencyEdge): string => {
     if (!edges.some((edge) => edge.blocking && edge.from === from && edge.to === to)) return '';
     const { summary } = byKey.get(to) ?? {};
-    return summary !== undefined && isRootCause(rootOf(summary)) ? 'blocked failed' : 'blocked waiting';
+    return faults.some(({ resource, affected }) => summary && [resource, ...affected].includes(summary))
+      ? 'blocked failed'
+      : 'blocked waiting';
   };
   const focus =
     nodes.find(({ summary }) => isRootCause(summary)) ?? nodes.find(({ summary }) => summary?.health !== 'done');
@@ -114,7 +115,8 @@ function renderNode(
   const progress = readProgress(context, node);
   const status = summary === undefined ? 'Does not exist yet' : describeStatus(summary, progress?.state);
   const fit = (text: string, reserved: number): string => truncateText(text, fontSizesPx.note, width - reserved);
-  const message = summary && getStatusMessage(summary);
+  const messages = summary === undefined ? [] : [getStatusMessage(summary), ...listProblemMessages(summary)];
+  const { color, icon } = getAppearance(summary);
   const label = [
     `${kind}/${name}`,
     release && `runs ${release}`,
@@ -122,14 +124,14 @@ function renderNode(
     summary && isDown(summary) && 'unavailable',
     isRootCause && 'root cause',
     ...relations,
-    message,
+    ...new Set(messages),
   ]
     .filter(Boolean)
     .join(', ');
   const body = html`<title>${label}</title>
     <rect x="${x}" y="${y}" width="${width}" height="${height}" rx="10" />
     <rect class="ring" x="${x - 4}" y="${y - 4}" width="${width + 8}" height="${height + 8}" rx="14" />
-    <circle cx="${x + 26}" cy="${y + 26}" r="14" />${renderSvgIcon(summary?.health ?? 'waiting', x + 19.2, y + 19.2)}
+    <circle cx="${x + 26}" cy="${y + 26}" r="14" />${renderSvgIcon(icon, x + 19.2, y + 19.2)}
     <text class="name" x="${x + 48}" y="${y + 23}">${kind}</text>
     <text class="caption" x="${x + 48}" y="${y + 39}">${fit(name, release.includes('+') ? 116 : 54)}</text>
     ${release.split(/ (?=\+)/).map((line, index) => html`<text class="caption release" x="${x + width - 12}" y="${y + 23 + 16 * index}">${line}</text>`)}
@@ -140,7 +142,7 @@ function renderNode(
   if (summary === undefined)
     return html`<g class="state absent" data-service="${kind}" role="img" aria-label="${label}">${body}</g>`;
   return html`<a
-    class="state ${summary.health} ${isRootCause && 'here root-cause'}"
+    class="state ${color} ${isRootCause && 'here root-cause'}"
     id="service-${kind}-${namespace}-${name}"
     data-service="${kind}"
     href="${resourcePagePath(summary)}"
@@ -149,11 +151,18 @@ function renderNode(
   >`;
 }
 
+/** A diagram has no style for a warning, so it uses an amber exclamation mark. */
+function getAppearance(summary: ResourceSummary | undefined): Record<'color' | 'icon', ResourceHealth> {
+  const tone = summary === undefined ? 'waiting' : getTone(summary);
+  return tone === 'warned' ? { color: 'waiting', icon: 'actionRequired' } : { color: tone, icon: tone };
+}
+
 function describeStatus(summary: ResourceSummary, step: string | undefined): string {
-  const { health, cause, reason } = summary;
+  const { health, cause, problems } = summary;
   if (health === 'waiting' && cause !== undefined) return `Waiting for ${cause.kind}`;
   const label = capitalize(getStatusLabel(summary));
-  if (isFailure(health)) return `${label}: ${cause?.reason ?? reason}`;
+  if (isFailure(health))
+    return `${label}: ${[...new Set(problems.filter(isFault).map(({ reason }) => reason))].join(', ')}`;
   const work = health === 'active' ? step : undefined;
   return work === undefined ? label : `${label}: ${work}`;
 }

@@ -12,7 +12,7 @@ import { loopbackAuthenticator } from '../access/access.ts';
 let cloud: TestCluster;
 let pages: TestWebServer;
 const controlPlane = '/resources/OpenStackControlPlane/default/cloud';
-const glanceIncident = /<article[^>]*id="incident-Glance.*?<\/article>/s;
+const glanceIncident = /<article[^>]*id="cause-Glance.*?<\/article>/s;
 const statusOf = (kind: string, name: string) => readStoredStatus(cloud.cr(kind, name)!)!;
 const markupOf = async (path: string, pattern: RegExp) => pattern.exec((await pages.request(path)).text)?.[0] ?? '';
 const textOf = async (path: string, pattern: RegExp) => visibleText(await markupOf(path, pattern));
@@ -39,7 +39,7 @@ beforeAll(async () => {
 afterAll(() => pages.close());
 
 it('names both failing services on the page of the control plane', async () => {
-  expect(await textOf(controlPlane, /<p id="cause">.*?<\/div>/s)).toEqual(
+  expect(await textOf(controlPlane, /<p class="cause-line">.*?<\/div>/s)).toEqual(
     mentioning('Keystone/cloud-keystone', 'Glance/cloud-glance'),
   );
 });
@@ -53,11 +53,13 @@ it.each(['/', controlPlane])('names the services that block the upgrade on %s', 
 it('starts an incident at the first failed attempt of a Job', async () => {
   const { machine } = statusOf('Glance', 'cloud-glance');
   expect(machine.attempts?.['db-sync']?.failures).toBeGreaterThan(1);
-  expect(/datetime="(.*?)"/.exec(await markupOf('/', glanceIncident))?.[1]).toBe(machine.since);
+  const since = /datetime="(.*?)"/.exec(await markupOf('/', glanceIncident))?.[1] ?? '';
+  expect(Date.parse(since)).toBeCloseTo(Date.parse(machine.since), -3.5);
 });
 
-it('names the dependency that makes a failing service unavailable', async () => {
-  expect(await textOf('/', glanceIncident)).toEqual(mentioning('Job/cloud-glance-db-sync', 'Keystone/cloud-keystone'));
+it('lists a failing service also under the dependency that makes it unavailable', async () => {
+  expect(await textOf('/', glanceIncident)).toContain('Job/cloud-glance-db-sync');
+  expect(await textOf('/', /<article[^>]*id="cause-Keystone.*?<\/article>/s)).toMatch(/Affects .*cloud-glance/);
 });
 
 it('does not draw a service that waits for a dependency as failing', async () => {

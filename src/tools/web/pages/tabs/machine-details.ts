@@ -23,7 +23,7 @@ import {
 import { describeTrigger } from '../history.ts';
 import { linkifyResourceNames } from '../linkify.ts';
 import { listStateResources, renderSection, renderStateWork } from '../state-work.ts';
-import { findVisibleResource } from '../../diagnosis.ts';
+import { findVisibleResource } from '../../access/visibility.ts';
 import type { ResourceTabContext } from './tab.ts';
 
 export interface MachineDetailsView {
@@ -321,7 +321,7 @@ function renderObjects(tab: ResourceTabContext, { step, isCurrent }: Details): H
     (object) => summarizeChild(object, context.view).health !== 'done',
   );
   const objects = [...new Set([...(dependency ? [dependency] : []), ...listStateObjects(tab, step), ...unready])]
-    .map((object) => summarizeChild(object, context.view))
+    .map((object) => summarizeChild(object, context.view, summary.problems))
     .sort((a, b) => Number(a.message === undefined) - Number(b.message === undefined))
     .sort((a, b) => healthBySeverity.indexOf(a.health) - healthBySeverity.indexOf(b.health));
   if (objects.length === 0) return '';

@@ -1,12 +1,13 @@
 import type { CachedPod } from '../../../../machines/engine/render-context.ts';
 import { healthLabels } from '../../../diagnosis/health.ts';
 import { html, type Html } from '../../../markup/html.ts';
-import { summarizeCurrent } from '../../../diagnosis/summary.ts';
+import { summarizeVisible } from '../../context.ts';
 import {
   renderEmptyState,
   renderHealthBadge,
   renderHtmlTable,
   renderIcon,
+  renderProblemMessages,
   renderResourceBadge,
   renderTimestamp,
   resourcePagePath,
@@ -29,15 +30,16 @@ export async function renderResourcesTab(tab: ResourceTabContext): Promise<Html>
   } = await buildObjectTree(tab, tab.query['all'] === undefined ? maxShownSiblings : Infinity);
   const rows = objects.map(({ object, depth, kind, name, health, message = '' }) => {
     const definition = view.kinds.find(({ declaration }) => declaration.kind === kind);
+    const component = definition && summarizeVisible(view, authorizer, definition, object);
     return [
       definition === undefined
         ? html`<span data-depth="${depth}">${name}</span>`
         : html`<a class="ref" href="${resourcePagePath({ kind, namespace, name })}">${name}</a>`,
       kind,
-      definition === undefined
-        ? renderHealthBadge(health, health === 'done' ? 'OK' : healthLabels[health])
-        : renderResourceBadge(summarizeCurrent(definition, object, view)),
-      definition !== undefined && health === 'done' ? '' : linkifyResourceNames(context, authorizer, cr, message),
+      component
+        ? renderResourceBadge(component)
+        : renderHealthBadge(health, health === 'done' ? 'OK' : healthLabels[health]),
+      component ? renderProblemMessages(component) : linkifyResourceNames(context, authorizer, cr, message),
       ...(kind === 'Pod' ? renderPodCells(object, `${resourcePagePath(summary)}/logs`) : ['', '', '']),
       renderTimestamp(object.metadata.creationTimestamp),
     ];

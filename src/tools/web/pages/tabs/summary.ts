@@ -3,7 +3,6 @@ import type { StoredResource } from '../../../../machines/engine/status/stored-s
 import { selectBlockingStep } from '../../diagnosis.ts';
 import { healthLabels, stepProgressLabel, type ResourceHealth } from '../../../diagnosis/health.ts';
 import { html, type Html } from '../../../markup/html.ts';
-import { getResourceWarnings } from '../../../diagnosis/warnings.ts';
 import {
   renderCard,
   renderCommands,
@@ -15,17 +14,25 @@ import {
 } from '../components.ts';
 import { linkifyResourceNames } from '../linkify.ts';
 import { renderOwnedResourcesSection } from '../services.ts';
-import { renderSuggestedAction } from '../suggested-action.ts';
+import { renderCauseCard } from '../root-causes.ts';
 import type { ResourceTabContext } from './tab.ts';
 
-/** Renders the suggested action, the deployment steps, the main status fields and the conditions of a resource. */
+/** Renders the root causes, the deployment steps, the main status fields and the conditions of a resource. */
 export function renderSummaryTab(tab: ResourceTabContext): Html {
-  const { context, authorizer, kind, cr, summary, diagnosis } = tab;
+  const { context, authorizer, kind, cr, summary, diagnosis, causes } = tab;
   const { plugin } = kind.operator;
   const target = `${summary.kind.toLowerCase()}/${summary.name} -n ${summary.namespace}`;
-  return html`${diagnosis.advice && renderCard('Suggested action', renderSuggestedAction(diagnosis.advice))}
+  const shown = causes.filter(
+    ({ problem }, index) => problem.severity !== 'Planned' || (index === 0 && diagnosis.advice),
+  );
+  return html`${
+      shown.length > 0 &&
+      html`<section aria-label="Root causes">
+        <h2>Root causes</h2>
+        ${shown.map((cause) => renderCauseCard(context.view, authorizer, cause))}
+      </section>`
+    }
     ${renderOwnedResourcesSection(context, authorizer, kind, cr)}
-    ${getResourceWarnings(kind, cr).map((message) => html`<p class="warning">${linkifyResourceNames(context, authorizer, cr, message)}</p>`)}
     <div class="columns">
       ${renderCard('Steps', renderSteps(tab))}
       <div>

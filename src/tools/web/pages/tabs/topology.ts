@@ -1,26 +1,19 @@
+import { listVisibleComponents } from '../../context.ts';
 import { buildDependencyGraph } from '../../dependencies.ts';
 import { html, type Html } from '../../../markup/html.ts';
 import { formatResourceKey } from '../../../diagnosis/keys.ts';
-import { groupOwnedResourcesByStep, summarizeOwnedResources } from '../../../diagnosis/owned.ts';
+import { groupOwnedResourcesByStep } from '../../../diagnosis/owned.ts';
 import { hasNarrowScreen, renderCanvas, renderZoomControls } from '../canvas.ts';
 import { renderEmptyState } from '../components.ts';
 import { renderTopologyLegend, renderTopologySvg, type TopologyNode } from '../topology.ts';
 import type { ResourceTabContext } from './tab.ts';
 
 /** Renders the services of a control plane and their dependencies, including services that do not exist yet. */
-export function renderTopologyTab({
-  context,
-  authorizer,
-  kind,
-  cr,
-  summary,
-  children,
-  request,
-}: ResourceTabContext): Html {
+export function renderTopologyTab({ context, authorizer, kind, cr, summary, request }: ResourceTabContext): Html {
   const { view } = context;
   const { namespace } = summary;
   const definitionOf = (name: string) => view.kinds.find(({ declaration }) => declaration.kind === name);
-  const owned = summarizeOwnedResources(view, cr, children.shown);
+  const owned = listVisibleComponents(view, authorizer, kind, cr);
   const nodes = groupOwnedResourcesByStep(kind, cr, owned, (name) => authorizer.canView(name, namespace))
     .flatMap(({ members }) => members)
     .map((member): TopologyNode => ({
@@ -46,7 +39,7 @@ export function renderTopologyTab({
         .map((other) => ({ from: formatResourceKey(node), to: formatResourceKey(other), blocking: false }));
     });
   const edges = [...buildDependencyGraph(context, authorizer, namespace).edges, ...plannedEdges];
-  const readyCount = nodes.filter((node) => node.summary?.ready === 'True').length;
+  const readyCount = nodes.filter((node) => node.summary?.health === 'done').length;
   return html`<section class="card chart" id="topology" aria-label="Topology">
     <div class="chart-toolbar">
       <h2>Services <span class="note">${readyCount} of ${nodes.length} Ready</span></h2>
