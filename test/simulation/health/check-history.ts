@@ -55,7 +55,7 @@ function checkPeriods({ history, outages, now, isBlind, incidents }: Moment): Fi
     ...findIf(isMissing, 'history', 'looks-better', detail),
     ...findIf(isInvented && isKnown, 'history', 'false-alarm', detail),
     ...findIf(
-      isKnown && !isInvented && rows.length > Math.max(outages.length, incidents.length),
+      isKnown && !isInvented && rows.length > Math.max(actual.length, incidents.length),
       'history',
       'cause-repeated',
       `has ${rows.length} Outage rows for ${formatPeriods(actual)}`,
