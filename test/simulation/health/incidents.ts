@@ -207,8 +207,10 @@ export const incidents: readonly Incident[] = [
   loseNodes('one-gateway', ['gateway-1'], /gateway-1/, 'gateways'),
   loseNodes('all-gateways', gateways, /gateway-\d/, 'gateways'),
   loseNodes('control', ['control-1'], /control-1/),
-  sandboxFault('node-reboot:control-1'),
-  sandboxFault('node-reboot:hypervisor-1'),
+  ...['control-1', 'hypervisor-1'].map((node): Incident => ({
+    name: `node-reboot:${node}`,
+    inject: ({ world }) => faultCatalog['node-reboot'].inject(world, node),
+  })),
   {
     name: 'nodes-removed:all-gateways',
     inject: async ({ admin }) => {
