@@ -14,8 +14,20 @@ const { HEALTH_CASES: pattern, HEALTH_SHARD: shard = '1/1', HEALTH_REPORT: repor
 const [, part = 0, parts = 0] = /^(\d+)\/(\d+)$/.exec(shard)?.map(Number) ?? [];
 if (part < 1 || part > parts) throw new Error(`HEALTH_SHARD must be like 2/5, but it is "${shard}"`);
 
-/** The strides are prime, so that a sample has every situation. */
-const sample = everyNth(byTier({ gate: 61, nightly: 7, onDemand: 1 }), healthCases);
+const gateCases = [
+  'quiet/database-read-only/pod-crash:cloud-glance-api',
+  'after-change/service-errors:glance',
+  'paused/node-lost:all-gateways',
+  'silent-monitor/broker-alarm',
+  'restart/none',
+];
+
+const sample = byTier({
+  gate: gateCases.map((name) => healthCases.find((each) => each.name === name)!),
+  // The stride is prime, so that the sample has every situation.
+  nightly: everyNth(7, healthCases),
+  onDemand: healthCases,
+});
 const selected = pattern === undefined ? sample : healthCases.filter(({ name }) => new RegExp(pattern).test(name));
 if (selected.length === 0) throw new Error(`HEALTH_CASES matches no case: ${pattern}`);
 

@@ -19,7 +19,7 @@ export interface Incident {
   /** The name of the fault, and after a colon its target. */
   readonly name: string;
   readonly inject: (cloud: Cloud) => Repair | Promise<Repair>;
-  /** Matches a text that names the cause. An incident without it is harmless, unless it takes away a capability. */
+  /** Matches a text that names the cause. An incident without it is harmless, unless a capability is lost. */
   readonly cause?: RegExp;
   /** Incidents in different areas are unrelated. An incident without an area is in no pair. */
   readonly area?: string;
