@@ -5,7 +5,6 @@ import { toKubernetesTime } from '../../kube/time.ts';
 import type { CertificateExpiry } from './certificates.ts';
 import type { ConditionInput } from './kind.ts';
 import { callCached, hasPassed, type RenderContext } from './render-context.ts';
-import type { ServiceAvailability } from './status/dependencies.ts';
 import type { ObservedResource } from './managed-resource.ts';
 
 /** The least time that an ordinary rollout gets. It counts from `notBefore`, which is backdated by some minutes. */
@@ -48,7 +47,6 @@ export function observeRenewals(
   scope: RenderContext<unknown>,
   resources: readonly ObservedResource[],
   conditions: readonly ConditionInput[],
-  availability: ServiceAvailability,
 ) {
   const states = resources.flatMap(({ managed: { observeCertificates }, observation }) =>
     observeCertificates === undefined || observation.isUnneeded === true ? [] : callCached(scope, observeCertificates),
@@ -84,10 +82,6 @@ export function observeRenewals(
     status: {
       certificateExpiry: overdue && toKubernetesTime(overdue.expiresAt),
       conditions: condition ? [...conditions.filter(({ type }) => type !== condition.type), condition] : conditions,
-      availability:
-        outage && availability.available
-          ? { available: false, reason: outage.reason, message: outage.message }
-          : availability,
     },
   };
 }

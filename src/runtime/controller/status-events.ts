@@ -1,8 +1,15 @@
 import type { EventSpec } from '../../machines/engine/managed-resource.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
-import { isOperatingState, provisioningState } from '../../machines/engine/machine/state-value.ts';
+import { provisioningState } from '../../machines/engine/machine/state-value.ts';
 import { isOutageTransition, omitPassedStates } from '../../machines/engine/status/status.ts';
-import { describeChange, findRootPeriod, ifOpen, type Run } from '../../machines/engine/status/run.ts';
+import {
+  describeChange,
+  findRootPeriod,
+  ifOpen,
+  listOpenPeriods,
+  type Disruption,
+  type Run,
+} from '../../machines/engine/status/run.ts';
 import type { TransitionRecord, CustomResourceStatus } from '../../machines/engine/status/stored-status.ts';
 
 /** The transitions and Kubernetes Events to report after one status update. */
@@ -83,41 +90,63 @@ function findStateBeforeOutage({ run, incident }: CustomResourceStatus): string 
 
 const ifReported = (incident: Run | undefined): Run | undefined =>
   incident?.isReported === true ? incident : undefined;
-const toSeconds = (time: string): string => time.replace(/\.\d+Z$/, 'Z');
+const listFailures = (incident: Run | undefined) => listOpenPeriods(incident).filter(({ isPlanned }) => !isPlanned);
 
+/** Reports the start and the end of an incident that has lasted long enough. Planned downtime is never reported. */
 function outageEvents(before: CustomResourceStatus | undefined, after: CustomResourceStatus): StatusEvents {
   const [previous, latest] = [ifReported(before?.incident), ifReported(after.incident)];
-  const last = latest?.disruptions.at(-1);
-  if (latest === undefined || last === undefined || (previous?.id === latest.id && previous.endTime === latest.endTime))
+  const root = latest && findRootPeriod(latest);
+  if (latest === undefined || root === undefined || (previous?.id === latest.id && previous.endTime === latest.endTime))
     return { transitions: [], events: [] };
-  const { startTime, endTime } = latest;
-  const { reason, message } = last.cause;
-  if (endTime === undefined) {
-    // If the outage interrupted a change, the history already has the transition from Progressing to Degraded. Add a
-    // transition only for an outage that started in Ready.
-    const from = findStateBeforeOutage(after);
-    const availabilityNote = last.available ? ' (still available)' : '';
-    return {
-      transitions: from === 'Ready' ? [{ at: startTime, from, to: 'Degraded', reason: message }] : [],
-      events: [{ type: 'Warning', reason, message: `${from} → Degraded${availabilityNote}: ${message}` }],
-    };
-  }
-  if (reason === 'Unobserved') return { transitions: [], events: [{ type: 'Warning', reason, message }] };
-  if (!isOperatingState(provisioningState(after.machine.value))) return { transitions: [], events: [] };
-  const { cause } = findRootPeriod(latest) ?? last;
-  const recoveryMessage = `The custom resource recovered from an outage that lasted from ${toSeconds(startTime)} to ${toSeconds(endTime)} (${cause.kind}/${cause.name}: ${cause.reason})`;
-  if (after.state !== 'Ready' || before?.state === 'Progressing')
-    return { transitions: [], events: [{ type: 'Normal', reason: 'Recovered', message: recoveryMessage }] };
-  const transition = { at: endTime, from: 'Degraded', to: 'Ready', reason: recoveryMessage };
+  return latest.endTime === undefined ? startEvents(after, latest, root) : endEvents(before, after, latest, root);
+}
+
+const only = (event: EventSpec): StatusEvents => ({ transitions: [], events: [event] });
+
+function startEvents(after: CustomResourceStatus, latest: Run, root: Disruption): StatusEvents {
+  const {
+    cause,
+    available,
+    startTime = latest.startTime,
+  } = findRootPeriod({ disruptions: listFailures(latest) }) ?? root;
+  const { reason, message } = cause;
+  if (after.state !== 'Degraded') return only({ type: 'Warning', reason, message });
+  // If the outage interrupted a change, the history already has the transition from Progressing to Degraded. Add a
+  // transition only for an outage that started in Ready.
+  const from = findStateBeforeOutage(after);
+  const availabilityNote = available ? ' (still available)' : '';
   return {
-    transitions: [transition],
-    events: [{ type: 'Normal', reason: 'Ready', message: `Degraded → Ready: ${recoveryMessage}` }],
+    transitions: from === 'Ready' ? [{ at: startTime, from, to: 'Degraded', reason: message }] : [],
+    events: [{ type: 'Warning', reason, message: `${from} → Degraded${availabilityNote}: ${message}` }],
   };
 }
 
-/** Returns the latest reason of the incident, if it is in progress and has been reported. */
+function endEvents(
+  before: CustomResourceStatus | undefined,
+  after: CustomResourceStatus,
+  latest: Run,
+  root: Disruption,
+): StatusEvents {
+  const { kind, name, reason, message } = root.cause;
+  if (reason === 'Unobserved') return only({ type: 'Warning', reason, message });
+  if (provisioningState(after.machine.value)?.startsWith('Deleting') === true) return { transitions: [], events: [] };
+  const down = latest.disruptions.filter(({ available }) => !available);
+  const times = (down.length > 0 ? down : [latest]).flatMap(({ startTime, endTime }) => [startTime, endTime]).sort();
+  const incident = `${down.length > 0 ? 'an outage' : 'a degradation'} that lasted from ${times[0]} to ${times.at(-1)} (${kind}/${name}: ${reason})`;
+  if (latest.outcome === 'Unknown')
+    return only({ type: 'Normal', reason: 'Unknown', message: `Nothing confirms the end of ${incident}` });
+  const recovery = `The custom resource recovered from ${incident}`;
+  if (after.state !== 'Ready' || before?.state === 'Progressing')
+    return only({ type: 'Normal', reason: 'Recovered', message: recovery });
+  return {
+    transitions: [{ at: latest.endTime ?? latest.startTime, from: 'Degraded', to: 'Ready', reason: recovery }],
+    events: [{ type: 'Normal', reason: 'Ready', message: `Degraded → Ready: ${recovery}` }],
+  };
+}
+
+/** Returns the reason of the latest failure of the incident, if it is in progress and has been reported. */
 function getReportedReason(status: CustomResourceStatus | undefined): string | undefined {
-  return ifReported(ifOpen(status?.incident))?.disruptions.at(-1)?.cause.reason;
+  return listFailures(ifReported(ifOpen(status?.incident))).at(-1)?.cause.reason;
 }
 
 /**

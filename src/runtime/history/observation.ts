@@ -1,9 +1,10 @@
 import type { KubeObject } from '../../kube/object.ts';
+import { toKubernetesTime } from '../../kube/time.ts';
 import { parseSpec, type KindDefinition } from '../../machines/engine/kind.ts';
 import { managedResourceName } from '../../machines/engine/render-context.ts';
 import { provisioningState } from '../../machines/engine/machine/state-value.ts';
 import type { ObservedState } from '../../machines/engine/observe.ts';
-import { assessHealth } from '../../machines/engine/status/health.ts';
+import { isFault, isLoss, needsAction, readProblems, type Problem } from '../../machines/engine/status/problem.ts';
 import type { ClusterSnapshot } from '../../machines/engine/cluster-snapshot.ts';
 import type { EventSpec } from '../../machines/engine/managed-resource.ts';
 import { getControllerRef } from '../../machines/engine/ownership.ts';
@@ -69,21 +70,47 @@ export function countTransitions({ run, incident, machine }: StoredResource['sta
   return Math.max(machine?.recorder?.transitionCount ?? 0, ...ends);
 }
 
+/** Returns the problems that keep an incident open: the faults and the lost capabilities of a resource that is in use. */
+function listDisrupting({ kind, cr, status, repair }: HistoryInput, isRefused: boolean): Problem[] {
+  const { run, incident } = cr.status ?? {};
+  const problems = readProblems({ kind: cr.kind, status });
+  const hasFailedInUse = problems.some(isFault) && conditionStatus(readStoredStatus(cr), 'Available') === 'True';
+  const isNew =
+    run === undefined ? status.machine.checkpoint?.provisioned === undefined : ifOpen(run)?.type === 'Deployment';
+  if (kind.plan.operation || (isNew && !hasFailedInUse && ifOpen(incident) === undefined)) return [];
+  // A refused edit leaves the service as it was. Its owner repeats the refusal as a consequence.
+  const isRefusal = (problem: Problem): boolean => isRefused && (needsAction(problem) || problem.cause !== undefined);
+  const found = problems.filter((problem) => isLoss(problem) || (isFault(problem) && !isRefusal(problem)));
+  // The list describes the replacement of a deleted object. During a change, the operator may have deleted it.
+  if (repair === undefined || ifOpen(run) !== undefined) return found;
+  const deletion = { severity: 'Failing', reason: repair.reason, message: repair.message } as const;
+  return found.map((problem) =>
+    isLoss(problem) && problem.cause === undefined ? { ...problem, ...deletion } : problem,
+  );
+}
+
+/** Returns the end of the periods that a reconcile ends. It is the time of the condition `Available`, if that changes. */
+function getEndTime(previous: CustomResourceStatus | undefined, { status, now }: HistoryInput): string {
+  const available = status.conditions.find(
+    (condition) => condition.type === 'Available' && condition.status !== 'False',
+  );
+  return available && conditionStatus(previous, 'Available') === 'False'
+    ? available.lastTransitionTime
+    : toKubernetesTime(now);
+}
+
 /** Adds the facts that the history derives from the old and the new status. */
 export function observeRun(input: HistoryInput) {
-  const { kind, cr, status, observed, now } = input;
+  const { cr, status, observed, snapshot, now } = input;
   const childRun = findChildRun(input);
   const previous = readStoredStatus(cr);
+  const problems = readProblems({ kind: cr.kind, status });
   const state = provisioningState(status.machine.value) ?? '';
-  const isReady = conditionStatus(status, 'Ready') === 'True';
-  const { health } = assessHealth(kind, {
-    ...status,
-    state,
-    isReady,
-    isStalled: conditionStatus(status, 'Stalled') === 'True',
-    isPaused: state === 'Paused',
-    isRetrying: status.machine.attempts !== undefined,
-  });
+  const isDeleting = cr.metadata.deletionTimestamp !== undefined || snapshot?.namespaceTerminating === true;
+  const isRefused =
+    observed?.isRefused === true ||
+    refusalReasons.includes(status.cause?.reason ?? '') ||
+    childRun?.outcome === 'Refused';
   const newFailures = Object.entries(status.machine.attempts ?? {}).map(([id, { key, failures }]) => {
     const before = previous?.machine.attempts?.[id];
     // A count that starts above 1 comes from the Job that an earlier run has left behind.
@@ -95,21 +122,20 @@ export function observeRun(input: HistoryInput) {
     childRun,
     removedChildren: listRemovedChildren(input),
     state,
-    health,
-    isReady,
+    problems,
+    disrupting: isDeleting ? [] : listDisrupting(input, isRefused),
     at: new Date(now).toISOString(),
+    endTime: getEndTime(previous, input),
     message: truncateMessage(status.waitingFor ?? status.workflows?.[0]?.message ?? '', maxMessageBytes),
-    isUnavailable: conditionStatus(status, 'Available') === 'False',
-    isFaulty: state === 'Degraded' || state === 'Failed' || health === 'failed' || health === 'actionRequired',
-    isRefused:
-      observed?.isRefused === true ||
-      refusalReasons.includes(status.cause?.reason ?? '') ||
-      childRun?.outcome === 'Refused',
+    isFaulty: state === 'Failed' || problems.some(isFault),
+    isDeleting,
+    isRefused,
     failedAttempts: newFailures.reduce((sum, count) => sum + count, 0),
   };
 }
 
-/** Returns true if the resource has no work left, and no problem. */
-export function isSettled({ isReady, isUnavailable, state }: RunObservation): boolean {
-  return state === 'Failed' || (isReady && !isUnavailable && state !== 'Paused');
+/** Returns true if the resource has no work left. Missing evidence is no work. */
+export function isSettled(status: CustomResourceStatus | undefined): boolean {
+  const state = provisioningState(status?.machine.value);
+  return state === 'Failed' || state === 'Ready' || (conditionStatus(status, 'Ready') === 'True' && state !== 'Paused');
 }

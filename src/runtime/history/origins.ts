@@ -1,4 +1,4 @@
-/** Passes the IDs of changes and incidents from one custom resource to another (ADR 6). */
+/** Passes the IDs of changes from one custom resource to another (ADR 6). */
 
 import { withAnnotations, type KubeObject } from '../../kube/object.ts';
 import type { Action } from '../../machines/engine/managed-resource.ts';
@@ -40,7 +40,8 @@ export function withChangeID(operator: OperatorDefinition, cr: KubeObject, actio
 
 type Reference = { readonly kind: string; readonly name: string } | undefined;
 
-function findOther({ snapshot, cr }: RunObservation, reference: Reference): StoredResource | undefined {
+/** Returns the custom resource with that name, unless it is the one that is being reconciled. */
+export function findOther({ snapshot, cr }: RunObservation, reference: Reference): StoredResource | undefined {
   const other = reference && snapshot?.getCustomResource(reference.kind, reference.name);
   return other?.metadata.uid === cr.metadata.uid ? undefined : other;
 }
@@ -50,14 +51,14 @@ function findOther({ snapshot, cr }: RunObservation, reference: Reference): Stor
  * without an edit, it is the unfinished change of the resource that has deleted, paused, blocked or triggered this one.
  */
 export function findCausingChange(observation: RunObservation, type: Run['type'], edits: readonly Change[]) {
-  const { kind, cr, observed, status, transitions } = observation;
+  const { kind, cr, observed, problems, transitions } = observation;
   if (type === 'Deployment' || type === 'Operation') return cr.metadata.annotations?.[kind.operator.annotations.change];
   const triggers = transitions.map(({ trigger }) => {
     const [triggerKind = '', name = ''] = trigger?.type === 'Watch' ? trigger.object.split('/') : [];
     return { kind: triggerKind, name };
   });
   const ownID = formatRunID(cr, getNextRunNumber(cr));
-  const others = edits.length === 0 ? [status.cause, observed?.availability.involvedObject, ...triggers] : [];
+  const others = edits.length === 0 ? [...problems.map(({ cause }) => cause), ...triggers] : [];
   const deletedBy = cr.metadata.deletionTimestamp === undefined ? undefined : getControllerRef(cr);
   for (const reference of [deletedBy, observed?.pauseCause?.involvedObject, ...others]) {
     const other = findOther(observation, reference);
@@ -69,32 +70,3 @@ export function findCausingChange(observation: RunObservation, type: Run['type']
   }
   return undefined;
 }
-
-/** Returns the ID of the unfinished change of another custom resource. */
-export function findOpenChange(observation: RunObservation, cause: Reference): string | undefined {
-  const other = findOther(observation, cause);
-  const run = ifOpen(other?.status?.run);
-  return other && run && formatRunID(other, run.id);
-}
-
-/** Returns the ID of the root incident behind the problem of another custom resource. */
-export function findCausingIncident(observation: RunObservation, cause: Reference): string | undefined {
-  const other = findOther(observation, cause);
-  const incident = ifOpen(other?.status?.incident);
-  return other && incident && (incident.disruptions.at(-1)?.origin ?? formatRunID(other, incident.id));
-}
-
-/** Returns the ID of the incident that another custom resource has recorded as the root for the same lost node. */
-export function findIncidentOfNode({ snapshot, cr, previous }: RunObservation, node: string): string | undefined {
-  const resources: readonly StoredResource[] = snapshot?.lookup.namespaceResources() ?? [];
-  const ids = resources.flatMap((other) => {
-    const incident = ifOpen(other.status?.incident);
-    const isRoot = incident?.disruptions.some((period) => period.node === node && period.origin === undefined);
-    // If two resources have become roots at the same time, only one of them may refer to the other.
-    const isEligible = ifOpen(previous?.incident) === undefined || nameOf(other) < nameOf(cr);
-    return incident && isRoot === true && isEligible ? formatRunID(other, incident.id) : [];
-  });
-  return ids.sort()[0];
-}
-
-const nameOf = ({ kind, metadata }: KubeObject): string => `${kind}/${metadata.name}`;

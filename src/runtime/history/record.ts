@@ -3,13 +3,15 @@
 import { isObject } from '../../kube/difference.ts';
 import { omitUndefined } from '../../kube/object.ts';
 import { getControllerRef } from '../../machines/engine/ownership.ts';
+import { isFault } from '../../machines/engine/status/problem.ts';
 import { ifOpen, listRevisions, type Change, type RecorderState, type Run } from '../../machines/engine/status/run.ts';
 import type { CustomResourceStatus, StoredResource } from '../../machines/engine/status/stored-status.ts';
 import { findChanges, findSecretChanges, getSpecHash, hashFields, type WithFieldWriters } from './changes.ts';
-import { getReportTime, isFailing, updateIncidents } from './incidents.ts';
-import { countTransitions, observeRun, type HistoryInput, type RunObservation } from './observation.ts';
+import { getReportTime, updateIncidents } from './incidents.ts';
+import { countTransitions, isSettled, observeRun, type HistoryInput, type RunObservation } from './observation.ts';
 import { getNextRunNumber } from './origins.ts';
-import { appendEarlierRuns, encodeRevisions } from './retention.ts';
+import { appendEarlierRuns, encodeRevisions, limitRun } from './retention.ts';
+import { appendTransitions } from './run-entry.ts';
 import { addEdits, updateRuns } from './runs.ts';
 
 interface HistoryResult {
@@ -26,13 +28,14 @@ export function recordHistory(input: HistoryInput): HistoryResult {
   const { run: last, incident: lastIncident, machine } = cr.status ?? {};
   const { changes: ofSecrets, secrets } = findSecretChanges(observation, machine?.recorder?.secrets);
   const { fields, request } = readRequest(observation, ofSecrets);
-  const { nextID } = request;
   const runs = updateRuns(last, observation, request);
   const run = runs.at(-1);
-  const incidents = updateIncidents(lastIncident, observation, {
-    nextID: Math.max(nextID, (run?.id ?? 0) + 1),
-    change: findRecordingChange(last, run, isFailing(observation, 'Wait') || ifOpen(lastIncident) !== undefined),
-  });
+  // A wait that a failure ends leaves the transitions of this reconcile to the incident.
+  const isEndedWait = request.isRepairing && run?.type === 'Wait' && run.id === last?.id;
+  const changes = run === last || isEndedWait ? [] : runs;
+  const found = updateIncidents(lastIncident, observation, changes, Math.max(request.nextID, (run?.id ?? 0) + 1));
+  const isRecording = (each: Run): boolean => changes.length === 0 && request.isRepairing && each === found.at(-1);
+  const incidents = found.map((each) => (isRecording(each) ? limitRun(appendTransitions(each, observation)) : each));
   const incident = incidents.at(-1);
   const recorder = {
     fields,
@@ -41,7 +44,7 @@ export function recordHistory(input: HistoryInput): HistoryResult {
   };
   return {
     status: { ...status, ...omitUndefined({ run, incident }), machine: { ...status.machine, recorder } },
-    reportTime: getReportTime(incident, observation),
+    reportTime: getReportTime(incident),
   };
 }
 
@@ -63,7 +66,8 @@ export function recordEdits(input: HistoryInput): { run: Run; recorder: Recorder
 
 /** Compares a custom resource with the state of its recorder. */
 function readRequest(observation: RunObservation, ofSecrets: readonly Change[] = []) {
-  const { kind, cr } = observation;
+  const { kind, cr, previous, disrupting } = observation;
+  const isRecovering = previous?.incident !== undefined && !ifOpen(previous.run) && !isSettled(previous);
   const [fields, stored] = [hashFields(kind.operator, cr), cr.status?.machine?.recorder];
   const request = {
     changes: [...(stored ? findChanges(observation, stored, fields) : []), ...ofSecrets],
@@ -72,7 +76,7 @@ function readRequest(observation: RunObservation, ofSecrets: readonly Change[] =
     requestedVersion: stored?.requestedVersion,
     nextID: getNextRunNumber(cr),
     incident: ifOpen(cr.status?.incident),
-    hasIncident: (type: Run['type']) => isFailing(observation, type),
+    isRepairing: disrupting.some(isFault) || isRecovering,
   };
   return { fields, request };
 }
@@ -91,12 +95,6 @@ function buildRecorderState(input: HistoryInput, fields: string, runs: readonly 
     earlierIncidents: archive(lastIncident && stored?.earlierIncidents, incidents),
     revisions: updateRevisions(cr, stored),
   });
-}
-
-/** Returns the change that has recorded the transitions of this reconcile. A wait that an incident ends has not. */
-function findRecordingChange(last: Run | undefined, run: Run | undefined, hasIncident: boolean): Run | undefined {
-  const isEndedWait = hasIncident && run?.type === 'Wait' && run.id === last?.id && run.endTime !== undefined;
-  return run === last || isEndedWait ? undefined : run;
 }
 
 /** Moves all runs but the last into the encoded list. */

@@ -20,17 +20,18 @@ const [maxDisruptions, maxChanges, maxDetailedChanges] = [20, 32, 8];
 
 const sizeOf = (value: unknown): number => Buffer.byteLength(JSON.stringify(value));
 
-/** Merges the oldest periods until `limit` remain. The merged period covers them all, so no downtime is lost. */
+/** Merges the oldest ended periods until `limit` remain. The merged period covers them all, so no downtime is lost. */
 function limitDisruptions(disruptions: Disruption[], limit: number): Disruption[] {
-  if (disruptions.length <= limit) return disruptions;
-  const merged = disruptions.slice(0, disruptions.length - limit + 1).reduce((first, next) => ({
-    ...first,
-    startTime: first.startTime ?? first.endTime ?? '',
-    endTime: next.endTime ?? '',
+  const oldest = disruptions.filter(({ endTime }) => endTime).slice(0, Math.max(0, disruptions.length - limit + 1));
+  if (oldest.length < 2) return disruptions;
+  const merged = oldest.reduce((first, next) => ({
+    ...(first.isPlanned === true ? next : first),
+    startTime: [first.startTime ?? first.endTime, next.startTime].sort()[0] ?? '',
+    endTime: [first.endTime, next.endTime].sort()[1] ?? '',
     available: first.available && next.available,
     count: (first.count ?? 1) + (next.count ?? 1),
   }));
-  return [merged, ...disruptions.slice(disruptions.length - limit + 1)];
+  return [merged, ...disruptions.filter((period) => !oldest.includes(period))];
 }
 
 /** Keeps the first edit and the latest ones. Older revisions lose their fields first, because children refer to their IDs. */

@@ -1,6 +1,7 @@
 /** The parts of a run that changes and incidents have in common. */
 
 import { omitUndefined } from '../../kube/object.ts';
+import { isFault, needsAction } from '../../machines/engine/status/problem.ts';
 import { RunTransition, type Run } from '../../machines/engine/status/run.ts';
 import { omitPassedStates } from '../../machines/engine/status/status.ts';
 import { conditionStatus, countTransitions, type RunObservation } from './observation.ts';
@@ -27,9 +28,19 @@ export function appendTransitions(run: Run, observation: RunObservation): Run {
 
 const healthsBySeverity = RunTransition.shape.health.unwrap().options;
 
+function findHealth({ state, problems, childRun }: RunObservation): RunTransition['health'] {
+  const roots = problems.filter((problem) => isFault(problem) && problem.cause === undefined);
+  if (state === 'Paused') return 'paused';
+  if (roots.length > 0) return roots.some(needsAction) ? 'actionRequired' : 'failed';
+  if (state === 'Progressing') return 'active';
+  const first = problems.find((problem) => isFault(problem) || problem.severity === 'Planned');
+  return first && (first.cause !== undefined && childRun === undefined ? 'waiting' : 'active');
+}
+
 /** Appends the new transitions, and updates the health that the resource has had since the last one. */
 function updateTransitions(run: Run, observation: RunObservation): RunTransition[] {
-  const { kind, status, health: currentHealth, failedAttempts } = observation;
+  const { kind, status, failedAttempts } = observation;
+  const currentHealth = findHealth(observation);
   const first = countTransitions(observation.cr.status);
   const added = omitPassedStates(observation.transitions).map((each, index) => ({ ...each, sequence: first + index }));
   const transitions: RunTransition[] = [...run.transitions, ...added];

@@ -128,14 +128,16 @@ describe('the history', () => {
 
   it.each([
     ['Placement', ['Change Completed', 'Change Completed']],
-    ['Keystone', ['Wait Completed']],
+    ['Keystone', ['Wait Completed', 'Wait Completed']],
   ])('records scaling %s to zero and back as %j', async (kind, expected) => {
-    const { outcomes, admin, typeOf, clock } = await startPlacement();
+    const { outcomes, incidents, admin, typeOf, clock } = await startPlacement();
     for (const replicas of [0, 1]) {
       await admin.mergePatch(typeOf(kind), { namespace, name: kind.toLowerCase() }, { spec: { replicas } });
       await clock.advance(60_000);
     }
     expect(outcomes()).toEqual(expected);
+    const origin = `${kind}/${kind.toLowerCase()}#2`;
+    expect(incidents()).toMatchObject([{ outcome: 'Recovered', disruptions: [{ isPlanned: true, origin }] }]);
   });
 
   it.each([

@@ -2,21 +2,13 @@
 
 import { omitUndefined } from '../../kube/object.ts';
 import { isOperatingState } from '../../machines/engine/machine/state-value.ts';
-import {
-  formatRunID,
-  ifOpen,
-  listRevisions,
-  runTypes,
-  type Change,
-  type Run,
-} from '../../machines/engine/status/run.ts';
+import { formatRunID, ifOpen, runTypes, type Change, type Run } from '../../machines/engine/status/run.ts';
 import { readStoredStatus } from '../../machines/engine/status/stored-status.ts';
 import { truncateMessage } from '../../machines/engine/status/truncate.ts';
 import { stateCategory } from '../../machines/engine/workflow.ts';
 import { isSpecField } from './changes.ts';
-import { updatePlannedDowntime } from './disruptions.ts';
 import { conditionStatus, isSettled, maxMessageBytes, type RunObservation } from './observation.ts';
-import { findCausingChange } from './origins.ts';
+import { findCausingChange, findOther } from './origins.ts';
 import { appendTransitions, createRun } from './run-entry.ts';
 import { limitRun } from './retention.ts';
 
@@ -32,8 +24,8 @@ interface Request {
   readonly nextID: number;
   /** The incident that was in progress before this reconcile. */
   readonly incident: Run | undefined;
-  /** Returns true if the resource has an incident after this reconcile, given the type of its change. */
-  readonly hasIncident: (type: Run['type']) => boolean;
+  /** True if something has failed, or if the work that repairs the failure is not complete. */
+  readonly isRepairing: boolean;
 }
 
 type Result = Pick<Run, 'outcome' | 'message'>;
@@ -50,12 +42,10 @@ export function updateRuns(last: Run | undefined, observation: RunObservation, r
   if (last === undefined) return [start(classifyFirstRun(observation))];
   const type = classify(observation, request.changes);
   // The work that repairs an incident belongs to the incident.
-  const isRepair =
-    request.changes.length === 0 &&
-    (type === 'Wait' || type === 'Change') &&
-    (request.hasIncident(type) || request.incident !== undefined);
+  const isRepair = request.changes.length === 0 && (type === 'Wait' || type === 'Change') && request.isRepairing;
   if (last.endTime !== undefined) {
-    const isIdle = request.changes.length === 0 && observation.transitions.length === 0 && isSettled(observation);
+    const isIdle =
+      request.changes.length === 0 && observation.transitions.length === 0 && isSettled(observation.status);
     return isIdle || isRepair ? [last] : [last, start('Wait')];
   }
   if (last.type === 'Wait' && isRepair) return [interruptRun(last, observation, request)];
@@ -69,8 +59,7 @@ export function addEdits(last: Run, observation: RunObservation, request: Reques
   const add = (run: Run): Run => limitRun({ ...run, changes: appendEdits(run, observation, request) });
   if (last.endTime === undefined && !startsOwnRun(last, type, observation, request)) return [add(last)];
   const run = startRun(type, observation, request);
-  const disruptions = last.disruptions.flatMap((each) => (each.endTime ? [] : { ...each, startTime: observation.at }));
-  return [last.endTime === undefined ? interruptRun(last, observation, request) : last, add({ ...run, disruptions })];
+  return [last.endTime === undefined ? interruptRun(last, observation, request) : last, add(run)];
 }
 
 /** A reconcile can take seconds, and the history is written at its end. */
@@ -90,14 +79,18 @@ function appendEdits(run: Run, { kind }: RunObservation, { changes }: Request): 
 
 /** Returns true if the change is blocked by an incident that it cannot have caused. */
 function hasUnrelatedIncident(run: Run, { cr }: RunObservation, { incident }: Request): boolean {
-  return incident !== undefined && incident.origin !== formatRunID(cr, run.id);
+  const failures = incident?.disruptions.filter(({ isPlanned }) => isPlanned !== true) ?? [];
+  return failures.length > 0 && ![incident, ...failures].some((each) => each?.origin === formatRunID(cr, run.id));
 }
 
+/** Version 0.3.0 stored planned downtime in the change. An incident continues a period that is still open. */
+const endPeriods = ({ disruptions }: Run, { endTime }: RunObservation): Run['disruptions'] =>
+  disruptions.map((period) => ({ endTime, ...period }));
+
 function interruptRun(run: Run, observation: RunObservation, request: Request): Run {
-  const disruptions = run.disruptions.map((period) => ({ endTime: observation.at, ...period }));
-  const ended = { ...run, disruptions, endTime: getStartTime(observation) };
+  const ended = { ...run, disruptions: endPeriods(run, observation), endTime: getStartTime(observation) };
   if (run.outcome === 'Refused') return ended;
-  if (run.type === 'Wait' || isOnlyStopped(run, observation)) return { ...ended, outcome: 'Completed' };
+  if (run.type === 'Wait') return { ...ended, outcome: 'Completed' };
   const hasFailed = run.outcome === 'Blocked' && !hasUnrelatedIncident(run, observation, request);
   return { ...ended, outcome: hasFailed ? 'Failed' : 'Superseded' };
 }
@@ -119,20 +112,13 @@ function startsOwnRun(run: Run, type: Run['type'], observation: RunObservation, 
   if (type === 'Deletion') return true;
   if (type === 'Restore') return run.type !== type;
   if (run.type === 'Wait') return changes.length > 0;
-  if (isReverted && !isOnlyStopped(run, observation)) return false;
+  if (isReverted) return false;
   if (['Pause', 'Restore', 'Deployment', 'Operation'].includes(run.type)) return false;
   if (run.type === 'Upgrade' && run.outcome !== 'Refused') return false;
   if (isRequestedRotation(run, observation) && type !== 'Upgrade' && !observation.isRefused) return false;
   // A parent can apply one change in several steps.
   const isNextStep = ({ origin }: Change): boolean => origin !== undefined && origin === run.changes.at(-1)?.origin;
   return changes.some((change) => change.fields.some(isSpecField) && !isNextStep(change));
-}
-
-/** Returns true if a change is complete, and its run lasts only because a workload is scaled to zero replicas. */
-function isOnlyStopped({ type }: Run, { cr, previous }: RunObservation): boolean {
-  if (type !== 'Change' || conditionStatus(previous, 'Ready') !== 'True' || previous?.workflows) return false;
-  // The condition is older than the run if `addEdits` has started it.
-  return listRevisions(cr).every(({ generation }) => generation <= (previous?.observedGeneration ?? 0));
 }
 
 const hasField = (changes: readonly Change[], key: string): boolean =>
@@ -169,25 +155,28 @@ function classify(
   });
   const { rotate } = kind.operator.annotations;
   const edits = [...earlier, ...changes];
-  const isRotation =
-    cr.metadata.annotations?.[rotate] !== undefined && hasField(edits, rotate) && !isSettled(observation);
-  const isWaiting =
-    status.cause?.needs === 'Dependency' ||
-    (transitions.every(({ workflow }) => workflow === undefined) && observation.isReady);
+  const isRotation = cr.metadata.annotations?.[rotate] !== undefined && hasField(edits, rotate) && !isSettled(status);
+  // Without an edit, only the operator's own work on this resource is a change.
+  const isWorking =
+    status.cause?.needs !== 'Dependency' &&
+    (transitions.some(({ workflow }) => workflow !== undefined) ||
+      observation.problems.some(
+        ({ severity, subject, cause }) => severity === 'Planned' && !cause && !findOther(observation, subject),
+      ));
   // An edit can replace a credential as a side effect, for example when it removes a user.
   const isEdit = edits.some(({ fields }) => fields.some(isSpecField));
   const ofChild = childRun?.type === 'Restore' || childRun?.type === 'Rotation' ? childRun.type : undefined;
   return highestType([
     ...[...ofWorkflows, ofChild].filter((type) => !(isEdit && type === 'Rotation')),
-    isRotation ? 'Rotation' : changes.length > 0 || !isWaiting ? 'Change' : 'Wait',
+    isRotation ? 'Rotation' : changes.length > 0 || isWorking ? 'Change' : 'Wait',
   ]);
 }
 
 /** Returns true if a change has no work left, although an unrelated incident keeps the resource from being Ready. */
 function isAppliedDuringIncident(run: Run, observation: RunObservation, request: Request): boolean {
   const { observed, snapshot, status, state, isRefused } = observation;
-  if (run.type !== 'Change' || state !== 'Degraded' || isRefused || status.machine.revision?.isOutdated === true)
-    return false;
+  if (state !== 'Degraded' || isRefused || status.machine.revision?.isOutdated === true) return false;
+  if (run.type !== 'Change' && status.cause?.isTolerated !== true) return false;
   const ownIDs = [formatRunID(observation.cr, run.id), ...run.changes.map(({ id }) => id)];
   const isFinishedChild = ({ kind, name }: { kind: string; name: string }): boolean => {
     const child = snapshot?.getCustomResource(kind, name);
@@ -218,12 +207,12 @@ function advanceRun(old: Run, observation: RunObservation, request: Request): Ru
     ...appendTransitions(typed, observation),
     ...omitUndefined({ deletedData: listDeletedData(old, observation) }),
     changes: appendEdits(typed, observation, request),
-    disruptions: updatePlannedDowntime(typed, observation, request.hasIncident(typed.type)),
+    disruptions: endPeriods(typed, observation),
   };
   const isWorkflowActive = (observation.status.workflows ?? []).some(({ name }) =>
     run.transitions.some(({ workflow }) => workflow === name),
   );
-  const isDone = isSettled(observation) || isAppliedDuringIncident(run, observation, request);
+  const isDone = isSettled(observation.status) || isAppliedDuringIncident(run, observation, request);
   const hasEnded = isDone && !isWorkflowActive && observation.removedChildren.length === 0;
   const result = hasEnded
     ? { ...describeEnd(run, observation, request), endTime: observation.at }
@@ -232,9 +221,8 @@ function advanceRun(old: Run, observation: RunObservation, request: Request): Ru
 }
 
 function describeProgress(run: Run, observation: RunObservation, { isReverted }: Request): Result {
-  const { isRefused, isFaulty, childRun, observed, state } = observation;
-  const message =
-    observation.message || (observation.isUnavailable && observed?.availability.message) || `The state is ${state}`;
+  const { isRefused, isFaulty, childRun, state } = observation;
+  const message = observation.message || `The state is ${state}`;
   if (run.outcome === 'Refused' && isReverted) return run;
   if (isRefused) return { outcome: 'Refused', message: childRun?.message ?? message };
   if (run.type === 'Restore') return describeRestore(observation, run.message || message);

@@ -1,4 +1,5 @@
 import { sanitizeForTerminal } from '../../kube/sanitize.ts';
+import { formatDuration as formatExactDuration } from '../diagnosis/duration.ts';
 import type { KindOutline } from '../../machines/engine/kind-outline.ts';
 import type { SuggestedAction } from '../diagnosis/advice.ts';
 import {
@@ -368,10 +369,5 @@ export function formatTable(rows: readonly (readonly string[])[]): string {
 
 /** Formats milliseconds with at most two units, such as `45s`, `3m20s` or `2d4h`. */
 export function formatDuration(ms: number): string {
-  const seconds = Math.max(0, Math.round(ms / 1000));
-  if (seconds < 60) return `${seconds}s`;
-  const minutes = Math.floor(seconds / 60);
-  if (minutes < 60) return `${minutes}m${seconds % 60}s`;
-  const hours = Math.floor(minutes / 60);
-  return hours < 48 ? `${hours}h${minutes % 60}m` : `${Math.floor(hours / 24)}d${hours % 24}h`;
+  return formatExactDuration(ms, true);
 }

@@ -1,13 +1,23 @@
-/** Formats a duration for display, such as `45 s`, `3 min 20 s`, `2 h 5 min` or `3 d`. */
-export function formatDuration(ms: number): string {
-  const seconds = Math.max(0, Math.round(ms / 1000));
-  if (seconds < 120) return `${seconds} s`;
-  const minutes = Math.floor(seconds / 60);
-  if (minutes < 10 && seconds % 60 > 0) return `${minutes} min ${seconds % 60} s`;
-  if (minutes < 60) return `${minutes} min`;
-  const hours = Math.floor(minutes / 60);
-  if (hours < 48) return hours < 6 && minutes % 60 > 0 ? `${hours} h ${minutes % 60} min` : `${hours} h`;
-  return `${Math.floor(hours / 24)} d`;
+const units = [
+  ['d', 86_400, 2],
+  ['h', 3600, 1],
+  ['min', 60, 1],
+  ['s', 1, 0],
+] as const;
+
+/**
+ * Formats milliseconds with the two largest units, such as `45 s`, `3 min 20 s`, `24 h 51 min` or `2 d 23 h`. The
+ * compact form, such as `24h51m`, is the same value in the style of kubectl.
+ */
+export function formatDuration(ms: number, isCompact = false): string {
+  const seconds = Math.max(0, Math.round(ms / 1000)) || 0;
+  const first = units.findIndex(([, size, minimum]) => seconds >= size * minimum);
+  const parts = units.slice(first, first + 2).map(([unit, size], index) => ({
+    unit,
+    count: Math.floor((index === 0 ? seconds : seconds % (units[first]?.[1] ?? 1)) / size),
+  }));
+  if (isCompact) return parts.map(({ unit, count }) => `${count}${unit.charAt(0)}`).join('');
+  return parts.flatMap(({ unit, count }, index) => (index > 0 && count === 0 ? [] : `${count} ${unit}`)).join(' ');
 }
 
 /** Formats the duration of a step. It is more precise than `formatDuration`, such as `0.4 s`. */

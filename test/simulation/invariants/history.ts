@@ -18,7 +18,7 @@ interface Facts {
   since: number;
   wasReady: boolean;
   /** The periods with `Available=False`. `isRequired` is false during the first deployment. */
-  downtime: { start: number; end: number; isRequired: boolean; recovery?: number }[];
+  downtime: { start: number; end: number; isRequired: boolean }[];
   readonly specs: unknown[];
   /** For each generation: whether the operator owned spec fields, and the generation that the parent had then. */
   readonly writes: Map<number, { isByOperator: boolean; parentGeneration: number }>;
@@ -73,10 +73,10 @@ export function createHistoryChecker(ctx: InvariantContext): InvariantChecker {
     const time = toSeconds(lastTransitionTime, 0);
     if (status === 'False' && open === undefined)
       facts.downtime.push({ start: time, end: Infinity, isRequired: facts.wasReady });
-    // An operator that was not running finds the recovery late. The Pods have its time.
-    const recovery = toSeconds(getPath(cr, 'status', 'machine', 'servingSince') as string | undefined, time);
-    if (status === 'True' && open !== undefined)
-      Object.assign(open, { end: time }, time - recovery >= 30_000 && recovery >= open.start && { recovery });
+    if (status !== 'False' && status !== undefined && open !== undefined) open.end = time;
+    // The history ends when the deletion starts.
+    if (cr.metadata.deletionTimestamp !== undefined)
+      for (const period of facts.downtime) period.isRequired &&= period.end !== Infinity;
     facts.wasReady ||= conditionOf(cr, 'Ready')?.status === 'True' && getPath(cr, 'status', 'workflows') === undefined;
   }
 
@@ -96,14 +96,14 @@ export function createHistoryChecker(ctx: InvariantContext): InvariantChecker {
     for (const period of recorded)
       if (period.start > since && !downtime.some(overlaps(period)))
         report(latest, `invents downtime at ${new Date(period.start).toISOString()}`);
-    for (const { start, end, isRequired, recovery = end } of downtime) {
+    for (const { start, end, isRequired } of downtime) {
       if (!isRequired || start < Math.max(since, toSeconds(runs[0]?.startTime, 0))) continue;
       const covered = recorded.reduce(
         (until, next) =>
           next.start <= Math.max(until, start) && next.end >= start ? Math.max(until, next.end) : until,
         -1,
       );
-      if (covered < recovery) report(latest, `omits downtime at ${new Date(start).toISOString()}`);
+      if (covered < end) report(latest, `omits downtime at ${new Date(start).toISOString()}`);
     }
   }
 
@@ -156,20 +156,23 @@ export function createHistoryChecker(ctx: InvariantContext): InvariantChecker {
   function checkIncidents({ latest }: Facts): void {
     const index = new RunIndex([latest]);
     const runs = index.listRuns(latest);
-    const [incidents, changes] = [runs.filter(isIncident), runs.filter((run) => !isIncident(run))];
-    for (const incident of incidents) {
-      const [start, end] = [Date.parse(incident.startTime), Date.parse(incident.endTime ?? '') || Infinity];
-      const isWithin = (time = '') => Date.parse(time) > start && Date.parse(time) < end;
-      if (isWithin(index.find(incident, incident.origin)?.startTime))
-        report(latest, `blames ${incident.origin} for incident ${incident.id}, which began earlier`);
-      const down = incident.disruptions.filter(
-        ({ available, count, cause }) => !available && count === undefined && cause.reason !== 'Unobserved',
-      );
-      for (const { id, disruptions } of changes)
-        for (const { startTime = '' } of disruptions)
-          if (down.some((period) => startTime > (period.startTime ?? startTime) && startTime < (period.endTime ?? '9')))
-            report(latest, `counts the downtime of incident ${incident.id} for change ${id}`);
-      if (!['InProgress', 'Recovered'].includes(incident.outcome) || incident.changes.length > 0)
+    for (const incident of runs.filter(isIncident)) {
+      const failures = incident.disruptions.filter(({ isPlanned }) => isPlanned !== true);
+      for (const period of incident.disruptions) {
+        const change = index.find(incident, period.origin);
+        if (change === undefined || isIncident(change) || period.count !== undefined) continue;
+        const editTime = toSeconds(change.startTime, 0);
+        if (period.isPlanned !== true && toSeconds(period.startTime, Infinity) < editTime)
+          report(latest, `blames ${period.origin} for incident ${incident.id}, which began earlier`);
+        const isEarlierOutage = ({ available, origin, startTime, endTime }: typeof period): boolean =>
+          !available &&
+          origin !== period.origin &&
+          toSeconds(startTime, Infinity) < editTime &&
+          toSeconds(endTime, Infinity) > toSeconds(period.startTime, 0);
+        if (!period.available && failures.some(isEarlierOutage))
+          report(latest, `counts the downtime of incident ${incident.id} for change ${change.id}`);
+      }
+      if (!['InProgress', 'Recovered', 'Unknown'].includes(incident.outcome) || incident.changes.length > 0)
         report(latest, `lets an edit end incident ${incident.id}`);
     }
   }

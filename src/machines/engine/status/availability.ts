@@ -1,44 +1,35 @@
-import type { ResourceObservation } from '../managed-resource.ts';
-import type { KindDefinition } from '../kind.ts';
-import type { RenderContext } from '../render-context.ts';
-import { dependencyUnavailable, type ServiceAvailability } from './dependencies.ts';
+/** The times of the condition `Available`. The history uses the same ones. */
 
-/**
- * Computes the Available condition. A custom resource is available if all of its request-serving workloads and all of
- * its critical dependencies are available.
- */
-export function computeAvailability(
-  kind: KindDefinition,
-  scope: RenderContext<unknown>,
-  observations: readonly ResourceObservation[],
-): ServiceAvailability {
-  const components = observations.filter(({ available }) => available !== undefined);
-  const unavailable = components.find(({ available }) => available === false);
-  if (unavailable !== undefined) {
-    const { involvedObject, since } = unavailable;
-    const { reason, message } = unavailable.podFailure ?? unavailable;
-    const isStopped = unavailable.health === 'ready';
-    return {
-      available: false,
-      reason: isStopped ? 'Stopped' : reason,
-      message: isStopped ? `${involvedObject.kind}/${involvedObject.name} is scaled to zero replicas` : message,
-      involvedObject,
-      ...(since === undefined ? {} : { since }),
-    };
-  }
-  for (const [name, dependency] of Object.entries(kind.plan.dependencies ?? {})) {
-    if (dependency.critical !== true || !scope.hasDependency(name)) continue;
-    const failure = dependencyUnavailable(scope.dependency(name));
-    if (failure !== undefined) return { available: false, ...failure };
-  }
-  const [latest] = components
-    .filter(({ since }) => since !== undefined)
-    .sort((a, b) => (b.since ?? 0) - (a.since ?? 0));
-  return {
-    available: true,
-    reason: 'Serving',
-    message: 'The service that this custom resource deploys is available',
-    ...(latest === undefined ? {} : { involvedObject: latest.involvedObject, since: latest.since ?? 0 }),
-    ...(latest?.interruptedAt === undefined ? {} : { interruptedAt: latest.interruptedAt }),
-  };
+import type { KubeObject } from '../../../kube/object.ts';
+import { toKubernetesTime } from '../../../kube/time.ts';
+import type { ObservedResource, ResourceObservation } from '../managed-resource.ts';
+import { isLoss, readProblems, type Problem } from './problem.ts';
+
+/** The workload that became available last. Its timestamps show what happened while no operator was running. */
+export type ServingWorkload = Pick<ResourceObservation, 'involvedObject' | 'since' | 'interruptedAt'> & {
+  readonly id: string;
+};
+
+/** If a workload recovered longer ago than this, no operator was watching, and its timestamp is more accurate. */
+const maxDetectionDelayMs = 30_000;
+
+export function findServingWorkload(resources: readonly ObservedResource[]): ServingWorkload | undefined {
+  const [latest] = resources
+    .filter(({ observation: { available, since } }) => available === true && since !== undefined)
+    .sort((a, b) => (b.observation.since ?? 0) - (a.observation.since ?? 0));
+  return latest && { ...latest.observation, id: latest.managed.id };
+}
+
+/** Returns the time at which the first capability was lost, or else the time at which the last one returned. */
+export function findAvailabilityTime(
+  cr: KubeObject,
+  problems: readonly Problem[],
+  { id, since = 0 }: Partial<ServingWorkload> = {},
+  now: number,
+): string {
+  const [start] = problems.flatMap((problem) => (isLoss(problem) ? problem.since : [])).sort();
+  const losses = readProblems(cr).filter((problem) => isLoss(problem));
+  const isOfWorkload = (loss: Problem) => loss.id === id && loss.cause === undefined && Date.parse(loss.since) < since;
+  const isLate = now - since > maxDetectionDelayMs && losses.length > 0 && losses.every(isOfWorkload);
+  return start ?? toKubernetesTime(isLate ? since : now);
 }

@@ -6,20 +6,6 @@ import type { KubeObject } from '../../../kube/object.ts';
 import { isSameSubject, needsAction, readProblems, type Problem, type Subject } from './problem.ts';
 import type { Runbook } from './runbook-entry.ts';
 
-/** Whether a custom resource is serving its clients, even if parts of it are being updated or are missing. */
-export interface ServiceAvailability {
-  readonly available: boolean;
-  readonly reason: string;
-  readonly message: string;
-  readonly involvedObject?: { readonly kind: string; readonly name: string };
-  /**
-   * The time at which `available` last changed, in milliseconds since the epoch. It comes from the objects' timestamps.
-   * Undefined if several Pods serve the requests.
-   */
-  readonly since?: number;
-  readonly interruptedAt?: number;
-}
-
 /**
  * Returns a blocked status if the dependency is not Ready at its current generation. Otherwise returns undefined.
  *
@@ -127,7 +113,7 @@ export function findUnreadyDependency(
  */
 export function dependencyUnavailable(
   dependency: ResolvedDependency,
-): (Omit<ServiceAvailability, 'available'> & { readonly involvedObject: Subject }) | undefined {
+): { reason: string; message: string; involvedObject: Subject; since?: number } | undefined {
   const involvedObject = { kind: dependency.kind, name: dependency.name };
   const objectName = `${dependency.kind}/${dependency.name}`;
   const { conditions = [] } = dependency.object?.status ?? {};

@@ -49,7 +49,9 @@ it('reports a release upgrade as Upgrading, with a step count that never decreas
   await waitForState('OpenStackControlPlane', 'Ready');
 
   expect([...statesOf()].toSorted()).toEqual(['Progressing', 'Ready', 'Upgrading']);
-  expect(versions.filter(({ status }) => status?.incident !== undefined)).toEqual([]);
+  const periods = versions.flatMap(({ status }) => status?.incident?.disruptions ?? []);
+  expect(periods).not.toEqual([]);
+  expect(periods.filter(({ isPlanned, origin }) => isPlanned !== true || origin === undefined)).toEqual([]);
   expect(events().some((event) => event['reason'] === 'Upgrading' && event['type'] === 'Normal')).toBe(true);
   expect(warnings()).toEqual([]);
   const steps = versions

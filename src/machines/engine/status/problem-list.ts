@@ -1,12 +1,13 @@
 /** Builds `status.problems` from the findings and the steps of one observation. */
 
-import { omitUndefined, type KubeObject } from '../../../kube/object.ts';
+import type { KubeObject } from '../../../kube/object.ts';
 import { toKubernetesTime } from '../../../kube/time.ts';
 import { findFault, findUnhealthyStep, type MachineInput, type StepStatus } from '../machine/machine-input.ts';
 import type { ObservedState } from '../observe.ts';
 import { findAwaitedResource } from './dependencies.ts';
 import { compareProblems, isFault, isLoss, isSameSubject, readProblems, type Problem } from './problem.ts';
 import type { ObservedFinding } from './problem-sources.ts';
+import { readStoredStatus } from './stored-status.ts';
 import { truncateMessage } from './truncate.ts';
 
 /** A problem of the new status. `affectsReady` is not stored. */
@@ -73,20 +74,26 @@ function severityOfPause({ stalled, reason }: NonNullable<ObservedState['pauseCa
 const keyOf = ({ resource, id, subject }: Pick<ObservedFinding, 'resource' | 'id' | 'subject'>): string =>
   resource === undefined || subject?.kind === 'Node' ? id : `${resource.kind}/${resource.name}/${id}`;
 
-/** Sorts the findings and drops repetitions. A stored problem keeps its start, unless it has become or ceased to be a fault. */
+/**
+ * Sorts the findings and drops repetitions. A stored problem keeps its start, unless it has become or ceased to be a
+ * fault, or now takes a capability away. A new loss starts no earlier than the last change of the condition `Available`.
+ */
 export function addStartTimes(cr: KubeObject, findings: readonly ObservedFinding[], now: number): ListedProblem[] {
   const stored = new Map(readProblems(cr).map((problem) => [keyOf(problem), problem]));
   const problems = new Map<string, ListedProblem>();
+  const available = readStoredStatus(cr)?.conditions.find(({ type }) => type === 'Available');
+  const earliestLoss = Date.parse(available?.lastTransitionTime ?? '') || 0;
   for (const { requeueAt: _, since = now, subject, ...finding } of findings.toSorted(compareProblems)) {
     const key = keyOf({ ...finding, subject });
     if (problems.has(key)) continue;
     const old = finding.resource === undefined ? stored.get(key) : undefined;
-    const isContinued = old !== undefined && isFault(old) === isFault(finding);
+    const isContinued = old !== undefined && isFault(old) === isFault(finding) && (isLoss(old) || !isLoss(finding));
+    const earliest = isLoss(finding) && finding.resource === undefined ? earliestLoss : 0;
     problems.set(key, {
       ...finding,
       subject: subject ?? { kind: cr.kind, name: cr.metadata.name },
       message: truncateMessage(finding.message),
-      since: isContinued ? old.since : toKubernetesTime(Math.min(since, now) || now),
+      since: isContinued ? old.since : toKubernetesTime(Math.min(Math.max(since || now, earliest), now)),
     });
   }
   return [...problems.values()];

@@ -64,9 +64,13 @@ export type RunTransition = z.infer<typeof RunTransition>;
 const Disruption = z.object({
   startTime: time('Start of the period. Omitted if the operator did not observe it.').exactOptional(),
   endTime: time('End of the period. Omitted while it lasts.').exactOptional(),
-  available: z.boolean().describe('True if the service kept serving requests.'),
+  available: z.boolean().describe('True if no capability was missing.'),
   cause: Cause.describe('Object that caused the period.'),
-  origin: text('ID of the incident or the change of another custom resource that caused the period.').exactOptional(),
+  origin: text(
+    'ID of the change, or of the incident of another custom resource, that caused the period.',
+  ).exactOptional(),
+  source: text('Internal. Identifies the root cause within the incident. Empty if it is unknown.').exactOptional(),
+  isPlanned: z.boolean().describe('True if a change stopped the service, and nothing had failed.').exactOptional(),
   node: text('Unreachable node that caused the period.').exactOptional(),
   isError: z.boolean().describe('True if the cause is an error of this custom resource.').exactOptional(),
   count: count('Number of periods in this entry, if the run had too many to list.').exactOptional(),
@@ -100,16 +104,29 @@ export const Run = z.object({
   startTime: time('Start of the run.'),
   endTime: time('End of the run. Omitted while it lasts.').exactOptional(),
   outcome: z
-    .enum(['InProgress', 'Blocked', 'Completed', 'Recovered', 'RolledBack', 'Refused', 'Failed', 'Superseded'])
+    .enum([
+      'InProgress',
+      'Blocked',
+      'Completed',
+      'Recovered',
+      'RolledBack',
+      'Refused',
+      'Failed',
+      'Superseded',
+      'Unknown',
+    ])
     .describe('Result of the run. It is final once endTime is set.'),
   message: text('Human-readable explanation of the outcome.'),
   origin: text(
-    'ID of the change that caused the run. For an incident, the change that was in progress when it began.',
+    'ID of the change that caused the run. For an incident, the change that can have caused it.',
   ).exactOptional(),
   changes: list(Change, 'Edits of the custom resource that belong to the run.'),
   deletedData: list(z.string().max(1024), 'Child custom resources that were deleted with their data.').exactOptional(),
   isReported: z.boolean().describe('True if an incident has lasted long enough for a Warning Event.').exactOptional(),
-  disruptions: list(Disruption, 'Periods in which the custom resource was unavailable or Degraded.'),
+  disruptions: list(
+    Disruption,
+    'Periods in which a capability was missing or something had failed. Those of different causes can overlap.',
+  ),
   failedAttempts: count('Number of Jobs that failed during the run.'),
   transitions: list(RunTransition, 'State transitions of the run, oldest first.'),
   truncated: z.boolean().describe('True if the oldest transitions were dropped to save space.').exactOptional(),
@@ -175,12 +192,18 @@ export const isIncident = ({ type }: Run): boolean => type === 'Outage';
 /** Returns the run if it has not ended. */
 export const ifOpen = (run: Run | undefined): Run | undefined => (run?.endTime === undefined ? run : undefined);
 
+/** Returns the periods of an incident that have not ended. */
+export const listOpenPeriods = (run: Pick<Run, 'disruptions'> | undefined): Disruption[] =>
+  run?.disruptions.filter(({ endTime }) => endTime === undefined) ?? [];
+
 /** Returns the period that explains an incident: a lost node, or else the first downtime, or else the first error. */
 export function findRootPeriod({ disruptions }: Pick<Run, 'disruptions'>): Disruption | undefined {
+  const failures = disruptions.filter(({ isPlanned }) => isPlanned !== true);
   return (
-    disruptions.find(({ node }) => node !== undefined) ??
-    disruptions.find(({ available }) => !available) ??
-    disruptions.find(({ isError }) => isError) ??
+    failures.find(({ node }) => node !== undefined) ??
+    failures.find(({ available }) => !available) ??
+    failures.find(({ isError }) => isError) ??
+    failures[0] ??
     disruptions[0]
   );
 }

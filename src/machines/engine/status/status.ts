@@ -5,6 +5,7 @@ import { type Checkpoint } from '../checkpoint.ts';
 import { evaluateGuard, type MachineDecision } from '../machine/next-state.ts';
 import { findUnhealthyStep, isStepSettled, type MachineInput, type StepStatus } from '../machine/machine-input.ts';
 import { findLeadingWorkflow } from '../workflow.ts';
+import { findAvailabilityTime } from './availability.ts';
 import { getNeed } from './dependencies.ts';
 import { assessHealth, type HealthAssessment } from './health.ts';
 import type { ObservedState } from '../observe.ts';
@@ -82,11 +83,13 @@ export function buildStatus(
   });
   const progress = describeProgress(kind, observed.machineInput, health, blocker);
   const change = healthCondition(health, progress, observed.machineInput, problems);
+  const availabilityTime = findAvailabilityTime(cr, problems, observed.serving, now);
   const desiredConditions = buildConditions(kind, observed, problems, blocker, stalled, change);
   return {
     conditions: desiredConditions.map(({ requeueAt: _, problem: __, ...condition }) => {
       const old = previous?.conditions.find((candidate) => candidate.type === condition.type);
-      const lastTransitionTime = old?.status === condition.status ? old.lastTransitionTime : toKubernetesTime(now);
+      const time = condition.type === 'Available' ? availabilityTime : toKubernetesTime(now);
+      const lastTransitionTime = old?.status === condition.status ? old.lastTransitionTime : time;
       return {
         ...condition,
         message: truncateMessage(condition.message),
@@ -111,7 +114,7 @@ export function buildStatus(
       version: kind.plan.version,
       value: decision.value,
       since,
-      ...servingAndRetryFields(observed),
+      ...servingAndRetryFields(observed, problems),
       checkpoint: observed.checkpoint,
       ...signatureField(observed.checkpoint, sign),
       ...omitUndefined({ revision: observed.revision, progressTime, certificateExpiry: observed.certificateExpiry }),
@@ -230,10 +233,11 @@ function healthCondition(
  * Returns the temporary fields of `status.machine`. `servingSince` exists while the resource serves requests.
  * `attempts` and `retryAt` exist while a Job is being retried.
  */
-function servingAndRetryFields({ availability: { available, since }, attempts, requeueAt }: ObservedState) {
+function servingAndRetryFields({ serving, attempts, requeueAt }: ObservedState, problems: readonly Problem[]) {
+  const since = problems.some((problem) => isLoss(problem)) ? undefined : serving?.since;
   const isRetrying = Object.keys(attempts).length > 0;
   return {
-    ...(available && since !== undefined ? { servingSince: new Date(since).toISOString() } : {}),
+    ...(since === undefined ? {} : { servingSince: new Date(since).toISOString() }),
     ...(isRetrying ? { attempts } : {}),
     ...(isRetrying && requeueAt !== undefined ? { retryAt: new Date(requeueAt).toISOString() } : {}),
   };

@@ -5,6 +5,7 @@ import {
   buildActivityTimeline,
   describeEntry,
   describeRun,
+  describeType,
   isActiveSince,
   listChangedChildren,
   listPeriods,
@@ -121,7 +122,7 @@ function formatRuns(entries: readonly TimelineEntry[], now: number, withNamespac
     ...formatPeriod(run, now),
     ...(withNamespace ? [run.namespace] : []),
     indent + nameOf(run),
-    `${run.id} ${run.type}`,
+    `${run.id} ${describeType(run)}`,
     run.outcome,
     describePeriods(listPeriods(run), now, formatDuration),
     listGenerations(run) || '-',
@@ -155,11 +156,11 @@ function listVisitsOfRun(kind: KindDefinition, cr: KubeObject, { startTime, tran
 }
 
 function formatRun(entry: TimelineEntry, visits: readonly StateVisit[], now: number): string {
-  const { kind, name, id, type, outcome, message, changes, disruptions, affected, deletedData } = entry;
+  const { kind, name, id, outcome, message, changes, affected, deletedData } = entry;
   const table = (header: string[], rows: string[][]) => (rows.length === 0 ? [] : formatTable([header, ...rows]));
   const sections = [
     formatTable([
-      ['Run:', `${id} of ${kind}/${name} (${type})`],
+      ['Run:', `${id} of ${kind}/${name} (${describeType(entry)})`],
       ['Period:', formatPeriod(entry, now).join(' to ')],
       ['Outcome:', `${outcome}. ${message}`],
       ['Downtime:', describePeriods(listPeriods(entry), now, formatDuration)],
@@ -181,7 +182,7 @@ function formatRun(entry: TimelineEntry, visits: readonly StateVisit[], now: num
     ),
     table(
       ['START', 'END', 'SERVICE', 'CAUSE'],
-      disruptions.map((period) => [
+      listPeriods(entry).map((period) => [
         ...formatPeriod(period, now),
         period.available ? 'Degraded' : 'Unavailable',
         period.cause.message,

@@ -13,6 +13,7 @@ import {
   type Run,
 } from '../../../machines/engine/status/run.ts';
 import { getResourceIdentity } from '../keys.ts';
+import { toInterval } from './disruptions.ts';
 
 /** A run with the resource that it belongs to. */
 export interface ResourceRun extends Run {
@@ -27,14 +28,18 @@ export interface TimelineEntry extends ResourceRun {
   readonly children: readonly ResourceRun[];
   /** The other resources that were disrupted because of this run, each as `Kind/name`. */
   readonly affected: readonly string[];
-  /** The incidents that began while this change or one of its children was rolling out. */
+  /** The incidents that this change or one of its children can have caused, with only the periods that name it. */
   readonly incidents: readonly ResourceRun[];
-  /** The change that this change is a part of, or during whose rollout this incident began. */
+  /** The change that this change is a part of, or that can have caused this incident. */
   readonly parent?: ResourceRun;
 }
 
 export const nameOf = ({ kind, name }: Pick<ResourceRun, 'kind' | 'name'>): string => `${kind}/${name}`;
-const byStart = (a: Run, b: Run): number => Date.parse(a.startTime) - Date.parse(b.startTime) || a.id - b.id;
+/** The start of an incident is rounded down to a second, and can therefore precede the change that caused it. */
+const startOf = (run: Run): number => Date.parse(run.startTime) + (isIncident(run) && run.origin ? 999 : 0);
+const byStart = (a: Run, b: Run): number => startOf(a) - startOf(b) || a.id - b.id;
+const isFailure = ({ isPlanned }: Disruption): boolean => isPlanned !== true;
+const isDown = ({ available }: Disruption): boolean => !available;
 
 /** The runs of several resources, and the links between them. */
 export class RunIndex {
@@ -81,9 +86,29 @@ export class RunIndex {
 
   /** Returns the incident that has caused a period of `run`. That is `run` itself if no other incident has. */
   findRootIncident(run: ResourceRun, period: Disruption | undefined, seen: readonly Run[] = []): ResourceRun {
-    const cause = this.find(run, period?.origin);
-    if (cause === undefined || !isIncident(cause) || seen.includes(cause)) return run;
-    return this.findRootIncident(cause, findRootPeriod(cause), [...seen, run]);
+    const cause = period?.node === undefined ? this.find(run, period?.origin) : this.#findIncidentOfNode(run, period);
+    if (cause === undefined || !isIncident(cause) || seen.includes(cause) || cause === run) return run;
+    const own = cause.disruptions.find(({ isError }) => isError);
+    return this.findRootIncident(cause, own ?? findRootPeriod(cause), [...seen, run]);
+  }
+
+  /** A lost node disrupts several resources. The first incident that it has caused directly stands for all of them. */
+  #findIncidentOfNode({ namespace }: ResourceRun, period: Disruption): ResourceRun | undefined {
+    const { start, end } = toInterval(period, Infinity);
+    const isSame = (other: Disruption): boolean =>
+      other.node === period.node &&
+      other.origin === undefined &&
+      toInterval(other, Infinity).start <= end &&
+      toInterval(other, Infinity).end >= start;
+    const runs = [...this.#runs.values()].flat();
+    return runs.filter((run) => run.namespace === namespace && run.disruptions.some(isSame)).sort(byStart)[0];
+  }
+
+  /** Returns the changes that a period of an incident names: the change of a resource, and the user actions behind it. */
+  findCausingChanges(run: ResourceRun, period: Disruption): ResourceRun[] {
+    // Version 0.3.0 named the change only in the incident.
+    const change = this.find(run, period.origin ?? (period.source === undefined ? run.origin : undefined));
+    return change === undefined || isIncident(change) ? [] : [...new Set([...this.findRootChanges(change), change])];
   }
 
   /** Returns the edit of a user from which an edit of `run` derives, and the run that has it. */
@@ -93,7 +118,7 @@ export class RunIndex {
     return parent && original ? { run: parent, edit: original } : { run, edit };
   }
 
-  /** Returns the periods of a run, except those that a child has caused for another change of the same resource. */
+  /** Returns the periods of a run. A change of version 0.3.0 also lists those that belong to another change. */
   listOwnPeriods(run: ResourceRun): Disruption[] {
     if (run.changes.length === 0) return run.disruptions;
     return run.disruptions.filter(({ origin }) => {
@@ -105,7 +130,11 @@ export class RunIndex {
   findRoots(run: ResourceRun): ResourceRun[] {
     if (!isIncident(run)) return this.findRootChanges(run);
     const periods = run.disruptions.length === 0 ? [undefined] : run.disruptions;
-    return [...new Set(periods.map((period) => this.findRootIncident(run, period)))];
+    const roots = periods.map((period) => {
+      const [change] = period?.isPlanned === true ? this.findCausingChanges(run, period) : [];
+      return change ?? this.findRootIncident(run, period);
+    });
+    return [...new Set(roots)];
   }
 }
 
@@ -120,11 +149,14 @@ export function buildActivityTimeline(selected: readonly KubeObject[], all = sel
   const runs = all.flatMap((cr) => index.listRuns(cr)).sort(byStart);
   const roots = new Map(runs.map((run) => [run, index.findRoots(run)]));
   const effects = groupByTargets(runs, (run) => roots.get(run)?.filter((root) => root !== run) ?? []);
-  const findSuspects = (run: ResourceRun): ResourceRun[] => {
-    const change = isIncident(run) && roots.get(run)?.includes(run) ? index.find(run, run.origin) : undefined;
-    return change === undefined ? [] : [...new Set([...(roots.get(change) ?? []), change])];
-  };
+  const findSuspects = (run: ResourceRun): ResourceRun[] =>
+    isIncident(run) ? [...new Set(run.disruptions.flatMap((period) => index.findCausingChanges(run, period)))] : [];
   const incidents = groupByTargets(runs, findSuspects);
+  const listIncidents = (change: ResourceRun): ResourceRun[] =>
+    (incidents.get(change) ?? []).map((incident) => ({
+      ...incident,
+      disruptions: incident.disruptions.filter((period) => index.findCausingChanges(incident, period).includes(change)),
+    }));
   const listed = new Set(selected.flatMap((cr) => index.listRuns(cr)));
   const entries = [...listed].flatMap((run): TimelineEntry[] => {
     const others = roots.get(run)?.filter((root) => root !== run) ?? [];
@@ -140,9 +172,9 @@ export function buildActivityTimeline(selected: readonly KubeObject[], all = sel
         ...run,
         message: root === run ? run.message : `${nameOf(root)}: ${root.message}`,
         disruptions: index.listOwnPeriods(run),
-        children: isIncident(run) ? [] : own,
+        children: isIncident(run) ? [] : own.filter((each) => !isIncident(each)),
         affected: [...new Set(disrupted.map(nameOf))],
-        incidents: incidents.get(run) ?? [],
+        incidents: listIncidents(run),
         ...(parent && { parent }),
       },
     ];
@@ -164,9 +196,17 @@ export const listChangedChildren = ({ children }: TimelineEntry): ResourceRun[] 
 export const listPeriods = (entry: Run & Partial<TimelineEntry>): Disruption[] =>
   [entry, ...(entry.children ?? []), ...(entry.incidents ?? [])].flatMap(({ disruptions }) => disruptions);
 
-/** Returns true if the run lasted until `time` or longer. `time` is in epoch milliseconds. */
-export function isActiveSince({ endTime }: Run, time: number): boolean {
-  return endTime === undefined || Date.parse(endTime) >= time;
+/** Returns true if the entry is an outage, or a change with planned downtime. A degradation is neither. */
+export const isOutage = (entry: TimelineEntry): boolean =>
+  listPeriods(entry).some((period) => isDown(period) && (isIncident(entry) || !isFailure(period)));
+
+/** Returns the type of a run for display. An incident in which no capability was missing is only a degradation. */
+export const describeType = (run: Run): string =>
+  isIncident(run) && !run.disruptions.some(isDown) ? 'Degradation' : run.type;
+
+/** Returns true if the run or its downtime lasted until `time` or longer. `time` is in epoch milliseconds. */
+export function isActiveSince(entry: Run, time: number): boolean {
+  return [entry, ...listPeriods(entry)].some(({ endTime }) => endTime === undefined || Date.parse(endTime) >= time);
 }
 
 /** Returns the edits and the result of a run, with the most important fact first. */
@@ -183,13 +223,23 @@ export function describeRun({ type, outcome, changes, message, deletedData, fail
 /** Like `describeRun`, with the causes and the effects of the run. */
 export function describeEntry(entry: TimelineEntry): string[] {
   const { parent, incidents, affected, disruptions, message } = entry;
-  const laterCauses = disruptions.filter(({ isError, cause }) => isError === true && cause.message !== message);
-  const reference = parent && `${parent.type} ${parent.id} of ${nameOf(parent)}`;
+  const keyOf = ({ source, cause }: Disruption): string => source ?? `${cause.kind}/${cause.name}`;
+  const root = findRootPeriod(entry);
+  const errors = disruptions.filter((period) => period.isError === true && root && keyOf(period) !== keyOf(root));
+  const otherCauses = new Map(errors.map((period) => [keyOf(period), period.cause.message]));
+  const failures = incidents.flatMap(
+    (each) => findRootPeriod({ disruptions: each.disruptions.filter(isFailure) }) ?? [],
+  );
+  const relation = !isIncident(entry)
+    ? 'Part of'
+    : disruptions.some(isFailure)
+      ? 'Began during'
+      : 'Planned downtime of';
   return [
     ...describeRun(entry),
-    ...(reference === undefined ? [] : [`${isIncident(entry) ? 'Began during' : 'Part of'} ${reference}`]),
-    ...new Set(laterCauses.map(({ cause }) => `Other failure: ${cause.message}`)),
-    ...incidents.flatMap((incident) => (message === incident.message ? [] : `Failure: ${incident.message}`)),
+    ...(parent === undefined ? [] : [`${relation} ${parent.type} ${parent.id} of ${nameOf(parent)}`]),
+    ...[...otherCauses.values()].map((cause) => `Other failure: ${cause}`),
+    ...failures.flatMap(({ cause }) => (message === cause.message ? [] : `Failure: ${cause.message}`)),
     ...(affected.length > 0 ? [`Also affected: ${affected.join(', ')}`] : []),
   ];
 }

@@ -48,7 +48,11 @@ export function buildAvailabilitySpans(cr: KubeObject, now: number): Availabilit
       const { start, end } = toInterval(run, now);
       return { ...describeRun(run), from: start, until: end };
     });
-  const ofDisruptions = listDisruptions(cr).map(({ disruption }): AvailabilitySpan => {
+  // An outage covers a degradation at the same time.
+  const disruptions = listDisruptions(cr).sort(
+    (a, b) => Number(b.disruption.available) - Number(a.disruption.available),
+  );
+  const ofDisruptions = disruptions.map(({ disruption }): AvailabilitySpan => {
     const { start, end } = toInterval(disruption, now);
     const phase = disruption.available ? 'degraded' : 'unavailable';
     // A period without a known length must still be visible.
@@ -86,7 +90,7 @@ function mergeAdjacentSpans(spans: readonly AvailabilitySpan[]): AvailabilitySpa
   for (const span of spans) {
     const last = merged.at(-1);
     if (span.until <= span.from) continue;
-    // Planned downtime can turn into an incident without a recovery.
+    // One outage can have several causes.
     if (last?.phase === span.phase && (last.description === span.description || span.phase === 'unavailable'))
       merged[merged.length - 1] = { ...last, until: span.until };
     else merged.push(span);

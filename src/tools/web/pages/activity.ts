@@ -3,12 +3,14 @@ import type { Authorizer } from '../access/access.ts';
 import { listVisibleResources, type WebContext } from '../context.ts';
 import { formatDuration } from '../../diagnosis/duration.ts';
 import type { ResourceHealth } from '../../diagnosis/health.ts';
-import { describePeriods, toInterval } from '../../diagnosis/history/disruptions.ts';
+import { describePeriods, sumDowntime, toInterval } from '../../diagnosis/history/disruptions.ts';
 import {
   buildActivityTimeline,
   describeEntry,
   describeRun,
+  describeType,
   isActiveSince,
+  isOutage,
   listChangedChildren,
   listPeriods,
   nameOf,
@@ -37,10 +39,12 @@ import type { PageQuery, WebPage } from './page.ts';
 const ActivityQuery = z.object({
   namespace: z.string().optional(),
   q: z.string().max(200).optional(),
-  type: z.enum(['outages', 'changes']).optional(),
+  type: z.enum(['outages', 'incidents', 'changes']).optional(),
   hours: z.coerce.number().positive().optional(),
   page: z.coerce.number().int().min(1).default(1),
 });
+
+const typeFilters = { outages: isOutage, incidents: isIncident, changes: (entry: TimelineEntry) => !isIncident(entry) };
 
 /** Renders the recorded runs of all visible resources, newest first. */
 export function renderActivityPage(context: WebContext, authorizer: Authorizer, query: PageQuery): WebPage {
@@ -49,9 +53,10 @@ export function renderActivityPage(context: WebContext, authorizer: Authorizer, 
   const words = q.toLowerCase().split(/\s+/);
   const found = listActivity(context, authorizer, namespace).filter((entry) => {
     if (!isActiveSince(entry, now - hours * 3_600_000)) return false;
-    if (type !== undefined && isIncident(entry) !== (type === 'outages')) return false;
+    if (type !== undefined && !typeFilters[type](entry)) return false;
     const text = [
-      entry.type,
+      describeType(entry),
+      entry.namespace,
       entry.outcome,
       ...describeEntry(entry),
       ...[entry, ...listChangedChildren(entry)].map(nameOf),
@@ -69,6 +74,7 @@ export function renderActivityPage(context: WebContext, authorizer: Authorizer, 
           ${renderSelect('Type', 'type', type, [
             ['', 'All'],
             ['outages', 'Outages'],
+            ['incidents', 'Outages and degradations'],
             ['changes', 'Changes'],
           ])}
           ${renderSelect('Period', 'hours', query['hours'], [
@@ -105,20 +111,32 @@ const outcomeBadges: Readonly<Record<TimelineEntry['outcome'], readonly [Resourc
   Superseded: ['waiting', 'Superseded'],
   Refused: ['actionRequired', 'Refused'],
   Failed: ['failed', 'Failed'],
+  Unknown: ['unknown', 'Unknown'],
 };
 
 function renderRunLink(run: ResourceRun): Html {
   const path = withQuery(`${resourcePagePath(run)}/timeline`, { run: String(run.id) });
-  return html`<a href="${path}">${run.id}&nbsp;${run.type}</a>`;
+  return html`<a href="${path}">${run.id}&nbsp;${describeType(run)}</a>`;
 }
 
-function renderTime({ startTime, endTime }: ResourceRun, now: number): Html {
-  const { start, end } = toInterval({ startTime, ...(endTime && { endTime }) }, now);
-  const duration = formatDuration(end - start);
-  return html`${renderTimestamp(startTime)}
-    <div class="note">
-      ${endTime === undefined ? html`for <time datetime="${startTime}" data-elapsed>${duration}</time>` : `took ${duration}`}
-    </div>`;
+/** Renders a duration that the browser keeps increasing. */
+const renderElapsed = (ms: number, now: number): Html =>
+  html`<time datetime="${new Date(now - ms).toISOString()}" data-elapsed>${formatDuration(ms)}</time>`;
+
+function renderEnd(run: ResourceRun, now: number): Html {
+  const { start, end } = toInterval(run, now);
+  if (run.endTime === undefined)
+    return html`Ongoing
+      <div class="note">for ${renderElapsed(end - start, now)}</div>`;
+  return html`${renderTimestamp(run.endTime)}
+    <div class="note">took ${formatDuration(end - start)}</div>`;
+}
+
+function renderDowntime(entry: TimelineEntry, now: number): Html | string {
+  const periods = listPeriods(entry);
+  if (periods.every(({ available, endTime }) => available || endTime !== undefined))
+    return describePeriods(periods, now, formatDuration);
+  return html`${describePeriods(periods, now, () => '')}${renderElapsed(sumDowntime(periods, now), now)}`;
 }
 
 /** Renders the work of other resources as a collapsed list. */
@@ -147,18 +165,20 @@ export function renderActivityTable(
     const isDataLoss = (index: number): boolean =>
       entry.deletedData !== undefined && index + 1 === entry.changes.length;
     return [
-      renderTime(entry, now),
+      renderTimestamp(entry.startTime),
+      renderEnd(entry, now),
       renderRunLink(entry),
       renderHealthBadge(isIncident(entry) && health === 'active' ? 'failed' : health, label),
-      describePeriods(listPeriods(entry), now, formatDuration),
+      renderDowntime(entry, now),
       html`<div title="${headline}">
-          ${withResource && html`${renderResourceLink(entry)}:`} ${renderMessage(headline)}
+          ${withResource && html`${renderResourceLink(entry)} <span class="note">in ${entry.namespace}</span>:`}
+          ${renderMessage(headline)}
         </div>
         ${details.map((detail, index) => html`<div class="${isDataLoss(index) ? 'no' : 'note'}" title="${detail}">${renderMessage(detail)}</div>`)}
         ${renderChildren(entry, id)}`,
     ];
   });
   return html`<div class="runs">
-    ${renderHtmlTable(['Start', 'Run', 'Outcome', 'Downtime', 'Description'], rows, { id })}
+    ${renderHtmlTable(['Start', 'End', 'Run', 'Outcome', 'Downtime', 'Description'], rows, { id })}
   </div>`;
 }

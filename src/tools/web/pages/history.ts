@@ -47,7 +47,7 @@ function renderOutage(context: WebContext, authorizer: Authorizer, index: RunInd
   return html`<li id="outage-${outage.startTime ?? outage.endTime}">
     The resource
     <strong class="${outage.available ? 'degraded' : 'no'}">${describeOutageSeverity(outage)}</strong>
-    ${renderPeriod(outage, now)}${!isIncident(effect.run) && ', during a planned change'}:
+    ${renderPeriod(outage, now)}${(outage.isPlanned === true || !isIncident(effect.run)) && ', during a planned change'}:
     ${root && html`<a href="${resourcePagePath(root)}">${nameOf(root)}</a>: `}${linkifyResourceNames(context, authorizer, cr, (root ?? outage.cause).message)}
     ${outage.startTime !== undefined && html`<a href="${withQuery(`${resourcePagePath(getResourceIdentity(cr))}/machine`, { at: outage.startTime })}">Replay</a>`}
   </li>`;

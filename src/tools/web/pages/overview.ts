@@ -10,7 +10,7 @@ import { html, type Html } from '../../markup/html.ts';
 import { formatResourceKey } from '../../diagnosis/keys.ts';
 import { listRootCauses, type RootCause } from '../../diagnosis/problems.ts';
 import { countReadyResources, getStatusMessage, type ResourceSummary } from '../../diagnosis/summary.ts';
-import { isActiveSince } from '../../diagnosis/history/activity.ts';
+import { isActiveSince, isOutage } from '../../diagnosis/history/activity.ts';
 import { listActivity, renderActivityTable } from './activity.ts';
 import {
   formatCount,
@@ -68,9 +68,7 @@ export function renderOverviewPage(
   const changes = all.filter(({ health }) => health === 'active');
   const byStatus = withQuery('/resources', { namespace, sort: 'Status' });
   const activity = listActivity(context, authorizer, namespace);
-  const outageCount = activity.filter(
-    (entry) => entry.type === 'Outage' && isActiveSince(entry, now - 86_400_000),
-  ).length;
+  const outageCount = activity.filter((entry) => isOutage(entry) && isActiveSince(entry, now - 86_400_000)).length;
   const renderCauses = (heading: string, list: readonly RootCause[]) =>
     renderSection(
       heading,

@@ -180,7 +180,7 @@ function assessComponentHealth<Spec>(
     reason: 'NotReady',
     message: notReady.message,
     ...(wasReady || !isOptionalService ? serving : {}),
-    since: notReady.since,
+    since: dependencyUnavailable(dependency)?.since ?? notReady.since,
     isTolerated: isSettled(live),
     ...(isStalled ? { stalled: true } : {}),
     severity: needsAttention ? 'Failing' : notReady.severity === 'Planned' ? 'Planned' : 'Disrupted',

@@ -39,7 +39,7 @@ const incidentEntry = defineEntry(
   Failure.pick({ reason: true, message: true, since: true }).extend({ check: z.string() }),
 );
 
-function readFailures({ checkpoint }: Scope): readonly Failure[] {
+export function readFailures({ checkpoint }: Scope): readonly Failure[] {
   const old = incidentEntry.read(checkpoint);
   if (old === undefined) return failuresEntry.read(checkpoint) ?? [];
   const { check, ...failure } = old;

@@ -24,7 +24,7 @@ import { monitorId, monitorResultId } from '../../monitor/result.ts';
 import { Annotation } from '../../operator.ts';
 import type { ControlPlaneComponent } from './component-resource.ts';
 import { getComponent } from './components.ts';
-import { assessFailures, saveFailures, type Failure } from './monitor-failures.ts';
+import { assessFailures, readFailures, saveFailures, type Failure } from './monitor-failures.ts';
 import { describeDrift, findRestoreOfCloud, getFindings, nameOfCheck } from './monitor-findings.ts';
 import { isMonitorEnabled } from './monitor.ts';
 import type { ControlPlaneSpec } from './spec.ts';
@@ -38,6 +38,7 @@ const [startupMs, restartMs] = [5 * minuteMs, 2 * minuteMs];
 const repairLimit = { count: 3, periodMs: 24 * 60 * minuteMs, intervalMs: 5 * minuteMs };
 
 const silenceEntry = defineEntry('monitor-silence', 'resource', z.object({ since: z.number(), overdueAt: z.number() }));
+const abandonedEntry = defineEntry('monitor-abandoned', 'resource', z.number());
 
 function isIncomplete(scope: Scope): boolean {
   const { checks = [] } = getFindings(scope) ?? {};
@@ -69,6 +70,15 @@ function describeSilence(scope: Scope, since: number): Finding {
   const hasLogin = findings?.checks.some(({ name, status }) => name === 'login' && status !== 'Unknown') === true;
   const impact = hasLogin ? ({ severity: 'Warning' } as const) : ({ severity: 'Unknown', capability: 'APIs' } as const);
   return { id: 'monitor', reason: 'MonitorNotReporting', message, subject, since, ...impact };
+}
+
+/** Reports for a moment that nothing will show the end of the failures that a disabled monitor had found. */
+function findAbandoned(scope: Scope): Finding | undefined {
+  const hasFailure = readFailures(scope).some(({ isExplained }) => isExplained !== true);
+  const requeueAt = abandonedEntry.read(scope.checkpoint) ?? (hasFailure ? scope.now + 5000 : undefined);
+  if (requeueAt === undefined || hasPassed(scope, requeueAt)) return undefined;
+  const message = 'The monitor was disabled while a check was failing';
+  return { id: 'monitor', reason: 'MonitorNotReporting', severity: 'Unknown', message, requeueAt };
 }
 
 function describeChecks(scope: Scope, problems: readonly Finding[], silence: Finding | undefined) {
@@ -127,13 +137,18 @@ export function defineMonitorStatus(resources: readonly ManagedResource<ControlP
     const { failures = [], problems = [] } = isEnabled ? assessFailures(scope, components) : {};
     const period = findSilence(scope, components);
     const silence = period && hasPassed(scope, period.overdueAt) ? describeSilence(scope, period.since) : undefined;
+    const abandoned = isEnabled ? undefined : findAbandoned(scope);
     const requeue = period && !silence && { requeueAt: period.overdueAt };
     const conditions: ConditionInput[] = [{ type, ...describeChecks(scope, problems, silence), ...requeue }];
     return {
       failures,
-      problems: [...problems, ...(silence ? [silence] : [])],
+      problems: [...problems, silence ?? [], abandoned ?? []].flat(),
       conditions: isEnabled ? conditions : [],
-      entries: { ...saveFailures(failures), ...silenceEntry.write(period) },
+      entries: {
+        ...saveFailures(failures),
+        ...silenceEntry.write(period),
+        ...abandonedEntry.write(abandoned?.requeueAt),
+      },
     };
   });
   const repair = (scope: Scope): FollowUp =>
