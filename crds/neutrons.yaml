@@ -1399,6 +1399,7 @@ spec:
                         - Refused
                         - Failed
                         - Superseded
+                        - Unknown
                       description: Result of the run. It is final once endTime is set.
                     message:
                       type: string
@@ -1407,7 +1408,7 @@ spec:
                     origin:
                       type: string
                       maxLength: 1024
-                      description: ID of the change that caused the run. For an incident, the change that was in progress when it began.
+                      description: ID of the change that caused the run. For an incident, the change that can have caused it.
                     changes:
                       maxItems: 256
                       type: array
@@ -1489,7 +1490,7 @@ spec:
                             description: End of the period. Omitted while it lasts.
                           available:
                             type: boolean
-                            description: True if the service kept serving requests.
+                            description: True if no capability was missing.
                           cause:
                             type: object
                             properties:
@@ -1518,7 +1519,14 @@ spec:
                           origin:
                             type: string
                             maxLength: 1024
-                            description: ID of the incident or the change of another custom resource that caused the period.
+                            description: ID of the change, or of the incident of another custom resource, that caused the period.
+                          source:
+                            type: string
+                            maxLength: 1024
+                            description: Internal. Identifies the root cause within the incident. Empty if it is unknown.
+                          isPlanned:
+                            type: boolean
+                            description: True if a change stopped the service, and nothing had failed.
                           node:
                             type: string
                             maxLength: 1024
@@ -1534,7 +1542,7 @@ spec:
                         required:
                           - available
                           - cause
-                      description: Periods in which the custom resource was unavailable or Degraded.
+                      description: Periods in which a capability was missing or something had failed. Those of different causes can overlap.
                     failedAttempts:
                       type: integer
                       minimum: 0
@@ -1682,6 +1690,7 @@ spec:
                         - Refused
                         - Failed
                         - Superseded
+                        - Unknown
                       description: Result of the run. It is final once endTime is set.
                     message:
                       type: string
@@ -1690,7 +1699,7 @@ spec:
                     origin:
                       type: string
                       maxLength: 1024
-                      description: ID of the change that caused the run. For an incident, the change that was in progress when it began.
+                      description: ID of the change that caused the run. For an incident, the change that can have caused it.
                     changes:
                       maxItems: 256
                       type: array
@@ -1772,7 +1781,7 @@ spec:
                             description: End of the period. Omitted while it lasts.
                           available:
                             type: boolean
-                            description: True if the service kept serving requests.
+                            description: True if no capability was missing.
                           cause:
                             type: object
                             properties:
@@ -1801,7 +1810,14 @@ spec:
                           origin:
                             type: string
                             maxLength: 1024
-                            description: ID of the incident or the change of another custom resource that caused the period.
+                            description: ID of the change, or of the incident of another custom resource, that caused the period.
+                          source:
+                            type: string
+                            maxLength: 1024
+                            description: Internal. Identifies the root cause within the incident. Empty if it is unknown.
+                          isPlanned:
+                            type: boolean
+                            description: True if a change stopped the service, and nothing had failed.
                           node:
                             type: string
                             maxLength: 1024
@@ -1817,7 +1833,7 @@ spec:
                         required:
                           - available
                           - cause
-                      description: Periods in which the custom resource was unavailable or Degraded.
+                      description: Periods in which a capability was missing or something had failed. Those of different causes can overlap.
                     failedAttempts:
                       type: integer
                       minimum: 0

@@ -6745,6 +6745,7 @@ spec:
                         - Refused
                         - Failed
                         - Superseded
+                        - Unknown
                       description: Result of the run. It is final once endTime is set.
                     message:
                       type: string
@@ -6753,7 +6754,7 @@ spec:
                     origin:
                       type: string
                       maxLength: 1024
-                      description: ID of the change that caused the run. For an incident, the change that was in progress when it began.
+                      description: ID of the change that caused the run. For an incident, the change that can have caused it.
                     changes:
                       maxItems: 256
                       type: array
@@ -6835,7 +6836,7 @@ spec:
                             description: End of the period. Omitted while it lasts.
                           available:
                             type: boolean
-                            description: True if the service kept serving requests.
+                            description: True if no capability was missing.
                           cause:
                             type: object
                             properties:
@@ -6864,7 +6865,14 @@ spec:
                           origin:
                             type: string
                             maxLength: 1024
-                            description: ID of the incident or the change of another custom resource that caused the period.
+                            description: ID of the change, or of the incident of another custom resource, that caused the period.
+                          source:
+                            type: string
+                            maxLength: 1024
+                            description: Internal. Identifies the root cause within the incident. Empty if it is unknown.
+                          isPlanned:
+                            type: boolean
+                            description: True if a change stopped the service, and nothing had failed.
                           node:
                             type: string
                             maxLength: 1024
@@ -6880,7 +6888,7 @@ spec:
                         required:
                           - available
                           - cause
-                      description: Periods in which the custom resource was unavailable or Degraded.
+                      description: Periods in which a capability was missing or something had failed. Those of different causes can overlap.
                     failedAttempts:
                       type: integer
                       minimum: 0
@@ -7028,6 +7036,7 @@ spec:
                         - Refused
                         - Failed
                         - Superseded
+                        - Unknown
                       description: Result of the run. It is final once endTime is set.
                     message:
                       type: string
@@ -7036,7 +7045,7 @@ spec:
                     origin:
                       type: string
                       maxLength: 1024
-                      description: ID of the change that caused the run. For an incident, the change that was in progress when it began.
+                      description: ID of the change that caused the run. For an incident, the change that can have caused it.
                     changes:
                       maxItems: 256
                       type: array
@@ -7118,7 +7127,7 @@ spec:
                             description: End of the period. Omitted while it lasts.
                           available:
                             type: boolean
-                            description: True if the service kept serving requests.
+                            description: True if no capability was missing.
                           cause:
                             type: object
                             properties:
@@ -7147,7 +7156,14 @@ spec:
                           origin:
                             type: string
                             maxLength: 1024
-                            description: ID of the incident or the change of another custom resource that caused the period.
+                            description: ID of the change, or of the incident of another custom resource, that caused the period.
+                          source:
+                            type: string
+                            maxLength: 1024
+                            description: Internal. Identifies the root cause within the incident. Empty if it is unknown.
+                          isPlanned:
+                            type: boolean
+                            description: True if a change stopped the service, and nothing had failed.
                           node:
                             type: string
                             maxLength: 1024
@@ -7163,7 +7179,7 @@ spec:
                         required:
                           - available
                           - cause
-                      description: Periods in which the custom resource was unavailable or Degraded.
+                      description: Periods in which a capability was missing or something had failed. Those of different causes can overlap.
                     failedAttempts:
                       type: integer
                       minimum: 0
