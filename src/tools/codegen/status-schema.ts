@@ -241,7 +241,8 @@ export function buildStatusSchema(application: string, kindFields: Properties): 
       },
       incident: {
         ...fromZod(Run),
-        description: 'Latest incident, which is a period in which something had failed. It can overlap with a change.',
+        description:
+          'Latest incident, which is a period in which something had failed or a capability was missing. It can overlap with a change.',
       },
       locks: { type: 'array', maxItems: 8, description: 'Locks that this resource holds or waits for.', items: lock },
       ...kindFields,

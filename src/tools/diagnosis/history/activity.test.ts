@@ -1,7 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { buildResourceWithRuns } from '../../../../test/support/runs.ts';
-import { buildActivityTimeline } from './activity.ts';
+import { formatDuration } from '../duration.ts';
+import { buildActivityTimeline, describeEntry, listPeriods } from './activity.ts';
 import { buildAvailabilitySpans } from './availability.ts';
+import { sumDowntime } from './disruptions.ts';
 
 const at = (seconds: number): string => new Date(seconds * 1000).toISOString();
 
@@ -45,6 +47,29 @@ describe('an outage', () => {
       { name: 'n', startTime: at(109), message: 'MariaDB/db: Pod/db-0 is unhealthy' },
     ]);
   });
+});
+
+it('counts the planned downtime and the incident that version 0.3.0 has stored for a change', () => {
+  const incident = outage('Pod/b', 150, 200);
+  const errors = [150, 170, 190].map((start) => ({ ...outage('Pod/b', start, 200).disruptions[0]!, isError: true }));
+  const cr = buildResourceWithRuns(
+    'MariaDB/db',
+    { ...outage('Pod/a', 100, 150), type: 'Change', endTime: at(200) },
+    { ...incident, origin: 'MariaDB/db#1', disruptions: errors },
+  );
+  const [failure, change] = buildActivityTimeline([cr]);
+  expect([failure!, change!].map((entry) => sumDowntime(listPeriods(entry), 0) / 1000)).toEqual([50, 100]);
+  expect(describeEntry(failure!)).toEqual(['Pod/b is unhealthy', 'Began during Change 1 of MariaDB/db']);
+});
+
+it.each([
+  [0, '0 s', '0s'],
+  [120, '2 min', '2m0s'],
+  [6 * 3600 + 59 * 60, '6 h 59 min', '6h59m'],
+  [24 * 3600 + 51 * 60, '24 h 51 min', '24h51m'],
+  [71 * 3600, '2 d 23 h', '2d23h'],
+])('formats %i seconds as %s on a page, and as %s in the CLI', (seconds, ...expected) => {
+  expect([formatDuration(seconds * 1000), formatDuration(seconds * 1000, true)]).toEqual(expected);
 });
 
 it('draws the time before the oldest run as unknown, and downtime across two runs as one period', () => {
