@@ -8,7 +8,7 @@ export const sampledInterval = process.env['TEST_COMPARE_CACHE'] === '1' ? 1 : 2
 const defaultInterval = byTier({ gate: sampledInterval, nightly: 1 });
 
 /** The controller would retry after a thrown error. An uncaught exception fails the test run. */
-function failRun(error: Error): void {
+export function failRun(error: Error): void {
   queueMicrotask(() => {
     throw error;
   });

@@ -20,6 +20,7 @@ import {
   type TestClusterOptions,
 } from '../../src/testing/test-cluster.ts';
 import { compareWithUncached } from './cache-comparison.ts';
+import { requireDeclaredProblems } from './declared-problems.ts';
 import { shareDeployment } from './reconcile-count.ts';
 import { backUpBeforeUpgrades } from './upgrade-backup.ts';
 
@@ -53,7 +54,7 @@ function withTestHelpers(cluster: BaseCluster, kinds: TestClusterOptions['kinds'
   return {
     ...cluster,
     start: async (options) => {
-      const operator = await cluster.start({ observe: compareWithUncached(), ...options });
+      const operator = await cluster.start({ observe: requireDeclaredProblems(compareWithUncached()), ...options });
       operators.push(operator);
       return operator;
     },

@@ -6,6 +6,7 @@ import { mergeCheckpointPatches, containsPatch, type Checkpoint, type Checkpoint
 import type { MachineInput } from './machine/machine-input.ts';
 import { completedAs, type ManagedResource, type ResourceObservation } from './managed-resource.ts';
 import type { RenderContext } from './render-context.ts';
+import { isFault, readProblems } from './status/problem.ts';
 import { readStoredStatus } from './status/stored-status.ts';
 import { truncateMessage } from './status/truncate.ts';
 import { clearResourceEntries, defineEntry, type EntryUpdates } from './checkpoint-entry.ts';
@@ -18,6 +19,8 @@ export interface Operation<Spec> {
   readonly records: readonly ManagedResource<Spec>[];
   /** Returns the time after its creation within which the operation must start, as a duration such as `1h`. */
   readonly startDeadline: (spec: Spec) => string;
+  /** Returns true if a later operation has done the same work. The faults of this one are then only warnings. */
+  readonly isSuperseded?: (scope: RenderContext<Spec>) => boolean;
   /** If true, a custom resource fails if an earlier one with the same name has completed its first stage. */
   readonly refusesRepetition: boolean;
 }
@@ -147,7 +150,9 @@ export function selectStepResources(
     return replaceWith({ health: 'absent', completed: false, reason: 'Waiting', message: 'This step has not started' });
   if (outcome?.state === 'Failed' && step === (outcome.step ?? stepNames[0])) {
     const { reason, message } = outcome;
-    return replaceWith({ health: 'failed', completed: false, stalled: true, reason, message });
+    // The fault started with the first failed attempt.
+    const since = Date.parse(readProblems(scope.cr).find(isFault)?.since ?? '') || undefined;
+    return replaceWith({ health: 'failed', completed: false, stalled: true, reason, message, since });
   }
   if (outcome !== undefined || stage < getStage(scope))
     return replaceWith({ ...completedAs('Succeeded', 'This step has completed') });
@@ -183,6 +188,17 @@ export function getStartDeadline({ plan: { operation } }: OperationKind, scope: 
   if (operation === undefined || getStage(scope) > 0 || getOutcome(scope) !== undefined) return undefined;
   const createdAt = Date.parse(scope.cr.metadata.creationTimestamp ?? '');
   return createdAt + durationToSeconds(operation.startDeadline(scope.cr.spec)) * 1000;
+}
+
+/** The success of another operation triggers no reconcile, so a failed one polls. */
+const supersededPollMs = 60_000;
+
+/** Returns whether a later operation has replaced this one, and when to check again. */
+export function checkSuperseded({ plan: { operation } }: OperationKind, scope: Scope) {
+  const state = getOutcome(scope)?.state;
+  if (operation?.isSuperseded === undefined || state === 'Succeeded') return { isSuperseded: false };
+  const isSuperseded = operation.isSuperseded(scope);
+  return { isSuperseded, ...(!isSuperseded && state === 'Failed' && { requeueAt: scope.now + supersededPollMs }) };
 }
 
 /**

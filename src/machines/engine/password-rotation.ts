@@ -9,6 +9,7 @@ import { defineEntry } from './checkpoint-entry.ts';
 import { observeResource } from './gate.ts';
 import { withRunOrder } from './workflow-gates.ts';
 import { applyReport } from './report.ts';
+import { warning } from './kind.ts';
 
 /** The condition type that reports a requested rotation that has not started. */
 export const ROTATION_PENDING = 'RotationPending';
@@ -191,6 +192,7 @@ function pendingCondition(
       : 'The rotation starts when all custom resources that use the credential are Ready';
   return {
     type: ROTATION_PENDING,
+    problem: warning,
     status: 'True',
     reason,
     message: `The rotation of ${request.split('=')[0]} is postponed until the operator can restart all Pods that use this credential. ${startCondition}. Blocked by: ${message}`,

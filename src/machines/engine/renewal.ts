@@ -3,7 +3,7 @@
 import { Builtin } from '../../kube/object.ts';
 import { toKubernetesTime } from '../../kube/time.ts';
 import type { CertificateExpiry } from './certificates.ts';
-import type { ConditionInput } from './kind.ts';
+import { warning, type ConditionInput } from './kind.ts';
 import { callCached, hasPassed, type RenderContext } from './render-context.ts';
 import type { ObservedResource } from './managed-resource.ts';
 
@@ -26,17 +26,16 @@ export function expiringCondition(
   const [type, timestamp] = ['CertificateExpiring', toKubernetesTime(expiresAt)];
   if (!hasPassed(scope, overdueAt))
     return { type, status: 'False', reason: 'Valid', message: `${description} is valid until ${timestamp}` };
-  const problem = { severity: 'Warning' } as const;
   if (hasPassed(scope, expiresAt))
     return {
       type,
       status: 'True',
       reason: 'CertificateExpired',
-      problem,
+      problem: warning,
       message: `${description} expired at ${timestamp}`,
     };
   const message = `${description} expires at ${timestamp} and has not been renewed`;
-  return { type, status: 'True', reason: 'RenewalOverdue', problem, message };
+  return { type, status: 'True', reason: 'RenewalOverdue', problem: warning, message };
 }
 
 /**

@@ -21,7 +21,7 @@ type Steps<Spec> = ReconcilePlan<Spec, never>['steps'];
 interface OperationPlan<Spec>
   extends
     Pick<ReconcilePlan<Spec>, 'version' | 'status' | 'notifies' | 'podDefaults'>,
-    Pick<Operation<Spec>, 'startDeadline'> {
+    Pick<Operation<Spec>, 'startDeadline' | 'isSuperseded'> {
   /** The steps that change nothing. They are evaluated until the first action of `stages`, which starts the operation. */
   readonly checks: Steps<Spec>;
   /** Groups of steps. A step repeats if its result is lost, but only until the next group has started. */

@@ -53,8 +53,11 @@ export function listProblems(cr: KubeObject, observed: ObservedState, now: numbe
     step.healthy ? [] : toFinding(name, step),
   );
   const all = [...(first ? [first] : []), ...steps, ...findings].map((finding) =>
-    // What has never been deployed cannot be disrupted.
-    machineInput.isProvisioned !== true && finding.severity === 'Disrupted' && finding.resource === undefined
+    // What has never been deployed cannot be disrupted, but a failed Job stays a fault during its retries.
+    machineInput.isProvisioned !== true &&
+    finding.severity === 'Disrupted' &&
+    finding.resource === undefined &&
+    observed.attempts[finding.id] === undefined
       ? ({ ...finding, severity: 'Planned' } as const)
       : finding,
   );
@@ -62,7 +65,7 @@ export function listProblems(cr: KubeObject, observed: ObservedState, now: numbe
   const planned = all.filter(({ severity }) => severity === 'Planned');
   const kept = [planned[0], planned.find((each) => isLoss(each))];
   const listed = all.filter((each) => each.severity !== 'Planned' || kept.includes(each));
-  return addStartTimes(cr, listed, now);
+  return addStartTimes(cr, listed, now, observed.isSuperseded);
 }
 
 function severityOfPause({ stalled, reason }: NonNullable<ObservedState['pauseCause']>): Problem['severity'] {
@@ -78,7 +81,12 @@ const keyOf = ({ resource, id, subject }: Pick<ObservedFinding, 'resource' | 'id
  * Sorts the findings and drops repetitions. A stored problem keeps its start, unless it has become or ceased to be a
  * fault, or now takes a capability away. A new loss starts no earlier than the last change of the condition `Available`.
  */
-export function addStartTimes(cr: KubeObject, findings: readonly ObservedFinding[], now: number): ListedProblem[] {
+export function addStartTimes(
+  cr: KubeObject,
+  findings: readonly ObservedFinding[],
+  now: number,
+  isStoredAsWarning = false,
+): ListedProblem[] {
   const stored = new Map(readProblems(cr).map((problem) => [keyOf(problem), problem]));
   const problems = new Map<string, ListedProblem>();
   const available = readStoredStatus(cr)?.conditions.find(({ type }) => type === 'Available');
@@ -87,7 +95,10 @@ export function addStartTimes(cr: KubeObject, findings: readonly ObservedFinding
     const key = keyOf({ ...finding, subject });
     if (problems.has(key)) continue;
     const old = finding.resource === undefined ? stored.get(key) : undefined;
-    const isContinued = old !== undefined && isFault(old) === isFault(finding) && (isLoss(old) || !isLoss(finding));
+    const isContinued =
+      old !== undefined &&
+      (isStoredAsWarning || isFault(old) === isFault(finding)) &&
+      (isLoss(old) || !isLoss(finding));
     const earliest = isLoss(finding) && finding.resource === undefined ? earliestLoss : 0;
     problems.set(key, {
       ...finding,

@@ -6,7 +6,7 @@ import type { StepStatus } from '../machine/machine-input.ts';
 import type { ObservedResource } from '../managed-resource.ts';
 import type { RenderContext } from '../render-context.ts';
 import { dependencyUnavailable, findAwaitedResource } from './dependencies.ts';
-import { compareProblems, isFault, readProblems, type Finding } from './problem.ts';
+import { compareProblems, isFault, isSameSubject, readProblems, type Finding } from './problem.ts';
 import { severityOf } from './severity.ts';
 
 /** A finding, and whether the `Ready` condition may report it. */
@@ -28,15 +28,29 @@ export function listObjectFindings(
   return [...own, ...outages, ...resources.flatMap((resource) => listComponentFindings(scope, resource))];
 }
 
-/** Returns the findings of the kind's own hooks. No step waits for them. */
-export function listKindFindings(findings: readonly Finding[], conditions: readonly ConditionInput[]) {
+/** Returns the findings of the kind's own hooks, for which no step waits. `objects` are those about its objects. */
+export function listKindFindings(
+  findings: readonly Finding[],
+  conditions: readonly ConditionInput[],
+  objects: readonly Finding[],
+): ObservedFinding[] {
   const ofConditions = conditions.flatMap(({ type: id, reason, message, problem }) =>
     problem === undefined ? [] : { id, reason, message, ...problem },
   );
-  return [...findings, ...ofConditions].map((finding): ObservedFinding => ({
-    ...finding,
-    affectsReady: isFault(finding) || finding.severity === 'Unknown',
-  }));
+  return [...findings, ...ofConditions]
+    .flatMap(({ symptomOf = [], ...finding }): Finding[] => {
+      const [source] = objects.filter(({ id }) => symptomOf.includes(id)).sort(compareProblems);
+      if (source === undefined) return [finding];
+      const { capability } = finding;
+      if (capability === undefined) return [];
+      if (!isFault(source)) return [{ ...finding, severity: 'Planned' }];
+      const cause = source.cause ?? source.subject;
+      // The copy with the capability has the higher rank, so it replaces the original.
+      const roots = objects.filter((each) => each.cause === undefined && isSameSubject(each.subject, cause));
+      const symptom = { ...finding, severity: 'Disrupted', ...(cause && { cause }) } as const;
+      return [...roots.map((root) => ({ capability, ...root })), symptom];
+    })
+    .map((finding) => ({ ...finding, affectsReady: isFault(finding) || finding.severity === 'Unknown' }));
 }
 
 /** Returns the most urgent fault among the findings of a kind, as the machine's guards read it. */
@@ -100,8 +114,9 @@ function describeBackgroundJob(id: string, observation: ObservedResource['observ
 const textOf = ({ reason, message }: Pick<Finding, 'reason' | 'message'>) => ({ reason, message });
 
 /**
- * Repeats the root causes of a nested custom resource, so that the status of its owner describes all of them. The
- * loss of a component that the owner can do without takes no capability from the owner.
+ * Repeats the root causes of a nested custom resource, so that the status of its owner describes all of them. It also
+ * repeats each lost capability other than the component itself. The loss of a component that the owner can do without
+ * takes no capability from the owner.
  */
 function listComponentFindings(scope: RenderContext<unknown>, { managed, observation }: ObservedResource) {
   const { type, name } = managed;
@@ -110,7 +125,8 @@ function listComponentFindings(scope: RenderContext<unknown>, { managed, observa
   if (component === undefined) return [];
   const resource = { kind: component.kind, name: component.metadata.name };
   return readProblems(component).flatMap(({ capability, since, ...problem }): ObservedFinding[] => {
-    if (problem.cause !== undefined || problem.severity === 'Planned') return [];
+    const isPartLost = capability !== undefined && capability !== component.kind;
+    if (!isPartLost && (problem.cause !== undefined || problem.severity === 'Planned')) return [];
     const loss = capability !== undefined && observation.available !== undefined && { capability };
     return [{ resource, ...problem, ...loss, since: Date.parse(since), affectsReady: false }];
   });

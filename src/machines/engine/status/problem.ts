@@ -46,6 +46,11 @@ export interface Finding extends Omit<Problem, 'since' | 'subject'> {
   readonly since?: number | undefined;
   /** The time at which the finding can change without a watch event, in milliseconds since the epoch. */
   readonly requeueAt?: number | undefined;
+  /**
+   * The IDs of managed resources whose problem would explain this one. That problem then is the cause, and gets the
+   * capability. If it is planned, so is this one. An explained warning is omitted.
+   */
+  readonly symptomOf?: readonly string[];
 }
 
 type Ranked = Pick<Problem, 'capability' | 'severity' | 'cause'>;
@@ -73,9 +78,11 @@ const parsedProblems = new WeakMap<object, readonly Problem[]>();
  */
 export function readProblems({ kind, status }: Pick<StoredResource, 'kind' | 'status'>): readonly Problem[] {
   if (status === undefined) return [];
-  const known = parsedProblems.get(status) ?? Problems.safeParse(status.problems).data ?? convertCause(kind, status);
-  parsedProblems.set(status, known);
-  return known;
+  // The status of a cached context changes in place, so the list is the key.
+  const list: unknown = status.problems;
+  const known = Array.isArray(list) ? (parsedProblems.get(list) ?? Problems.safeParse(list).data) : undefined;
+  if (known !== undefined) parsedProblems.set(list as object, known);
+  return known ?? convertCause(kind, status);
 }
 
 function convertCause(capability: string, status: NonNullable<StoredResource['status']>): Problem[] {

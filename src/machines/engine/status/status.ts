@@ -1,6 +1,6 @@
 import { toKubernetesTime } from '../../../kube/time.ts';
 import { omitUndefined, type KubeObject } from '../../../kube/object.ts';
-import { goalState, type KindDefinition, type ConditionInput } from '../kind.ts';
+import { goalState, warning, type KindDefinition, type ConditionInput } from '../kind.ts';
 import { type Checkpoint } from '../checkpoint.ts';
 import { evaluateGuard, type MachineDecision } from '../machine/next-state.ts';
 import { findUnhealthyStep, isStepSettled, type MachineInput, type StepStatus } from '../machine/machine-input.ts';
@@ -69,8 +69,13 @@ export function buildStatus(
   const cause = blocker && buildCause(kind, blocker, observed);
   const waitingFor = blocker && truncateMessage(blocker.message);
   const { progressTime, overdue } = assessWait(kind, cr, observed, { cause, waitingFor }, now);
-  const added = addStartTimes(cr, listStatusFindings(kind, observed, overdue, blocker), now);
+  const added = addStartTimes(cr, listStatusFindings(kind, observed, overdue, blocker), now, observed.isSuperseded);
   const problems = [...found, ...added].sort(compareProblems);
+  const stored = problems
+    .slice(0, maxProblems)
+    .map(({ affectsReady: _, ...each }): Problem =>
+      observed.isSuperseded && isFault(each) ? { ...each, ...warning } : each,
+    );
   const stalled = stalledCondition(problems, observed, overdue);
   const health = assessHealth(kind, {
     state: decision.state,
@@ -101,8 +106,8 @@ export function buildStatus(
     state: health.label === 'Ready' && blocker?.severity === 'Unknown' ? 'Unknown' : health.label,
     ...omitUndefined({
       step: progress?.step,
-      diagnosis: diagnose(kind, problems),
-      problems: omitIfEmpty(problems.slice(0, maxProblems).map(({ affectsReady: _, ...problem }) => problem)),
+      diagnosis: diagnose(kind, stored),
+      problems: omitIfEmpty(stored),
       waitingFor,
       cause,
       workflows: omitIfEmpty(workflows),

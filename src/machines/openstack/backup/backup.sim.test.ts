@@ -11,6 +11,7 @@ import {
 } from '../../../../test/support/backup-cloud.ts';
 import { listOutages } from '../../../../test/support/runs.ts';
 import { conditionOf, isReady, namespace } from '../../../../test/support/test-cluster.ts';
+import { isFault, readProblems } from '../../engine/status/problem.ts';
 import { Builtin, type KubeObject } from '../../../kube/object.ts';
 import { Annotation } from '../../openstack/operator.ts';
 import { passWith } from '../../../tools/sandbox/nodes/behavior.ts';
@@ -404,4 +405,19 @@ describe('OpenStackRestore', () => {
     await cloud.restore('second', { backupCurrentState: false });
     await until(() => isReady(cr('OpenStackRestore', 'second')));
   });
+});
+
+it('keeps the start of a failing backup, and reports only a warning after a later one has succeeded', async () => {
+  const { apply, clock, cr, until, world } = await startCloud();
+  const problems = () => readProblems(cr('OpenStackBackup', 'old')!);
+  world.overridePodBehavior(({ metadata }) => metadata.name.startsWith('old-upload'), { exitCode: 1 });
+  await apply('OpenStackBackup', 'old', backupSpec);
+  await until(() => problems().some(isFault));
+  const since = problems()[0]?.since;
+  expect(await clock.advanceUntil(() => problems()[0]?.since !== since, 3 * 3_600_000)).toBe(false);
+  await apply('OpenStackBackup', 'new', backupSpec);
+  await until(() => isReady(cr('OpenStackBackup', 'new')));
+  await until(() => !problems().some(isFault));
+  expect(problems()[0]).toMatchObject({ severity: 'Warning', since });
+  expect(isReady(cr('OpenStackBackup', 'old'))).toBe(false);
 });

@@ -16,6 +16,7 @@ import { upgradeWorkflowName } from '../../openstack/upgrade/upgrade-workflow.ts
 import { backupJob, useDatabaseLock } from '../../openstack/database/database-lock.ts';
 import { optionalResource, type DisabledReason } from '../../resources/optional-resource.ts';
 import {
+  hasSuccessor,
   componentName,
   describeObject,
   getControlPlane,
@@ -311,6 +312,7 @@ export function defineBackup(kinds: DataKinds): KindDefinition {
       version: 2,
       podDefaults: inheritOverrides('backup'),
       startDeadline: ({ startDeadline }) => startDeadline,
+      isSuperseded: hasSuccessor,
       notifies: ({ controlPlaneRef }) => ({ kind: 'MariaDB', name: `${controlPlaneRef}-mariadb` }),
       checks: {
         SecretsReady: {

@@ -109,6 +109,14 @@ export function listSiblings(scope: Scope, kind: string): StoredResource[] {
   return resources.filter((each) => each.kind === kind && each.spec?.controlPlaneRef === scope.cr.spec.controlPlaneRef);
 }
 
+/** Returns true if a newer resource of the same kind and control plane has succeeded. */
+export function hasSuccessor(scope: Scope): boolean {
+  const { creationTimestamp = '' } = scope.cr.metadata;
+  return listSiblings(scope, scope.kind).some(
+    ({ metadata, status }) => status?.state === 'Succeeded' && (metadata.creationTimestamp ?? '') > creationTimestamp,
+  );
+}
+
 export const describeObject = ({ kind, metadata }: KubeObject): string => `${kind}/${metadata.name}`;
 
 /** Returns a blocked result that names `object` as the cause, and requeues the reconcile after a few seconds. */

@@ -17,7 +17,9 @@ import { useDatabaseLock } from '../../openstack/database/database-lock.ts';
 import { Annotation, openStackOperator } from '../../openstack/operator.ts';
 import { auditConditionType, auditPendingReason } from '../../openstack/service/audit.ts';
 import { annotate, defineOperation, type TaskProgress } from '../../resources/operation.ts';
+import { getOutcome } from '../../engine/operation.ts';
 import {
+  hasSuccessor,
   componentName,
   describeObject,
   getControlPlane,
@@ -322,6 +324,7 @@ export function defineRestore(kinds: DataKinds, backup: KindDefinition): KindDef
       version: 2,
       podDefaults: inheritOverrides('backup'),
       startDeadline: ({ startDeadline }) => startDeadline,
+      isSuperseded: (scope) => getOutcome(scope) !== undefined && hasSuccessor(scope),
       refusesRepetition: true,
       checks: defineRestoreChecks(kinds, backup),
       stages: [replacement, resumption],

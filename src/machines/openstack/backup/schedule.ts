@@ -1,7 +1,7 @@
 /** The OpenStackBackupSchedule kind, which creates an OpenStackBackup at each scheduled time. */
 
 import * as z from 'zod';
-import { defineKind, type KindDefinition } from '../../engine/kind.ts';
+import { warning, defineKind, type KindDefinition } from '../../engine/kind.ts';
 import type { Report } from '../../engine/managed-resource.ts';
 import { buildManagedObject, getControllerRef } from '../../engine/ownership.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';
@@ -63,6 +63,7 @@ const suspendedCondition = {
   status: 'True',
   reason: 'ScheduleSuspended',
   message: 'The schedule creates no backups. To resume it, set spec.suspend to false',
+  problem: warning,
 } as const;
 
 /** Returns the name suffix for a scheduled time, such as `202601020300`. */

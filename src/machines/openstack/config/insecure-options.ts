@@ -1,6 +1,6 @@
 /** Warns about `extraConfig` entries that validation accepts, but that turn off a security check. */
 
-import type { ConditionInput } from '../../engine/kind.ts';
+import { warning, type ConditionInput } from '../../engine/kind.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 
 export const extraConfigSecureConditionType = 'ExtraConfigSecure';
@@ -61,5 +61,7 @@ export function insecureOptionConditions({
     .flatMap((entry) => describeInsecureOption(entry) ?? []);
   if (findings.length === 0) return [];
   const message = `The extraConfig of ${kind}/${name} weakens security: ${[...new Set(findings)].join(', ')}. Remove each option that you do not need`;
-  return [{ type: extraConfigSecureConditionType, status: 'False', reason: 'InsecureOptions', message }];
+  return [
+    { type: extraConfigSecureConditionType, status: 'False', reason: 'InsecureOptions', message, problem: warning },
+  ];
 }

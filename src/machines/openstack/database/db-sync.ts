@@ -37,6 +37,7 @@ import { withReport, skipWhile, withPrecondition } from '../../resources/refinem
 import { getLiveJob, readJobInputs, isJobOwned } from '../../resources/jobs/live-job.ts';
 import { attemptPhase } from '../../resources/jobs/job-phase.ts';
 import { isBlocked, type BlockedResult } from '../../resources/jobs/job-options.ts';
+import { warning } from '../../engine/kind.ts';
 
 const id = 'db-sync';
 export const dbSyncJobId = id;
@@ -299,7 +300,13 @@ function describeKeptSchema(scope: RenderContext<ImageSpec>): (Report & Observat
   const message =
     `${scope.kind}/${scope.name}: the schema migration from release ${current} to ${newest} did not complete. The database schema ` +
     `may be partly migrated. Complete the upgrade to ${newest}, or restore a backup`;
-  const condition = { type: 'SchemaConsistent', status: 'False', reason: 'MigrationIncomplete', message } as const;
+  const condition = {
+    type: 'SchemaConsistent',
+    status: 'False',
+    reason: 'MigrationIncomplete',
+    message,
+    problem: warning,
+  } as const;
   return { ...kept, reason: condition.reason, message, condition };
 }
 

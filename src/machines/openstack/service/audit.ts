@@ -3,7 +3,7 @@
 import * as z from 'zod';
 import { parseDataAcceptance } from '../../engine/annotations.ts';
 import type { Checkpoint } from '../../engine/checkpoint.ts';
-import type { ConditionInput } from '../../engine/kind.ts';
+import { warning, type ConditionInput } from '../../engine/kind.ts';
 import type { ManagedResource, ResourceObservation } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { hasJobFailed } from '../../engine/status/severity.ts';
@@ -147,9 +147,10 @@ function describeAudit<Spec>(scope: RenderContext<Spec>, observation: ResourceOb
   );
   const found = `The audit of ${service} found ${counts.join(', ')}. To list them with their remedies, run: kubectl openstack audit -n ${namespace}`;
   if (differences?.some(({ dangerous }) => dangerous))
-    return { type, status: 'False', reason: 'DifferencesFound', message: found };
+    return { type, status: 'False', reason: 'DifferencesFound', message: found, problem: warning };
   const message = `The audit of ${service} has failed. ${observation.message}`;
-  if (hasJobFailed(observation)) return { type, status: 'Unknown', reason: auditFailedReason, message };
+  if (hasJobFailed(observation))
+    return { type, status: 'Unknown', reason: auditFailedReason, message, problem: warning };
   if (differences === undefined)
     return { type, status: 'Unknown', reason: auditPendingReason, message: `The audit of ${service} has not finished` };
   return counts.length > 0

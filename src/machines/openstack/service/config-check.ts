@@ -28,6 +28,7 @@ import { pythonProgram } from '../../engine/asset.ts';
 import { defineResult } from '../../resources/pods/result.ts';
 import { withReport } from '../../resources/refinement.ts';
 import type { ServiceDescriptor } from './service-descriptor.ts';
+import { warning } from '../../engine/kind.ts';
 
 export const extraConfigConditionType = 'ExtraConfigRecognized';
 export const configCheckScript = pythonProgram(import.meta.url, 'scripts/check_config.py');
@@ -184,12 +185,12 @@ function warnAboutUnknownOptions(scope: Scope, observation: ResourceObservation)
   });
   const omitted = result.total - names.length;
   const more = omitted > 0 ? `, and ${omitted} more in the log of Job/${observation.involvedObject.name}` : '';
-  const warning = {
+  const text = {
     reason: 'UnknownOptions',
     message: `The extraConfig of ${scope.kind}/${scope.name} has unknown options, which may have no effect: ${names.join(', ')}${more}`,
   };
   return {
-    condition: { type: extraConfigConditionType, status: 'False', ...warning },
-    ...(newOutputs && { events: [{ type: 'Warning', ...warning }] }),
+    condition: { type: extraConfigConditionType, status: 'False', ...text, problem: warning },
+    ...(newOutputs && { events: [{ type: 'Warning', ...text }] }),
   };
 }

@@ -18,7 +18,7 @@ import { durationField } from '../../resources/field-validation.ts';
 import { defineEntry } from '../../engine/checkpoint-entry.ts';
 import { observeResource } from '../../engine/gate.ts';
 import { pythonProgram } from '../../engine/asset.ts';
-import type { ConditionInput } from '../../engine/kind.ts';
+import { warning, type ConditionInput } from '../../engine/kind.ts';
 import { withReport, skipWhile } from '../../resources/refinement.ts';
 import { backgroundDatabaseJob } from './background-job.ts';
 import type { JobOptions } from '../../resources/jobs/job-options.ts';
@@ -172,6 +172,6 @@ function describeDueRun(scope: Scope, observation: ResourceObservation): Conditi
   // The mutex and the gates of the kind can still delay a Job that is about to be created.
   const detail = reason === 'NotRun' ? `Job/${involvedObject.name} has not started yet` : message;
   return hasJobFailed(observation)
-    ? { type, status: 'False', reason: 'HousekeepingFailed', message: `${run} has failed. ${detail}` }
+    ? { type, status: 'False', reason: 'HousekeepingFailed', message: `${run} has failed. ${detail}`, problem: warning }
     : { type, status: 'Unknown', reason: 'Waiting', message: `${run} has not finished. ${detail}` };
 }

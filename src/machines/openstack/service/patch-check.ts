@@ -2,7 +2,7 @@
 
 import { shellCommand, pythonProgram } from '../../engine/asset.ts';
 import * as z from 'zod';
-import type { ConditionInput } from '../../engine/kind.ts';
+import { warning, type ConditionInput } from '../../engine/kind.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { listImageReports, type ImageInspection } from '../../resources/workloads/image-check.ts';
 import { relatedServiceImage } from '../pods/images.ts';
@@ -61,5 +61,5 @@ export function patchConditions(scope: RenderContext<unknown>, patches: readonly
   if (parts.length === 0) return [];
   const message = `${scope.kind}/${scope.name} runs without some runtime patches, because ${parts.join(', and ')}`;
   const reason = skipped.length > 0 ? 'PatchesSkipped' : 'PatchesDisabled';
-  return [{ type: patchesConditionType, status: 'False', reason, message }];
+  return [{ type: patchesConditionType, status: 'False', reason, message, problem: warning }];
 }

@@ -174,7 +174,14 @@ export interface WorkerOptions<Spec> extends WorkloadContainerOptions<Spec> {
 /** The declaration of an OpenStack service. */
 export interface ServiceOptions<Spec> extends Pick<
   ReconcilePlan<Spec>,
-  'dependencies' | 'allowFrom' | 'conditions' | 'status' | 'workflows' | 'capabilities' | 'predictCapabilities'
+  | 'dependencies'
+  | 'allowFrom'
+  | 'conditions'
+  | 'problems'
+  | 'status'
+  | 'workflows'
+  | 'capabilities'
+  | 'predictCapabilities'
 > {
   /**
    * The kind, such as `Placement`. The limit is 11 characters, because a control plane names each service resource

@@ -5,6 +5,7 @@ import { asWorkload, Builtin } from '../../../kube/object.ts';
 import { Label } from '../../engine/annotations.ts';
 import { isProvisioned } from '../../engine/checkpoint.ts';
 import {
+  warning,
   defineKind,
   type ConditionInput,
   type CrdDefinition,
@@ -187,5 +188,5 @@ function reportUnusedTargets(
   const message = `These targets in spec.overrides of ${scope.kind}/${scope.name} have no effect: ${unused.slice(0, 4).join(', ')}`;
   return unused.length === 0
     ? []
-    : [{ type: overridesConditionType, status: 'False', reason: 'OverrideUnused', message }];
+    : [{ type: overridesConditionType, status: 'False', reason: 'OverrideUnused', message, problem: warning }];
 }

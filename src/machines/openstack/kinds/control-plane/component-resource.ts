@@ -11,6 +11,7 @@ import {
   cachedPerContext,
 } from '../../../engine/render-context.ts';
 import { dependencyNotReady, dependencyUnavailable, isSettled } from '../../../engine/status/dependencies.ts';
+import { isLoss, readProblems } from '../../../engine/status/problem.ts';
 import { readStatusCheckpoint, readStoredStatus, type StoredResource } from '../../../engine/status/stored-status.ts';
 import { specRelease } from '../../upgrade/releases.ts';
 import { isLastApplied, serverSideAppliedResource, type HealthResult } from '../../../resources/applied-resource.ts';
@@ -164,7 +165,10 @@ function assessComponentHealth<Spec>(
   const { conditions = [], cause } = readStoredStatus(live) ?? {};
   // The control plane records which components have been Ready only in its own status, which can be lost. If that
   // record is missing or the component is upgrading, use the component's own record of a finished deployment.
-  const isRecovered = hasBeenDeployed(live) && (scope.statusCheckpoint === undefined || isUpgrading(live));
+  // That record also counts for a component that lost its nodes before it was first seen Ready.
+  const hasLostNodes = isSettled(live) && readProblems(live).some((each) => isLoss(each) && each.capability !== kind);
+  const isRecovered =
+    hasBeenDeployed(live) && (scope.statusCheckpoint === undefined || isUpgrading(live) || hasLostNodes);
   const wasReady = scope.checkpoint.completed[id] === 'Ready' || isRecovered;
   const notReady = dependencyNotReady(scope.operator, dependency, !wasReady);
   const serving = isAuxiliary !== true && dependencyUnavailable(dependency) === undefined && { available: true };

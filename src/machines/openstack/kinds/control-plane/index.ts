@@ -5,11 +5,13 @@
 import * as z from 'zod';
 import { lazy } from '../../../../kube/memoize.ts';
 import type { KubeObject } from '../../../../kube/object.ts';
-import type { ConditionInput, KindDefinition, ReconcileStep } from '../../../engine/kind.ts';
+import { isProvisioned } from '../../../engine/checkpoint.ts';
+import { warning, type ConditionInput, type KindDefinition, type ReconcileStep } from '../../../engine/kind.ts';
 import type { ManagedResource } from '../../../engine/managed-resource.ts';
 import { managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
 import { checksStatusSchema } from '../../../engine/status/checks.ts';
 import { isPrivilegeMissing } from '../../../engine/status/nodes.ts';
+import { readProblems, type Finding } from '../../../engine/status/problem.ts';
 import { readStoredStatus } from '../../../engine/status/stored-status.ts';
 import { findRestoreOfData } from '../../restore-state.ts';
 import { auditConditionType } from '../../service/audit.ts';
@@ -21,6 +23,7 @@ import { isOpenStackService, type OpenStackServiceKind } from '../../service/ser
 import { immutableRegionRule, keystone } from '../keystone/index.ts';
 import { mariadb } from '../mariadb/index.ts';
 import { nova } from '../nova/index.ts';
+import { networkNodes } from '../ovn/capabilities.ts';
 import { ovnNetwork } from '../ovn/index.ts';
 import { backendTlsResources } from './backend-tls.ts';
 import { defineCapabilities } from './capabilities.ts';
@@ -235,7 +238,7 @@ export function defineControlPlane(services: readonly OpenStackServiceKind[]): K
       },
       allowFrom: monitorIngressRules,
       ...defineCapabilities(components, apis),
-      problems: monitor.problems,
+      problems: (scope) => [...monitor.problems(scope), ...warnAboutMissingChassis(scope)],
       conditions: (scope) => [
         ...copyCondition(getComponent(scope, nova, 'nova'), 'ComputesAvailable'),
         ...copyCondition(getComponent(scope, nova, 'nova'), 'NodesDrainable'),
@@ -308,6 +311,18 @@ function buildStatus(scope: RenderContext<Spec>, enabled: readonly ControlPlaneC
     progress: `${services.filter(({ ready }) => ready).length}/${services.length}`,
     services,
   };
+}
+
+/** Warns about an OVNNetwork without any node, unless the cloud uses the fake driver. */
+function warnAboutMissingChassis(scope: RenderContext<Spec>): Finding[] {
+  const ovn = getComponent(scope, ovnNetwork, 'ovn');
+  const hasNodes = ovn?.status?.capabilities?.some(({ name }) => name === networkNodes) === true;
+  if (ovn === undefined || hasNodes || !isProvisioned(scope.checkpoint, scope.cr) || usesFakeDriver(scope)) return [];
+  if (readProblems(ovn).some(({ capability }) => capability === networkNodes)) return [];
+  const subject = { kind: ovn.kind, name: ovn.metadata.name };
+  return copyCondition(ovn, 'ChassisAvailable').flatMap(({ type: id, status, reason, message }) =>
+    status === 'False' ? { id, reason, message, subject, ...warning } : [],
+  );
 }
 
 function usesFakeDriver(scope: RenderContext<ControlPlaneSpec>): boolean {

@@ -1,7 +1,7 @@
 /** Relates the versions of MariaDB, RabbitMQ and OVN to the release of the OpenStack services (ADR 11). */
 
 import { Label } from '../../../engine/annotations.ts';
-import type { ConditionInput } from '../../../engine/kind.ts';
+import { warning, type ConditionInput } from '../../../engine/kind.ts';
 import { managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
 import { readStatusCheckpoint, type StoredResource } from '../../../engine/status/stored-status.ts';
 import { externalServerOf } from '../../clients/external-server.ts';
@@ -60,7 +60,9 @@ export function infrastructureCurrentCondition(scope: Scope, release: string): C
   const message =
     `OpenStack ${release} uses older images of ${joinWithAnd(outdated.map(({ name }) => name))}. ` +
     `To upgrade them, set ${joinWithAnd(outdated.map(({ field }) => field))}`;
-  return [{ type: 'InfrastructureCurrent', status: 'False', reason: 'InfrastructureOutdated', message }];
+  return [
+    { type: 'InfrastructureCurrent', status: 'False', reason: 'InfrastructureOutdated', message, problem: warning },
+  ];
 }
 
 /**

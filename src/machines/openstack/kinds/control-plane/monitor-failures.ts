@@ -132,6 +132,11 @@ function explainByComponent(scope: Scope, components: Components, check: Check):
 }
 
 function explain(scope: Scope, components: Components, { service, reason, checks }: Failure): Explanation | undefined {
+  const broker = components.find(({ id }) => id === serverCauses[reason]?.id);
+  const server = broker && getComponent(scope, broker.kind, broker.id);
+  // The readiness probe of RabbitMQ usually finds an alarm first.
+  if (broker && server && readProblems(server).some((problem) => problem.reason === 'ResourceAlarm'))
+    return { severity: 'Disrupted', cause: refOf(scope, broker) };
   if (provenCauses.includes(reason)) return undefined;
   const failed = getFindings(scope)?.checks.filter((check) => checks.includes(nameOfCheck(check))) ?? [];
   const explanations = failed.map((check) => explainByComponent(scope, components, check));

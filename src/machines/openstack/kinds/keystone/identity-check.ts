@@ -4,7 +4,7 @@
  * affects Ready, because local users and the other services work without the external servers.
  */
 
-import type { ConditionInput } from '../../../engine/kind.ts';
+import { warning, type ConditionInput } from '../../../engine/kind.ts';
 import type { FileTemplates, ManagedResource, ResourceObservation } from '../../../engine/managed-resource.ts';
 import { type RenderContext } from '../../../engine/render-context.ts';
 import type { SecretTemplate, SecretValueRef } from '../../../engine/secret-template.ts';
@@ -25,6 +25,7 @@ import { apiCABundleEnv } from '../../tls/api-tls.ts';
 import { waitingFor, withGates, observeResource } from '../../../engine/gate.ts';
 import { pythonProgram } from '../../../engine/asset.ts';
 import { failureResult } from '../../../resources/pods/result.ts';
+import { severityOf } from '../../../engine/status/severity.ts';
 
 /** The codes of `check_identity.py`. */
 const causes = ['unreachable', 'rejected', 'misconfigured', 'mappingFailed', 'degraded'] as const;
@@ -139,7 +140,7 @@ function defineCheck<Spec extends CheckSpec>(check: IdentityCheck<Spec>) {
     const state =
       check.findPendingSetup?.(scope) ??
       (isEnabled(scope.cr.spec) ? assessCheck(scope, check, id, observeResource(scope, workload)) : undefined);
-    return state && { type: check.conditionType, ...state };
+    return state && { type: check.conditionType, ...(state.status === 'False' && { problem: warning }), ...state };
   };
   return { files, condition, resource: { ...workload, isBackground: true as const } };
 }
@@ -149,8 +150,9 @@ function assessCheck<Spec>(
   scope: RenderContext<Spec>,
   check: IdentityCheck<Spec>,
   id: string,
-  { health, action, message }: ResourceObservation,
+  observation: ResourceObservation,
 ): Omit<ConditionInput, 'type'> {
+  const { health, action, message } = observation;
   const unknown = { status: 'Unknown', reason: 'Waiting' } as const;
   if (action !== undefined)
     return { ...unknown, message: 'The check starts when the Keystone API runs with the current settings' };
@@ -161,8 +163,9 @@ function assessCheck<Spec>(
   const result = failureResult.ofContainer(pod, id);
   const cause = causes.find((code) => code === result?.code);
   const problem = result && cause && check.describeProblem(scope.cr.spec, cause, result.params.index);
-  if (problem === undefined) return { ...unknown, message };
+  if (problem === undefined)
+    return { ...unknown, message, ...(severityOf(observation) !== 'Planned' && { problem: warning }) };
   const status = cause === 'degraded' ? 'True' : 'False';
   const detail = result?.message.split('\n').at(-1);
-  return { status, ...problem, ...(detail && { message: `${problem.message}. Details: ${detail}` }) };
+  return { status, ...problem, problem: warning, ...(detail && { message: `${problem.message}. Details: ${detail}` }) };
 }

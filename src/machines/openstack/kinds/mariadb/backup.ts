@@ -3,7 +3,7 @@ import { defineEntry } from '../../../engine/checkpoint-entry.ts';
 import type { ManagedResource } from '../../../engine/managed-resource.ts';
 import { getControllerRef } from '../../../engine/ownership.ts';
 import { readStatusCheckpoint, type StoredResource } from '../../../engine/status/stored-status.ts';
-import type { ConditionInput } from '../../../engine/kind.ts';
+import { warning, type ConditionInput } from '../../../engine/kind.ts';
 import type { RenderContext } from '../../../engine/render-context.ts';
 import { declaredBackupTime, describeExternalBackup, lastBackupTime, isInFuture } from '../../database/backup-time.ts';
 import { externalServerOf } from '../../clients/external-server.ts';
@@ -115,22 +115,22 @@ export function backedUpCondition(scope: RenderContext<{ readonly backupMaxAge: 
   const latest = `The latest recorded backup is dated ${backupTime}`;
   if (time !== validTime) {
     const message = `The latest recorded backup is dated ${backupTime}, which is in the future. Correct the clock of the machine that ran the backup command. ${advice}`;
-    return { type, status: 'Unknown', reason: 'BackupTimeInvalid', message };
+    return { type, status: 'Unknown', reason: 'BackupTimeInvalid', message, problem: warning };
   }
   const expiresAt = time + durationToSeconds(cr.spec.backupMaxAge) * 1000;
   if (now >= expiresAt) {
     const message = `${latest}, more than ${cr.spec.backupMaxAge} ago. ${advice}`;
-    return { type, status: 'False', reason: 'BackupExpired', message };
+    return { type, status: 'False', reason: 'BackupExpired', message, problem: { ...warning, since: expiresAt } };
   }
   const missing = missingKeysEntry.read(checkpoint);
   if (missing !== undefined && Date.parse(missing.time) === time) {
     const message = `${latest}, and its keys ${missing.keys.join(' and ')} cannot decrypt all of their data. Follow "Recover from missing keys" in the backup documentation`;
-    return { type, status: 'False', reason: 'KeysNotBackedUp', message, requeueAt: expiresAt };
+    return { type, status: 'False', reason: 'KeysNotBackedUp', message, problem: warning, requeueAt: expiresAt };
   }
   const service = findUnsavedKeys(scope);
   if (service !== undefined) {
     const message = `No backup contains the current encryption keys of ${service.kind}/${service.metadata.name}. Create an OpenStackBackup or an OpenStackBackupSchedule in the namespace ${namespace}`;
-    return { type, status: 'False', reason: 'KeysNotBackedUp', message, requeueAt: expiresAt };
+    return { type, status: 'False', reason: 'KeysNotBackedUp', message, problem: warning, requeueAt: expiresAt };
   }
   // A rotation in a service does not trigger a reconcile of its MariaDB.
   const requeueAt = Math.min(expiresAt, now + (externalServerOf(cr) === undefined ? 24 * hourMs : 5 * 60_000));

@@ -16,7 +16,7 @@ import { checkpointPatchForAcceptedData, databaseJobMutex, verifyDatabaseDataID 
 import { withRelaxedPythonGc } from '../../pods/service-container.ts';
 import { jobResource } from '../../../resources/jobs/job.ts';
 import type { ContainerOptions } from '../../../resources/pods/pod-spec.ts';
-import type { ConditionInput } from '../../../engine/kind.ts';
+import { warning, type ConditionInput } from '../../../engine/kind.ts';
 import { Annotation } from '../../operator.ts';
 import { auditConditionType } from '../../service/audit.ts';
 import { defineEntry } from '../../../engine/checkpoint-entry.ts';
@@ -110,7 +110,9 @@ const isIncomplete = <Spec>(scope: RenderContext<Spec>) => ovnSyncResult.read(sc
 /** Returns `DataConsistent=False` if the last sync could not create every object, and otherwise no condition. */
 export function ovnSyncConditions<Spec>(scope: RenderContext<Spec>): ConditionInput[] {
   const message = `Some ${scope.kind} objects are missing from OVN. The log of Job/${scope.name}-${ovnSyncJobId} names them`;
-  return isIncomplete(scope) ? [{ type: auditConditionType, status: 'False', reason: 'OVNIncomplete', message }] : [];
+  return isIncomplete(scope)
+    ? [{ type: auditConditionType, status: 'False', reason: 'OVNIncomplete', message, problem: warning }]
+    : [];
 }
 
 /**

@@ -12,13 +12,14 @@ import type { ComputeGroupsSpec } from './node-groups.ts';
 
 type Spec = ComputeGroupsSpec & ImageSpec & { readonly virtType?: string };
 
-const computeNodes = 'Compute nodes';
+export const computeNodes = 'Compute nodes';
+export const simulatedHosts = 'Simulated compute hosts';
 
 /** Returns the hosts that can run instances now. The list is empty if Nova has no hosts. */
 export function listNovaCapabilities(scope: RenderContext<Spec>, unusable: readonly UnusableNodes[]): Capability[] {
   if (scope.cr.spec.virtType === 'fake') {
     const count = listComponentPods(scope, 'compute').filter(isPodReady).length;
-    return count === 0 ? [] : [buildCapability('Simulated compute hosts', 'Service', count)];
+    return count === 0 ? [] : [buildCapability(simulatedHosts, 'Service', count)];
   }
   if (listNodesWithComputePod(scope).length === 0) return [];
   const excluded = new Set(unusable.flatMap(({ nodes }) => nodes));

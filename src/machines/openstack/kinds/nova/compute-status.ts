@@ -1,6 +1,9 @@
 /** The availability of the compute hosts, as Nova's status reports it. */
 
+import { observeResource } from '../../../engine/gate.ts';
 import type { RenderContext } from '../../../engine/render-context.ts';
+import type { Finding } from '../../../engine/status/problem.ts';
+import { severityOf } from '../../../engine/status/severity.ts';
 import { listComponentPods } from '../../../resources/pods/pods.ts';
 import { listLabeledNodes } from '../../nodes/node-agent.ts';
 import {
@@ -10,8 +13,10 @@ import {
   nodeAvailabilityCondition,
   toNodesStatus,
 } from '../../nodes/node-availability.ts';
-import { getNodeGroup, listGroupsOfNode } from '../../nodes/node-groups.ts';
+import { defaultGroupName, getNodeGroup, listGroupsOfNode, nameForGroup } from '../../nodes/node-groups.ts';
 import { findMisconfiguredNodes } from '../../nodes/node-network-diagnosis.ts';
+import { listNodeProblems } from '../../nodes/node-problems.ts';
+import { computeNodes, predictNovaCapabilities, simulatedHosts } from './capabilities.ts';
 import { computeNodeId } from './compute-hosts.ts';
 import { selectComputes, usesFakeDriver } from './computes.ts';
 import { listRegisteredHosts } from './host-jobs.ts';
@@ -26,6 +31,27 @@ export const computesAvailableCondition = nodeAvailabilityCondition<NovaSpec>({
   workload: selectComputes,
   unusable: listUnusableComputes,
 });
+
+export function listComputeProblems(scope: RenderContext<NovaSpec>): Finding[] {
+  const { spec } = scope.cr;
+  const condition = computesAvailableCondition(scope);
+  const { ready: usable, total } = countReadyNodes(scope, selectComputes(scope), listUnusableComputes(scope));
+  if (usesFakeDriver(scope)) {
+    // Simulated hosts have no instances, so their planned restart is no outage.
+    const hasFailed = severityOf(observeResource(scope, selectComputes(scope))) !== 'Planned';
+    const pool = { capability: simulatedHosts, usable, selected: total, pods: [], agents: ['compute'], condition };
+    return hasFailed || total === 0 ? listNodeProblems(scope, pool) : [];
+  }
+  const groups = [defaultGroupName, ...(spec.nodeGroups ?? []).map(({ name }) => name)];
+  return listNodeProblems(scope, {
+    capability: computeNodes,
+    usable,
+    selected: predictNovaCapabilities(scope, scope.name, spec)[0]?.count,
+    pods: listComponentPods(scope, computeNodeId),
+    agents: [libvirtId, ...groups.map((group) => nameForGroup(computeNodeId, group))],
+    condition,
+  });
+}
 
 export function listUnusableComputes(scope: RenderContext<NovaSpec>) {
   return [

@@ -6,7 +6,12 @@ import { defineOpenStackService } from '../../service/define-service.ts';
 import { novaAudit } from './audit.ts';
 import { novaBrokerAccess } from './broker-access.ts';
 import { listNovaCapabilities, predictNovaCapabilities } from './capabilities.ts';
-import { computesAvailableCondition, listUnusableComputes, computeStatus } from './compute-status.ts';
+import {
+  computesAvailableCondition,
+  listComputeProblems,
+  listUnusableComputes,
+  computeStatus,
+} from './compute-status.ts';
 import { computeWorkloads, libvirt, nodeRollout, usesFakeDriver } from './computes.ts';
 import {
   cell0DatabaseName,
@@ -115,6 +120,7 @@ export const nova = defineOpenStackService({
   steps: novaSteps,
   capabilities: (scope) => listNovaCapabilities(scope, listUnusableComputes(scope)),
   predictCapabilities: (scope) => predictNovaCapabilities(scope, scope.name, scope.cr.spec),
+  problems: listComputeProblems,
   conditions: (scope) => [computesAvailableCondition(scope), ...directSnapshotsConditions(scope)],
   status: (scope) => ({
     ...computeStatus(scope),

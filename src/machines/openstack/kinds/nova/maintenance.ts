@@ -30,6 +30,7 @@ import { pythonProgram } from '../../../engine/asset.ts';
 import type { PythonProgram } from '../../../engine/programs.ts';
 import { withReport, skipWhile, withPrecondition } from '../../../resources/refinement.ts';
 import { describeJobFailure } from '../../../resources/jobs/job-phase.ts';
+import { warning } from '../../../engine/kind.ts';
 
 type Scope = RenderContext<LibvirtSpec>;
 
@@ -314,7 +315,7 @@ function reportProgress(scope: Scope, observation: ResourceObservation): Report 
     // The first Job may disable a compute service and then fail. With this record, an uncordon enables the service again.
     ...(lastRun === undefined && { writeAhead: { jobs: { [jobId]: invalidateJobRun({}) } } }),
     ...(problem && {
-      condition: { type: 'NodesDrainable', status: 'False', ...problem },
+      condition: { type: 'NodesDrainable', status: 'False', ...problem, problem: warning },
       events: [{ type: 'Warning', ...problem }],
     }),
   };
@@ -342,7 +343,7 @@ function warnAboutGuards(scope: Scope, observation: ResourceObservation): Report
   const isReported = unguarded.some((host) => observation.condition === undefined || cordoned.includes(host));
   return {
     ...(isReported && {
-      condition: { type: 'NodesDrainable', status: 'False', reason: 'DrainGuardMissing', message },
+      condition: { type: 'NodesDrainable', status: 'False', reason: 'DrainGuardMissing', message, problem: warning },
     }),
     ...(requeueAt !== undefined && { requeueAt }),
   };

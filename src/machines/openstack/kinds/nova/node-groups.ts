@@ -28,6 +28,7 @@ import { nodeGroupRestrictedOptions } from './restricted-options.ts';
 import { Annotation } from '../../operator.ts';
 import { computeNodeId } from './compute-hosts.ts';
 import { withReport, skipWhile } from '../../../resources/refinement.ts';
+import { warning } from '../../../engine/kind.ts';
 
 export const computeExtraConfigField = extraConfigList(['nova.conf'], 16, [
   nodeGroupRestrictedOptions,
@@ -90,7 +91,9 @@ function describeBlockedHosts(scope: RenderContext<ComputeGroupsSpec>): Report {
   const hosts = listBlockedHosts(scope);
   if (hosts.length === 0) return {};
   const message = `Cannot change the availability zone of compute hosts that have instances: ${formatNodeList(hosts)}. Move or delete the instances, and then run 'kubectl openstack retry nova/${scope.name}'`;
-  return { condition: { type: 'ZonesAssigned', status: 'False', reason: 'ZoneChangeBlocked', message } };
+  return {
+    condition: { type: 'ZonesAssigned', status: 'False', reason: 'ZoneChangeBlocked', message, problem: warning },
+  };
 }
 
 /** Returns the Job `-availability-zones`, which runs when a host joins the cloud or its zone changes. */

@@ -1,6 +1,6 @@
 /** Warns if Nova suspends an instance on Ceph to take a snapshot, which Nova itself only logs (ADR 21). */
 
-import type { ConditionInput } from '../../../engine/kind.ts';
+import { warning, type ConditionInput } from '../../../engine/kind.ts';
 import type { RenderContext, ResolvedDependency } from '../../../engine/render-context.ts';
 import { desiredRelease } from '../../upgrade/releases.ts';
 import type { StorageSpec } from './storage.ts';
@@ -16,7 +16,15 @@ export function directSnapshotsConditions(scope: RenderContext<StorageSpec>): Co
   const obstacle = findObstacle(scope);
   if (obstacle === undefined) return [];
   const message = `A snapshot can suspend its instance while Nova copies the whole disk to the compute node. ${obstacle}`;
-  return [{ type: 'DirectSnapshotsConfigured', status: 'False', reason: 'SnapshotsSuspendInstances', message }];
+  return [
+    {
+      type: 'DirectSnapshotsConfigured',
+      status: 'False',
+      reason: 'SnapshotsSuspendInstances',
+      message,
+      problem: warning,
+    },
+  ];
 }
 
 function findObstacle(scope: RenderContext<StorageSpec>): string | undefined {

@@ -13,6 +13,9 @@ import { listUnusableChassis, ovnControllerId, type NodeNetworkSpec } from './no
 
 type Spec = NodeNetworkSpec & NetworkPolicySpec;
 
+export const networkNodes = 'Network nodes';
+export const gatewaysOf = (providerNetwork: string): string => `Gateways of ${providerNetwork}`;
+
 /** Returns the capabilities that work now. The list is empty without network nodes. */
 export function listOvnCapabilities(scope: RenderContext<Spec>): Capability[] {
   const { spec } = scope.cr;
@@ -21,7 +24,7 @@ export function listOvnCapabilities(scope: RenderContext<Spec>): Capability[] {
   const unusable = new Set<string | undefined>(listUnusableChassis(scope).flatMap(({ nodes }) => nodes));
   const usable = pods.filter((pod) => isPodReady(pod) && !isPodNodeDown(scope, pod) && !unusable.has(pod.nodeName));
   return [
-    buildCapability('Network nodes', 'Nodes', nodeNamesOf(usable).length),
+    buildCapability(networkNodes, 'Nodes', nodeNamesOf(usable).length),
     ...countProviderNodes(
       spec,
       usable.map((pod) => [nodeGroupOf(pod)]),
@@ -43,9 +46,10 @@ export function predictOvnCapabilities(scope: RenderContext<unknown>, name: stri
 function countProviderNodes(spec: Spec, nodes: readonly (readonly string[])[]): Capability[] {
   const capabilitiesOf = (group: string): string[] => {
     const { gateway, networkMappings = [] } = getNodeGroup(spec, group);
-    return networkMappings.flatMap(({ providerNetwork }) =>
-      (gateway === true ? ['Gateways of', 'Nodes on'] : ['Nodes on']).map((noun) => `${noun} ${providerNetwork}`),
-    );
+    return networkMappings.flatMap(({ providerNetwork }) => [
+      ...(gateway === true ? [gatewaysOf(providerNetwork)] : []),
+      `Nodes on ${providerNetwork}`,
+    ]);
   };
   const offered = nodes.map((groups) => groups.flatMap(capabilitiesOf));
   return Array.from(new Set(spec.nodeGroups?.flatMap(({ name }) => capabilitiesOf(name))), (name) =>

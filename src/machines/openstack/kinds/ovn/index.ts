@@ -46,6 +46,7 @@ import { nodesStatusField } from '../../nodes/nodes-status-field.ts';
 import { defineKindWithOverrides } from '../../../resources/pods/override-check.ts';
 import { urlHost, wildcardAddress } from '../../../resources/network/ip-family.ts';
 import { optionalTextField } from '../../../resources/field-validation.ts';
+import { listOvnProblems } from './node-problems.ts';
 
 const startStandaloneScript = asset(import.meta.url, 'scripts/start_standalone_db.sh');
 const northdReadinessScript = asset(import.meta.url, 'scripts/northd_readiness_probe.sh');
@@ -268,6 +269,7 @@ export const ovnNetwork = defineKindWithOverrides(
     steps,
     capabilities: listOvnCapabilities,
     predictCapabilities: (scope) => predictOvnCapabilities(scope, scope.name, scope.cr.spec),
+    problems: (scope) => listOvnProblems(scope, chassisAvailableCondition(scope)),
     conditions: (scope) => [chassisAvailableCondition(scope), ...gatewayConditions(scope)],
     workflows: [
       upgrade,
