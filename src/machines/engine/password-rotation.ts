@@ -9,7 +9,7 @@ import { defineEntry } from './checkpoint-entry.ts';
 import { observeResource } from './gate.ts';
 import { withRunOrder } from './workflow-gates.ts';
 import { applyReport } from './report.ts';
-import { warning } from './kind.ts';
+import { warning } from './status/problem-predicates.ts';
 
 /** The condition type that reports a requested rotation that has not started. */
 export const ROTATION_PENDING = 'RotationPending';

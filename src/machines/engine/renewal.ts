@@ -3,7 +3,8 @@
 import { Builtin } from '../../kube/object.ts';
 import { toKubernetesTime } from '../../kube/time.ts';
 import type { CertificateExpiry } from './certificates.ts';
-import { warning, type ConditionInput } from './kind.ts';
+import type { ConditionInput } from './kind.ts';
+import { warning } from './status/problem.ts';
 import { callCached, hasPassed, type RenderContext } from './render-context.ts';
 import type { ObservedResource } from './managed-resource.ts';
 

@@ -22,3 +22,6 @@ export const isLoss = ({ capability, severity }: Rated & { readonly capability?:
 
 export const isSameSubject = (a: Subject | undefined, b: Subject | undefined): boolean =>
   a?.kind === b?.kind && a?.name === b?.name;
+
+/** The `problem` of a condition that does not affect readiness. */
+export const warning = { severity: 'Warning' } as const;

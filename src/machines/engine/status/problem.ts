@@ -4,7 +4,15 @@ import * as z from 'zod';
 import { isFault, isLoss, severities } from './problem-predicates.ts';
 import type { StoredResource } from './stored-status.ts';
 
-export { isFault, isLoss, isSameSubject, needsAction, severities, type Severity } from './problem-predicates.ts';
+export {
+  isFault,
+  isLoss,
+  isSameSubject,
+  needsAction,
+  severities,
+  warning,
+  type Severity,
+} from './problem-predicates.ts';
 
 export const maxProblems = 16;
 

@@ -1,6 +1,6 @@
 import { toKubernetesTime } from '../../../kube/time.ts';
 import { omitUndefined, type KubeObject } from '../../../kube/object.ts';
-import { goalState, warning, type KindDefinition, type ConditionInput } from '../kind.ts';
+import { goalState, type KindDefinition, type ConditionInput } from '../kind.ts';
 import { type Checkpoint } from '../checkpoint.ts';
 import { evaluateGuard, type MachineDecision } from '../machine/next-state.ts';
 import { findUnhealthyStep, isStepSettled, type MachineInput, type StepStatus } from '../machine/machine-input.ts';
@@ -9,7 +9,7 @@ import { findAvailabilityTime } from './availability.ts';
 import { getNeed } from './dependencies.ts';
 import { assessHealth, type HealthAssessment } from './health.ts';
 import type { ObservedState } from '../observe.ts';
-import { compareProblems, isFault, isLoss, isSameSubject, maxProblems, type Problem } from './problem.ts';
+import { warning, compareProblems, isFault, isLoss, isSameSubject, maxProblems, type Problem } from './problem.ts';
 import { addStartTimes, findAwaitedStep, listProblems, type ListedProblem } from './problem-list.ts';
 import type { ObservedFinding } from './problem-sources.ts';
 import { truncateMessage } from './truncate.ts';

@@ -1,7 +1,8 @@
 /** The OpenStackBackupSchedule kind, which creates an OpenStackBackup at each scheduled time. */
 
 import * as z from 'zod';
-import { warning, defineKind, type KindDefinition } from '../../engine/kind.ts';
+import { defineKind, type KindDefinition } from '../../engine/kind.ts';
+import { warning } from '../../engine/status/problem.ts';
 import type { Report } from '../../engine/managed-resource.ts';
 import { buildManagedObject, getControllerRef } from '../../engine/ownership.ts';
 import { managedResourceName, type RenderContext } from '../../engine/render-context.ts';

@@ -1,6 +1,7 @@
 /** Warns about `extraConfig` entries that validation accepts, but that turn off a security check. */
 
-import { warning, type ConditionInput } from '../../engine/kind.ts';
+import type { ConditionInput } from '../../engine/kind.ts';
+import { warning } from '../../engine/status/problem.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 
 export const extraConfigSecureConditionType = 'ExtraConfigSecure';

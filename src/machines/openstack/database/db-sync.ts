@@ -37,7 +37,7 @@ import { withReport, skipWhile, withPrecondition } from '../../resources/refinem
 import { getLiveJob, readJobInputs, isJobOwned } from '../../resources/jobs/live-job.ts';
 import { attemptPhase } from '../../resources/jobs/job-phase.ts';
 import { isBlocked, type BlockedResult } from '../../resources/jobs/job-options.ts';
-import { warning } from '../../engine/kind.ts';
+import { warning } from '../../engine/status/problem.ts';
 
 const id = 'db-sync';
 export const dbSyncJobId = id;

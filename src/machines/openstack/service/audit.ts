@@ -3,7 +3,8 @@
 import * as z from 'zod';
 import { parseDataAcceptance } from '../../engine/annotations.ts';
 import type { Checkpoint } from '../../engine/checkpoint.ts';
-import { warning, type ConditionInput } from '../../engine/kind.ts';
+import type { ConditionInput } from '../../engine/kind.ts';
+import { warning } from '../../engine/status/problem.ts';
 import type { ManagedResource, ResourceObservation } from '../../engine/managed-resource.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { hasJobFailed } from '../../engine/status/severity.ts';

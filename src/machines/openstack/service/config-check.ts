@@ -28,7 +28,7 @@ import { pythonProgram } from '../../engine/asset.ts';
 import { defineResult } from '../../resources/pods/result.ts';
 import { withReport } from '../../resources/refinement.ts';
 import type { ServiceDescriptor } from './service-descriptor.ts';
-import { warning } from '../../engine/kind.ts';
+import { warning } from '../../engine/status/problem.ts';
 
 export const extraConfigConditionType = 'ExtraConfigRecognized';
 export const configCheckScript = pythonProgram(import.meta.url, 'scripts/check_config.py');

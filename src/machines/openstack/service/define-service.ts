@@ -160,7 +160,7 @@ export function defineOpenStackService<Fields extends z.ZodRawShape = {}, Status
         onDataAccepted ?? checkpointPatchForAcceptedData,
         ...(isKeystoneClient ? [onKeystoneDataReplaced] : []),
       ],
-      ...(options.problems && { problems: options.problems }),
+      problems: (scope) => options.problems?.(scope) ?? [],
       conditions: (scope) => [
         ...(options.conditions?.(scope) ?? []),
         ...certificateExpiryConditions(scope),

@@ -2,7 +2,8 @@
 
 import { shellCommand, pythonProgram } from '../../engine/asset.ts';
 import * as z from 'zod';
-import { warning, type ConditionInput } from '../../engine/kind.ts';
+import type { ConditionInput } from '../../engine/kind.ts';
+import { warning } from '../../engine/status/problem.ts';
 import type { RenderContext } from '../../engine/render-context.ts';
 import { listImageReports, type ImageInspection } from '../../resources/workloads/image-check.ts';
 import { relatedServiceImage } from '../pods/images.ts';

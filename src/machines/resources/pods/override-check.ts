@@ -5,13 +5,13 @@ import { asWorkload, Builtin } from '../../../kube/object.ts';
 import { Label } from '../../engine/annotations.ts';
 import { isProvisioned } from '../../engine/checkpoint.ts';
 import {
-  warning,
   defineKind,
   type ConditionInput,
   type CrdDefinition,
   type ReconcilePlan,
   type TypedKind,
 } from '../../engine/kind.ts';
+import { warning } from '../../engine/status/problem.ts';
 import { notNeeded, type ManagedResource } from '../../engine/managed-resource.ts';
 import type { PodOverride } from '../../engine/pod-override.ts';
 import type { RenderContext } from '../../engine/render-context.ts';

@@ -1,7 +1,8 @@
 /** Relates the versions of MariaDB, RabbitMQ and OVN to the release of the OpenStack services (ADR 11). */
 
 import { Label } from '../../../engine/annotations.ts';
-import { warning, type ConditionInput } from '../../../engine/kind.ts';
+import type { ConditionInput } from '../../../engine/kind.ts';
+import { warning } from '../../../engine/status/problem.ts';
 import { managedResourceName, type RenderContext } from '../../../engine/render-context.ts';
 import { readStatusCheckpoint, type StoredResource } from '../../../engine/status/stored-status.ts';
 import { externalServerOf } from '../../clients/external-server.ts';

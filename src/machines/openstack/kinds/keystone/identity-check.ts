@@ -4,7 +4,8 @@
  * affects Ready, because local users and the other services work without the external servers.
  */
 
-import { warning, type ConditionInput } from '../../../engine/kind.ts';
+import type { ConditionInput } from '../../../engine/kind.ts';
+import { warning } from '../../../engine/status/problem.ts';
 import type { FileTemplates, ManagedResource, ResourceObservation } from '../../../engine/managed-resource.ts';
 import { type RenderContext } from '../../../engine/render-context.ts';
 import type { SecretTemplate, SecretValueRef } from '../../../engine/secret-template.ts';

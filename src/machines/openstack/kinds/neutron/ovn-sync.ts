@@ -16,7 +16,8 @@ import { checkpointPatchForAcceptedData, databaseJobMutex, verifyDatabaseDataID 
 import { withRelaxedPythonGc } from '../../pods/service-container.ts';
 import { jobResource } from '../../../resources/jobs/job.ts';
 import type { ContainerOptions } from '../../../resources/pods/pod-spec.ts';
-import { warning, type ConditionInput } from '../../../engine/kind.ts';
+import type { ConditionInput } from '../../../engine/kind.ts';
+import { warning } from '../../../engine/status/problem.ts';
 import { Annotation } from '../../operator.ts';
 import { auditConditionType } from '../../service/audit.ts';
 import { defineEntry } from '../../../engine/checkpoint-entry.ts';

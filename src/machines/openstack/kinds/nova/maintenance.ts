@@ -30,7 +30,7 @@ import { pythonProgram } from '../../../engine/asset.ts';
 import type { PythonProgram } from '../../../engine/programs.ts';
 import { withReport, skipWhile, withPrecondition } from '../../../resources/refinement.ts';
 import { describeJobFailure } from '../../../resources/jobs/job-phase.ts';
-import { warning } from '../../../engine/kind.ts';
+import { warning } from '../../../engine/status/problem.ts';
 
 type Scope = RenderContext<LibvirtSpec>;
 

@@ -28,7 +28,7 @@ import { nodeGroupRestrictedOptions } from './restricted-options.ts';
 import { Annotation } from '../../operator.ts';
 import { computeNodeId } from './compute-hosts.ts';
 import { withReport, skipWhile } from '../../../resources/refinement.ts';
-import { warning } from '../../../engine/kind.ts';
+import { warning } from '../../../engine/status/problem.ts';
 
 export const computeExtraConfigField = extraConfigList(['nova.conf'], 16, [
   nodeGroupRestrictedOptions,

@@ -1,6 +1,7 @@
 /** Warns if Nova suspends an instance on Ceph to take a snapshot, which Nova itself only logs (ADR 21). */
 
-import { warning, type ConditionInput } from '../../../engine/kind.ts';
+import type { ConditionInput } from '../../../engine/kind.ts';
+import { warning } from '../../../engine/status/problem.ts';
 import type { RenderContext, ResolvedDependency } from '../../../engine/render-context.ts';
 import { desiredRelease } from '../../upgrade/releases.ts';
 import type { StorageSpec } from './storage.ts';
