@@ -414,9 +414,8 @@ it('keeps the start of a failing backup, and reports only a warning after a late
   await apply('OpenStackBackup', 'old', backupSpec);
   await until(() => problems().some(isFault));
   const since = problems()[0]?.since;
-  const first = problems();
-  await clock.advanceUntil(() => problems()[0]?.since !== since, 3 * hour);
-  expect(problems()[0]?.since, JSON.stringify([first, problems()])).toBe(since);
+  expect(await clock.advanceUntil(() => problems()[0]?.since !== since, 3 * hour)).toBe(false);
+  expect(cr('OpenStackBackup', 'old')?.status?.state).toBe('Failed');
   await apply('OpenStackBackup', 'new', backupSpec);
   await until(() => isReady(cr('OpenStackBackup', 'new')));
   await until(() => !problems().some(isFault));
