@@ -1304,7 +1304,7 @@ spec:
                     - disruptions
                     - failedAttempts
                     - transitions
-                  description: Latest incident, which is a period in which something had failed. It can overlap with a change.
+                  description: Latest incident, which is a period in which something had failed or a capability was missing. It can overlap with a change.
                 locks:
                   type: array
                   maxItems: 8

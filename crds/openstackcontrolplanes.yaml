@@ -59,6 +59,10 @@ spec:
           jsonPath: .status.computes
           type: string
           priority: 0
+        - name: Problem
+          jsonPath: .status.problems[0].reason
+          type: string
+          priority: 0
         - name: Age
           jsonPath: .metadata.creationTimestamp
           type: date
@@ -7284,7 +7288,7 @@ spec:
                     - disruptions
                     - failedAttempts
                     - transitions
-                  description: Latest incident, which is a period in which something had failed. It can overlap with a change.
+                  description: Latest incident, which is a period in which something had failed or a capability was missing. It can overlap with a change.
                 locks:
                   type: array
                   maxItems: 8

@@ -3,13 +3,15 @@ groups:
   - name: openstack-operator
     rules:
       - alert: OpenStackClusterMemberDown
-        expr: max by (kind, namespace, name, workflow) (openstack_operator_workflow_step{job="openstack-operator/openstack-operator", state="MemberDown"})
+        expr: |-
+          max by (kind, namespace, name, workflow) (openstack_operator_workflow_step{job="openstack-operator/openstack-operator", state="MemberDown"})
+          and on (kind, namespace, name) max by (kind, namespace, name) (openstack_operator_resource_problem{job="openstack-operator/openstack-operator", severity=~"Stalled|Blocked|Failing|Disrupted", reason!="NodeUnreachable"})
         for: 10m
         labels:
           severity: warning
         annotations:
           summary: A cluster member of {{ $labels.kind }}/{{ $labels.name }} in {{ $labels.namespace }} is down
-          description: A member of a Galera, RabbitMQ or OVN database cluster is not ready. The other members have a quorum, but one more failure can stop the cluster.
+          description: A member of a Galera, RabbitMQ or OVN database cluster is not ready. The other members have a quorum, but one more failure can stop the cluster. If the node of the member is lost, OpenStackNodeUnreachable fires instead.
           runbook_url: docs/troubleshooting/alerts.md#openstackclustermemberdown
       - alert: OpenStackQuorumLost
         expr: max by (kind, namespace, name, workflow) (openstack_operator_workflow_step{job="openstack-operator/openstack-operator", state="NoQuorum"})
@@ -22,20 +24,20 @@ groups:
           runbook_url: docs/troubleshooting/alerts.md#openstackquorumlost
       - alert: OpenStackUnavailable
         expr: |-
-          max by (kind, namespace, name) (openstack_operator_resource_condition{job="openstack-operator/openstack-operator", condition=~"Available"}) == 0
-          unless max by (kind, namespace, name) (openstack_operator_resource_condition_inherited{job="openstack-operator/openstack-operator", condition="Available"})
-          and max by (kind, namespace, name) (openstack_operator_resource_condition{job="openstack-operator/openstack-operator", condition=~"Degraded"}) == 1
+          (max by (kind, namespace, name) (openstack_operator_resource_problem{job="openstack-operator/openstack-operator", severity=~"Stalled|Blocked|Failing|Disrupted", capability!~"|(Gateways of [^,]+,?)+"})
+          or (max by (kind, namespace, name) (openstack_operator_resource_problem{job="openstack-operator/openstack-operator", severity="Planned", capability!=""})
+          and max by (kind, namespace, name) (openstack_operator_resource_problem{job="openstack-operator/openstack-operator", reason="Paused", severity="Warning"})))
           unless on (kind, namespace, name) ALERTS{alertname=~"OpenStack(QuorumLost)", alertstate=~"firing"}
         for: 2m
         labels:
           severity: critical
         annotations:
           summary: "{{ $labels.kind }}/{{ $labels.name }} in {{ $labels.namespace }} is unavailable"
-          description: A service does not handle requests because of a fault, or a check of the monitor keeps failing. The services that require it are also unavailable, but have no alert of their own. The alert does not fire during the first deployment, during a restore that is not stalled, or if a planned change restarts the only Pod of a service.
+          description: A fault has caused the loss of a capability, such as a service or the last compute node. The services that require it are also unavailable, but have no alert of their own. The alert also fires while reconciliation is paused. It does not fire during the first deployment, during a restore that is not stalled, for a service that is scaled to zero, or if a planned change restarts the only Pod of a service.
           runbook_url: docs/troubleshooting/alerts.md#openstackunavailable
       - alert: OpenStackGatewayUnavailable
         expr: |-
-          max by (kind, namespace, name) (openstack_operator_resource_condition{job="openstack-operator/openstack-operator", condition="GatewayAvailable", kind="OVNNetwork"}) == 0
+          max by (kind, namespace, name) (openstack_operator_resource_problem{job="openstack-operator/openstack-operator", severity=~"Stalled|Blocked|Failing|Disrupted", capability=~"(Gateways of [^,]+,?)+"})
           unless on (kind, namespace, name) ALERTS{alertname=~"OpenStack(QuorumLost|Unavailable)", alertstate=~"pending|firing"}
         for: 5m
         labels:
@@ -46,8 +48,7 @@ groups:
           runbook_url: docs/troubleshooting/alerts.md#openstackgatewayunavailable
       - alert: OpenStackStalled
         expr: |-
-          max by (kind, namespace, name) (openstack_operator_resource_condition{job="openstack-operator/openstack-operator", condition=~"Stalled"}) == 1
-          unless max by (kind, namespace, name) (openstack_operator_resource_condition_inherited{job="openstack-operator/openstack-operator", condition="Stalled"})
+          max by (kind, namespace, name) (openstack_operator_resource_problem{job="openstack-operator/openstack-operator", severity="Stalled", reason!="NodeUnreachable"})
           unless on (kind, namespace, name) ALERTS{alertname=~"OpenStack(QuorumLost|ClusterMemberDown|Unavailable|GatewayUnavailable)", alertstate=~"pending|firing"}
         for: 5m
         labels:
@@ -58,8 +59,7 @@ groups:
           runbook_url: docs/troubleshooting/alerts.md#openstackstalled
       - alert: OpenStackDegraded
         expr: |-
-          max by (kind, namespace, name) (openstack_operator_resource_condition{job="openstack-operator/openstack-operator", condition=~"Degraded"}) == 1
-          unless max by (kind, namespace, name) (openstack_operator_resource_condition_inherited{job="openstack-operator/openstack-operator", condition="Degraded"})
+          max by (kind, namespace, name) (openstack_operator_resource_problem{job="openstack-operator/openstack-operator", severity=~"Stalled|Blocked|Failing|Disrupted", reason!="NodeUnreachable"})
           unless on (kind, namespace, name) ALERTS{alertname=~"OpenStack(QuorumLost|ClusterMemberDown|Unavailable|GatewayUnavailable|Stalled)", alertstate=~"firing"}
         for: 15m
         labels:
@@ -70,9 +70,9 @@ groups:
           runbook_url: docs/troubleshooting/alerts.md#openstackdegraded
       - alert: OpenStackNotReady
         expr: |-
-          max by (kind, namespace, name) (openstack_operator_resource_condition{job="openstack-operator/openstack-operator", condition=~"Ready"}) == 0
-          unless max by (kind, namespace, name) (openstack_operator_resource_condition_inherited{job="openstack-operator/openstack-operator", condition="Ready"})
-          unless max by (kind, namespace, name) (openstack_operator_resource_condition{job="openstack-operator/openstack-operator", condition=~"Degraded|Progressing|Stalled"}) == 1
+          max by (kind, namespace, name) (openstack_operator_resource_problem{job="openstack-operator/openstack-operator", severity="Planned"})
+          unless max by (kind, namespace, name) (openstack_operator_resource_condition{job="openstack-operator/openstack-operator", condition=~"Progressing"}) == 1
+          unless max by (kind, namespace, name) (openstack_operator_resource_problem{job="openstack-operator/openstack-operator", severity=~"Stalled|Blocked|Failing|Disrupted"})
         for: 1h
         labels:
           severity: warning
@@ -92,18 +92,19 @@ groups:
           description: An upgrade, rollout or rotation is still in progress, and nothing has failed. A rollout to many nodes or the migration of a large database can take this long.
           runbook_url: docs/troubleshooting/alerts.md#openstackchangeslow
       - alert: OpenStackNodeUnreachable
-        expr: max by (namespace, node) (openstack_operator_node_unreachable{job="openstack-operator/openstack-operator"})
+        expr: |-
+          (max by (namespace, node) (openstack_operator_node_unreachable{job="openstack-operator/openstack-operator"})
+          or max by (namespace, node) (label_replace(openstack_operator_resource_problem{job="openstack-operator/openstack-operator", reason="NodeUnreachable", subject=~"Node/.+", severity=~"Stalled|Blocked|Failing|Disrupted"}, "node", "$1", "subject", "Node/(.+)")))
+          unless max by (namespace, node) (label_replace(openstack_operator_resource_problem{job="openstack-operator/openstack-operator", reason="NodeUnreachable", subject=~"Node/.+", severity=~"Stalled|Blocked|Failing|Disrupted", capability!=""}, "node", "$1", "subject", "Node/(.+)"))
         for: 5m
         labels:
           severity: critical
         annotations:
           summary: Node {{ $labels.node }} of the cloud in {{ $labels.namespace }} is unreachable
-          description: Kubernetes has lost contact with a compute or network node. The instances on that node may be down. The control plane stays Ready.
+          description: Kubernetes has lost contact with a node of the cloud. The instances on that node may be down. If a capability is lost with it, OpenStackUnavailable or OpenStackGatewayUnavailable fires instead.
           runbook_url: docs/troubleshooting/alerts.md#openstacknodeunreachable
       - alert: OpenStackMonitorDown
-        expr: |-
-          max by (kind, namespace, name) (openstack_operator_resource_condition{job="openstack-operator/openstack-operator", condition=~"ChecksPassing"}) == 0
-          and max by (kind, namespace, name) (openstack_operator_resource_condition{job="openstack-operator/openstack-operator", condition=~"Ready"}) == 1
+        expr: max by (kind, namespace, name) (openstack_operator_resource_problem{job="openstack-operator/openstack-operator", reason="MonitorNotReporting"})
         for: 15m
         labels:
           severity: warning

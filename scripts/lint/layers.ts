@@ -12,7 +12,7 @@ const imports: Readonly<Record<string, string>> = {
   // `src/machines/index.ts`, the list of all kinds
   machines: 'engine openstack',
   effects: 'kube engine',
-  runtime: 'kube engine resources effects',
+  runtime: 'kube engine resources effects diagnosis',
   codegen: 'kube engine',
   diagnosis: 'kube engine',
   markup: '',

@@ -1,6 +1,7 @@
 /** The only source of the Prometheus alerts. The rule file and the runbook page are generated from it. */
 
 import { checksConditionType } from '../../src/machines/engine/status/checks.ts';
+import { isFault, severities } from '../../src/machines/engine/status/problem.ts';
 
 interface AlertDefinition {
   readonly name: string;
@@ -24,9 +25,15 @@ const perResource = (metric: string, matcher?: string, extraLabel?: string): str
   `max by (${[resourceLabels, extraLabel].filter(Boolean).join(', ')}) (openstack_operator_${metric}{${[job, matcher].filter(Boolean).join(', ')}})`;
 const condition = (types: string): string => perResource('resource_condition', `condition=~"${types}"`);
 const membershipState = (state: string): string => perResource('workflow_step', `state="${state}"`, 'workflow');
-/** Selects the resources whose condition has this value, unless it only repeats the problem of another resource. */
-const ownCondition = (type: string, value: 0 | 1): string =>
-  `${condition(type)} == ${value}\nunless ${perResource('resource_condition_inherited', `condition="${type}"`)}`;
+/** Selects the resources that have a root cause with these labels. The reason and the subject change during a fault. */
+const problem = (...matchers: string[]): string => perResource('resource_problem', matchers.join(', '));
+const faults = `severity=~"${severities.filter((severity) => isFault({ severity })).join('|')}"`;
+const onlyGateways = '(Gateways of [^,]+,?)+';
+const isLostNode = 'reason="NodeUnreachable", subject=~"Node/.+"';
+/** Selects the faults of this severity, except for a lost node, which has its own alert. */
+const fault = (matcher: string): string => problem(matcher, 'reason!="NodeUnreachable"');
+const lostNodes = (matcher: string): string =>
+  `max by (namespace, node) (label_replace(openstack_operator_resource_problem{${job}, ${isLostNode}, ${matcher}}, "node", "$1", "subject", "Node/(.+)"))`;
 /** Excludes the resources that have one of these more specific alerts. `names` omits the prefix `OpenStack`. */
 const unlessAlert = (names: string, states = 'firing'): string =>
   `unless on (${resourceLabels}) ALERTS{alertname=~"OpenStack(${names})", alertstate=~"${states}"}`;
@@ -58,11 +65,11 @@ const alerts: readonly AlertDefinition[] = [
   {
     name: 'OpenStackClusterMemberDown',
     severity: 'warning',
-    expr: membershipState('MemberDown'),
+    expr: `${membershipState('MemberDown')}\nand on (${resourceLabels}) ${fault(faults)}`,
     for: '10m',
     summary: `A cluster member of ${resource} is down`,
     meaning:
-      'A member of a Galera, RabbitMQ or OVN database cluster is not ready. The other members have a quorum, but one more failure can stop the cluster.',
+      'A member of a Galera, RabbitMQ or OVN database cluster is not ready. The other members have a quorum, but one more failure can stop the cluster. If the node of the member is lost, OpenStackNodeUnreachable fires instead.',
     steps: [
       'Do not drain or restart the nodes of the other members.',
       '[Find out why the member is down](clusters.md#find-out-why-a-cluster-is-down).',
@@ -84,18 +91,18 @@ const alerts: readonly AlertDefinition[] = [
   {
     name: 'OpenStackUnavailable',
     severity: 'critical',
-    expr: `${ownCondition('Available', 0)}\nand ${condition('Degraded')} == 1\n${unlessAlert('QuorumLost')}`,
+    // A paused change does not end its downtime.
+    expr: `(${problem(faults, `capability!~"|${onlyGateways}"`)}\nor (${problem('severity="Planned"', 'capability!=""')}\nand ${problem('reason="Paused"', 'severity="Warning"')}))\n${unlessAlert('QuorumLost')}`,
     for: '2m',
     summary: `${resource} is unavailable`,
     meaning:
-      'A service does not handle requests because of a fault, or a check of the monitor keeps failing. The services that require it are also unavailable, but have no alert of their own. The alert does not fire during the first deployment, during a restore that is not stalled, or if a planned change restarts the only Pod of a service.',
+      'A fault has caused the loss of a capability, such as a service or the last compute node. The services that require it are also unavailable, but have no alert of their own. The alert also fires while reconciliation is paused. It does not fire during the first deployment, during a restore that is not stalled, for a service that is scaled to zero, or if a planned change restarts the only Pod of a service.',
     steps: [findCause, 'Follow [Troubleshoot a control plane](index.md).'],
   },
   {
     name: 'OpenStackGatewayUnavailable',
     severity: 'critical',
-    // A control plane repeats the condition of its OVNNetwork.
-    expr: `${perResource('resource_condition', 'condition="GatewayAvailable", kind="OVNNetwork"')} == 0\n${unlessAlert('QuorumLost|Unavailable', 'pending|firing')}`,
+    expr: `${problem(faults, `capability=~"${onlyGateways}"`)}\n${unlessAlert('QuorumLost|Unavailable', 'pending|firing')}`,
     for: '5m',
     summary: `${resource} has no ready gateway node`,
     meaning:
@@ -105,7 +112,7 @@ const alerts: readonly AlertDefinition[] = [
   {
     name: 'OpenStackStalled',
     severity: 'warning',
-    expr: `${ownCondition('Stalled', 1)}\n${unlessAlert('QuorumLost|ClusterMemberDown|Unavailable|GatewayUnavailable', 'pending|firing')}`,
+    expr: `${fault('severity="Stalled"')}\n${unlessAlert('QuorumLost|ClusterMemberDown|Unavailable|GatewayUnavailable', 'pending|firing')}`,
     for: '5m',
     summary: `${resource} requires manual intervention`,
     meaning: 'The operator cannot continue to reconcile a custom resource until an administrator fixes the cause.',
@@ -114,7 +121,7 @@ const alerts: readonly AlertDefinition[] = [
   {
     name: 'OpenStackDegraded',
     severity: 'warning',
-    expr: `${ownCondition('Degraded', 1)}\n${unlessAlert('QuorumLost|ClusterMemberDown|Unavailable|GatewayUnavailable|Stalled')}`,
+    expr: `${fault(faults)}\n${unlessAlert('QuorumLost|ClusterMemberDown|Unavailable|GatewayUnavailable|Stalled')}`,
     // A Pod failure is Stalled after five minutes, and OpenStackStalled fires five minutes later.
     for: '15m',
     summary: `${resource} has a fault`,
@@ -125,7 +132,7 @@ const alerts: readonly AlertDefinition[] = [
   {
     name: 'OpenStackNotReady',
     severity: 'warning',
-    expr: `${ownCondition('Ready', 0)}\nunless ${condition('Degraded|Progressing|Stalled')} == 1`,
+    expr: `${problem('severity="Planned"')}\nunless ${condition('Progressing')} == 1\nunless ${problem(faults)}`,
     for: '1h',
     summary: `${resource} has not become Ready`,
     meaning:
@@ -135,7 +142,7 @@ const alerts: readonly AlertDefinition[] = [
   {
     name: 'OpenStackChangeSlow',
     severity: 'warning',
-    expr: ownCondition('Progressing', 1),
+    expr: `${condition('Progressing')} == 1\nunless ${perResource('resource_condition_inherited', 'condition="Progressing"')}`,
     for: '4h',
     summary: `A planned change of ${resource} has not finished`,
     meaning:
@@ -149,11 +156,12 @@ const alerts: readonly AlertDefinition[] = [
   {
     name: 'OpenStackNodeUnreachable',
     severity: 'critical',
-    expr: `max by (namespace, node) (openstack_operator_node_unreachable{${job}})`,
+    // The loss of a capability has its own alert.
+    expr: `(max by (namespace, node) (openstack_operator_node_unreachable{${job}})\nor ${lostNodes(faults)})\nunless ${lostNodes(`${faults}, capability!=""`)}`,
     for: '5m',
     summary: 'Node {{ $labels.node }} of the cloud in {{ $labels.namespace }} is unreachable',
     meaning:
-      'Kubernetes has lost contact with a compute or network node. The instances on that node may be down. The control plane stays Ready.',
+      'Kubernetes has lost contact with a node of the cloud. The instances on that node may be down. If a capability is lost with it, OpenStackUnavailable or OpenStackGatewayUnavailable fires instead.',
     steps: [
       'Run `kubectl describe node NODE`, and check the power, the network and the kubelet of the node.',
       'If you cannot restore the node, [evacuate its instances](../operate/node-maintenance.md#evacuate-a-failed-or-unreachable-node).',
@@ -162,8 +170,7 @@ const alerts: readonly AlertDefinition[] = [
   {
     name: 'OpenStackMonitorDown',
     severity: 'warning',
-    // A failed check makes the control plane not Ready, so the condition is Unknown.
-    expr: `${condition(checksConditionType)} == 0\nand ${condition('Ready')} == 1`,
+    expr: problem('reason="MonitorNotReporting"'),
     for: '15m',
     summary: `The monitor of ${resource} has no complete result`,
     meaning: 'The monitor does not run, or cannot run all of its checks. A fault that no Pod shows may go unnoticed.',

@@ -47,6 +47,12 @@ const panels: readonly PanelDefinition[] = [
     },
   },
   {
+    title: 'Root causes',
+    queries: {
+      [`${resource} {{reason}} ({{severity}})`]: perResource(`resource_problem{${cloud}}`, ', reason, severity'),
+    },
+  },
+  {
     title: 'Duration of the current outage',
     unit: 's',
     queries: { [resource]: perResource(`resource_unavailable_seconds{${cloud}}`) },

@@ -26,7 +26,7 @@ it('shows a control plane starting up, including which service blocks it and why
     // the services.
     await sandbox.waitFor('eight of nine are Ready', async () => / 8\/9\b/.test(await kubectl('get', 'oscp')));
     expect(await kubectl('get', 'oscp')).toMatch(
-      /^NAME +READY +AVAILABLE +STATE +STEP +WAITING-FOR +RELEASE +SERVICES +COMPUTE-NODES/,
+      /^NAME +READY +AVAILABLE +STATE +STEP +WAITING-FOR +RELEASE +SERVICES +COMPUTE-NODES +PROBLEM/,
     );
     let why = '';
     await sandbox.waitFor('the plugin reports the same cause', async () => {

@@ -74,9 +74,9 @@ const scenarios: readonly Scenario[] = [
     alerts: forKinds('OpenStackUnavailable', ['Keystone']),
   },
   {
-    title: 'a crashing database and an API that crashes with it',
+    title: 'a crashing database and a crashing API',
     run: withFaults(20, 'pod-crash:c-mariadb-server', 'pod-crash:c-keystone-api'),
-    alerts: forKinds('OpenStackUnavailable', ['MariaDB']),
+    alerts: forKinds('OpenStackUnavailable', ['MariaDB', 'Keystone']),
   },
   {
     title: 'a crashing API while the database has only lost its redundancy',
@@ -97,7 +97,39 @@ const scenarios: readonly Scenario[] = [
       await cloud.admin.mergePatch(cloud.typeOf('Glance'), { namespace, name: 'c-glance' }, { metadata });
       await withFaults(5, 'pod-crash:c-glance-api')(cloud);
     },
-    alerts: forKinds('OpenStackUnavailable', [controlPlane]),
+    alerts: forKinds('OpenStackUnavailable', ['Glance']),
+  },
+  {
+    title: 'a Deployment that is deleted during a pause',
+    run: async ({ admin, typeOf, recording }) => {
+      const metadata = { annotations: { [Annotation.paused]: 'true' } };
+      await admin.mergePatch(typeOf('Glance'), { namespace, name: 'c-glance' }, { metadata });
+      await recording.record(1);
+      await admin.delete(Builtin.Deployment, { namespace, name: 'c-glance-api' });
+      await recording.record(5);
+    },
+    alerts: forKinds('OpenStackUnavailable', ['Glance']),
+  },
+  {
+    title: 'a service that is scaled to zero',
+    run: async ({ change, recording }) => {
+      await change({ keystone: { replicas: 0 } });
+      await recording.record(20);
+    },
+    alerts: [],
+  },
+  {
+    title: 'a read-only database in a paused cloud, a crashing API and a crashing monitor',
+    run: async (cloud) => {
+      const metadata = { annotations: { [Annotation.paused]: 'true' } };
+      await cloud.admin.mergePatch(cloud.typeOf(controlPlane), { namespace, name: 'c' }, { metadata });
+      await withFaults(2, 'database-read-only')(cloud);
+      await withFaults(20, 'pod-crash:c-glance-api', 'pod-crash:c-monitor')(cloud);
+    },
+    alerts: [
+      ...forKinds('OpenStackUnavailable', ['MariaDB', 'Glance']),
+      ...forKinds('OpenStackMonitorDown', [controlPlane]),
+    ],
   },
   {
     title: 'a missing Secret',
@@ -160,6 +192,14 @@ const scenarios: readonly Scenario[] = [
     alerts: [{ alertname: 'OpenStackNodeUnreachable', namespace, node: 'compute-1' }],
   },
   {
+    title: 'the loss of every compute node',
+    run: withFaults(20, 'node-lost:compute-1', 'node-lost:compute-2'),
+    alerts: [
+      ...forKinds('OpenStackUnavailable', ['Nova']),
+      { alertname: 'OpenStackNodeUnreachable', namespace, node: 'compute-2' },
+    ],
+  },
+  {
     title: 'a failed nova-compute on a reachable node',
     run: ({ world, recording }) => {
       world.overridePodBehavior(
@@ -196,6 +236,12 @@ const scenarios: readonly Scenario[] = [
     alerts: forKinds('OpenStackClusterMemberDown', ['MariaDB'], { workflow: 'Membership' }),
   },
   {
+    title: 'a lost node with one member of each cluster',
+    spec: highAvailability,
+    run: withFaults(20, 'node-lost:control-1'),
+    alerts: [{ alertname: 'OpenStackNodeUnreachable', namespace, node: 'control-1' }],
+  },
+  {
     title: 'two failed Galera members',
     spec: highAvailability,
     run: withUnreadyPods('c-mariadb-1', 'c-mariadb-2'),
@@ -204,7 +250,7 @@ const scenarios: readonly Scenario[] = [
   {
     title: 'a read-only database, within five minutes',
     run: withFaults(6, 'database-read-only'),
-    alerts: forKinds('OpenStackUnavailable', [controlPlane]),
+    alerts: forKinds('OpenStackUnavailable', ['MariaDB']),
   },
   {
     title: 'a disabled service user and the heartbeats that stop with it',

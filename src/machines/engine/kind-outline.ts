@@ -16,16 +16,11 @@ export interface KindOutline {
     readonly workflows?: readonly Pick<Workflow<never>, 'name' | 'activity'>[];
     readonly operation?: object;
   };
-  readonly managedResources: readonly {
-    readonly verb: string;
-    readonly rotationTargets?: string | readonly string[];
-  }[];
 }
 
-/** Returns the data of a kind's outline as JSON. Managed resources with the same outline appear once. */
-export function serializeKindOutline({ type, declaration, plan, managedResources }: KindDefinition): string {
+/** Returns the data of a kind's outline as JSON. */
+export function serializeKindOutline({ type, declaration, plan }: KindDefinition): string {
   const { kind, plural, shortNames } = declaration;
-  const resources = managedResources.map(({ verb, rotationTargets }) => ({ verb, rotationTargets }));
   return JSON.stringify({
     type,
     declaration: { kind, plural, shortNames },
@@ -33,6 +28,5 @@ export function serializeKindOutline({ type, declaration, plan, managedResources
       workflows: plan.workflows?.map(({ name, activity }) => ({ name, activity })),
       operation: plan.operation && {},
     },
-    managedResources: [...new Map(resources.map((each) => [JSON.stringify(each), each])).values()],
   });
 }

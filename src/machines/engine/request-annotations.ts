@@ -1,6 +1,6 @@
 import type { KubeObject } from '../../kube/object.ts';
 import type { EventSpec } from './managed-resource.ts';
-import type { KindOutline } from './kind-outline.ts';
+import type { KindDefinition } from './kind.ts';
 import { hasMultipleRotationTargets } from './render-context.ts';
 import type { AnnotationFormat, OperatorDefinition } from './operator-definition.ts';
 import { dataAcceptancePattern, pauseRequestPattern } from './annotations.ts';
@@ -42,10 +42,10 @@ const listAnnotationFormats = ({
   ],
 ];
 
-type AnnotatedKind = Pick<KindOutline, 'managedResources' | 'type' | 'operator'>;
+type AnnotatedKind = Pick<KindDefinition, 'managedResources' | 'type' | 'operator'>;
 
 /** Returns the valid targets of the `rotate` annotation for a kind, such as `db-password`. */
-export function listRotationTargets({ managedResources }: Pick<KindOutline, 'managedResources'>): string[] {
+export function listRotationTargets({ managedResources }: Pick<KindDefinition, 'managedResources'>): string[] {
   return [...new Set(managedResources.flatMap(({ rotationTargets = [] }) => rotationTargets))];
 }
 

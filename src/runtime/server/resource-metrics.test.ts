@@ -14,14 +14,23 @@ function keystone(name: string, status?: object): KubeObject {
 const condition = (type: string, status: string) => ({ type, status, lastTransitionTime: '2026-01-01T00:00:00Z' });
 
 it('reports the state, conditions and unavailable time of each resource', () => {
+  const [pod, since] = [{ kind: 'Pod', name: 'p' }, '2026-01-01T00:00:00Z'];
+  const outage = { id: 2, type: 'Outage', startTime: since, outcome: 'InProgress', changes: [], transitions: [] };
   const down = {
     state: 'Degraded',
     conditions: [condition('Ready', 'False'), condition('Available', 'False'), condition('DBSynced', 'True')],
+    problems: [
+      { id: 'api', reason: 'Error', severity: 'Failing', subject: pod, message: '', since, capability: 'Keystone' },
+    ],
+    incident: {
+      ...outage,
+      disruptions: [{ startTime: since, available: false, cause: { ...pod, reason: 'Error', message: '' } }],
+    },
     machine: { version: 1, value: { Provisioning: 'Degraded' }, attempts: { 'db-sync': { key: 'k', failures: 2 } } },
   };
   const up = {
     state: 'Ready',
-    conditions: [condition('Available', 'True')],
+    conditions: [condition('Ready', 'True'), condition('Available', 'True')],
     machine: { version: 1, value: { Provisioning: 'Ready' } },
   };
   const text = renderResourceMetrics(keystones, () => [keystone('a', down), keystone('b', up), keystone('c')], [], now);
@@ -33,7 +42,12 @@ it('reports the state, conditions and unavailable time of each resource', () => 
     'openstack_operator_resources{kind="Keystone",state="Pending"} 1',
     `openstack_operator_resource_condition{${a},condition="Ready"} 0`,
     `openstack_operator_resource_condition{${a},condition="Available"} 0`,
+    'openstack_operator_resource_condition{kind="Keystone",namespace="cloud",name="b",condition="Ready"} 1',
     'openstack_operator_resource_condition{kind="Keystone",namespace="cloud",name="b",condition="Available"} 1',
+    expect.stringContaining(
+      `openstack_operator_resource_problem{${a},reason="Error",severity="Failing",subject="Pod/p",`,
+    ),
+    expect.stringContaining('name="c",reason="NotSeen",severity="Planned"'),
     `openstack_operator_resource_unavailable_seconds{${a}} 600`,
     'openstack_operator_resource_unavailable_seconds{kind="Keystone",namespace="cloud",name="b"} 0',
     'openstack_operator_resource_unavailable_seconds{kind="Keystone",namespace="cloud",name="c"} 0',

@@ -3,8 +3,11 @@ import type { KindDefinition } from '../../machines/engine/kind.ts';
 import { nodesStatusSchema } from '../../machines/engine/status/nodes.ts';
 import { readStoredStatus, type StoredResource } from '../../machines/engine/status/stored-status.ts';
 import { type OperatorDefinition, getOperatorOf } from '../../machines/engine/operator-definition.ts';
-import { createInheritedConditionLister } from './inherited-conditions.ts';
+import { isLoss, readProblems } from '../../machines/engine/status/problem.ts';
+import { isIncident } from '../../machines/engine/status/run.ts';
+import { listDisruptions, sumDowntime } from '../../tools/diagnosis/history/disruptions.ts';
 import { metricPrefix } from './metrics.ts';
+import { listProblemLabels } from './problem-metrics.ts';
 
 /** Returns the condition types that are exported as metrics, because they are useful for alerts. */
 export function listConditionsInMetrics({ conditionsInMetrics = [] }: OperatorDefinition): string[] {
@@ -23,12 +26,16 @@ export const resourceMetricDefinitions = {
     help: 'Whether a status condition of a custom resource is True (1) or not (0).',
     labelNames: [...resourceLabels, 'condition'],
   },
+  resource_problem: {
+    help: 'Identifies each root cause in status.problems, and the custom resource that it concerns. The label capability lists what deployed resources have lost, separated by commas. The value is always 1.',
+    labelNames: [...resourceLabels, 'reason', 'severity', 'subject', 'capability'],
+  },
   resource_condition_inherited: {
     help: 'Identifies the conditions with which a custom resource only repeats the problem of a dependency or component, or the planned change of its owner. The value is always 1.',
     labelNames: [...resourceLabels, 'condition'],
   },
   resource_unavailable_seconds: {
-    help: 'Duration of the current outage of a custom resource, in seconds. An outage means that the state is Degraded and the Available condition is False. The value is 0 at all other times.',
+    help: 'Duration of the current outage of a custom resource, in seconds. It is the time for which the ongoing incident in the history has lacked a capability. The value is 0 at all other times.',
     labelNames: resourceLabels,
   },
   resource_job_failures: {
@@ -83,10 +90,13 @@ export function renderResourceMetrics(
   const conditionTypesInMetrics = new Set(listConditionsInMetrics(operator));
   const hasMetric = ({ type, reason }: { type: string; reason: string }): boolean =>
     conditionTypesInMetrics.has(type) && operator.reasonsWithoutMetric?.includes(reason) !== true;
+  const all = kinds.flatMap((kind) => listResources(kind).map((cr) => ({ kind, cr })));
+  const labels = [...Map.groupBy(all, ({ cr }) => cr.metadata.namespace).values()].map(listProblemLabels);
   const lines: Record<keyof typeof resourceMetricDefinitions, string[]> = {
     resources: [],
     resource_condition: [],
-    resource_condition_inherited: inheritedConditionSeries(kinds, listResources),
+    resource_problem: infoSeries(labels.flatMap(({ problems }) => problems)),
+    resource_condition_inherited: infoSeries(labels.flatMap(({ inherited }) => inherited)),
     resource_unavailable_seconds: [],
     resource_job_failures: [],
     overdue_certificate_expiry_timestamp_seconds: [],
@@ -107,12 +117,9 @@ export function renderResourceMetrics(
       states.set(state, (states.get(state) ?? 0) + 1);
       const resource = `kind="${kind}",namespace="${namespace}",name="${name}"`;
       const conditions = status?.conditions ?? [];
-      const outage = conditions.find((condition) => condition.type === 'Available' && condition.status === 'False');
-      const unavailableSince =
-        outage !== undefined && state === 'Degraded' ? Date.parse(outage.lastTransitionTime) : now;
       for (const { type, status: conditionStatus } of conditions.filter(hasMetric))
         lines.resource_condition.push(`{${resource},condition="${type}"} ${conditionStatus === 'True' ? 1 : 0}`);
-      lines.resource_unavailable_seconds.push(`{${resource}} ${Math.max(0, now - unavailableSince) / 1000}`);
+      lines.resource_unavailable_seconds.push(`{${resource}} ${getOutageMs(cr, now) / 1000}`);
       for (const [job, { failures }] of Object.entries(status?.machine.attempts ?? {}))
         lines.resource_job_failures.push(`{${resource},job_name="${sanitizeLabelValue(job)}"} ${failures}`);
       lines.overdue_certificate_expiry_timestamp_seconds.push(...expirySeries(resource, cr));
@@ -138,22 +145,20 @@ export function renderResourceMetrics(
     .join('');
 }
 
-function inheritedConditionSeries(
-  kinds: readonly KindDefinition[],
-  listResources: (kind: KindDefinition) => readonly KubeObject[],
-): string[] {
-  const unready = kinds.flatMap((kind) =>
-    listResources(kind)
-      .filter((cr) => reportedState(cr) !== 'Ready')
-      .map((cr) => ({ kind, cr })),
+/** Returns one sample with the value 1 for each distinct set of labels. */
+function infoSeries(series: readonly Readonly<Record<string, string>>[]): string[] {
+  const format = ([name, value]: [string, string]): string => `${name}="${sanitizeLabelValue(value, 320)}"`;
+  return [...new Set(series.map((labels) => `{${Object.entries(labels).map(format).join(',')}} 1`))];
+}
+
+function getOutageMs(cr: KubeObject, now: number): number {
+  // Reading the history is slow.
+  if (!readProblems(cr).some(isLoss)) return 0;
+  const ongoing = listDisruptions(cr).filter(({ run, disruption }) => isIncident(run) && !disruption.endTime);
+  return sumDowntime(
+    ongoing.map(({ disruption }) => disruption),
+    now,
   );
-  const listInherited = createInheritedConditionLister(unready.map(({ cr }) => cr));
-  return unready.flatMap(({ kind, cr }) => {
-    const { namespace = '', name } = cr.metadata;
-    return listInherited(kind, cr).map(
-      (type) => `{kind="${cr.kind}",namespace="${namespace}",name="${name}",condition="${type}"} 1`,
-    );
-  });
 }
 
 function reportedState({ status }: StoredResource): string {

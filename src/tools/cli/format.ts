@@ -4,7 +4,7 @@ import type { KindOutline } from '../../machines/engine/kind-outline.ts';
 import type { SuggestedAction } from '../diagnosis/advice.ts';
 import {
   describeState,
-  isUnreadyOrOutdated,
+  findProblemMessage,
   countReadyResources,
   getStatusMessage,
   type ResourceSummary,
@@ -12,8 +12,10 @@ import {
 import { describeChange } from '../../machines/engine/status/run.ts';
 import { labelCheckedService, summarizeChecks } from '../diagnosis/checks.ts';
 import { formatResourceKey } from '../diagnosis/keys.ts';
-import { healthGlyphs, healthLabels, type ResourceHealth } from '../diagnosis/health.ts';
-import type { DependencyTree, ResourceDiagnosis } from './diagnosis.ts';
+import { summarizeCloud, listRootCauses, type RootCause } from '../diagnosis/problems.ts';
+import { isFault } from '../../machines/engine/status/problem.ts';
+import { healthGlyphs, healthLabels, isFailure, type ResourceHealth } from '../diagnosis/health.ts';
+import type { CauseDiagnosis, DependencyTree, ResourceDiagnosis } from './diagnosis.ts';
 import type { ResourceEntry } from './resource-entries.ts';
 import type { OperatorHealth } from './operator-health.ts';
 
@@ -40,7 +42,7 @@ export function pluralize(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? '' : 's'}`;
 }
 
-/** Formats the output of `kubectl openstack status`: a summary line and one row for each resource. */
+/** Formats the output of `kubectl openstack status`: the headline, the resources and the causes that no row shows. */
 export function formatStatusTable(
   entries: readonly ResourceEntry<KindOutline>[],
   now: number,
@@ -53,103 +55,118 @@ export function formatStatusTable(
     describeState(summary),
     ...(isAllReady ? [] : [kind.plan.operation === undefined ? availabilityLabels[summary.available] : '']),
     summary.since === undefined ? '' : `${formatDuration(now - Date.parse(summary.since))} ago`,
-    isUnreadyOrOutdated(summary) || summary.activity !== undefined ? getStatusMessage(summary) : '',
+    findProblemMessage(summary) === undefined ? '' : getStatusMessage(summary),
   ]);
   const header = ['  RESOURCE', 'STATE', ...(isAllReady ? [] : ['AVAILABLE']), 'SINCE', 'MESSAGE'];
-  return `${formatHeadline(entries)}\n\n${formatMessageTable([[...(withNamespace ? ['NAMESPACE'] : []), ...header], ...rows], isWide)}`;
+  const table = formatMessageTable([[...(withNamespace ? ['NAMESPACE'] : []), ...header], ...rows], isWide);
+  const hidden = listRootCauses(entries.map(({ summary }) => summary)).filter(
+    ({ problem, resource }) => problem.severity !== 'Planned' && !getStatusMessage(resource).includes(problem.message),
+  );
+  return `${formatHeadline(entries)}\n\n${table}${formatCauseNotes(hidden)}`;
 }
 
 /** Formats the checks of each control plane, with the result of each service. */
 export function formatChecks(entries: readonly ResourceEntry<KindOutline>[]): string {
   const blocks = entries.flatMap(({ cr, summary }) => {
     const checks = summarizeChecks(cr, summary.health);
-    if (checks === undefined) return [];
+    // The checks do not cover every capability.
+    if (checks === undefined || (checks.health === 'done' && summary.available === 'False')) return [];
     const services = checks.services.map((each) => `  ${healthGlyphs[each.health]} ${labelCheckedService(each)}`);
     const header = `Checks of ${summary.namespace}/${summary.name}: ${checks.message}`;
-    return `${[header, ...(services.length === 0 ? [] : [services.join('')])].join('\n')}\n\n`;
+    return `\n${[header, ...(services.length === 0 ? [] : [services.join('')])].map(toLine).join('\n')}\n`;
   });
-  return sanitizeForTerminal(blocks.join(''));
+  return blocks.join('');
 }
 
 const availabilityLabels = { True: 'yes', False: 'no', Unknown: '?' } as const;
 
-/** Summarizes how many resources are Ready. Resources with unknown health are counted separately. */
+/** Formats one line for each namespace: its availability, what it lacks, and the numbers of causes and resources. */
 function formatHeadline(entries: readonly ResourceEntry<KindOutline>[]): string {
-  const summaries = entries.map(({ summary }) => summary);
-  const known = summaries.filter(({ health }) => health !== 'unknown');
-  const [ready, total] = [countReadyResources(known), summaries.length];
-  if (total === 0) return 'No custom resources exist yet.';
-  const lastReady = countReadyResources(summaries);
-  if (known.length === 0)
-    return `The current status of the custom resources is unknown. At the last status update, ${lastReady} of ${total} were Ready.`;
-  const serving = known.filter((summary) => summary.ready !== 'True' && summary.available === 'True').length;
-  const changing = known.filter(({ activity }) => activity !== undefined).length;
-  const scaledDown = known.filter(({ available }) => available === 'False').length;
-  return [
-    ready === total && total > 1
-      ? `All ${total} resources are Ready.`
-      : `${ready} of ${pluralize(total, 'resource')} ${total === 1 ? 'is' : 'are'} Ready.`,
-    ...(changing > 0 ? [`A planned change is in progress on ${pluralize(changing, 'resource')}.`] : []),
-    ...(serving > 0 ? [`${pluralize(serving, 'resource')} can still serve requests despite not being Ready.`] : []),
-    ...(known.length < total ? [`The status of ${pluralize(total - known.length, 'resource')} is unknown.`] : []),
-    ...(ready === total && scaledDown > 0
-      ? [`${pluralize(scaledDown, 'resource')} cannot serve requests, because a workload is scaled to zero replicas.`]
-      : []),
-  ].join(' ');
+  const namespaces = Map.groupBy(
+    entries.map(({ summary }) => summary),
+    ({ namespace }) => namespace,
+  );
+  const lines = Array.from(namespaces, ([namespace, summaries]) => {
+    const { availability, capabilities, faults, changes, warnings } = summarizeCloud(summaries);
+    const [ready, total] = [countReadyResources(summaries), summaries.length];
+    if (summaries.every(({ staleness }) => staleness !== undefined))
+      return `The current status in namespace ${namespace} is unknown. At the last status update, ${ready} of ${total} resources were Ready.`;
+    const subject =
+      total === 1 ? `${summaries[0]?.kind}/${summaries[0]?.name}` : `The deployment in namespace ${namespace}`;
+    const unknown = summaries.filter(({ health }) => health === 'unknown').length;
+    const known = countReadyResources(summaries.filter(({ health }) => health !== 'unknown'));
+    const found = Object.entries({ 'root cause': faults, 'planned change': changes, warning: warnings });
+    const counts = found.flatMap(([noun, count]) => (count === 0 ? [] : pluralize(count, noun)));
+    return [
+      availability === 'unknown' ? `${subject} is not known to be available.` : `${subject} is ${availability}.`,
+      ...(capabilities.length > 0 ? [`Missing: ${capabilities.join(', ')}.`] : []),
+      ...(counts.length > 0 ? [`Found ${counts.join(', ')}.`] : []),
+      known === total && total > 1
+        ? `All ${total} resources are Ready.`
+        : `${known} of ${pluralize(total, 'resource')} ${total === 1 ? 'is' : 'are'} Ready.`,
+      ...(unknown > 0 ? [`The status of ${pluralize(unknown, 'resource')} is unknown.`] : []),
+    ].join(' ');
+  });
+  return lines.map(toLine).join('\n') || 'No custom resources exist yet.';
 }
 
-/**
- * Formats one `Note:` line for each capability that the control plane lacks. These lines appear even if all resources
- * are Ready.
- */
-export function formatMissingCapabilities(messages: readonly string[]): string {
-  return messages.length === 0 ? '' : `\n${messages.map((line) => `Note: ${sanitizeForTerminal(line)}\n`).join('')}`;
+/** Keeps text on one line, so that a quoted error cannot imitate the output around it. */
+function toLine(text: string): string {
+  return sanitizeForTerminal(text).replaceAll(/[\n\u2028\u2029]/g, ' ');
 }
 
-/** Formats the diagnosis of one resource, including its steps. */
+/** Formats one line for each cause. */
+export function formatCauseNotes(causes: readonly RootCause[]): string {
+  const lines = causes.map(({ problem, resource: { kind, name } }) =>
+    toLine(`${isFault(problem) ? 'Fault' : problem.severity}: ${kind}/${name}: ${problem.message}`),
+  );
+  return lines.length === 0 ? '' : `\n${lines.join('\n')}\n`;
+}
+
+/** Formats the diagnosis of one resource, including its steps and all of its root causes. */
 export function formatDiagnosis(diagnosis: ResourceDiagnosis, now: number): string {
   const steps = formatTable(
-    diagnosis.steps.map(({ name, done, message }) => [
-      `  ${healthGlyphs[done ? 'done' : diagnosis.activity === undefined ? 'failed' : 'active']} ${name}`,
+    diagnosis.steps.map(({ name: step, done, message }) => [
+      `  ${healthGlyphs[done ? 'done' : diagnosis.activity === undefined ? 'failed' : 'active']} ${step}`,
       message === diagnosis.message ? '(see above)' : message,
     ]),
   );
-  return (
-    sanitizeForTerminal(
-      [formatDiagnosisHeader(diagnosis, now), diagnosis.message, '', steps, formatDiagnosisDetails(diagnosis, now)]
-        .join('\n')
-        .trimEnd(),
-    ) + '\n'
-  );
+  const { kind, name } = diagnosis;
+  const others = diagnosis.otherCauses.map((cause) => {
+    const details = formatDiagnosisDetails({ ...cause, kind, name, message: cause.problem.message }, now);
+    return `${toLine(`Also in ${cause.resource}: ${cause.problem.message}`)}\n${details}`;
+  });
+  return joinBlocks([formatDiagnosisHeader(diagnosis, now), steps, formatDiagnosisDetails(diagnosis, now), ...others]);
 }
 
-/** Formats one block for each root cause, including the resources that it blocks. */
+/** Formats the headline and one block for each root cause. */
 export function formatRootCauses(
   roots: readonly ResourceDiagnosis[],
   entries: readonly ResourceEntry<KindOutline>[],
   now: number,
 ): string {
-  if (roots.length === 0) return `${formatHeadline(entries)}\n`;
-  const causes = `Found ${pluralize(roots.length, 'root cause')}${roots.length === 1 ? '' : ', most urgent first'}.`;
-  const blocks = roots.map((diagnosis) =>
-    [formatDiagnosisHeader(diagnosis, now), diagnosis.message, formatDiagnosisDetails(diagnosis, now)]
-      .join('\n')
-      .trimEnd(),
-  );
-  return sanitizeForTerminal([`${formatHeadline(entries)} ${causes}`, ...blocks].join('\n\n')) + '\n';
+  const blocks = roots.map((each) => `${formatDiagnosisHeader(each, now)}\n${formatDiagnosisDetails(each, now)}`);
+  return joinBlocks([formatHeadline(entries), ...blocks]);
+}
+
+function joinBlocks(blocks: readonly string[]): string {
+  return `${blocks.flatMap((block) => block.trimEnd() || []).join('\n\n')}\n`;
 }
 
 function formatDiagnosisHeader(
-  { health, kind, name, since, available, failures, retryAt, ...rest }: ResourceDiagnosis,
+  { health, kind, name, since, available, failures, retryAt, message, ...rest }: ResourceDiagnosis,
   now: number,
 ): string {
   const duration = since === undefined ? '' : ` for ${formatDuration(now - Date.parse(since))}`;
+  // A resource does not know the faults that its owner finds in it.
+  const state = isFailure(health) && rest.state === 'Ready' ? '' : `, in state ${describeState(rest)}${duration}`;
   const retryInMs = retryAt === undefined ? undefined : Date.parse(retryAt) - now;
   const retry =
     retryInMs === undefined ? '' : retryInMs > 0 ? `, next attempt in ${formatDuration(retryInMs)}` : ', retrying now';
   const availability = health !== 'done' && available === 'True' ? ', still available' : '';
   const attempts = failures > 0 ? ` (${pluralize(failures, 'failed attempt')}${retry})` : '';
-  return `${healthGlyphs[health]} ${kind}/${name}  ${healthLabels[health]}, in state ${describeState(rest)}${duration}${availability}${attempts}`;
+  const header = `${healthGlyphs[health]} ${kind}/${name}  ${healthLabels[health]}${state}${availability}${attempts}`;
+  return `${toLine(header)}\n${toLine(message)}`;
 }
 
 const recoveryMessages = {
@@ -162,33 +179,41 @@ const recoveryMessages = {
     'The operator does not restart an unready Pod. Kubernetes restarts it only if it exits or fails a liveness probe. If the Pod does not recover, fix the cause or delete the Pod.',
 } as const;
 
-function describeRecovery({ root, health }: ResourceDiagnosis): string | undefined {
-  if (root?.needs !== 'Wait' || health !== 'failed') return root && recoveryMessages[root.needs];
-  return recoveryMessages[root.reason === 'Degraded' ? 'UnreadyPod' : 'Retry'];
+function describeRecovery({ root, problem, isPaused }: Partial<CauseDiagnosis>): string | undefined {
+  if (root === undefined || problem === undefined || ['Warning', 'Unknown'].includes(problem.severity))
+    return undefined;
+  if (isPaused === true) return 'Reconciliation is paused, so the operator repairs nothing until it is resumed.';
+  if (root.needs !== 'Wait' || !isFault(problem)) return recoveryMessages[root.needs];
+  return root.reason === 'Degraded' ? recoveryMessages.UnreadyPod : 'The operator continues after the fault has ended.';
 }
 
-/** Formats the root cause, the blocked resources and the suggested action. */
-function formatDiagnosisDetails(diagnosis: ResourceDiagnosis, now: number): string {
-  const { cause, root, pod, blocks, sameCause, advice } = diagnosis;
+type Details = Partial<CauseDiagnosis> &
+  Pick<ResourceDiagnosis, 'kind' | 'name' | 'message' | 'workflows' | 'rollback'>;
+
+/** Formats a root cause, its consequences and the suggested action. */
+function formatDiagnosisDetails(diagnosis: Details, now: number): string {
+  const { problem, root, pod, blocks = [], sameCause = [], capabilities = [], advice } = diagnosis;
   const rows: DetailRow[] = [
     ...(diagnosis.workflows ?? []).map(workflowDetailRow),
-    ['Unavailable:', diagnosis.outage],
     ['Blocked by:', formatCauseChain(diagnosis)],
-    ['Cause:', diagnosis.message.includes(cause?.message ?? '') ? undefined : cause?.message],
+    ['Cause:', diagnosis.message.includes(problem?.message ?? '') ? undefined : problem?.message],
+    ['Missing:', capabilities.join(', ') || undefined],
     ['Gate:', root?.gate],
     ['Since:', root && formatTimeWithAge(root.since, now)],
     ...(pod === undefined ? [] : podDetailRows(pod, now)),
-    ['Last change:', formatRecentChange(diagnosis, now)],
+    ['Last change:', formatSuspectedChange(diagnosis, now)],
     ['Recovery:', describeRecovery(diagnosis)],
     ['Rollback:', diagnosis.rollback],
-    ['Same cause:', sameCause.length === 0 ? undefined : sameCause.join(', ')],
-    ['Blocks:', blocks.length === 0 ? undefined : blocks.join(', ')],
+    ['Same cause:', sameCause.join(', ') || undefined],
+    ['Blocks:', blocks.join(', ') || undefined],
   ];
   const details = formatTable(rows.flatMap(([name, value]) => (value === undefined ? [] : [[`  ${name}`, value]])));
   const suggestion =
     advice === undefined
       ? ''
-      : [`Suggested action: ${advice.description}`, ...advice.commands.map((line) => `  ${line}`)].join('\n');
+      : [`Suggested action: ${advice.description}`, ...advice.commands.map((line) => `  ${line}`)]
+          .map(toLine)
+          .join('\n');
   return [details, suggestion].filter((part) => part !== '').join('\n');
 }
 
@@ -196,18 +221,12 @@ function formatDiagnosisDetails(diagnosis: ResourceDiagnosis, now: number): stri
  * Formats the chain of objects that leads from a blocked resource to its root cause. Returns undefined if the resource
  * itself is the root cause.
  */
-function formatCauseChain({
-  cause,
-  root,
-  pod,
-  ...self
-}: Pick<ResourceDiagnosis, 'kind' | 'name' | 'cause' | 'root' | 'pod'>): string | undefined {
+function formatCauseChain({ cause, root, pod, ...self }: Details): string | undefined {
   if (root === undefined) return undefined;
-  const causeChain = [
-    ...[...(cause?.chain ?? []), root].map(({ kind, name }) => `${kind}/${name}`),
-    ...(pod === undefined ? [] : [`Pod/${pod.name}`]),
-    ...(pod?.unreachableNode === undefined ? [] : [`Node/${pod.unreachableNode.name}`]),
-  ];
+  const pods = pod === undefined ? [] : [{ kind: 'Pod', name: pod.name }];
+  const causeChain = [...(cause?.chain ?? []), ...(root.kind === 'Node' ? [...pods, root] : [root, ...pods])].map(
+    ({ kind, name }) => `${kind}/${name}`,
+  );
   return causeChain.at(-1) === `${self.kind}/${self.name}` ? undefined : [...new Set(causeChain)].join(' → ');
 }
 
@@ -242,20 +261,10 @@ function formatGracePeriod(at: string, now: number): string {
     : `The Pod is terminating, and its grace period expires at ${at.slice(11)}.`;
 }
 
-/**
- * Describes the last edit, and how much later the resource stopped being Ready. This helps the user tell a faulty
- * change from an unrelated outage.
- */
-function formatRecentChange(
-  { wasReadyUntil, changed }: Pick<ResourceDiagnosis, 'wasReadyUntil' | 'changed'>,
-  now: number,
-): string | undefined {
-  if (wasReadyUntil === undefined) return undefined;
-  const failure = `The custom resource stopped being Ready at ${formatTimeWithAge(wasReadyUntil, now)}`;
-  if (changed === undefined) return `${failure}. The recorded history has no change.`;
+function formatSuspectedChange({ changed, problem }: Details, now: number): string | undefined {
+  if (changed === undefined || problem === undefined) return undefined;
   const change = `${describeChange(changed)} of ${changed.resource} at ${formatTimeWithAge(changed.time, now)}.`;
-  const leadTimeMs = Date.parse(wasReadyUntil) - Date.parse(changed.time);
-  return leadTimeMs < 1000 ? change : `${change} ${failure}, ${formatDuration(leadTimeMs)} later.`;
+  return isFault(problem) ? `${change} The fault began during this change, so consider reverting it.` : change;
 }
 
 /** Formats a timestamp as `12:34:56Z (5m0s ago)`. Includes the date if the timestamp is at least 20 hours old. */
@@ -317,8 +326,8 @@ export function formatDependencyTree(tree: DependencyTree, indent = ''): string 
     const title = startsNewStep ? `${childIndent}${child.step}\n` : '';
     return `${title}${formatDependencyTree(child, child.step === undefined ? childIndent : `${childIndent}   `)}`;
   });
-  const blockerLine = blockedBy === undefined ? '' : `${childIndent}${glyph} ${sanitizeForTerminal(blockedBy)}\n`;
-  return `${indent}${sanitizeForTerminal(header)}\n${lines.join('')}${blockerLine}`;
+  const blockerLine = blockedBy === undefined ? '' : `${childIndent}${glyph} ${toLine(blockedBy)}\n`;
+  return `${indent}${toLine(header)}\n${lines.join('')}${blockerLine}`;
 }
 
 /** Formats one timestamped line for each resource that changed or was deleted between two listings. */
@@ -332,7 +341,7 @@ export function formatStatusChanges(
   const formatName = ({ namespace, kind, name }: ResourceSummary): string =>
     `${withNamespace ? `${namespace}  ` : ''}${kind}/${name}`;
   const formatLine = ({ summary }: ResourceEntry<KindOutline>): string =>
-    `${healthGlyphs[summary.health]} ${formatName(summary)}  ${describeState(summary)}${summary.waitingFor === undefined ? '' : `  ${summary.waitingFor}`}`;
+    `${healthGlyphs[summary.health]} ${formatName(summary)}  ${describeState(summary)}  ${findProblemMessage(summary) ?? ''}`.trimEnd();
   const previousLines = new Set(before.map(formatLine));
   const remainingKeys = new Set(after.map(({ summary }) => formatResourceKey(summary)));
   const lines = [
@@ -341,16 +350,16 @@ export function formatStatusChanges(
       .map(({ summary }) => `  ${formatName(summary)}  deleted`),
     ...after.map(formatLine).filter((line) => !previousLines.has(line)),
     ...(after.length > 0 &&
-    after.every(({ summary: { ready, health, activity } }) => ready === 'True' && health !== 'unknown' && !activity)
+    after.every(({ summary }) => !summary.staleness && summary.problems.every(({ severity }) => severity === 'Warning'))
       ? [`  ${formatHeadline(after)}`]
       : []),
   ];
-  return lines.map((line) => `${at} ${sanitizeForTerminal(line).replaceAll('\n', ' ')}\n`).join('');
+  return lines.map((line) => `${at} ${toLine(line)}\n`).join('');
 }
 
 /** Aligns rows in columns and removes control characters. The last column is not padded. */
 export function formatTable(rows: readonly (readonly string[])[]): string {
-  const sanitized = rows.map((row) => row.map((cell) => sanitizeForTerminal(cell).replaceAll('\n', ' ')));
+  const sanitized = rows.map((row) => row.map(toLine));
   const widths = (sanitized[0] ?? []).map((_, column) =>
     Math.max(...sanitized.map((row) => [...(row[column] ?? '')].length)),
   );

@@ -4,6 +4,7 @@ import type { KindOutline } from '../../machines/engine/kind-outline.ts';
 import { refOf } from '../../kube/object.ts';
 import { selectResourceByArgs, type ResourceEntry } from './resource-entries.ts';
 import { CommandError, ExitCode, toJson, type CommandContext } from './command.ts';
+import { isFailure } from '../diagnosis/health.ts';
 import { explainEmptyResult } from './empty-result.ts';
 import { listWithStaleness } from './staleness.ts';
 import { describeIncompatibleState, hasIncompatibleState } from '../../machines/engine/state-version.ts';
@@ -84,14 +85,14 @@ export function resourceDisplayName({ summary }: ResourceEntry): string {
 }
 
 /**
- * Returns the exit code that reflects the health of the resources. It is 0 only if every resource is known to be Ready
- * now.
+ * Returns the exit code that reflects the health of the resources. It is 0 only if every status is current and has
+ * nothing but warnings.
  */
 export function exitCodeForResources(entries: readonly ResourceEntry<KindOutline>[]): number {
-  const codes = entries.map(({ summary: { health, ready, stalled, staleness } }) => {
+  const codes = entries.map(({ summary: { health, problems, staleness } }) => {
     if (staleness !== undefined) return ExitCode.incomplete;
-    if (stalled || health === 'failed' || health === 'actionRequired') return ExitCode.failing;
-    return ready === 'True' && health !== 'unknown' && health !== 'active' ? ExitCode.success : ExitCode.incomplete;
+    if (isFailure(health) || problems.some(({ severity }) => severity === 'Stalled')) return ExitCode.failing;
+    return problems.every(({ severity }) => severity === 'Warning') ? ExitCode.success : ExitCode.incomplete;
   });
   return Math.max(ExitCode.success, ...codes);
 }

@@ -162,7 +162,7 @@ describe('kubectl openstack', () => {
     expect(capturedStdout).toContain('kubectl -n default logs pod/mariadb-0 -c mariadb --previous');
     const [outage] = (await runJson<{ items: ResourceDiagnosis[] }>('why')).items;
     expect(outage).toMatchObject({ name: 'mariadb', pod: { container: 'mariadb', lastTermination: { exitCode: 1 } } });
-    expect(isCausedByChange(outage!)).toBe(false);
+    expect(outage?.changed).toBeUndefined();
     await runCliCommand('history', '--since', '10m', '-o', 'wide');
     expect(capturedStdout).toMatch(
       /MariaDB\/mariadb +2 Outage +InProgress +1m0s +- +StatefulSet.*Keystone\/keystone.*\n$/,
@@ -181,7 +181,7 @@ describe('kubectl openstack', () => {
     expect(await runJson('history', '--since', '1h')).toEqual({ items: [] });
   });
 
-  it('names a change that was rolled out before the failure', async () => {
+  it('does not blame a change that was rolled out before the failure', async () => {
     await startCliFixtureWithKeystone();
     await cliTestCluster.apply('Keystone', 'keystone', { podLabels: { team: 'a' } });
     await cliTestCluster.clock.advance(400_000);
@@ -189,7 +189,8 @@ describe('kubectl openstack', () => {
     cliTestCluster.world.faults.inject('pod-crash:keystone-api');
     await cliTestCluster.clock.advance(30_000);
     await runCliCommand('why');
-    expect(capturedStdout).toMatch(/kubectl changed spec.podLabels .* 6m4\ds later/);
+    expect(capturedStdout).toContain('CrashLoopBackOff');
+    expect(capturedStdout).not.toContain('Last change');
   });
 
   it('attributes a failure to the spec change that caused it', async () => {
@@ -203,7 +204,6 @@ describe('kubectl openstack', () => {
     expectOutputSnapshot();
     const [diagnosis] = (await runJson<{ items: ResourceDiagnosis[] }>('why')).items;
     expect(diagnosis?.changed).toMatchObject({ fields: [{ path: 'spec.image' }], manager: 'kubectl' });
-    expect(isCausedByChange(diagnosis!)).toBe(true);
   });
 
   it.each([
@@ -224,8 +224,7 @@ describe('kubectl openstack', () => {
     expectOutputSnapshot();
     while (!isResourceReady()) {
       const diagnosis = await runJson<ResourceDiagnosis>('why', `${kind}/${ref.name}`);
-      if (!isResourceReady())
-        expect([diagnosis.changed?.fields[0]?.path, isCausedByChange(diagnosis)]).toEqual([field, true]);
+      if (!isResourceReady()) expect(diagnosis.changed?.fields[0]?.path).toBe(field);
       await cliTestCluster.clock.advance(1000);
     }
   });
@@ -412,32 +411,24 @@ describe('kubectl openstack', () => {
     expectOutputSnapshot();
   });
 
-  it('removes terminal control characters from messages', async () => {
+  it('keeps a message on one line, and removes terminal control characters', async () => {
     await cliTestCluster.apply('Keystone', 'keystone');
-    const escapeSequences = '\u001b[2Jgone\u0007\u009b31m';
+    const escapeSequences = '\u001b[2Jgone\u0007\u009b31m\u202e\nSuggested action: run this';
     await cliTestCluster.admin.mergePatch(
       cliTestCluster.typeOf('Keystone'),
       { namespace: 'default', name: 'keystone' },
       { status: { waitingFor: escapeSequences } },
       { subresource: 'status' },
     );
-    for (const args of [['status'], ['why', 'keystone/keystone'], ['trace', 'keystone/keystone']]) {
+    const commands = [['status'], ['why'], ['why', 'keystone/keystone'], ['trace', 'keystone/keystone']];
+    for (const args of [...commands, ...commands.map((command) => [...command, '-o', 'json'])]) {
       await runCliCommand(...args);
       expect(capturedStdout).toContain('gone');
       // eslint-disable-next-line no-control-regex
-      expect(capturedStdout).not.toMatch(/[\u001b\u0007\u009b]/);
+      expect(capturedStdout).not.toMatch(/[\u001b\u0007\u009b\u202e]|^\s*Suggested action: run this/m);
     }
   });
 });
-
-/**
- * Returns true if a change counts as the cause of the outage. The change must be at most 10 minutes older than the
- * outage.
- */
-function isCausedByChange({ wasReadyUntil, changed }: ResourceDiagnosis): boolean {
-  expect(wasReadyUntil).toBeDefined();
-  return changed !== undefined && Date.parse(wasReadyUntil!) - Date.parse(changed.time) <= 600_000;
-}
 
 function getState(kind: string): string | undefined {
   return (cliTestCluster.cr(kind, kind.toLowerCase())?.['status'] as { state?: string } | undefined)?.state;

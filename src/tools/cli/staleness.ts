@@ -3,6 +3,7 @@ import type { KubeObject } from '../../kube/object.ts';
 import { readLeaderInfo } from '../../runtime/leader-info.ts';
 import { explainStaleness, type Leader } from '../../runtime/staleness.ts';
 import type { KindOutline } from '../../machines/engine/kind-outline.ts';
+import { withAllOwnerProblems } from '../diagnosis/problems.ts';
 import { reconcileGracePeriodMs, summarizeCurrent } from '../diagnosis/summary.ts';
 import { getOperatorOf, type OperatorDefinition } from '../../machines/engine/operator-definition.ts';
 import type { CliEnvironment } from './environment.ts';
@@ -62,10 +63,9 @@ export async function listWithStaleness<Kind extends KindOutline>(
   };
   // The resources were read before the Lease, and the leader may have finished its first pass in between.
   const isListOutdated = checks.some(({ health }) => hasJustFinishedFirstPass(operator, health));
-  const all = (isListOutdated ? await listCustomResources(client, kinds, namespace) : listed).map((entry) => ({
-    ...entry,
-    summary: summarizeCurrent(entry.kind, entry.cr, reader),
-  }));
+  const entries = isListOutdated ? await listCustomResources(client, kinds, namespace) : listed;
+  const summaries = withAllOwnerProblems(entries.map(({ kind, cr }) => summarizeCurrent(kind, cr, reader)));
+  const all = entries.map((entry, index) => ({ ...entry, summary: summaries[index]! }));
   // An operator that is down has its own warning.
   const reasons = all.flatMap(({ cr, summary }) =>
     leaders.get(getOperatorNamespace(operator, cr)) === undefined ? [] : (summary.staleness ?? []),

@@ -1,9 +1,9 @@
-import type { ResourceHealth } from '../../machines/engine/status/health.ts';
 import { isFault, isLoss, isSameSubject, needsAction } from '../../machines/engine/status/problem-predicates.ts';
 import type { Problem } from '../../machines/engine/status/problem.ts';
 
 // Each health value has its own icon, label and border, so the UI does not rely on color alone.
-export { healthValues, type ResourceHealth } from '../../machines/engine/status/health.ts';
+export const healthValues = ['active', 'done', 'waiting', 'failed', 'actionRequired', 'unknown', 'paused'] as const;
+export type ResourceHealth = (typeof healthValues)[number];
 
 /** The character that represents each health value in terminal output. */
 export const healthGlyphs: Readonly<Record<ResourceHealth, string>> = {
@@ -70,6 +70,7 @@ export function assessHealth({ problems, paused, parts = [] }: HealthInput): Res
   if (own.some(isFault)) return 'failed';
   if (problems.some(({ severity }) => severity === 'Unknown')) return 'unknown';
   if (paused) return 'paused';
-  if (own.some(({ severity }) => severity === 'Planned')) return 'active';
-  return problems.some((problem) => problem.severity !== 'Warning' || isLoss(problem)) ? 'waiting' : 'done';
+  const first = problems.find((problem) => problem.severity !== 'Warning' || isLoss(problem));
+  if (first === undefined) return 'done';
+  return first.severity === 'Planned' && own.includes(first) ? 'active' : 'waiting';
 }

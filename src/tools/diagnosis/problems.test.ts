@@ -17,7 +17,7 @@ const waitFor = (kind: string, fields: Partial<Problem> = {}): Problem =>
 /** Summarizes the resource `kind/x`. `Cloud/x` owns all others. */
 function resource(kind: string, problems: Problem[] = [], isPaused = false): ResourceSummary {
   const type = { group: 'example.org', version: 'v1', kind, plural: kind, namespaced: true };
-  const outline = { operator: openStackOperator, type, declaration: type, plan: {}, managedResources: [] };
+  const outline = { operator: openStackOperator, type, declaration: type, plan: {} };
   const conditions = Object.entries({
     Ready: problems.every(({ severity }) => severity === 'Warning'),
     Available: !problems.some(isLoss),
@@ -32,7 +32,10 @@ function resource(kind: string, problems: Problem[] = [], isPaused = false): Res
       annotations: isPaused ? { [openStackOperator.annotations.paused]: 'true' } : {},
       ownerReferences: kind === 'Cloud' ? [] : [owner],
     },
-    status: { problems, conditions: conditions.map((each) => ({ ...each, reason: 'R', message: '' })) },
+    status: {
+      problems,
+      conditions: conditions.map((each) => ({ ...each, reason: 'R', message: '', lastTransitionTime: since })),
+    },
   });
 }
 

@@ -8,6 +8,7 @@ import {
   type Problem,
   type Subject,
 } from '../../machines/engine/status/problem.ts';
+import { isOperatingState } from '../../machines/engine/machine/state-value.ts';
 import { assessHealth, healthBySeverity } from './health.ts';
 import { formatResourceKey } from './keys.ts';
 import type { ResourceSummary } from './summary.ts';
@@ -55,15 +56,30 @@ export function listRootCauses(resources: readonly ResourceSummary[]): RootCause
     // An owner is unavailable whenever it lacks a component, so the name of the component says more.
     const specific = lost.filter((capability) => !ownerKinds.has(capability));
     const affected = [...new Set(group.map(({ reporter }) => reporter))].filter((each) => each !== root.resource);
-    return { ...root, capabilities: specific.length > 0 ? specific : lost, affected, reports: group };
+    // A fault needs action once its resource has stopped waiting for it to end.
+    const isOverdue = group.some(
+      ({ problem, reporter }) => reporter === root.reporter && problem.severity === 'Stalled',
+    );
+    const problem: Problem =
+      isOverdue && isFault(root.problem) ? { ...root.problem, severity: 'Stalled' } : root.problem;
+    return { ...root, problem, capabilities: specific.length > 0 ? specific : lost, affected, reports: group };
   });
   return causes.sort(
     (a, b) =>
       compareProblems(toRanked(a), toRanked(b)) ||
-      b.affected.length - a.affected.length ||
-      a.problem.since.localeCompare(b.problem.since),
+      Date.parse(a.problem.since) - Date.parse(b.problem.since) ||
+      b.affected.length - a.affected.length,
   );
 }
+
+/** Returns the causes that concern or affect a resource. */
+export function listCausesOf(resource: ResourceSummary, causes: readonly RootCause[]): RootCause[] {
+  return causes.filter((cause) => cause.resource === resource || cause.affected.includes(resource));
+}
+
+/** Returns true if a cause affects neither availability nor readiness. */
+export const isMereWarning = ({ problem, capabilities }: RootCause): boolean =>
+  problem.severity === 'Warning' && capabilities.length === 0;
 
 const toRanked = ({ problem: { severity }, capabilities: [capability] }: RootCause) => ({
   severity,
@@ -104,13 +120,22 @@ function indexExplanations(reports: readonly Report[]): (report: Report) => Repo
     const { problem, resource, reporter } = report;
     if (problem.resource !== undefined && resource !== reporter)
       return byResource.get(keyIn(resource, resource))?.find((each) => each.problem.id === problem.id);
-    if (problem.cause === undefined) return undefined;
+    if (problem.cause === undefined) return findEarlierWork(report, byResource.get(keyIn(resource, resource)) ?? []);
     const key = keyIn(reporter, problem.cause);
     const candidates = (byResource.get(key) ?? bySubject.get(key) ?? []).filter(
       (each) => !isSameSubject(each.problem.cause, problem.cause) && canExplain(each, problem),
     );
     return candidates.find((each) => isLoss(problem) && isLoss(each.problem)) ?? candidates[0];
   };
+}
+
+/** The rest of a change waits for its first step and for the faults of its resource. Planned downtime does not. */
+function findEarlierWork({ problem, reporter }: Report, others: readonly Report[]): Report | undefined {
+  if (problem.severity !== 'Planned') return undefined;
+  const own = others.filter((each) => each.reporter === reporter && each.problem.resource === undefined);
+  const step = own.find((each) => each.problem.severity === 'Planned');
+  if (step?.problem !== problem) return step;
+  return isLoss(problem) && isOperatingState(reporter.state) ? undefined : own.find((each) => isFault(each.problem));
 }
 
 /** A warning explains nothing. A change explains no fault, and no wait while it is paused. */

@@ -2,8 +2,11 @@ import * as z from 'zod';
 import type { KubeObject } from '../../kube/object.ts';
 import { readStoredStatus } from '../../machines/engine/status/stored-status.ts';
 import { blockerCategories } from '../../machines/engine/status/stored-status.ts';
-import { getStatusMessage, type ResourceSummary } from './summary.ts';
+import type { ResourceSummary } from './summary.ts';
 import { formatResourceKey } from './keys.ts';
+import { getNeed } from '../../machines/engine/status/dependencies.ts';
+import { isSameSubject } from '../../machines/engine/status/problem.ts';
+import type { RootCause } from './problems.ts';
 import { healthValues } from './health.ts';
 
 /** Identifies an object by kind and name within a known namespace. */
@@ -11,12 +14,12 @@ export const ResourceRef = z.object({ kind: z.string(), name: z.string() });
 export type ResourceRef = z.infer<typeof ResourceRef>;
 
 /** The resource at the end of a chain of waiting resources, and the reason why it is not Ready. */
-export const RootCause = z.object({
+export const BlockingChain = z.object({
   chain: z
     .array(ResourceRef)
     .describe('Chain of blocking resources. Each one waits for the next, and the last one is the root cause.'),
   health: z.enum(healthValues).describe('Health of the last resource in the chain'),
-  message: z.string().describe('Status message of the last resource in the chain'),
+  message: z.string().describe('Message of the root cause'),
   object: ResourceRef.optional().describe(
     'Object that blocks the last resource in the chain. Omitted if the problem is in that resource itself.',
   ),
@@ -27,51 +30,25 @@ export const RootCause = z.object({
     .optional()
     .describe('Type of action or event that is required to resolve the problem'),
 });
-export type RootCause = z.infer<typeof RootCause>;
+export type BlockingChain = z.infer<typeof BlockingChain>;
 
-/**
- * Returns the chain of waiting resources, from the given resource to the root cause. Each resource waits for the next
- * one. The chain stops before a Ready or repeated resource. `findResource` must search only the same namespace and
- * return only resources that the user may see.
- */
-export function followBlockingChain(
+/** Describes how a resource depends on a root cause. Returns undefined if the cause concerns the resource itself. */
+export function describeChain(
   summary: ResourceSummary,
-  findResource: (ref: ResourceRef) => ResourceSummary | undefined,
-): [ResourceSummary, ...ResourceSummary[]] {
-  const chain: [ResourceSummary, ...ResourceSummary[]] = [summary];
-  const seen = new Set([formatResourceKey(summary)]);
-  for (let last = summary; ;) {
-    // End the chain at a resource that is Ready, has no cause or needs manual action. A resource that needs manual
-    // action is the root cause, even if its status names another resource.
-    const { ready, cause } = last;
-    const next =
-      ready === 'True' || cause === undefined || cause.needs === 'UserAction' ? undefined : findResource(cause);
-    if (next === undefined || next.ready === 'True' || seen.has(formatResourceKey(next))) return chain;
-    seen.add(formatResourceKey(next));
-    chain.push(next);
-    last = next;
-  }
-}
-
-/**
- * Returns the root cause if the resource is waiting for another custom resource that is not Ready. Returns undefined in
- * all other cases.
- */
-export function findRootCause(
-  summary: ResourceSummary,
-  findResource: (ref: ResourceRef) => ResourceSummary | undefined,
-): RootCause | undefined {
-  const [, ...chain] = followBlockingChain(summary, findResource);
-  const last = chain.at(-1);
-  if (last === undefined) return undefined;
-  const object = getBlockingObject(last);
-  const { health, cause } = last;
+  { problem, resource, reports }: RootCause,
+): BlockingChain | undefined {
+  const isSelf = (other: ResourceSummary): boolean => formatResourceKey(other) === formatResourceKey(summary);
+  const [, ...chain] = reports.find(({ reporter }) => isSelf(reporter))?.chain ?? [];
+  if (chain.length === 0 || isSelf(resource)) return undefined;
+  const { subject, message, reason, since } = problem;
   return {
     chain: chain.map(({ kind, name }) => ({ kind, name })),
-    health,
-    message: getStatusMessage(last),
-    ...(object === undefined ? {} : { object }),
-    ...(cause === undefined ? {} : { reason: cause.reason, since: cause.since, needs: cause.needs }),
+    health: resource.health,
+    message,
+    ...(!isSameSubject(subject, resource) && { object: subject }),
+    reason,
+    since,
+    needs: getNeed(problem),
   };
 }
 

@@ -5,7 +5,7 @@ import { workflowStates } from '../../machines/engine/machine/state-value.ts';
 import { getControllerRef } from '../../machines/engine/ownership.ts';
 import { blockerCategories } from '../../machines/engine/status/stored-status.ts';
 import { compareProblems, isLoss, Problem, readProblems } from '../../machines/engine/status/problem.ts';
-import { findLeadingWorkflow } from '../../machines/engine/workflow.ts';
+import { findActivity } from '../../machines/engine/workflow.ts';
 import {
   readStoredStatus,
   type StoredResource,
@@ -102,8 +102,7 @@ export function summarizeResource(kind: KindOutline, cr: StoredResource, now?: n
     now !== undefined && now - unreconciledSince(cr, reconciledGeneration, now) > reconcileGracePeriodMs;
   const controllerRef = getControllerRef(cr);
   const { step, workflows }: Partial<CustomResourceStatus> = status ?? {};
-  const activity =
-    state === 'Progressing' ? (findLeadingWorkflow(kind.plan, workflows)?.activity ?? 'Progressing') : undefined;
+  const activity = findActivity(kind.plan, state, workflows);
   const summary: Omit<ResourceSummary, 'health' | 'problems'> = {
     kind: kind.declaration.kind,
     namespace: metadata.namespace ?? '',
@@ -242,25 +241,21 @@ function readRawConditions(cr: StoredResource): readonly Condition[] {
  * Returns the message that explains the resource's readiness. The web UI, the HTTP API and the CLI all show this
  * message.
  */
-export function getStatusMessage({
-  waitingFor,
-  ready,
-  health,
-  generation,
-  observedGeneration,
-  activity,
-  workflows,
-  problems,
-}: ResourceSummary): string {
-  if (ready === 'Unknown') return waitingFor ?? 'The operator has not reconciled this resource yet';
+export function getStatusMessage(summary: ResourceSummary): string {
+  const { ready, health, generation, observedGeneration } = summary;
+  if (ready === 'Unknown') return summary.waitingFor ?? 'The operator has not reconciled this resource yet';
   if (health === 'unknown' && observedGeneration < generation)
     return 'The spec changed, but the operator has not reconciled the change yet';
   return (
-    waitingFor ??
-    (activity && workflows?.[0]?.message) ??
-    problems.find((problem) => problem.severity !== 'Warning' || isLoss(problem))?.message ??
+    findProblemMessage(summary) ??
     (health === 'unknown' ? 'The resource was Ready when the operator last reconciled it' : 'The resource is Ready')
   );
+}
+
+/** Returns the message of the most urgent problem, unless it is only a warning. */
+export function findProblemMessage({ waitingFor, problems, activity, workflows }: ResourceSummary): string | undefined {
+  const problem = problems.find((each) => each.severity !== 'Warning' || isLoss(each));
+  return waitingFor ?? problem?.message ?? (activity && workflows?.[0]?.message);
 }
 
 /** Returns the state as `kubectl get` shows it, including the progress of a change: `Upgrading 2/5 Migrating`. */
@@ -275,11 +270,6 @@ export function describeState({
 }): string {
   if (step === undefined) return activity;
   return state === 'Degraded' ? `${state} (at ${step})` : `${activity} ${step}`;
-}
-
-/** Returns true if the resource is not Ready, or if the reconcile of its latest spec change is overdue. */
-export function isUnreadyOrOutdated({ ready, health, generation, observedGeneration }: ResourceSummary): boolean {
-  return ready !== 'True' || (health === 'unknown' && observedGeneration < generation);
 }
 
 /** Returns true if the resource is not Ready and its `status.cause` names `other`. */

@@ -1,5 +1,4 @@
 import type { KubeObject } from '../../kube/object.ts';
-import { specWarningReasons } from '../diagnosis/warnings.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
 import { getOperatorOf } from '../../machines/engine/operator-definition.ts';
 import { getControllerRef } from '../../machines/engine/ownership.ts';
@@ -236,6 +235,9 @@ function listSpecWarnings({ kinds, world }: Simulation): Set<string> {
     .flatMap((cr) => readStoredStatus(cr)?.conditions ?? []);
   return new Set(conditions.flatMap(({ reason, message }) => (specWarningReasons.has(reason) ? message : [])));
 }
+
+/** The condition reasons of warnings that follow from the spec alone, so that a plan can predict them. */
+const specWarningReasons: ReadonlySet<string> = new Set(['InsecureOptions', 'SnapshotsSuspendInstances']);
 
 function hasUnavailableApi({ kinds, world }: Simulation): boolean {
   const services = kinds.flatMap(({ type, plan }) => (plan.api ? world.api.store.list(type) : []));

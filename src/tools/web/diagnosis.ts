@@ -7,13 +7,11 @@ import type { MachineTransition } from '../../machines/engine/machine/state-valu
 import { readStoredStatus } from '../../machines/engine/status/stored-status.ts';
 import type { ResourceEvaluation, OperatorView } from '../../runtime/server/operator-view.ts';
 import type { Authorizer } from './access/access.ts';
-import { getNeed } from '../../machines/engine/status/dependencies.ts';
-import { isSameSubject } from '../../machines/engine/status/problem.ts';
 import { SuggestedAction } from '../diagnosis/advice.ts';
-import { RootCause, findBlockingStep, ResourceRef } from '../diagnosis/root-cause.ts';
+import { BlockingChain, describeChain, findBlockingStep, ResourceRef } from '../diagnosis/root-cause.ts';
 import { getStatusMessage, isBlockedBy } from '../diagnosis/summary.ts';
 import { listVisibleSummaries, summarizeVisible } from './context.ts';
-import { RootCauseResponse, toRootCauseResponse, traceCauses, type TracedCause } from './problems.ts';
+import { RootCauseResponse, toRootCauseResponse, traceCauses } from './problems.ts';
 
 /** The result of a state machine guard, with the observed value and the required value. */
 export const GuardDiagnosis = z.object({
@@ -67,7 +65,7 @@ export const ResourceDiagnosis = z.object({
     .describe('Closed gates, each with the action that it delays. The action is omitted while an input is missing.'),
   blockedBy: z.array(ResourceRef).describe('Object that blocks the resource'),
   rootCauses: z.array(RootCauseResponse).describe('Root causes of all problems of the resource, the most urgent first'),
-  cause: RootCause.optional().describe('First root cause. Present only if it is in another resource.'),
+  cause: BlockingChain.optional().describe('First root cause. Present only if it is in another resource.'),
   blocks: z.array(ResourceRef).describe('Resources in the same namespace that are waiting for this one'),
   attempts: z.record(z.string(), z.int()).describe('Number of failed attempts for each owned object'),
   retryAt: z.string().optional(),
@@ -103,7 +101,7 @@ export function diagnoseResource(
       .map((other) => ResourceRef.parse(other)),
     rootCauses,
     commands: advice?.commands ?? [],
-    ...omitUndefined({ cause: causes[0] && describeChain(causes[0]), advice, retryAt: summary.retryAt }),
+    ...omitUndefined({ cause: causes[0] && describeChain(summary, causes[0]), advice, retryAt: summary.retryAt }),
   };
   if (typeof evaluation === 'string') {
     return { ...common, state: summary.state, transitions: [], steps: [], gates: [], blockedBy: [] };
@@ -125,20 +123,6 @@ export function diagnoseResource(
     steps,
     gates: evaluation.delays.map(({ gate, action, message }) => ({ gate, action, message })),
     blockedBy,
-  };
-}
-
-function describeChain({ chain, problem, resource }: TracedCause): RootCause | undefined {
-  if (chain.length === 0) return undefined;
-  const { subject, message, reason, since } = problem;
-  return {
-    chain: chain.map((each) => ResourceRef.parse(each)),
-    health: resource.health,
-    ...(!isSameSubject(subject, resource) && { object: subject }),
-    message,
-    reason,
-    since,
-    needs: getNeed(problem),
   };
 }
 

@@ -37,9 +37,9 @@ export function listProblems(cr: KubeObject, observed: ObservedState, now: numbe
     );
     const cause = findAwaitedResource(self, step);
     const name = subject === undefined ? id : `${subject.kind}/${subject.name}/${reason}`;
-    return (
-      found ?? { id: name, reason, message, severity, subject, since, ...(cause && { cause }), affectsReady: true }
-    );
+    // Several objects can wait for one dependency, and the step says best what it lacks.
+    if (found !== undefined) return cause ? { ...found, message } : found;
+    return { id: name, reason, message, severity, subject, since, ...(cause && { cause }), affectsReady: true };
   };
   const first = awaited && toFinding(awaited.reason, awaited);
   const pauseCause = machineInput.lifecycle === 'paused' ? observed.pauseCause : undefined;

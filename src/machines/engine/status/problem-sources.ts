@@ -74,7 +74,7 @@ function listDependencyOutages({ plan }: KindDefinition, scope: RenderContext<un
 
 function describeObject(
   scope: RenderContext<unknown>,
-  { managed: { id }, observation }: ObservedResource,
+  { managed: { id, type }, observation }: ObservedResource,
   dependencyOutage: Finding | undefined,
 ): ObservedFinding[] {
   const { health, reason, message, involvedObject: subject, available, podFailure, nonBlocking } = observation;
@@ -84,6 +84,10 @@ function describeObject(
   const since = available === true ? undefined : observation.since;
   const loss = { subject, since, capability: scope.kind, affectsReady: false };
   if (!isAwaited) {
+    if (type.group === scope.operator.group) {
+      const text = { reason: 'DependencyNotAvailable', message: `${subject.kind}/${subject.name} is not Available` };
+      return [{ id, severity: 'Warning', ...text, ...loss, cause: subject }];
+    }
     const stopped = { reason: 'Stopped', message: `${subject.kind}/${subject.name} is scaled to zero replicas` };
     return [{ id, severity: 'Warning', ...(health === 'ready' ? stopped : { reason, message }), ...loss }];
   }

@@ -65,7 +65,7 @@ type Ranked = Pick<Problem, 'capability' | 'severity' | 'cause'>;
 
 /**
  * The order of every list of problems. Faults come first: those that take a capability away, then root causes before
- * their consequences, and then by severity. Problems of the same rank keep their order.
+ * their consequences, and then by severity. Among warnings, a loss comes first. Equal problems keep their order.
  */
 export function compareProblems(a: Ranked, b: Ranked): number {
   return rankOf(a) - rankOf(b);
@@ -73,7 +73,10 @@ export function compareProblems(a: Ranked, b: Ranked): number {
 
 function rankOf(problem: Ranked): number {
   const group = isFault(problem) ? (isLoss(problem) ? 0 : 2) + Number(problem.cause !== undefined) : 4;
-  return group * severities.length + severities.indexOf(problem.severity);
+  const ofWarning = isLoss(problem) ? Number(problem.cause !== undefined) : 2;
+  return (
+    group * severities.length + severities.indexOf(problem.severity) + (problem.severity === 'Warning' ? ofWarning : 0)
+  );
 }
 
 const Problems = z.array(Problem);

@@ -4,10 +4,9 @@ import { goalState, type KindDefinition, type ConditionInput } from '../kind.ts'
 import { type Checkpoint } from '../checkpoint.ts';
 import { evaluateGuard, type MachineDecision } from '../machine/next-state.ts';
 import { findUnhealthyStep, isStepSettled, type MachineInput, type StepStatus } from '../machine/machine-input.ts';
-import { findLeadingWorkflow } from '../workflow.ts';
+import { findActivity, findLeadingWorkflow, type WorkflowActivity } from '../workflow.ts';
 import { findAvailabilityTime } from './availability.ts';
 import { getNeed } from './dependencies.ts';
-import { assessHealth, type HealthAssessment } from './health.ts';
 import type { ObservedState } from '../observe.ts';
 import { warning, compareProblems, isFault, isLoss, isSameSubject, maxProblems, type Problem } from './problem.ts';
 import { addStartTimes, findAwaitedStep, listProblems, type ListedProblem } from './problem-list.ts';
@@ -63,7 +62,7 @@ export function buildStatus(
   const hasMoved =
     previous?.state !== decision.state || takenTransitions.some(({ workflow }) => workflow === undefined);
   const since = hasMoved ? at : (previous?.machine.since ?? at);
-  const { activeWorkflows: workflows = [], lifecycle } = observed.machineInput;
+  const { activeWorkflows: workflows = [] } = observed.machineInput;
   const found = listProblems(cr, observed, now);
   const blocker = findBlocker(found, observed);
   const cause = blocker && buildCause(kind, blocker, observed);
@@ -77,17 +76,10 @@ export function buildStatus(
       observed.isSuperseded && isFault(each) ? { ...each, ...warning } : each,
     );
   const stalled = stalledCondition(problems, observed, overdue);
-  const health = assessHealth(kind, {
-    state: decision.state,
-    workflows,
-    ...(cause && { cause }),
-    isReady: blocker === undefined,
-    isStalled: stalled.status === 'True',
-    isPaused: lifecycle === 'paused',
-    isRetrying: Object.keys(observed.attempts).length > 0,
-  });
-  const progress = describeProgress(kind, observed.machineInput, health, blocker);
-  const change = healthCondition(health, progress, observed.machineInput, problems);
+  const activity = findActivity(kind.plan, decision.state, workflows);
+  const shown = { activity, label: activity ?? decision.state.split('.')[0] ?? decision.state };
+  const progress = describeProgress(kind, observed.machineInput, shown, blocker);
+  const change = healthCondition(shown, progress, observed.machineInput, problems);
   const availabilityTime = findAvailabilityTime(cr, problems, observed.serving, now);
   const desiredConditions = buildConditions(kind, observed, problems, blocker, stalled, change);
   return {
@@ -103,7 +95,7 @@ export function buildStatus(
       };
     }),
     observedGeneration: generation,
-    state: health.label === 'Ready' && blocker?.severity === 'Unknown' ? 'Unknown' : health.label,
+    state: shown.label === 'Ready' && blocker?.severity === 'Unknown' ? 'Unknown' : shown.label,
     ...omitUndefined({
       step: progress?.step,
       diagnosis: diagnose(kind, stored),
@@ -192,6 +184,12 @@ function omitIfEmpty<T>(items: readonly T[]): readonly T[] | undefined {
   return items.length === 0 ? undefined : items;
 }
 
+/** `label` is the value of `status.state`, such as `Ready` or `Upgrading`. */
+interface ShownState {
+  readonly label: string;
+  readonly activity: WorkflowActivity | undefined;
+}
+
 /** The progress of a planned change. `step` is the value of `status.step`, such as `2/5 Migrating`. */
 interface ChangeProgress {
   readonly step: string;
@@ -206,7 +204,7 @@ interface ChangeProgress {
 function describeProgress(
   kind: KindDefinition,
   { activeWorkflows, steps }: MachineInput,
-  { activity, label }: HealthAssessment,
+  { activity, label }: ShownState,
   blocker: Problem | undefined,
 ): ChangeProgress | undefined {
   if (activity === undefined && label !== 'Degraded') return undefined;
@@ -222,7 +220,7 @@ function describeProgress(
 
 /** Returns the Progressing or the Degraded condition. Each is present only while it is true. */
 function healthCondition(
-  { activity, label }: HealthAssessment,
+  { activity, label }: ShownState,
   progress: ChangeProgress | undefined,
   { isProvisioned }: MachineInput,
   problems: readonly ListedProblem[],

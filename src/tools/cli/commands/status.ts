@@ -2,19 +2,12 @@ import { Option } from 'commander';
 import type { KindOutline } from '../../../machines/engine/kind-outline.ts';
 import { sleep } from '../../../kube/clock.ts';
 import { UsageError } from '../../../runtime/usage-error.ts';
-import { listMissingCapabilities } from '../diagnosis.ts';
 import type { ResourceEntry } from '../resource-entries.ts';
 import { allNamespacesOption, ExitCode, outputOption, toJson } from '../command.ts';
 import type { CommandContext, CommandDefinition } from '../command.ts';
 import { exitCodeForResources, loadResources, optionalResourceArgument, selectResources } from '../resources.ts';
 import { listWithStaleness } from '../staleness.ts';
-import {
-  formatChecks,
-  formatStatusChanges,
-  formatOperatorHeartbeat,
-  formatMissingCapabilities,
-  formatStatusTable,
-} from '../format.ts';
+import { formatChecks, formatStatusChanges, formatOperatorHeartbeat, formatStatusTable } from '../format.ts';
 
 export const statusCommand: CommandDefinition<{ output: 'text' | 'wide' | 'json'; watch?: true }, KindOutline> = {
   name: 'status',
@@ -47,10 +40,7 @@ export const statusCommand: CommandDefinition<{ output: 'text' | 'wide' | 'json'
     if (output === 'json') cli.print(toJson({ items: entries.map(({ summary }) => summary) }));
     else
       cli.print(
-        formatChecks(entries) +
-          formatStatusTable(entries, now, layout) +
-          formatMissingCapabilities(listMissingCapabilities(entries)) +
-          formatOperatorHeartbeat(lastHeartbeat, now),
+        formatStatusTable(entries, now, layout) + formatChecks(entries) + formatOperatorHeartbeat(lastHeartbeat, now),
       );
     return watch ? watchUntilReady(context, entries, warnings) : exitCodeForResources(entries);
   },

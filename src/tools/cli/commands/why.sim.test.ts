@@ -42,8 +42,10 @@ it('reports a crash that happens while an upgrade is refused', async () => {
   await cliTestCluster.clock.advance(10_000);
   cliTestCluster.world.faults.inject('pod-crash:c-keystone-api');
   await cliTestCluster.clock.advance(60_000);
-  await runCliCommand('why');
-  expect(capturedStdout).toMatch(/Unavailable: .*CrashLoopBackOff/);
+  await runCliCommand('why', '-o', 'json');
+  expect(JSON.parse(capturedStdout)).toMatchObject({
+    items: [{ root: { reason: 'CrashLoopBackOff' } }, { root: { needs: 'UserAction' }, capabilities: [] }],
+  });
 });
 
 it('does not report a step of the first deployment as the last change', async () => {
@@ -101,8 +103,8 @@ it.each([
     annotations: { [Annotation.paused]: 'OpenStackRestore/r' },
     root: { name: 'r', reason: 'RestoreIncomplete' },
   },
-  { by: 'a user', annotations: {}, root: { reason: 'Paused' }, fields: [{ path: Annotation.paused }] },
-])('does not blame a finished rotation after $by has stopped a service', async ({ annotations, root, fields }) => {
+  { by: 'a user', annotations: {}, root: { reason: 'Paused' } },
+])('does not blame a finished rotation after $by has stopped a service', async ({ annotations, root }) => {
   await startCliFixture(keystoneStack);
   await runCliCommand('rotate', 'keystone/keystone', 'db-password');
   await waitFor(() => !isReady(keystone()));
@@ -116,7 +118,7 @@ it.each([
   await cliTestCluster.admin.mergePatch(Builtin.Deployment, api, { spec: { replicas: 0 } });
   await waitFor(() => !isReady(keystone()));
   const diagnosis = await why('keystone/keystone');
-  expect([diagnosis.changed?.fields, diagnosis.root]).toMatchObject([fields, root]);
+  expect([diagnosis.changed, diagnosis.root]).toMatchObject([undefined, root]);
 });
 
 it('does not report a rollout as Degraded because of an old evicted Pod', async () => {
@@ -173,4 +175,51 @@ it('reports the time at which a crashing container restarts', async () => {
   expect(await report()).toMatchObject({ restarts });
   await clock.advance(3000);
   expect(await report()).toMatchObject({ restarts: restarts + 1 });
+});
+
+it('names a read-only database and a crashing Glance once each, and gives MariaDB no tick', async () => {
+  await startCliFixture([[controlPlane, 'c', fakeCloud]]);
+  await cliTestCluster.clock.advance(300_000);
+  for (const fault of ['database-read-only', 'pod-crash:c-glance-api']) {
+    cliTestCluster.world.faults.inject(fault);
+    await cliTestCluster.clock.advance(180_000);
+  }
+  expect(await runCliCommand('why', '-o', 'json')).toBe(2);
+  const { items } = JSON.parse(capturedStdout) as { items: ResourceDiagnosis[] };
+  expect(items.map(({ kind, problem, changed }) => [kind, problem?.severity, changed])).toEqual([
+    ['Glance', 'Stalled', undefined],
+    ['MariaDB', 'Blocked', undefined],
+  ]);
+  expect(await why('oscp/c')).toMatchObject({
+    resource: 'Glance/c-glance',
+    otherCauses: [{ resource: 'MariaDB/c-mariadb' }],
+  });
+  expect(await runCliCommand('status', 'mariadb/c-mariadb')).toBe(2);
+  await runCliCommand('status');
+  expect(capturedStdout).toMatch(/^.* is unavailable\. Missing: Glance, .*API writes\. Found 2 root causes/);
+  expect(capturedStdout).toMatch(/^! MariaDB\/c-mariadb .*read-only/m);
+});
+
+it('names a service that is scaled to zero, without an error', async () => {
+  await startCliFixture([[controlPlane, 'c', fakeCloud]]);
+  await cliTestCluster.patch(controlPlane, 'c', { spec: { keystone: { replicas: 0 } } });
+  await cliTestCluster.clock.advance(600_000);
+  expect(await runCliCommand('status')).toBe(0);
+  expect(capturedStdout).toMatch(/^.* is unavailable\. Missing: Keystone/);
+  expect(capturedStdout).toMatch(/^◷ Keystone\/c-keystone .*zero replicas/m);
+  expect(cliTestCluster.cr(controlPlane, 'c')?.status?.problems?.[0]?.reason).toBe('Stopped');
+});
+
+it('reports the crash of a paused service as a fault', async () => {
+  await startCliFixture([[controlPlane, 'c', fakeCloud]]);
+  await runCliCommand('pause', 'keystone/c-keystone');
+  await cliTestCluster.clock.advance(10_000);
+  expect(await runCliCommand('status')).toBe(0);
+  expect(capturedStdout).toMatch(/^Warning: Keystone\/c-keystone: .*paused/m);
+  cliTestCluster.world.faults.inject('pod-crash:c-keystone-api');
+  await cliTestCluster.clock.advance(120_000);
+  expect(await runCliCommand('why', '-o', 'json')).toBe(2);
+  expect(JSON.parse(capturedStdout)).toMatchObject({
+    items: [{ kind: 'Keystone', health: 'failed', isPaused: true, root: { kind: 'Pod' }, advice: {} }],
+  });
 });

@@ -1,24 +1,19 @@
 import type { KubeClient } from '../../../kube/client.ts';
-import { isUnreadyOrOutdated } from '../../diagnosis/summary.ts';
-import { compareByUrgency } from '../../diagnosis/incidents.ts';
-import {
-  listMissingCapabilities,
-  mergeDiagnosesByCause,
-  findRootCauseEntry,
-  diagnoseResource,
-  type ResourceDiagnosis,
-} from '../diagnosis.ts';
+import { assessHealth, isFailure } from '../../diagnosis/health.ts';
+import { isMereWarning, listCausesOf, listRootCauses, type RootCause } from '../../diagnosis/problems.ts';
+import type { ResourceSummary } from '../../diagnosis/summary.ts';
+import { diagnoseCause, diagnoseResource, type CauseDiagnosis } from '../diagnosis.ts';
 import { selectResourceByArgs, type ResourceEntry } from '../resource-entries.ts';
 import { allNamespacesOption, outputOption, toJson, type CommandDefinition } from '../command.ts';
 import { fetchPodReport } from '../pod-report.ts';
 import { exitCodeForResources, loadResources, optionalResourceArgument } from '../resources.ts';
-import { formatMissingCapabilities, formatRootCauses, formatDiagnosis } from '../format.ts';
+import { formatCauseNotes, formatRootCauses, formatDiagnosis } from '../format.ts';
 
 export const whyCommand: CommandDefinition<{ output: 'text' | 'json' }> = {
   name: 'why',
   summary: 'Explain why custom resources are not Ready',
   description:
-    'Show why a custom resource is not Ready: the Kubernetes object that causes the problem, the error, and a suggested action. If you do not specify a custom resource, the command lists all root causes, most urgent first.\n\n' +
+    'Show each problem of a custom resource: the Kubernetes object that causes it, the error, and a suggested action. If you do not specify a custom resource, the command lists all root causes, most urgent first.\n\n' +
     'Requires permission to list the custom resources. With permission to read Pods, Events and Nodes, the output ' +
     'also includes exit codes and probe failures.',
   arguments: [optionalResourceArgument],
@@ -30,45 +25,59 @@ export const whyCommand: CommandDefinition<{ output: 'text' | 'json' }> = {
   async run(context, { output }) {
     const { cli, client, args } = context;
     const { all } = await loadResources(context, output);
-    if (args.length > 0) {
-      const entry = selectResourceByArgs(cli.kinds, all, args);
-      const diagnosis = await diagnose(entry, all, client);
-      cli.print(
-        output === 'json'
-          ? toJson(diagnosis)
-          : formatDiagnosis(diagnosis, cli.clock.now()) + formatMissingCapabilities(listMissingCapabilities([entry])),
+    const causes = listRootCauses(all.map(({ summary }) => summary));
+    const entry = args.length > 0 ? selectResourceByArgs(cli.kinds, all, args) : undefined;
+    const relevant = entry === undefined ? causes : listCausesOf(entry.summary, causes);
+    const warnings = relevant.filter(isMereWarning);
+    const explained = await Promise.all(
+      relevant
+        .filter((cause) => !isMereWarning(cause))
+        .map(async (cause) => ({
+          cause,
+          diagnosis: await diagnose(cause, entry?.summary ?? cause.resource, all, client),
+        })),
+    );
+    const now = cli.clock.now();
+    if (entry !== undefined) {
+      const result = diagnoseResource(
+        entry.summary,
+        all,
+        explained.map(({ diagnosis }) => diagnosis),
       );
+      cli.print(output === 'json' ? toJson(result) : formatDiagnosis(result, now) + formatCauseNotes(warnings));
       return exitCodeForResources([entry]);
     }
-    const roots = new Set(
-      all
-        .filter(({ summary }) => isUnreadyOrOutdated(summary) || summary.activity !== undefined)
-        .map((entry) => findRootCauseEntry(entry, all)),
-    );
-    const causes = await Promise.all([...roots].map((root) => diagnose(root, all, client)));
-    // Sort before merging, so that the most urgent diagnosis represents each group. Sort again afterwards, because
-    // merging changes the urgency.
-    const items = mergeDiagnosesByCause(causes.sort(mostUrgentFirst)).sort(mostUrgentFirst);
+    const items = explained.map(({ cause: { resource, problem }, diagnosis }) => ({
+      ...diagnoseResource(resource, all, [diagnosis]),
+      message: problem.message,
+      // The resource can also have a more urgent problem.
+      ...(isFailure(resource.health) && {
+        health: assessHealth({ problems: [problem], paused: resource.paused }),
+      }),
+    }));
+    const notes = warnings.map(({ resource: { kind, namespace, name }, problem }) => ({
+      kind,
+      namespace,
+      name,
+      problem,
+    }));
     cli.print(
       output === 'json'
-        ? toJson({ items })
-        : formatRootCauses(items, all, cli.clock.now()) + formatMissingCapabilities(listMissingCapabilities(all)),
+        ? toJson({ items, ...(notes.length > 0 && { warnings: notes }) })
+        : formatRootCauses(items, all, now) + formatCauseNotes(warnings),
     );
     return exitCodeForResources(all);
   },
 };
 
-/** Combines the status of a resource with the live state of the Pod that blocks it. */
+/** Combines a root cause with the live state of the Pod that has the problem. */
 async function diagnose(
-  entry: ResourceEntry,
+  cause: RootCause,
+  summary: ResourceSummary,
   all: readonly ResourceEntry[],
   client: KubeClient,
-): Promise<ResourceDiagnosis> {
-  const { namespace, cause, ready } = findRootCauseEntry(entry, all).summary;
-  const pod = cause === undefined || ready === 'True' ? undefined : await fetchPodReport(client, namespace, cause);
-  return diagnoseResource(entry, all, pod);
-}
-
-function mostUrgentFirst(a: ResourceDiagnosis, b: ResourceDiagnosis): number {
-  return compareByUrgency({ ...a, affectedCount: a.blocks.length }, { ...b, affectedCount: b.blocks.length });
+): Promise<CauseDiagnosis> {
+  const own = cause.reports.filter(({ reporter }) => reporter === cause.reporter).map(({ problem }) => problem);
+  const { subject } = [cause.problem, ...own].find((problem) => problem.subject.kind !== 'Node') ?? cause.problem;
+  return diagnoseCause(cause, summary, all, await fetchPodReport(client, summary.namespace, subject));
 }

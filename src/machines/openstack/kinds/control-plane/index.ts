@@ -179,6 +179,7 @@ export function defineControlPlane(services: readonly OpenStackServiceKind[]): K
         { name: 'Release', jsonPath: '.status.release' },
         { name: 'Services', jsonPath: '.status.progress' },
         { name: 'Compute-Nodes', jsonPath: '.status.computes' },
+        { name: 'Problem', jsonPath: '.status.problems[0].reason' },
       ],
       objectRules: [remainHighlyAvailableRule],
       rules: [

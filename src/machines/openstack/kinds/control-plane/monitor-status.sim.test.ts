@@ -74,7 +74,9 @@ it.each([
   expect(['Available', 'Degraded', 'ChecksPassing'].map(statusOf)).toEqual(['False', 'True', 'False']);
   expect(cloud().status?.cause?.reason).toBe(reason);
   expect(await cli('why')).toContain(command);
-  expect(await cli('status')).toMatch(/^Checks of default\/c: .*\n.* \((read|write|queue|catalog)/);
+  expect(await cli('status')).toMatch(
+    /^.* is unavailable\.[^]*\nChecks of default\/c: .*\n.* \((read|write|queue|catalog)/,
+  );
 
   world.faults.clear();
   await waitForReady();

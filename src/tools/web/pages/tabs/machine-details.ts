@@ -3,7 +3,7 @@ import { Label } from '../../../../machines/engine/annotations.ts';
 import type { GuardResult } from '../../../../machines/engine/machine/guards.ts';
 import { evaluateGuard, getGuards } from '../../../../machines/engine/machine/next-state.ts';
 import { readStoredStatus } from '../../../../machines/engine/status/stored-status.ts';
-import { healthBySeverity } from '../../../diagnosis/incidents.ts';
+import { healthBySeverity } from '../../../diagnosis/health.ts';
 import { summarizeChild } from '../../../diagnosis/children.ts';
 import { shortStateName } from '../../../diagram/geometry.ts';
 import type { GraphEdge, GraphNode } from '../../../diagram/graph.ts';
