@@ -263,7 +263,7 @@ function renderCause({ api, kubelet }: SimulatedCluster, page: PageRequest, caus
   return html`<li class="${tone}">
     <div class="toolbar">
       ${renderHealthIcon(tone)} <a class="ref" href="${linkTo(page, id)}">${id}</a>
-      ${capabilities.length > 0 && html`<span>takes away <strong>${capabilities.join(', ')}</strong></span>`}
+      ${capabilities.length > 0 && html`<span>Unavailable: <strong>${capabilities.join(', ')}</strong></span>`}
       <span class="follow">${renderElapsedSince(since || undefined, page.context.view.now())}</span>
       ${isOperation && renderAction(`dismiss-${resource.name}-${problem.id}`, 'dismiss', id, 'Delete', `Delete ${id}`)}
     </div>

@@ -160,7 +160,7 @@ const readFollowed = async (): Promise<string | undefined> =>
 it('shows the pending restart only after a crash fault is cleared', async () => {
   await post('inject', 'pod-crash:cloud-keystone-api');
   await cloud.clock.advance(200_000);
-  expect(await readStatus()).toMatch(/^default\/cloud is unavailable, with 1 problem Keystone\/cloud-keystone takes/);
+  expect(await readStatus()).toMatch(/^default\/cloud is unavailable, with 1 problem Keystone\/cloud-keystone Unavailable: /);
   expect([await readFollowed(), await read('/workbench')]).toEqual([
     'Keystone',
     expect.not.stringContaining('data-until'),

@@ -56,7 +56,7 @@ export function getCauseTone({ problem, reporter }: RootCause): Tone {
   return problem.severity === 'Warning' ? 'warned' : assessHealth({ problems: [problem], paused: false });
 }
 
-/** Renders a root cause with its start, the capabilities that it takes away, its message and its suggested action. */
+/** Renders a root cause with its start, the missing capabilities, its message and its suggested action. */
 export function renderCauseCard(view: OperatorView, authorizer: Authorizer, cause: RootCause): Html {
   const { problem, resource, reporter, capabilities, affected } = cause;
   const [key, tone] = [`${formatResourceKey(resource)}/${encodeURIComponent(problem.id)}`, getCauseTone(cause)];
@@ -66,7 +66,7 @@ export function renderCauseCard(view: OperatorView, authorizer: Authorizer, caus
     [reporter.staleness === undefined ? 'Reported' : 'Last reported']: html`<blockquote>
       ${renderMessage(problem.message)}
     </blockquote>`,
-    'Takes away':
+    Unavailable:
       capabilities.length > 0 &&
       html`<div class="chips">
         ${capabilities.map((name) => html`<span class="pill failed">${renderIcon('unplug')} ${name}</span>`)}
