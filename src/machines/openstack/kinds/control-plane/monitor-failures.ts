@@ -25,6 +25,8 @@ const Failure = z.object({
   since: z.number(),
   /** The names of the failed checks. Empty if only an object in Keystone has drifted. */
   checks: z.array(z.string()),
+  /** True if no request has reached the API. The monitor can notice that before the status of the service does. */
+  isUnreachable: z.boolean().optional(),
   /** True until the failure has been a root cause. */
   isExplained: z.boolean().optional(),
   recheckAt: z.number().optional(),
@@ -91,9 +93,19 @@ function listFailures({ checks, drift }: Findings): Failure[] {
     const since = Math.min(...group.map((each) => Date.parse(each.since)));
     const more = names.length > 4 ? ` and ${names.length - 4} more` : '';
     const others = names.length > 1 ? `. Other failed checks: ${names.slice(1, 4).join(', ')}${more}` : '';
+    const unreachable = group.every((each) => 'cause' in each && each.cause === 'Unreachable') && {
+      isUnreachable: true,
+    };
     return group
       .slice(0, 1)
-      .map(({ service, reason, message }) => ({ service, reason, message: message + others, since, checks: names }));
+      .map(({ service, reason, message }) => ({
+        service,
+        reason,
+        message: message + others,
+        since,
+        checks: names,
+        ...unreachable,
+      }));
   });
 }
 
@@ -177,7 +189,8 @@ export function assessFailures(scope: Scope, all: Components): { failures: Failu
   const current = (findings ? listFailures(findings) : []).map((failure): [Failure, Explanation?] => {
     const old = stored.find((each) => idOf(each) === idOf(failure));
     const explanation = explain(scope, components, failure);
-    if (old !== undefined && old.isExplained !== true) return [explanation ? old : failure];
+    const isSymptom = old?.isUnreachable === true && explanation !== undefined;
+    if (old !== undefined && old.isExplained !== true && !isSymptom) return [explanation ? old : failure];
     if (explanation !== undefined) return [{ ...failure, isExplained: true }, explanation];
     const recheckAt = old && (old.recheckAt ?? scope.now + recheckMs);
     if (recheckAt === undefined || hasPassed(scope, recheckAt)) return [failure];
