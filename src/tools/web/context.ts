@@ -142,7 +142,11 @@ export function abortSignalForRequest(request: Request): AbortSignal {
 }
 
 /** Returns the custom resources that the user may list, in one namespace or in all namespaces. */
-export function listVisibleResources({ view }: WebContext, authorizer: Authorizer, namespace?: string): KubeObject[] {
+export function listVisibleResources(
+  { view }: Pick<WebContext, 'view'>,
+  authorizer: Authorizer,
+  namespace?: string,
+): KubeObject[] {
   return view.kinds.flatMap((kind) => listVisibleOfKind(view, authorizer, kind, namespace));
 }
 

@@ -60,6 +60,23 @@ it('shows no problem of a resource that the user may not list', async () => {
   expect([await listCards('/'), (await pages.request('/api/v1/root-causes')).body]).toEqual([[], { items: [] }]);
 });
 
+it('shows a service that is scaled to zero as the cause of an unavailable cloud', async () => {
+  await cloud.apply('OpenStackControlPlane', 'cloud', { ...spec, keystone: { replicas: 0 } });
+  await cloud.clock.advance(180_000);
+  expect(await listCards('/')).toEqual([mentioning('Keystone/cloud-keystone', 'Stopped', 'Unavailable Keystone')]);
+  const overview = visibleText(await read('/'));
+  expect(overview).toEqual(mentioning('is unavailable, with 1 problem', 'Problems 1 open'));
+  expect(overview).not.toContain('checks pass');
+});
+
+it('names the last change only for the problem that it can have caused', async () => {
+  await inject('database-read-only');
+  await cloud.apply('OpenStackControlPlane', 'cloud', { ...spec, placement: { image: 'placement:missing' } });
+  await cloud.clock.advance(120_000);
+  const blaming = (await listCards('/')).filter((card) => card.includes('Last change'));
+  expect(blaming).toEqual([mentioning('Placement/cloud-placement', 'spec.placement.image')]);
+});
+
 it('shows the crash of a paused service with its command', async () => {
   await annotate('Keystone', 'cloud-keystone', { [Annotation.paused]: 'true' });
   await inject('pod-crash:cloud-keystone-api');
@@ -67,4 +84,14 @@ it('shows the crash of a paused service with its command', async () => {
     mentioning('CrashLoopBackOff', 'logs pod/cloud-keystone-api'),
     mentioning('Paused'),
   ]);
+});
+
+it('shows an expired backup as a warning on every page', async () => {
+  const backedUpAt = new Date(cloud.clock.now() - 72 * 3_600_000).toISOString();
+  await annotate('MariaDB', 'cloud-mariadb', { [Annotation.backedUpAt]: backedUpAt });
+  await cloud.clock.advance(10_000);
+  for (const path of ['/', '/backups', `${controlPlane}/summary`])
+    expect(await listCards(path), path).toEqual([mentioning('BackupExpired')]);
+  expect(visibleText(await read('/'))).toContain('is available, with 1 warning');
+  expect(await read(`${controlPlane}/machine`)).toContain('Ready, with warnings: BackupExpired');
 });

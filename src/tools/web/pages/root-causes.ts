@@ -1,14 +1,18 @@
 /** The headline and the cards that the overview, the Summary tab and the workbench show for a list of root causes. */
 
 import { isOperatingState } from '../../../machines/engine/machine/state-value.ts';
+import { describeChange } from '../../../machines/engine/status/run.ts';
 import type { OperatorView } from '../../../runtime/server/operator-view.ts';
 import type { SuggestedAction } from '../../diagnosis/advice.ts';
 import { assessHealth } from '../../diagnosis/health.ts';
+import { findSuspectedChange } from '../../diagnosis/history/suspect.ts';
 import { formatResourceKey } from '../../diagnosis/keys.ts';
 import { summarizeCloud, type RootCause } from '../../diagnosis/problems.ts';
 import type { ResourceSummary } from '../../diagnosis/summary.ts';
 import { html, type Html } from '../../markup/html.ts';
 import type { Authorizer } from '../access/access.ts';
+import { findVisibleResource } from '../access/visibility.ts';
+import { listVisibleResources } from '../context.ts';
 import { suggestAction } from '../problems.ts';
 import {
   formatCount,
@@ -20,6 +24,7 @@ import {
   renderMessage,
   renderResourceChip,
   renderResourceLink,
+  renderTimestamp,
   type Tone,
 } from './components.ts';
 
@@ -61,6 +66,8 @@ export function renderCauseCard(view: OperatorView, authorizer: Authorizer, caus
   const { problem, resource, reporter, capabilities, affected } = cause;
   const [key, tone] = [`${formatResourceKey(resource)}/${encodeURIComponent(problem.id)}`, getCauseTone(cause)];
   const advice = suggestAction(view, authorizer, cause);
+  const { cr } = findVisibleResource(view, authorizer, reporter.namespace, reporter) ?? {};
+  const change = cr && findSuspectedChange(cr, problem, listVisibleResources({ view }, authorizer, reporter.namespace));
   const more = affected.length - maxAffected;
   const facts = {
     [reporter.staleness === undefined ? 'Reported' : 'Last reported']: html`<blockquote>
@@ -77,6 +84,7 @@ export function renderCauseCard(view: OperatorView, authorizer: Authorizer, caus
         ${affected.slice(0, maxAffected).map((other) => renderResourceChip(other, other.name))}
         ${more > 0 && html`<span class="note">and ${more} more</span>`}
       </div>`,
+    'Last change': change && html`${describeChange(change)} in ${change.resource} at ${renderTimestamp(change.time)}`,
     'Suggested action': advice && renderSuggestedAction(key, advice),
   };
   return html`<article class="card cause ${tone}" id="cause-${key}">
