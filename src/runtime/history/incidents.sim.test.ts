@@ -140,10 +140,12 @@ it('gives the outage of a scale to zero to that edit, without a Warning', async 
     await edit({ keystone: { replicas: 1 } });
   });
   expect(rows.map((row) => [summarize(row), isOutage(row)])).toEqual([
-    ['OpenStackControlPlane Change Completed', true],
+    ['OpenStackControlPlane Change Completed', false],
+    ['Keystone Outage Recovered', true],
     ['OpenStackControlPlane Change Completed', false],
   ]);
   expect(downtimeOf(rows[0])).toBeGreaterThanOrEqual(299);
+  expect([rows[1]?.parent?.id, ...rows.slice(1).map(downtimeOf)]).toEqual([rows[0]?.id, downtimeOf(rows[0]), 0]);
   expect(listWarnings()).toEqual(warnings);
 });
 

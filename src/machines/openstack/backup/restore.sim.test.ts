@@ -184,17 +184,18 @@ it('a Pod that stays unready after its restart by a restore is a fault', async (
   );
 });
 
-it('a restore pauses the monitor and is planned downtime, and the restart of Memcached is no outage', async () => {
+it('a restore pauses the monitor and is planned downtime, and the restart of Memcached is no fault', async () => {
   const cloud = await startBackedUpCloud();
   const { controlPlane, cr, get, job, until } = cloud;
   await cloud.restore('r', { backupRef: 'b' });
   await until(() => job('r-import') !== undefined && get(Builtin.Deployment, 'c-monitor') === undefined);
   await until(() => conditionOf(controlPlane(), 'ChecksPassing')?.reason === 'RestoreInProgress');
   await until(() => isReady(cr(kind, 'r')) && conditionOf(controlPlane(), 'ChecksPassing')?.status === 'True');
-  expect(listRuns(controlPlane()!).find(({ type }) => type === 'Restore')?.disruptions).toContainEqual(
-    expect.objectContaining({ available: false }),
+  expect(buildActivityTimeline([controlPlane()!]).find(({ type }) => type === 'Restore')?.disruptions).toContainEqual(
+    expect.objectContaining({ available: false, isPlanned: true }),
   );
-  expect(listRuns(cr('Memcached', 'c-memcached')!).map(({ type }) => type)).not.toContain('Outage');
+  const periods = listRuns(cr('Memcached', 'c-memcached')!).flatMap(({ disruptions }) => disruptions);
+  expect(periods.filter(({ isPlanned }) => isPlanned !== true)).toEqual([]);
   const rows = buildActivityTimeline(kinds.flatMap(({ type }) => cloud.world.api.store.list(type)));
   const row = rows.find(({ name }) => name === 'r');
   expect(rows.filter(({ type }) => type === 'Restore')).toEqual([]);
@@ -544,7 +545,10 @@ describe('the keys of a restored cloud', () => {
     expect(readKeys(cloud)).toEqual(original);
     await cloud.until(() => isReady(cloud.controlPlane()));
     expect(listRuns(cloud.controlPlane()!).filter(({ type }) => type === 'Restore' || type === 'Outage')).toMatchObject(
-      [{ type: 'Restore', outcome: 'Completed', disruptions: [{ available: false }] }],
+      [
+        { type: 'Restore', outcome: 'Completed' },
+        { outcome: 'Recovered', origin: expect.any(String), disruptions: [{ available: false, isPlanned: true }] },
+      ],
     );
     const currentTokenKeys = Object.values(readSecret(cloud, 'c-keystone-fernet-keys'));
     expect(Object.values(tokenKeys).filter((key) => currentTokenKeys.includes(key))).toEqual([]);

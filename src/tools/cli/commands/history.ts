@@ -182,7 +182,7 @@ function formatRun(entry: TimelineEntry, visits: readonly StateVisit[], now: num
     ),
     table(
       ['START', 'END', 'SERVICE', 'CAUSE'],
-      listPeriods(entry).map((period) => [
+      entry.disruptions.map((period) => [
         ...formatPeriod(period, now),
         period.available ? 'Degraded' : 'Unavailable',
         period.cause.message,

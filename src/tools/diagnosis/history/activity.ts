@@ -131,8 +131,14 @@ export class RunIndex {
     if (!isIncident(run)) return this.findRootChanges(run);
     const periods = run.disruptions.length === 0 ? [undefined] : run.disruptions;
     const roots = periods.map((period) => {
-      const [change] = period?.isPlanned === true ? this.findCausingChanges(run, period) : [];
-      return change ?? this.findRootIncident(run, period);
+      const changes = period?.isPlanned === true ? this.findCausingChanges(run, period) : [];
+      // Planned downtime is a part of its change, unless it lasts longer, as after a scale to zero.
+      const isOver = (change: ResourceRun): boolean =>
+        nameOf(change) === nameOf(run) &&
+        change === changes.at(-1) &&
+        change.outcome === 'Completed' &&
+        toInterval(change, 0).end < toInterval(period ?? run, Infinity).end;
+      return changes.some(isOver) ? run : (changes[0] ?? this.findRootIncident(run, period));
     });
     return [...new Set(roots)];
   }
@@ -167,14 +173,18 @@ export function buildActivityTimeline(selected: readonly KubeObject[], all = sel
     const [parent] = isIncident(run) ? findSuspects(run) : others;
     const period = isIncident(run) ? findRootPeriod(run) : undefined;
     const root = period?.node === undefined ? index.findRootIncident(run, period) : run;
+    const caused = listIncidents(run);
+    const planned = caused.flatMap((each) =>
+      nameOf(each) === nameOf(run) ? each.disruptions.filter(({ isPlanned }) => isPlanned) : [],
+    );
     return [
       {
         ...run,
         message: root === run ? run.message : `${nameOf(root)}: ${root.message}`,
-        disruptions: index.listOwnPeriods(run),
+        disruptions: [...index.listOwnPeriods(run), ...planned],
         children: isIncident(run) ? [] : own.filter((each) => !isIncident(each)),
         affected: [...new Set(disrupted.map(nameOf))],
-        incidents: listIncidents(run),
+        incidents: caused,
         ...(parent && { parent }),
       },
     ];
@@ -196,17 +206,15 @@ export const listChangedChildren = ({ children }: TimelineEntry): ResourceRun[] 
 export const listPeriods = (entry: Run & Partial<TimelineEntry>): Disruption[] =>
   [entry, ...(entry.children ?? []), ...(entry.incidents ?? [])].flatMap(({ disruptions }) => disruptions);
 
-/** Returns true if the entry is an outage, or a change with planned downtime. A degradation is neither. */
-export const isOutage = (entry: TimelineEntry): boolean =>
-  listPeriods(entry).some((period) => isDown(period) && (isIncident(entry) || !isFailure(period)));
+/** Returns true for an incident in which a capability was missing. */
+export const isOutage = (run: Run): boolean => isIncident(run) && run.disruptions.some(isDown);
 
 /** Returns the type of a run for display. An incident in which no capability was missing is only a degradation. */
-export const describeType = (run: Run): string =>
-  isIncident(run) && !run.disruptions.some(isDown) ? 'Degradation' : run.type;
+export const describeType = (run: Run): string => (isIncident(run) && !isOutage(run) ? 'Degradation' : run.type);
 
-/** Returns true if the run or its downtime lasted until `time` or longer. `time` is in epoch milliseconds. */
-export function isActiveSince(entry: Run, time: number): boolean {
-  return [entry, ...listPeriods(entry)].some(({ endTime }) => endTime === undefined || Date.parse(endTime) >= time);
+/** Returns true if the run lasted until `time` or longer. `time` is in epoch milliseconds. */
+export function isActiveSince({ endTime }: Run, time: number): boolean {
+  return endTime === undefined || Date.parse(endTime) >= time;
 }
 
 /** Returns the edits and the result of a run, with the most important fact first. */

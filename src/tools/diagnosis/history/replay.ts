@@ -24,7 +24,8 @@ export function listReplayFrames(cr: KubeObject): ReplayFrame[] {
  * last frame at or before that time. Returns -1 if all frames are later, and undefined if `at` is not a valid time.
  */
 export function findFrameIndex(frames: readonly ReplayFrame[], at: string): number | undefined {
-  const time = Date.parse(at.split('_')[0] ?? '');
+  // The start of an incident is rounded down, so a time without a fraction stands for its whole second.
+  const time = Date.parse(at.split('_')[0] ?? '') + (at.includes('.') ? 0 : 999);
   if (Number.isNaN(time)) return undefined;
   const index = frames.findIndex(({ key }) => key === at);
   return index >= 0 ? index : frames.findLastIndex((frame) => Date.parse(frame.at) <= time);

@@ -68,7 +68,7 @@ describe('Barbican in a control plane', () => {
     };
     await deleteApiPods();
     await cluster.clock.advance(120_000);
-    expect(listOutages(controlPlane())).toMatchObject([{ kind, name }]);
+    expect(listOutages(controlPlane())).toMatchObject([{ kind: 'Pod', name: expect.stringContaining(`${name}-api`) }]);
     expect(Date.parse(listOutages(controlPlane())[0]?.startTime ?? '')).toBeGreaterThan(failedAt - 1000);
     recover();
     await deleteApiPods();
