@@ -194,10 +194,7 @@ const scenarios: readonly Scenario[] = [
   {
     title: 'the loss of every compute node',
     run: withFaults(20, 'node-lost:compute-1', 'node-lost:compute-2'),
-    alerts: [
-      ...forKinds('OpenStackUnavailable', ['Nova']),
-      { alertname: 'OpenStackNodeUnreachable', namespace, node: 'compute-2' },
-    ],
+    alerts: forKinds('OpenStackUnavailable', ['OVNNetwork']),
   },
   {
     title: 'a failed nova-compute on a reachable node',

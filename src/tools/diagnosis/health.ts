@@ -58,12 +58,14 @@ export const healthBySeverity: readonly ResourceHealth[] = [
 interface HealthInput {
   readonly problems: readonly Problem[];
   readonly paused: boolean;
+  /** Set during a planned change of a deployed resource. */
+  readonly activity?: string | undefined;
   /** The resource itself and its components. It only waits for a problem that another custom resource causes. */
   readonly parts?: readonly Problem['subject'][];
 }
 
 /** Returns the health of a custom resource. A fault is a fault also during a pause. */
-export function assessHealth({ problems, paused, parts = [] }: HealthInput): ResourceHealth {
+export function assessHealth({ problems, paused, activity, parts = [] }: HealthInput): ResourceHealth {
   const origins = [...parts, ...problems.flatMap(({ cause, subject }) => (cause === undefined ? subject : []))];
   const own = problems.filter(({ cause }) => !cause || origins.some((origin) => isSameSubject(origin, cause)));
   if (own.some(needsAction)) return 'actionRequired';
@@ -72,5 +74,5 @@ export function assessHealth({ problems, paused, parts = [] }: HealthInput): Res
   if (paused) return 'paused';
   const first = problems.find((problem) => problem.severity !== 'Warning' || isLoss(problem));
   if (first === undefined) return 'done';
-  return first.severity === 'Planned' && own.includes(first) ? 'active' : 'waiting';
+  return activity !== undefined || (first.severity === 'Planned' && own.includes(first)) ? 'active' : 'waiting';
 }

@@ -86,6 +86,12 @@ describe('listRootCauses', () => {
     ]);
   });
 
+  it('does not explain a stall with planned downtime', () => {
+    const restart = resource('MariaDB', [problem('Rollout', 'Planned', { capability: 'MariaDB' })]);
+    expect(describeCauses(restart, resource('Nova', [waitFor('MariaDB')]))).toHaveLength(1);
+    expect(describeCauses(restart, resource('Nova', [waitFor('MariaDB', { severity: 'Stalled' })]))).toHaveLength(2);
+  });
+
   it('reports a cycle once', () => {
     const all = [resource('A', [waitFor('B')]), resource('B', [waitFor('A')]), resource('C', [waitFor('B')])];
     expect(describeCauses(...all)).toEqual(['A DependencyNotReady [] [B,C]']);

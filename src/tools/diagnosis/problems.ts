@@ -138,9 +138,9 @@ function findEarlierWork({ problem, reporter }: Report, others: readonly Report[
   return isLoss(problem) && isOperatingState(reporter.state) ? undefined : own.find((each) => isFault(each.problem));
 }
 
-/** A warning explains nothing. A change explains no fault, and no wait while it is paused. */
+/** Only a fault explains a stall, and only a fault or a loss explains a fault. A change explains a wait, unless it is paused. */
 function canExplain({ problem, resource }: Report, consequence: Problem): boolean {
-  if (isFault(problem) || isLoss(problem)) return true;
+  if (isFault(problem) || (isLoss(problem) && consequence.severity !== 'Stalled')) return true;
   return problem.severity !== 'Warning' && !isFault(consequence) && !resource.paused;
 }
 

@@ -132,7 +132,11 @@ export function summarizeResource(kind: KindOutline, cr: StoredResource, now?: n
   };
   const problems = addUnreportedProblem(summary, readProblems(cr), isReconcileOverdue);
   const parts = [summary, ...listWorkingComponents(status)];
-  return { ...summary, health: isReconcileOverdue ? 'unknown' : assessHealth({ problems, paused, parts }), problems };
+  return {
+    ...summary,
+    health: isReconcileOverdue ? 'unknown' : assessHealth({ ...summary, problems, parts }),
+    problems,
+  };
 }
 
 const Components = z.array(z.object({ kind: z.string(), name: z.string(), state: z.string() }));
