@@ -4,7 +4,7 @@ import { Label } from '../../machines/engine/annotations.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
 import { managedResourceName } from '../../machines/engine/render-context.ts';
 import type { ResourceRef } from './root-cause.ts';
-import { isBlockedBy, summarizeCurrent, type StatusReader, type ResourceSummary } from './summary.ts';
+import { isBlockedBy, type ResourceSummary } from './summary.ts';
 
 /**
  * A custom resource that another resource owns, with its dependencies on its siblings. Siblings are resources with the
@@ -51,18 +51,6 @@ export function isControlledBy(cr: KubeObject, owner: KubeObject): boolean {
   return (cr.metadata.ownerReferences ?? []).some(
     ({ controller, uid }) => controller === true && uid === owner.metadata.uid,
   );
-}
-
-/** Summarizes the custom resources among `children` that `owner` controls. */
-export function summarizeOwnedResources(
-  view: StatusReader & { readonly kinds: readonly KindDefinition[] },
-  owner: KubeObject,
-  children: readonly KubeObject[],
-): ResourceWithSummary[] {
-  return children.flatMap((cr) => {
-    const kind = view.kinds.find(({ declaration }) => declaration.kind === cr.kind);
-    return kind !== undefined && isControlledBy(cr, owner) ? [{ cr, summary: summarizeCurrent(kind, cr, view) }] : [];
-  });
 }
 
 /**

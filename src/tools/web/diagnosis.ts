@@ -7,11 +7,12 @@ import type { MachineTransition } from '../../machines/engine/machine/state-valu
 import { readStoredStatus } from '../../machines/engine/status/stored-status.ts';
 import type { ResourceEvaluation, OperatorView } from '../../runtime/server/operator-view.ts';
 import type { Authorizer } from './access/access.ts';
+import { isMereWarning } from '../diagnosis/problems.ts';
 import { SuggestedAction } from '../diagnosis/advice.ts';
 import { BlockingChain, describeChain, findBlockingStep, ResourceRef } from '../diagnosis/root-cause.ts';
 import { getStatusMessage, isBlockedBy } from '../diagnosis/summary.ts';
 import { listVisibleSummaries, summarizeVisible } from './context.ts';
-import { RootCauseResponse, toRootCauseResponse, traceCauses } from './problems.ts';
+import { RootCauseResponse, suggestAction, toRootCauseResponse, traceCauses } from './problems.ts';
 
 /** The result of a state machine guard, with the observed value and the required value. */
 export const GuardDiagnosis = z.object({
@@ -69,7 +70,7 @@ export const ResourceDiagnosis = z.object({
   blocks: z.array(ResourceRef).describe('Resources in the same namespace that are waiting for this one'),
   attempts: z.record(z.string(), z.int()).describe('Number of failed attempts for each owned object'),
   retryAt: z.string().optional(),
-  advice: SuggestedAction.optional().describe('Suggested action for the first root cause'),
+  advice: SuggestedAction.optional().describe('Suggested action for the first root cause that is not only a warning'),
   commands: z.array(z.string()).describe('Commands of the suggested action'),
 });
 export type ResourceDiagnosis = z.infer<typeof ResourceDiagnosis>;
@@ -92,7 +93,8 @@ export function diagnoseResource(
   );
   const causes = traceCauses(view, authorizer, summary);
   const rootCauses = causes.map((cause) => toRootCauseResponse(view, authorizer, cause));
-  const { advice } = rootCauses[0] ?? {};
+  const blocking = causes.find((cause) => !isMereWarning(cause));
+  const advice = blocking && suggestAction(view, authorizer, blocking);
   const common = {
     message: getStatusMessage(summary),
     attempts,
@@ -101,7 +103,7 @@ export function diagnoseResource(
       .map((other) => ResourceRef.parse(other)),
     rootCauses,
     commands: advice?.commands ?? [],
-    ...omitUndefined({ cause: causes[0] && describeChain(summary, causes[0]), advice, retryAt: summary.retryAt }),
+    ...omitUndefined({ cause: blocking && describeChain(summary, blocking), advice, retryAt: summary.retryAt }),
   };
   if (typeof evaluation === 'string') {
     return { ...common, state: summary.state, transitions: [], steps: [], gates: [], blockedBy: [] };
