@@ -49,7 +49,11 @@ export function listRootCauses(resources: readonly ResourceSummary[]): RootCause
     reports.map(({ problem, reporter }) => (problem.resource ? reporter : reporter.owner)?.kind),
   );
   const causes = [...Map.groupBy(traced, ({ root }) => identifyRoot(root)).values()].flatMap((group) => {
-    const root = (group.find((each) => each.root.problem === each.problem) ?? group[0])?.root;
+    // Several resources can report one node. The first to notice it has the start of the outage.
+    const [first = group[0]] = group
+      .filter((each) => each.root.problem === each.problem)
+      .sort(({ problem: a }, { problem: b }) => compareProblems(a, b) || Date.parse(a.since) - Date.parse(b.since));
+    const root = first?.root;
     // The copy of a problem that has just ended in a component is not a cause.
     if (root === undefined || (root.problem.resource !== undefined && root.resource !== root.reporter)) return [];
     const lost = [...new Set([root, ...group].flatMap(({ problem }) => (isLoss(problem) && problem.capability) || []))];

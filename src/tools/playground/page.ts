@@ -34,8 +34,9 @@ import {
   withQuery,
 } from '../web/pages/components.ts';
 import { linkifyResourceNames } from '../web/pages/linkify.ts';
+import { overviewPath } from '../web/pages/page.ts';
 import { loadResourceTab } from '../web/pages/resource.ts';
-import { describeCloud, getCauseTone, groupCauses } from '../web/pages/root-causes.ts';
+import { describeCloud, findNodeTitle, getCauseTone, groupCauses } from '../web/pages/root-causes.ts';
 import { renderMachineTab } from '../web/pages/tabs/machine.ts';
 import type { ResourceTabContext } from '../web/pages/tabs/tab.ts';
 import { formatManifest, type EditedResource } from './manifest.ts';
@@ -62,6 +63,7 @@ export const controlPlaneKind = 'OpenStackControlPlane';
 export const skipMinutes: Readonly<Record<string, string>> = { 1: '1 min', 5: '5 min', 1440: '1 day' };
 /** The width for which the diagram is laid out, in pixels. */
 const diagramWidth = 730;
+const maxCauses = 4;
 
 const keyOf = ({ metadata }: Pick<KubeObject, 'metadata'>): string => `${metadata.namespace}/${metadata.name}`;
 const idOf = ({ kind, name }: ResourceSummary): string => `${kind}/${name}`;
@@ -204,7 +206,7 @@ async function renderLiveDiagram(world: SimulatedCluster, page: PageRequest, mac
   const summaries = machines.map(({ summary }) => summary).filter(({ state }) => state !== 'Succeeded');
   const pinned = machines.find(({ summary }) => idOf(summary) === query['resource']);
   const shown = pinned ?? findActivity(machines, causes);
-  const isExplained = problems.some(({ resource }) => resource === shown.summary);
+  const isExplained = problems.slice(0, maxCauses).some(({ resource }) => resource === shown.summary);
   const tab = await loadResourceTab({ ...page, ...shown, href: path });
   const chips = summaries.map(
     (summary) =>
@@ -229,9 +231,10 @@ async function renderLiveDiagram(world: SimulatedCluster, page: PageRequest, mac
       ${
         listed.length > 0 &&
         html`<ul class="causes" aria-label="Root causes">
-          ${listed.map((cause) => renderCause(world, page, cause))}
+          ${listed.slice(0, maxCauses).map((cause) => renderCause(world, page, cause))}
         </ul>`
       }
+      ${listed.length > maxCauses && html`<p><a href="${withQuery(overviewPath, { namespace: shown.summary.namespace })}">${listed.length - maxCauses} more on the overview</a></p>`}
       <nav class="chips" aria-label="State machines">${chips}</nav>
       <div class="toolbar">
         <h2>${renderResourceLink(shown.summary)}</h2>
@@ -262,7 +265,7 @@ function renderCause({ api, kubelet }: SimulatedCluster, page: PageRequest, caus
   const isOperation = requireStateMachine(page.context, resource.kind).kind.plan.operation !== undefined;
   return html`<li class="${tone}">
     <div class="toolbar">
-      ${renderHealthIcon(tone)} <a class="ref" href="${linkTo(page, id)}">${id}</a>
+      ${renderHealthIcon(tone)} <a class="ref" href="${linkTo(page, id)}">${findNodeTitle(cause) ?? id}</a>
       ${capabilities.length > 0 && html`<span>Unavailable: <strong>${capabilities.join(', ')}</strong></span>`}
       <span class="follow">${renderElapsedSince(since || undefined, page.context.view.now())}</span>
       ${isOperation && renderAction(`dismiss-${resource.name}-${problem.id}`, 'dismiss', id, 'Delete', `Delete ${id}`)}

@@ -137,6 +137,18 @@ it('deploys the site, and drains a hypervisor only after its instances have move
   expect(await read('/workbench?cloud=default/cloud')).not.toContain('id="node-compute-1"');
 });
 
+it('names one lost hypervisor as a warning, and the loss of all as an outage', async () => {
+  const lose = async (...nodes: string[]): Promise<string> => {
+    for (const node of nodes) await post('inject', `node-lost:${node}`);
+    await cloud.clock.advance(120_000);
+    return readStatus('/workbench?cloud=site/site');
+  };
+  await post('deploy-site');
+  await waitFor(() => isReady(cloud.world.api.find(cloud.typeOf('OpenStackControlPlane'), site)));
+  expect(await lose('compute-1')).toMatch(/^site\/site is available, with \d warnings? .*Node\/compute-1 since/);
+  expect(await lose('compute-2', 'compute-3')).toMatch(/^site\/site is unavailable, with 3 problems.*Compute nodes/);
+});
+
 it('backs up and restores the cloud, and lists both on the Backups page instead of the overview', async () => {
   const listStates = (kind: string) => cloud.world.api.store.list(cloud.typeOf(kind)).map(isReady);
   expect(await post('start', 'restore')).toBe(409);
@@ -160,7 +172,9 @@ const readFollowed = async (): Promise<string | undefined> =>
 it('shows the pending restart only after a crash fault is cleared', async () => {
   await post('inject', 'pod-crash:cloud-keystone-api');
   await cloud.clock.advance(200_000);
-  expect(await readStatus()).toMatch(/^default\/cloud is unavailable, with 1 problem Keystone\/cloud-keystone Unavailable: /);
+  expect(await readStatus()).toMatch(
+    /^default\/cloud is unavailable, with 1 problem Keystone\/cloud-keystone Unavailable: /,
+  );
   expect([await readFollowed(), await read('/workbench')]).toEqual([
     'Keystone',
     expect.not.stringContaining('data-until'),

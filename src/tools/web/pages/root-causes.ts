@@ -61,9 +61,16 @@ export function getCauseTone({ problem, reporter }: RootCause): Tone {
   return problem.severity === 'Warning' ? 'warned' : assessHealth({ problems: [problem], paused: false });
 }
 
+/** Returns `Node/NAME` for the problem of a node, which belongs to none of the custom resources that report it. */
+export function findNodeTitle({ problem: { subject } }: RootCause): string | undefined {
+  return subject.kind === 'Node' ? `Node/${subject.name}` : undefined;
+}
+
 /** Renders a root cause with its start, the missing capabilities, its message and its suggested action. */
 export function renderCauseCard(view: OperatorView, authorizer: Authorizer, cause: RootCause): Html {
-  const { problem, resource, reporter, capabilities, affected } = cause;
+  const { problem, resource, reporter, capabilities } = cause;
+  const node = findNodeTitle(cause);
+  const affected = node === undefined ? cause.affected : [resource, ...cause.affected];
   const [key, tone] = [`${formatResourceKey(resource)}/${encodeURIComponent(problem.id)}`, getCauseTone(cause)];
   const advice = suggestAction(view, authorizer, cause);
   const { cr } = findVisibleResource(view, authorizer, reporter.namespace, reporter) ?? {};
@@ -89,7 +96,7 @@ export function renderCauseCard(view: OperatorView, authorizer: Authorizer, caus
   };
   return html`<article class="card cause ${tone}" id="cause-${key}">
     <div class="cause-header">
-      <h3>${renderResourceLink(resource)}</h3>
+      <h3>${node ?? renderResourceLink(resource)}</h3>
       ${renderHealthBadge(tone)} <span class="tag">${problem.reason}</span>
       <span class="note">in ${resource.namespace} ${renderElapsedSince(problem.since || undefined, view.now())}</span>
     </div>
