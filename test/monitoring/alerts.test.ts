@@ -255,7 +255,7 @@ const scenarios: readonly Scenario[] = [
       cloud.recording.monitorValues = { openstack_service_up: 0 };
       return withFaults(20, 'account-disabled:nova')(cloud);
     },
-    alerts: forKinds('OpenStackUnavailable', [controlPlane]),
+    alerts: forKinds('OpenStackUnavailable', ['Nova']),
   },
   {
     title: 'a crashing monitor',
