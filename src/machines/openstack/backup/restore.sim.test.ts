@@ -544,12 +544,14 @@ describe('the keys of a restored cloud', () => {
     await restore(cloud, 'r', { backupRef: 'b' });
     expect(readKeys(cloud)).toEqual(original);
     await cloud.until(() => isReady(cloud.controlPlane()));
-    expect(listRuns(cloud.controlPlane()!).filter(({ type }) => type === 'Restore' || type === 'Outage')).toMatchObject(
-      [
-        { type: 'Restore', outcome: 'Completed' },
-        { outcome: 'Recovered', origin: expect.any(String), disruptions: [{ available: false, isPlanned: true }] },
-      ],
-    );
+    const rows = buildActivityTimeline([cloud.controlPlane()!]).filter(({ disruptions }) => disruptions.length > 0);
+    expect(rows.map(({ type, outcome }) => `${type} ${outcome}`).sort()).toEqual([
+      'Outage Recovered',
+      'Restore Completed',
+    ]);
+    expect(
+      rows.flatMap(({ disruptions }) => disruptions).filter(({ available, isPlanned }) => available || !isPlanned),
+    ).toEqual([]);
     const currentTokenKeys = Object.values(readSecret(cloud, 'c-keystone-fernet-keys'));
     expect(Object.values(tokenKeys).filter((key) => currentTokenKeys.includes(key))).toEqual([]);
     const { metadata, status } = cloud.cr(kind, 'r') ?? {};

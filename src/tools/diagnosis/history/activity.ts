@@ -108,7 +108,14 @@ export class RunIndex {
   findCausingChanges(run: ResourceRun, period: Disruption): ResourceRun[] {
     // Version 0.3.0 named the change only in the incident.
     const change = this.find(run, period.origin ?? (period.source === undefined ? run.origin : undefined));
-    return change === undefined || isIncident(change) ? [] : [...new Set([...this.findRootChanges(change), change])];
+    // A restore stops the components of a resource without an edit of that resource, so no ID links their changes.
+    const { start, end } = toInterval(period, Infinity);
+    const isRestore = (own: Run): boolean =>
+      own.type === 'Restore' && Date.parse(own.startTime) < end + 1000 && toInterval(own, Infinity).end > start;
+    const own = period.isPlanned === true ? [...this.#runs.values()].find((runs) => runs.includes(run)) : undefined;
+    const restores = own?.filter(isRestore) ?? [];
+    if (change === undefined || isIncident(change)) return restores;
+    return [...new Set([...this.findRootChanges(change), ...restores, change])];
   }
 
   /** Returns the edit of a user from which an edit of `run` derives, and the run that has it. */

@@ -1,6 +1,6 @@
 // @module-tag data-safety
 import { describe, expect, it } from 'vitest';
-import { listOutages } from '../../../../../test/support/runs.ts';
+import { listRuns } from '../../../engine/status/run.ts';
 import { startControlPlaneFixture } from '../../../../../test/support/optional-service.ts';
 import { conditionOf, isReady } from '../../../../../test/support/test-cluster.ts';
 import { Builtin, refOf, type KubeObject } from '../../../../kube/object.ts';
@@ -56,7 +56,9 @@ describe('Barbican in a control plane', () => {
     await cluster.apply('OpenStackControlPlane', 'cloud', { ...spec, barbican: {} });
     await waitFor(() => !isReady(controlPlane()));
     expect(await cluster.clock.advanceUntil(() => isReady(controlPlane()), 600_000)).toBe(false);
-    expect(listOutages(controlPlane())).toEqual([]);
+    const listDowntime = () =>
+      listRuns(controlPlane()!).flatMap(({ disruptions }) => disruptions.filter(({ available }) => !available));
+    expect(listDowntime()).toEqual([]);
 
     const name = `cloud-${kind.toLowerCase()}`;
     const isApiPod = ({ metadata }: KubeObject) => metadata.name.startsWith(`${name}-api`);
@@ -68,11 +70,11 @@ describe('Barbican in a control plane', () => {
     };
     await deleteApiPods();
     await cluster.clock.advance(120_000);
-    expect(listOutages(controlPlane())).toMatchObject([{ kind: 'Pod', name: expect.stringContaining(`${name}-api`) }]);
-    expect(Date.parse(listOutages(controlPlane())[0]?.startTime ?? '')).toBeGreaterThan(failedAt - 1000);
+    expect(listDowntime()).toMatchObject([{ origin: expect.stringContaining(`${kind}/${name}#`) }]);
+    expect(Date.parse(listDowntime()[0]?.startTime ?? '')).toBeGreaterThan(failedAt - 1000);
     recover();
     await deleteApiPods();
-    await waitFor(() => listOutages(controlPlane())[0]?.endTime !== undefined);
+    await waitFor(() => listDowntime()[0]?.endTime !== undefined);
     expect(status()).toMatchObject({ state: 'Degraded', phase: 'CoreServices', cause: { kind: 'Barbican' } });
     repair();
     await waitFor(() => isReady(controlPlane()));
