@@ -173,11 +173,12 @@ async function expectAgreement(
   const cliOutput = await captureCli(cloud, clock, 'status', '-o', 'wide');
   const healths = new Map<string, string>();
   const causes = await listRootCauses(ui);
-  const found = causes.flatMap(({ problem: { subject } }) => `${subject.kind}/${subject.name}`);
+  const faults = causes.map(({ problem }) => problem).filter(isFault);
+  const found = faults.map(({ subject }) => `${subject.kind}/${subject.name}`);
   const cards = /id="problems-by-root-cause".*?<\/section>/s.exec(overview)?.[0].match(/<article/g) ?? [];
   expect(visibleText(overview), 'the count of the cards').toContain(`Problems ${cards.length} open`);
   if (/<h1>[^<]* is unavailable/.test(overview)) expect(cards, 'the cards of an outage').not.toEqual([]);
-  for (const { problem } of causes.filter((each) => isFault(each.problem)))
+  for (const problem of faults)
     expect(visibleText(overview), `${problem.id} on the overview`).toContain(problem.reason);
   for (const { kind, cells } of await readPrinterColumns(api)) {
     const id = `${kind}/${cells['Name']}`;
@@ -206,7 +207,10 @@ async function expectAgreement(
     const isPlanned = ['Upgrading', 'Progressing'].includes(cells['State'] ?? '');
     expect(state.split(' ')[0], `${id} STATE`).toBe(cells['State']);
     // A problem that the monitor finds in a component is only in the status of the control plane.
-    if (isFoundByOwner && cells['Ready'] === 'True') continue;
+    if (isFoundByOwner) {
+      expect(['failed', 'actionRequired'], `${id} with a fault`).toContain(health);
+      continue;
+    }
     expect(health === 'done', `${id} READY`).toBe(cells['Ready'] === 'True' && !isPlanned);
     if (isPlanned) expect([health, label], `${id} planned change`).toEqual(['active', cells['State']]);
     if (cells['State'] === 'Degraded')
