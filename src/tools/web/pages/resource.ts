@@ -161,7 +161,7 @@ function renderHeader({ context, authorizer, kind, cr, summary, diagnosis, cause
           ${summary.observedGeneration !== summary.generation && html`<p>The operator has not reconciled the latest spec change yet.</p>`}
         </div>
       </div>
-      ${diagnosis.rootCauses.some(({ advice }) => advice) && href !== summaryPath && html`<a class="button small" href="${summaryPath}">${renderIcon('lightbulb')} Suggested action</a>`}
+      ${diagnosis.rootCauses.some(({ advice }) => advice) && href !== summaryPath && html`<a class="button small" href="${summaryPath}#root-causes">${renderIcon('lightbulb')} Suggested action</a>`}
     </div>
     ${renderWorkflowProgress(cr, summary.health, members)}`;
 }

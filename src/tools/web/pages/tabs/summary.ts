@@ -17,7 +17,7 @@ import { renderOwnedResourcesSection } from '../services.ts';
 import { renderCauseCard } from '../root-causes.ts';
 import type { ResourceTabContext } from './tab.ts';
 
-/** Renders the root causes, the deployment steps, the main status fields and the conditions of a resource. */
+/** Renders the services, the root causes, the deployment steps, the main status fields and the conditions of a resource. */
 export function renderSummaryTab(tab: ResourceTabContext): Html {
   const { context, authorizer, kind, cr, summary, diagnosis, causes } = tab;
   const { plugin } = kind.operator;
@@ -25,14 +25,15 @@ export function renderSummaryTab(tab: ResourceTabContext): Html {
   const shown = causes.filter(
     ({ problem }, index) => problem.severity !== 'Planned' || (index === 0 && diagnosis.advice),
   );
-  return html`${
+  return html`${renderOwnedResourcesSection(context, authorizer, kind, cr)}
+    ${
       shown.length > 0 &&
-      html`<section aria-label="Root causes">
+      html`<section aria-label="Root causes" id="root-causes">
         <h2>Root causes</h2>
         ${shown.map((cause) => renderCauseCard(context.view, authorizer, cause))}
       </section>`
     }
-    ${renderOwnedResourcesSection(context, authorizer, kind, cr)}
+
     <div class="columns">
       ${renderCard('Steps', renderSteps(tab))}
       <div>
