@@ -20,6 +20,8 @@ export interface FaultTestCase {
   /** The object that the diagnosis must name as the cause, as `Kind/name` or a prefix of that. */
   readonly object: string;
   readonly reason: string;
+  /** A pattern for the object and the reason in the history, if another object causes the fault. */
+  readonly rootCause?: string;
   /**
    * Text that every diagnostic output, such as `kubectl get` or the web UI, must include. Defaults to the whole status
    * message.
@@ -84,6 +86,7 @@ export const faultTestCases: readonly FaultTestCase[] = [
     kind: 'MariaDB',
     object: 'Pod/cloud-mariadb-0',
     reason: 'PodStuckTerminating',
+    rootCause: '^Node/\\w+ NodeUnreachable$',
   },
   {
     fault: 'volume-lost',

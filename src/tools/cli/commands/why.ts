@@ -47,9 +47,12 @@ export const whyCommand: CommandDefinition<{ output: 'text' | 'json' }> = {
       cli.print(output === 'json' ? toJson(result) : formatDiagnosis(result, now) + formatCauseNotes(warnings));
       return exitCodeForResources([entry]);
     }
-    const items = explained.map(({ cause: { resource, problem }, diagnosis }) => ({
+    const items = explained.map(({ cause: { resource, problem, reports }, diagnosis }) => ({
       ...diagnoseResource(resource, all, [diagnosis]),
-      message: problem.message,
+      message: describeProblem(
+        problem,
+        reports.find((each) => each.reporter === resource && each.problem.cause?.kind === 'Node')?.problem,
+      ),
       // The resource can also have a more urgent problem.
       ...(isFailure(resource.health) && {
         health: assessHealth({ problems: [problem], paused: resource.paused }),
@@ -69,6 +72,12 @@ export const whyCommand: CommandDefinition<{ output: 'text' | 'json' }> = {
     return exitCodeForResources(all);
   },
 };
+
+/** The message about a node does not say what has happened to its Pods. */
+function describeProblem({ message }: RootCause['problem'], ofPods: RootCause['problem'] | undefined): string {
+  if (ofPods === undefined) return message;
+  return ofPods.message.includes(message) ? ofPods.message : `${message.replace(/\.$/, '')}. ${ofPods.message}`;
+}
 
 /** Combines a root cause with the live state of the Pod that has the problem. */
 async function diagnose(
