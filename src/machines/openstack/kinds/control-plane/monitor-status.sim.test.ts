@@ -38,7 +38,7 @@ async function startCloud(overrides: object = {}) {
     listFaults: () =>
       listRuns(cloud())
         .filter(isIncident)
-        .flatMap(({ disruptions }) => disruptions),
+        .flatMap(({ disruptions }) => disruptions.filter(({ isPlanned }) => isPlanned !== true)),
     hasLabel: (service: string) =>
       'team' in recordAt(cluster.cr(service, `c-${service.toLowerCase()}`), 'spec', 'podLabels'),
     failPods: (name: string, component: string) =>
@@ -155,6 +155,40 @@ it('does not take the silence of the monitor for a recovery', async () => {
   await patch({ spec: { monitor: { enabled: false } } });
   await waitForReady();
   expect(listRoots()).toEqual([]);
+});
+
+it('keeps the incident that version 0.3.0 has stored while the monitor is silent', async () => {
+  const { admin, clock, typeOf, failPods, listRoots, statusOf, waitFor } = await startCloud();
+  const resume = failPods('c', 'monitor');
+  await clock.advance(minuteMs);
+  const involvedObject = { kind: 'StatefulSet', name: 'c-mariadb' };
+  const incident = {
+    check: 'nova/write',
+    reason: 'DatabaseReadOnly',
+    message: 'm',
+    involvedObject,
+    since: clock.now(),
+  };
+  const checkpoint = { entries: { 'resource/monitor-incident': JSON.stringify(incident) } };
+  const patch = { status: { machine: { checkpoint } } };
+  await admin.mergePatch(typeOf(kind), { namespace, name: 'c' }, patch, { subresource: 'status' });
+  await clock.advance(10 * minuteMs);
+  expect(listRoots()).toContain('DatabaseReadOnly MariaDB/c-mariadb Blocked');
+  resume();
+  await waitFor(() => statusOf('Ready') === 'True');
+});
+
+it('lists a warning of a component once, and stays Ready', async () => {
+  const { admin, clock, cloud, statusOf, typeOf } = await startCloud();
+  const backedUpAt = new Date(clock.now() - 49 * 60 * minuteMs).toISOString().replace(/\.\d+/, '');
+  const annotations = { 'openstack.k8s.io/backed-up-at': backedUpAt, [Annotation.paused]: 'maybe' };
+  await admin.mergePatch(typeOf('MariaDB'), { namespace, name: 'c-mariadb' }, { metadata: { annotations } });
+  await clock.advance(minuteMs);
+  expect(readProblems(cloud()).map(({ reason, severity, resource }) => [reason, severity, resource?.name])).toEqual([
+    ['InvalidAnnotation', 'Warning', 'c-mariadb'],
+    ['BackupExpired', 'Warning', 'c-mariadb'],
+  ]);
+  expect(['Ready', 'BackedUp'].map(statusOf)).toEqual(['True', 'False']);
 });
 
 it('continues an outage while the monitor confirms the failure again after the loss of its result', async () => {
