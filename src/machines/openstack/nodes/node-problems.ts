@@ -3,6 +3,7 @@
 import { Builtin } from '../../../kube/object.ts';
 import type { ConditionInput } from '../../engine/kind.ts';
 import type { CachedPod, RenderContext } from '../../engine/render-context.ts';
+import { isPrivilegeMissing } from '../../engine/status/nodes.ts';
 import { readProblems, type Finding } from '../../engine/status/problem.ts';
 import type { StoredResource } from '../../engine/status/stored-status.ts';
 import { isNodeUnreachable, isPodTerminating, nodeNamesOf } from '../../resources/pods/pods.ts';
@@ -35,10 +36,10 @@ function hasWorked({ cr }: RenderContext<unknown>, { capability, pods }: NodePoo
   );
 }
 
-/** Returns true if the last usable node has failed, as opposed to a pool that is new or was emptied on purpose. */
+/** Returns true if the last usable node has failed, as opposed to a pool that is new, or was emptied or disabled on purpose. */
 function isPoolLost(scope: RenderContext<unknown>, pool: NodePool): boolean {
   const selected = pool.selected ?? pool.pods.filter((pod) => !isPodTerminating(pod)).length;
-  return pool.usable === 0 && selected > 0 && hasWorked(scope, pool);
+  return pool.usable === 0 && selected > 0 && !isPrivilegeMissing(pool.condition) && hasWorked(scope, pool);
 }
 
 /** Returns a fault if the pool is lost, and otherwise a warning for each node or setting that needs attention. */

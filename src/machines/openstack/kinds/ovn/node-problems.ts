@@ -3,6 +3,7 @@
 import type { ConditionInput } from '../../../engine/kind.ts';
 import { getControllerRef } from '../../../engine/ownership.ts';
 import type { RenderContext } from '../../../engine/render-context.ts';
+import { isPrivilegeMissing } from '../../../engine/status/nodes.ts';
 import type { Finding } from '../../../engine/status/problem.ts';
 import { listComponentPods } from '../../../resources/pods/pods.ts';
 import { findLabeledNodes } from '../../nodes/node-agent.ts';
@@ -32,6 +33,7 @@ export function listOvnProblems(scope: RenderContext<NodeNetworkSpec>, chassis: 
   }).filter(({ severity }) => !isLeftToOwner || severity !== 'Warning');
 
   const [gateway] = gatewayConditions(scope);
+  if (isPrivilegeMissing(chassis)) return ofChassis;
   const mappings = nodeGroups.flatMap(({ name, gateway: isGateway, networkMappings = [] }) =>
     isGateway === true ? networkMappings.map(({ providerNetwork }) => ({ name, providerNetwork })) : [],
   );
