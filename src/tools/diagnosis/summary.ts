@@ -200,7 +200,12 @@ function summarizeConditions(cr: StoredResource, status: CustomResourceStatus | 
  * Returns when the resource entered its current state. A failed component can make the Ready condition False while the
  * state stays `Ready`. In that case, this returns when the condition changed.
  */
-function stateSince({ state, machine, conditions }: CustomResourceStatus, ready: ResourceSummary['ready']): string {
+function stateSince(status: CustomResourceStatus, ready: ResourceSummary['ready']): string {
+  const { state, machine, conditions, incident } = status;
+  // A failure can start before the operator detects it.
+  const failure =
+    incident?.endTime === undefined ? incident?.disruptions.find(({ isPlanned }) => !isPlanned) : undefined;
+  if (state === 'Degraded' && failure?.startTime !== undefined) return failure.startTime;
   const isDegraded = state === 'Ready' && ready === 'False';
   return conditions.find(({ type }) => isDegraded && type === 'Ready')?.lastTransitionTime ?? machine.since;
 }
