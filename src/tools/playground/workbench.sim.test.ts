@@ -190,7 +190,7 @@ it('follows a failed operation only until the next activity, and deletes it on r
   const listBackups = () => cloud.world.api.store.list(cloud.typeOf('OpenStackBackup'));
   await post('inject', 'job-fail:upload');
   await post('start', 'backup');
-  await waitFor(() => listBackups()[0]?.status?.cause?.reason === 'JobFailed');
+  await waitFor(() => recordAt(listBackups()[0], 'status', 'cause')['reason'] === 'JobFailed');
   expect(await readFollowed()).toBe('OpenStackBackup');
   await cloud.clock.advance(5_000);
   await runWorkflow('start', 'rotate-ca', 'CARollover');
