@@ -5,7 +5,7 @@ import type { CachedPod, RenderContext } from '../../engine/render-context.ts';
 import { MAX_LISTED_NODES, type NodesStatus } from '../../engine/status/nodes.ts';
 import { describeUnreachableNodes, formatNodeList } from '../../resources/workloads/daemon-set-rollout.ts';
 import { getDaemonSetPods, isPodNodeDown } from '../../resources/workloads/daemon-set.ts';
-import { nodeNamesOf, isPodReady, listComponentPods } from '../../resources/pods/pods.ts';
+import { nodeNamesOf, isPodReady, isStablyReady, listComponentPods } from '../../resources/pods/pods.ts';
 import { findNodeGroupOverlap } from './node-groups.ts';
 import { observeResource } from '../../engine/gate.ts';
 
@@ -41,7 +41,7 @@ export function findNodesWithoutAgent<Spec>(
   pods: readonly CachedPod[],
   agent: { readonly id: string; readonly displayName: string },
 ): UnusableNodes | undefined {
-  const agentPods = listComponentPods(scope, agent.id).filter(isPodReady);
+  const agentPods = listComponentPods(scope, agent.id).filter((pod) => isStablyReady(scope, pod));
   const withAgent = new Set(agentPods.map(({ nodeName }) => nodeName));
   const nodes = nodeNamesOf(
     pods.filter((pod) => !withAgent.has(pod.nodeName) && isPodReady(pod) && !isPodNodeDown(scope, pod)),
@@ -91,11 +91,12 @@ function countNodesOf<Spec>(
   if (live === undefined) return { ready: 0, total: 0 };
   if (live.kind !== 'DaemonSet') {
     // The status of a StatefulSet also counts a terminating Pod as ready.
-    const readyPods = listComponentPods(scope, workload.id).filter(isPodReady).length;
+    const readyPods = listComponentPods(scope, workload.id).filter((pod) => isStablyReady(scope, pod)).length;
     return { ready: Math.min(live.status?.readyReplicas ?? 0, readyPods), total: live.spec?.replicas ?? 0 };
   }
   const { reachable, unreachableNodes, total } = getDaemonSetPods(scope, workload.id, live);
-  const ready = nodeNamesOf(reachable.filter(isPodReady)).filter((node) => !unusable.has(node)).length;
+  const working = nodeNamesOf(reachable.filter((pod) => isStablyReady(scope, pod)));
+  const ready = working.filter((node) => !unusable.has(node)).length;
   return { ready, total, unreachable: [...unreachableNodes] };
 }
 

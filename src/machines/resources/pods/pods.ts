@@ -413,6 +413,10 @@ export function isPodReady(pod: CachedPod): boolean {
   return areContainersReady(pod) && pod.metadata.deletionTimestamp === undefined;
 }
 
+/** Returns true if the Pod is ready, and not only between two crashes. */
+export const isStablyReady = (scope: RenderContext<unknown>, pod: CachedPod): boolean =>
+  isPodReady(pod) && findRecentlyCrashedPod(scope, [pod]) === undefined;
+
 /** Returns true if the Pod is ready and its node is reachable. */
 export function isServing(pod: CachedPod): boolean {
   return isPodReady(pod) && !isNodeUnreachable(pod);

@@ -5,7 +5,7 @@ import { Builtin } from '../../../../kube/object.ts';
 import type { CachedPod, RenderContext } from '../../../engine/render-context.ts';
 import { buildCapability, type Capability } from '../../../engine/status/capability.ts';
 import type { NetworkPolicySpec } from '../../../resources/network/network-policy.ts';
-import { nodeNamesOf, isPodReady, listComponentPods } from '../../../resources/pods/pods.ts';
+import { nodeNamesOf, isStablyReady, listComponentPods } from '../../../resources/pods/pods.ts';
 import { isPodNodeDown } from '../../../resources/workloads/daemon-set.ts';
 import { findLabeledNodes } from '../../nodes/node-agent.ts';
 import { getNodeGroup, listGroupsOfNode, nodeGroupOf } from '../../nodes/node-groups.ts';
@@ -22,7 +22,9 @@ export function listOvnCapabilities(scope: RenderContext<Spec>): Capability[] {
   const pods = listComponentPods(scope, ovnControllerId);
   if (pods.length === 0) return [];
   const unusable = new Set<string | undefined>(listUnusableChassis(scope).flatMap(({ nodes }) => nodes));
-  const usable = pods.filter((pod) => isPodReady(pod) && !isPodNodeDown(scope, pod) && !unusable.has(pod.nodeName));
+  const usable = pods.filter(
+    (pod) => isStablyReady(scope, pod) && !isPodNodeDown(scope, pod) && !unusable.has(pod.nodeName),
+  );
   return [
     buildCapability(networkNodes, 'Nodes', nodeNamesOf(usable).length),
     ...countProviderNodes(
