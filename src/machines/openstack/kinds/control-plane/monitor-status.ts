@@ -18,7 +18,7 @@ import { compareProblems, type Finding } from '../../../engine/status/problem.ts
 import type { StoredResource } from '../../../engine/status/stored-status.ts';
 import { withFollowUp, type FollowUp } from '../../../resources/follow-up.ts';
 import { annotate } from '../../../resources/operation.ts';
-import { listComponentPods } from '../../../resources/pods/pods.ts';
+import { isNodeUnreachable, listComponentPods } from '../../../resources/pods/pods.ts';
 import { withReport } from '../../../resources/refinement.ts';
 import { monitorId, monitorResultId } from '../../monitor/result.ts';
 import { Annotation } from '../../operator.ts';
@@ -69,7 +69,9 @@ function describeSilence(scope: Scope, since: number): Finding {
   const message = `${cause}, so an outage may go unnoticed. ${drift ? `${describeDrift(drift)}. ` : ''}Run: kubectl logs -n ${scope.namespace} deployment/${subject.name}`;
   const hasLogin = findings?.checks.some(({ name, status }) => name === 'login' && status !== 'Unknown') === true;
   const impact = hasLogin ? ({ severity: 'Warning' } as const) : ({ severity: 'Unknown', capability: 'APIs' } as const);
-  return { id: 'monitor', reason: 'MonitorNotReporting', message, subject, since, ...impact };
+  const name = findings ? undefined : listComponentPods(scope, monitorId).find(isNodeUnreachable)?.nodeName;
+  const node = name !== undefined && { cause: { kind: 'Node', name } };
+  return { id: 'monitor', reason: 'MonitorNotReporting', message, subject, since, ...impact, ...node };
 }
 
 /** Reports for a moment that nothing will show the end of the failures that a disabled monitor had found. */
