@@ -12,7 +12,7 @@ import {
 import { describeChange } from '../../machines/engine/status/run.ts';
 import { labelCheckedService, summarizeChecks } from '../diagnosis/checks.ts';
 import { formatResourceKey } from '../diagnosis/keys.ts';
-import { summarizeCloud, listRootCauses, type RootCause } from '../diagnosis/problems.ts';
+import { assessAvailability, groupCauses, listRootCauses, type RootCause } from '../diagnosis/problems.ts';
 import { isFault } from '../../machines/engine/status/problem.ts';
 import { healthGlyphs, healthLabels, isFailure, type ResourceHealth } from '../diagnosis/health.ts';
 import type { CauseDiagnosis, DependencyTree, ResourceDiagnosis } from './diagnosis.ts';
@@ -87,7 +87,9 @@ function formatHeadline(entries: readonly ResourceEntry<KindOutline>[]): string 
     ({ namespace }) => namespace,
   );
   const lines = Array.from(namespaces, ([namespace, summaries]) => {
-    const { availability, capabilities, faults, changes, warnings } = summarizeCloud(summaries);
+    const [availability, causes] = [assessAvailability(summaries), listRootCauses(summaries)];
+    const capabilities = [...new Set(causes.flatMap((cause) => cause.capabilities))];
+    const { problems, changes, warnings } = groupCauses(causes);
     const [ready, total] = [countReadyResources(summaries), summaries.length];
     if (summaries.every(({ staleness }) => staleness !== undefined))
       return `The current status in namespace ${namespace} is unknown. At the last status update, ${ready} of ${total} resources were Ready.`;
@@ -95,8 +97,8 @@ function formatHeadline(entries: readonly ResourceEntry<KindOutline>[]): string 
       total === 1 ? `${summaries[0]?.kind}/${summaries[0]?.name}` : `The deployment in namespace ${namespace}`;
     const unknown = summaries.filter(({ health }) => health === 'unknown').length;
     const known = countReadyResources(summaries.filter(({ health }) => health !== 'unknown'));
-    const found = Object.entries({ 'root cause': faults, 'planned change': changes, warning: warnings });
-    const counts = found.flatMap(([noun, count]) => (count === 0 ? [] : pluralize(count, noun)));
+    const found = Object.entries({ 'root cause': problems, 'planned change': changes, warning: warnings });
+    const counts = found.flatMap(([noun, { length }]) => (length === 0 ? [] : pluralize(length, noun)));
     return [
       availability === 'unknown' ? `${subject} is not known to be available.` : `${subject} is ${availability}.`,
       ...(capabilities.length > 0 ? [`Missing: ${capabilities.join(', ')}.`] : []),

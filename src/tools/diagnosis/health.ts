@@ -1,3 +1,4 @@
+import { isOperatingState } from '../../machines/engine/machine/state-value.ts';
 import { isFault, isLoss, isSameSubject, needsAction } from '../../machines/engine/status/problem-predicates.ts';
 import type { Problem } from '../../machines/engine/status/problem.ts';
 
@@ -54,6 +55,14 @@ export const healthBySeverity: readonly ResourceHealth[] = [
   'paused',
   'done',
 ];
+
+type Availability = Pick<HealthInput, 'problems'> & { readonly available?: string | undefined; readonly state: string };
+
+/** Returns true if a resource lacks a capability, unless that is only because it is being created or deleted. */
+export function isDown({ available, state, problems }: Availability): boolean {
+  const hasFailed = problems.some((problem) => isFault(problem) && isLoss(problem));
+  return available === 'False' && (hasFailed || isOperatingState(state) || state === 'Paused');
+}
 
 interface HealthInput {
   readonly problems: readonly Problem[];

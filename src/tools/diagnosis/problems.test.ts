@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { openStackOperator } from '../../machines/openstack/operator.ts';
 import { isLoss, type Problem } from '../../machines/engine/status/problem.ts';
-import { listRootCauses, summarizeCloud, withAllOwnerProblems } from './problems.ts';
+import { assessAvailability, groupCauses, listRootCauses, withAllOwnerProblems } from './problems.ts';
 import { summarizeResource, type ResourceSummary } from './summary.ts';
 
 const ref = (kind: string, name = 'x') => ({ kind, name });
@@ -127,12 +127,14 @@ describe('the health of a resource', () => {
   });
 });
 
-describe('summarizeCloud', () => {
+describe('a cloud', () => {
   it.each([
     [[], 'available', 0],
     [[readOnly], 'unavailable', 1],
-    [[problem('Silent', 'Unknown', { capability: 'Cloud' })], 'unknown', 0],
-  ])('with the problems %j is %s', (problems, availability, faults) => {
-    expect(summarizeCloud([resource('Cloud', problems), resource('MariaDB')])).toMatchObject({ availability, faults });
+    [[problem('Silent', 'Unknown', { capability: 'Cloud' })], 'unknown', 1],
+  ])('with the problems %j is %s', (problems, availability, count) => {
+    const resources = [resource('Cloud', problems), resource('MariaDB')];
+    expect(assessAvailability(resources)).toBe(availability);
+    expect(groupCauses(listRootCauses(resources)).problems).toHaveLength(count);
   });
 });

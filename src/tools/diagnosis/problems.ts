@@ -9,7 +9,7 @@ import {
   type Subject,
 } from '../../machines/engine/status/problem.ts';
 import { isOperatingState } from '../../machines/engine/machine/state-value.ts';
-import { assessHealth, healthBySeverity } from './health.ts';
+import { assessHealth, healthBySeverity, isDown } from './health.ts';
 import { formatResourceKey } from './keys.ts';
 import type { ResourceSummary } from './summary.ts';
 
@@ -175,35 +175,17 @@ export function withAllOwnerProblems(resources: readonly ResourceSummary[]): Res
   return resources.map((each) => withOwnerProblems(each, each.owner && byKey.get(keyIn(each, each.owner))));
 }
 
-/** The headline of a cloud. The four counts add up to the number of `causes`. */
-export interface CloudSummary {
-  readonly availability: 'available' | 'unavailable' | 'unknown';
-  /** The missing capabilities. An available cloud can lack that of an auxiliary service. */
-  readonly capabilities: readonly string[];
-  readonly causes: readonly RootCause[];
-  readonly faults: number;
-  readonly unknowns: number;
-  readonly changes: number;
-  readonly warnings: number;
-}
-
-/** Summarizes the custom resources of one cloud, such as those of a namespace. */
-export function summarizeCloud(resources: readonly ResourceSummary[]): CloudSummary {
-  const causes = listRootCauses(resources);
-  const count = (severity: Problem['severity']) => causes.filter(({ problem }) => problem.severity === severity).length;
-  return {
-    availability: assessAvailability(resources),
-    capabilities: [...new Set(causes.flatMap(({ capabilities }) => capabilities))],
-    causes,
-    faults: causes.filter(({ problem }) => isFault(problem)).length,
-    unknowns: count('Unknown'),
-    changes: count('Planned'),
-    warnings: count('Warning'),
-  };
+/** Splits root causes into the groups that every view counts. A change or a setting that interrupts a service is a problem. */
+export function groupCauses(causes: readonly RootCause[]): Record<'problems' | 'warnings' | 'changes', RootCause[]> {
+  const groups = Object.groupBy(causes, ({ problem: { severity }, capabilities, resource, affected }) => {
+    if (capabilities.length > 0 && [resource, ...affected].some(isDown)) return 'problems';
+    return severity === 'Planned' ? 'changes' : severity === 'Warning' ? 'warnings' : 'problems';
+  });
+  return { problems: [], warnings: [], changes: [], ...groups };
 }
 
 /** An owner decides which of its components it can do without, so only the topmost resources count. */
-function assessAvailability(resources: readonly ResourceSummary[]): CloudSummary['availability'] {
+export function assessAvailability(resources: readonly ResourceSummary[]): 'available' | 'unavailable' | 'unknown' {
   const keys = new Set(resources.map(formatResourceKey));
   const topmost = resources.filter((each) => each.owner === undefined || !keys.has(keyIn(each, each.owner)));
   if (topmost.some(({ available }) => available === 'False')) return 'unavailable';

@@ -3,7 +3,7 @@ import { formatDuration } from '../diagnosis/duration.ts';
 import type { ResourceHealth } from '../diagnosis/health.ts';
 import { listReplayFrames } from '../diagnosis/history/replay.ts';
 import { isControlledBy, type ResourceWithSummary } from '../diagnosis/owned.ts';
-import { listRootCauses, type RootCause } from '../diagnosis/problems.ts';
+import { groupCauses, listRootCauses, type RootCause } from '../diagnosis/problems.ts';
 import type { ResourceSummary } from '../diagnosis/summary.ts';
 import { shortStateName } from '../diagram/geometry.ts';
 import { Builtin, type KubeObject } from '../../kube/object.ts';
@@ -36,7 +36,7 @@ import {
 import { linkifyResourceNames } from '../web/pages/linkify.ts';
 import { overviewPath } from '../web/pages/page.ts';
 import { loadResourceTab } from '../web/pages/resource.ts';
-import { describeCloud, findNodeTitle, getCauseTone, groupCauses } from '../web/pages/root-causes.ts';
+import { describeCloud, findNodeTitle, getCauseTone } from '../web/pages/root-causes.ts';
 import { renderMachineTab } from '../web/pages/tabs/machine.ts';
 import type { ResourceTabContext } from '../web/pages/tabs/tab.ts';
 import { formatManifest, type EditedResource } from './manifest.ts';

@@ -1,10 +1,8 @@
-import { isOperatingState } from '../../../machines/engine/machine/state-value.ts';
-import { isFault, isLoss } from '../../../machines/engine/status/problem-predicates.ts';
 import { healthIconPaths } from '../../diagram/icons.ts';
 import { html, unescapedHtml, type Html } from '../../markup/html.ts';
 import type { ResourceSummary } from '../../diagnosis/summary.ts';
 import { formatDuration } from '../../diagnosis/duration.ts';
-import { healthLabels, type ResourceHealth } from '../../diagnosis/health.ts';
+import { isDown, healthLabels, type ResourceHealth } from '../../diagnosis/health.ts';
 import { iconShapes, type IconName } from './icon-shapes.ts';
 
 /** Selects the color and the icon of a status. `warned` is a health that would be green without its warnings. */
@@ -53,12 +51,6 @@ export function renderOutageBadge(summary: ResourceSummary): Html | '' {
 
 export function renderUnavailableBadge(): Html {
   return html`<span class="pill failed">${renderIcon('unplug')} Unavailable</span>`;
-}
-
-/** Returns true if a resource lacks a capability, unless that is only because it is being created or deleted. */
-export function isDown({ available, state, problems }: ResourceSummary): boolean {
-  const hasFailed = problems.some((problem) => isFault(problem) && isLoss(problem));
-  return available === 'False' && (hasFailed || isOperatingState(state) || state === 'Paused');
 }
 
 export function getStatusLabel(summary: ResourceSummary): string {

@@ -5,17 +5,16 @@ import { readStoredStatus } from '../../../machines/engine/status/stored-status.
 import type { Authorizer } from '../access/access.ts';
 import { listVisibleSummaries, type WebContext } from '../context.ts';
 import { summarizeChecks } from '../../diagnosis/checks.ts';
-import { healthBySeverity } from '../../diagnosis/health.ts';
+import { isDown, healthBySeverity } from '../../diagnosis/health.ts';
 import { html, type Html } from '../../markup/html.ts';
 import { formatResourceKey } from '../../diagnosis/keys.ts';
-import { listRootCauses, type RootCause } from '../../diagnosis/problems.ts';
+import { groupCauses, listRootCauses, type RootCause } from '../../diagnosis/problems.ts';
 import { countReadyResources, getStatusMessage, type ResourceSummary } from '../../diagnosis/summary.ts';
 import { isActiveSince, isOutage } from '../../diagnosis/history/activity.ts';
 import { listActivity, renderActivityTable } from './activity.ts';
 import {
   formatCount,
   getTone,
-  isDown,
   renderOutageBadge,
   renderCard,
   renderCommands,
@@ -33,7 +32,7 @@ import {
   type Tone,
 } from './components.ts';
 import { overviewPath, type WebPage } from './page.ts';
-import { describeCloud, describeCounts, getCauseTone, groupCauses, renderCauseCard } from './root-causes.ts';
+import { describeCloud, describeCounts, getCauseTone, renderCauseCard } from './root-causes.ts';
 import { describeDowntime, renderAvailabilityTimeline } from './timeline.ts';
 import { renderWorkflowProgress } from './workflows.ts';
 

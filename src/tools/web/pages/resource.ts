@@ -1,3 +1,4 @@
+import { isDown } from '../../diagnosis/health.ts';
 import type { Request } from 'express';
 import { isApiError } from '../../../kube/errors.ts';
 import type { Authorizer } from '../access/access.ts';
@@ -17,7 +18,6 @@ import { isControlPlaneKind } from '../../diagnosis/owned.ts';
 import { describeState } from '../../diagnosis/summary.ts';
 import {
   getTone,
-  isDown,
   renderElapsedSince,
   renderIcon,
   renderOutageBadge,
@@ -145,6 +145,7 @@ function renderHeader({ context, authorizer, kind, cr, summary, diagnosis, cause
           ${renderElapsedSince(summary.since, context.view.now())}
         </li>
         ${summary.available === 'True' && html`<li>Available</li>`}
+        ${summary.available === 'Unknown' && html`<li>Availability unknown</li>`}
         ${owner && authorizer.canView(owner.kind, namespace) && html`<li>Part of <a href="${resourcePagePath({ ...owner, namespace })}">${owner.name}</a></li>`}
       </ul>
     </div>

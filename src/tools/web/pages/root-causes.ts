@@ -4,10 +4,10 @@ import { isOperatingState } from '../../../machines/engine/machine/state-value.t
 import { describeChange } from '../../../machines/engine/status/run.ts';
 import type { OperatorView } from '../../../runtime/server/operator-view.ts';
 import type { SuggestedAction } from '../../diagnosis/advice.ts';
-import { assessHealth } from '../../diagnosis/health.ts';
+import { assessHealth, isDown } from '../../diagnosis/health.ts';
 import { findSuspectedChange } from '../../diagnosis/history/suspect.ts';
 import { formatResourceKey } from '../../diagnosis/keys.ts';
-import { summarizeCloud, type RootCause } from '../../diagnosis/problems.ts';
+import { assessAvailability, groupCauses, type RootCause } from '../../diagnosis/problems.ts';
 import type { ResourceSummary } from '../../diagnosis/summary.ts';
 import { html, type Html } from '../../markup/html.ts';
 import type { Authorizer } from '../access/access.ts';
@@ -16,7 +16,6 @@ import { listVisibleResources } from '../context.ts';
 import { suggestAction } from '../problems.ts';
 import {
   formatCount,
-  isDown,
   renderCommands,
   renderElapsedSince,
   renderHealthBadge,
@@ -30,15 +29,6 @@ import {
 
 const maxAffected = 12;
 
-/** Splits root causes into the sections of a page. A change or a setting that interrupts a service is a problem. */
-export function groupCauses(causes: readonly RootCause[]): Record<'problems' | 'warnings' | 'changes', RootCause[]> {
-  const groups = Object.groupBy(causes, ({ problem: { severity }, capabilities, resource, affected }) => {
-    if (capabilities.length > 0 && [resource, ...affected].some(isDown)) return 'problems';
-    return severity === 'Planned' ? 'changes' : severity === 'Warning' ? 'warnings' : 'problems';
-  });
-  return { problems: [], warnings: [], changes: [], ...groups };
-}
-
 /** Returns a phrase such as `, with 2 problems and 1 warning`, or an empty string if there are none. */
 export function describeCounts(causes: readonly RootCause[]): string {
   const { problems, warnings } = groupCauses(causes);
@@ -50,7 +40,7 @@ export function describeCounts(causes: readonly RootCause[]): string {
 
 /** Returns the headline of one cloud, such as `openstack/cloud is available, with 1 warning`. */
 export function describeCloud(cloud: ResourceSummary, causes: readonly RootCause[]): string {
-  const { availability } = summarizeCloud([cloud]);
+  const availability = assessAvailability([cloud]);
   const isNew = availability === 'unavailable' && !isDown(cloud) && !isOperatingState(cloud.state);
   const state = isNew ? 'not available yet' : availability === 'unknown' ? 'in an unknown state' : availability;
   return `${cloud.namespace}/${cloud.name} is ${state}${describeCounts(causes)}`;

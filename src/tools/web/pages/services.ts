@@ -11,14 +11,13 @@ import {
   type OwnedResourceStage,
 } from '../../diagnosis/owned.ts';
 import { describeRunningRelease } from '../running-release.ts';
-import { healthBySeverity } from '../../diagnosis/health.ts';
+import { isDown, healthBySeverity } from '../../diagnosis/health.ts';
 import { linkifyResourceNames } from './linkify.ts';
 import {
   getTone,
   listProblemMessages,
   resourcePagePath,
   renderHealthBadge,
-  isDown,
   renderResourceBadge,
 } from './components.ts';
 

@@ -9,14 +9,14 @@ import {
   type RoutedDependencyEdge,
 } from '../../diagram/layered-layout.ts';
 import { renderArrowhead, renderSvgIcon, roundedPath } from '../../diagram/svg.ts';
-import { isFailure, type ResourceHealth } from '../../diagnosis/health.ts';
+import { isDown, isFailure, type ResourceHealth } from '../../diagnosis/health.ts';
 import { html, type Html } from '../../markup/html.ts';
 import { formatResourceKey, parseResourceKey } from '../../diagnosis/keys.ts';
 import { listRootCauses } from '../../diagnosis/problems.ts';
 import { getStatusMessage, type ResourceSummary } from '../../diagnosis/summary.ts';
 import { describeRunningRelease } from '../running-release.ts';
 import { renderLegend } from './canvas.ts';
-import { capitalize, getStatusLabel, getTone, isDown, listProblemMessages, resourcePagePath } from './components.ts';
+import { capitalize, getStatusLabel, getTone, listProblemMessages, resourcePagePath } from './components.ts';
 
 export interface TopologyNode {
   readonly kind: string;
