@@ -100,9 +100,10 @@ function isSuccessor(gone: Disruption, current: Period, isReported: boolean): bo
 function continuePeriod(before: Disruption, current: Period): Disruption {
   const { isPlanned, count: _, ...old } = before;
   if (isPlanned === true) return current.isPlanned === true ? before : { ...old, ...current };
-  // A message about the progress of the repair must not replace the details of a Pod.
+  // A message about the progress of the repair must not replace the details of a Pod or the error of a Job.
   const isVaguer = old.source === current.source && old.cause.kind === 'Pod' && current.cause.kind !== 'Pod';
-  const isWorse = (isSymptom(current) && !isSymptom(old)) || (isVaguer && current.isError !== true);
+  const isProgress = (isVaguer && current.isError !== true) || current.cause.reason === 'JobRetrying';
+  const isWorse = (isSymptom(current) && !isSymptom(old)) || isProgress;
   if (isWorse || current.isPlanned === true || (old.node !== undefined && current.node === undefined)) return old;
   const { origin: __, ...next } = current;
   const isOwn = current.isError === true || isSymptom(current);
