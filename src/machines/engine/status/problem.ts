@@ -1,8 +1,8 @@
 /** The field `status.problems`. The conditions, the history, the alerts and every view are derived from it (ADR 6). */
 
 import * as z from 'zod';
+import type { Condition } from '../../../kube/object.ts';
 import { isFault, isLoss, severities } from './problem-predicates.ts';
-import type { StoredResource } from './stored-status.ts';
 
 export {
   isFault,
@@ -81,29 +81,42 @@ function rankOf(problem: Ranked): number {
 
 const Problems = z.array(Problem);
 const severityOfNeed = { Wait: 'Disrupted', Dependency: 'Disrupted', Retry: 'Failing', UserAction: 'Blocked' } as const;
+
+interface ProblemStatus {
+  readonly problems?: unknown;
+  readonly state?: string;
+  readonly waitingFor?: string;
+  readonly conditions?: readonly Condition[];
+  readonly cause?: Subject & Pick<Problem, 'reason' | 'since'> & { readonly needs: keyof typeof severityOfNeed };
+}
+
 const parsedProblems = new WeakMap<object, readonly Problem[]>();
 
 /**
  * Returns the stored problems of a custom resource, in order. A status of version 0.3.0 has only the one in
  * `status.cause`.
  */
-export function readProblems({ kind, status }: Pick<StoredResource, 'kind' | 'status'>): readonly Problem[] {
+export function readProblems({ kind, status }: { kind: string; status?: ProblemStatus }): readonly Problem[] {
   if (status === undefined) return [];
   // The status of a cached context changes in place, so the list is the key.
-  const list: unknown = status.problems;
+  const list = status.problems;
   const known = Array.isArray(list) ? (parsedProblems.get(list) ?? Problems.safeParse(list).data) : undefined;
   if (known !== undefined) parsedProblems.set(list as object, known);
   return known ?? convertCause(kind, status);
 }
 
-function convertCause(capability: string, status: NonNullable<StoredResource['status']>): Problem[] {
+function convertCause(capability: string, status: ProblemStatus): Problem[] {
   const { cause, state, waitingFor: message = '', conditions } = status;
   if (cause === undefined) return [];
   const { kind, name, reason, since, needs } = cause;
   const isPlanned = state !== 'Degraded' && (needs === 'Wait' || needs === 'Dependency');
   const isDown = Array.isArray(conditions) && conditions.some((c) => c.type === 'Available' && c.status === 'False');
   const problem = {
-    ...{ id: 'cause', reason, subject: { kind, name }, message, since },
+    id: 'cause',
+    reason,
+    subject: { kind, name },
+    message,
+    since,
     severity: isPlanned ? 'Planned' : severityOfNeed[needs],
     ...(isDown && { capability }),
     ...(needs === 'Dependency' && { cause: { kind, name } }),
