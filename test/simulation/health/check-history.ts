@@ -50,12 +50,11 @@ function checkPeriods({ history, outages, now, isBlind, incidents }: Moment): Fi
   const detail = `has the outages ${formatPeriods(recorded)}, but they were ${formatPeriods(actual)}`;
   const isMissing = !isBlind && long.some((outage) => !recorded.some((period) => covers(period, outage)));
   const isInvented = recorded.some((period) => !actual.some((outage) => covers(outage, period)));
-  const isKnown = !incidents.some(({ hasUnknownEffect }) => hasUnknownEffect);
   return [
     ...findIf(isMissing, 'history', 'looks-better', detail),
-    ...findIf(isInvented && isKnown, 'history', 'false-alarm', detail),
+    ...findIf(isInvented, 'history', 'false-alarm', detail),
     ...findIf(
-      isKnown && !isInvented && rows.length > Math.max(actual.length, incidents.length),
+      !isInvented && rows.length > Math.max(actual.length, incidents.length),
       'history',
       'cause-repeated',
       `has ${rows.length} Outage rows for ${formatPeriods(actual)}`,

@@ -5,16 +5,18 @@ import type { Reading } from './views.ts';
 
 /** Derives what the views must and may say. */
 function expectationsOf({ phase, incidents, lost, isPaused, isSilent, isBlind }: Moment) {
-  const active = phase === 'during' ? incidents : [];
-  const isDown = lost.length > 0;
+  const active = (phase === 'during' ? incidents : []).flatMap(
+    (incident) => incident.parts?.map((cause) => ({ ...incident, cause })) ?? incident,
+  );
+  const mayBeDown = lost.length > 0;
   const isVisible = !(isBlind && phase === 'during');
   return {
-    isDown: isDown && isVisible,
-    mayBeDown: isDown || active.some(({ hasUnknownEffect }) => hasUnknownEffect),
+    isDown: mayBeDown && isVisible,
+    mayBeDown,
     isDeliberate: active.length > 0 && active.every(({ isDeliberate }) => isDeliberate),
-    isHealthy: !isDown && !isPaused && !isSilent && active.every(({ cause, isOptional }) => !cause && !isOptional),
+    isHealthy: !mayBeDown && !isPaused && !isSilent && active.every(({ cause, isOptional }) => !cause && !isOptional),
     /** The causes that the summaries must name. */
-    causes: isVisible ? active.filter(({ cause, isOptional }) => cause && (!isOptional || isDown)) : [],
+    causes: isVisible ? active.filter(({ cause, isOptional }) => cause && (!isOptional || mayBeDown)) : [],
     maxCauses: active.filter(({ cause, isOptional }) => cause ?? isOptional).length + Number(isSilent),
     hasFault: active.some(({ cause, isOptional }) => cause ?? isOptional),
   };

@@ -6,9 +6,8 @@ import { requestFaults, watchEventFaults } from '../../../src/tools/sandbox/faul
 import type { RequestFaultName, WatchEventFaultName } from '../../../src/tools/sandbox/faults/connection-faults.ts';
 import type { objectFaults } from '../../../src/tools/sandbox/faults/object-faults.ts';
 import { faultCatalog } from '../../faults/catalog.ts';
-import { backupSpec, createBackupObjects } from '../../support/backup-cloud.ts';
 import { createCephKeySecrets, testCeph } from '../../support/ceph.ts';
-import { namespace } from '../../support/test-cluster.ts';
+import { isReady, namespace } from '../../support/test-cluster.ts';
 import { recordBackup } from '../../support/upgrade-backup.ts';
 import { gateways, hypervisors, type Cloud } from './cloud.ts';
 import { targetGlance } from './fault-target.ts';
@@ -31,8 +30,8 @@ export interface Incident {
   readonly isDeliberate?: true;
   /** No Pod shows the fault. */
   readonly needsMonitor?: true;
-  /** The simulator does not model whether the cloud still works. */
-  readonly hasUnknownEffect?: true;
+  /** Replaces `cause` if the incident consists of several faults. A view must name each of them once. */
+  readonly parts?: readonly RegExp[];
 }
 
 type Traits = Omit<Incident, 'name' | 'inject'>;
@@ -152,7 +151,7 @@ function connectionFault(name: RequestFaultName | WatchEventFaultName): Incident
 const loseNodes = (target: string, nodes: readonly string[], cause: RegExp, area?: string): Incident =>
   sandboxFault(
     `node-lost:${target}`,
-    { cause, ...(area !== undefined && { area }) },
+    { cause, parts: nodes.map((node) => new RegExp(node)), ...(area !== undefined && { area }) },
     nodes.map((node) => `node-lost:${node}`),
   );
 
@@ -221,7 +220,7 @@ export const incidents: readonly Incident[] = [
   withNewPods('nodes-cordoned', 'cloud-glance-api', { cause: /unschedulable|cordon/i }, ({ world }) =>
     faultCatalog['nodes-cordoned'].inject(world),
   ),
-  sandboxFault('volume-lost:data-cloud-mariadb-0', { cause: /data-cloud-mariadb-0/, hasUnknownEffect: true }),
+  sandboxFault('volume-lost:data-cloud-mariadb-0', { cause: /data-cloud-mariadb-0/ }),
   withNewPods('quota-exceeded', 'cloud-glance-api', { cause: /quota/i }),
   withNewPods('webhook-dead', 'cloud-glance-api', { cause: /webhook/i }),
   withEdit('slow', { neutron: { replicas: 2 } }, {}, (cloud) => injectAll(cloud, ['slow'])),
@@ -249,8 +248,8 @@ export const incidents: readonly Incident[] = [
 
   glanceFault('name-taken', 'network-policy', { cause: /NetworkPolicy/ }),
   glanceFault('owner-foreign', 'network-policy', { cause: /NetworkPolicy/ }),
-  // The control plane can revert this edit of its child. `password-missing` is the same mistake in the control plane.
-  glanceFault('reference-missing', 'database-secret', { cause: /nowhere/, isEdit: true, isOptional: true }),
+  // The control plane must revert this edit of its child. `password-missing` is the same mistake in the control plane.
+  glanceFault('reference-missing', 'database-secret', { isEdit: true }),
   glanceFault('checkpoint-entry-lost', 'endpoint-create', { isOptional: true }),
   glanceFault('checkpoint-stale', 'endpoint-create', { isOptional: true }),
   {
@@ -258,13 +257,18 @@ export const incidents: readonly Incident[] = [
     inject: async (cloud) => faultCatalog['state-restored'].inject(await targetGlance(cloud), 'DBCreated'),
   },
   {
-    // The catalog's own referrer is a kind of the model tests. In a cloud, a backup refers to the control plane.
-    name: 'referrer-added:backup',
-    inject: async ({ admin, apply }) => {
-      await createBackupObjects(admin);
-      await apply('OpenStackBackup', 'backup', { ...backupSpec, controlPlaneRef: 'cloud' });
-      return () => {};
+    // The catalog's own referrer is a kind of the model tests. Here, a second Keystone blocks the deletion of its database.
+    name: 'referrer-added:spare',
+    inject: async ({ admin, apply, clock, get, operator, typeOf }) => {
+      const ref = { namespace, name: 'spare' };
+      await operator.start();
+      await apply('MariaDB', 'spare', {});
+      await apply('Keystone', 'spare', { mariadbRef: 'spare', memcachedRef: 'cloud-memcached' });
+      await clock.advanceUntil(() => isReady(get('Keystone', 'spare')));
+      await admin.delete(typeOf('MariaDB'), ref);
+      return () => admin.delete(typeOf('Keystone'), ref);
     },
+    cause: /Keystone\/spare/,
     isEdit: true,
   },
 

@@ -6,8 +6,9 @@ import { recordBackup } from '../../support/upgrade-backup.ts';
 import { Scrapes, type Alert } from './alerts.ts';
 import type { HealthCase } from './cases.ts';
 import { openCloud, type Cloud } from './cloud.ts';
+import type { Incident } from './incidents.ts';
 import { innocentEdit, type Moment } from './moment.ts';
-import { listLostCapabilities, OutageRecorder } from './truth.ts';
+import { isKeystoneRunning, listLostCapabilities, OutageRecorder } from './truth.ts';
 import { readViews } from './views.ts';
 
 /** The minutes of each phase. */
@@ -58,7 +59,10 @@ async function play(cloud: Cloud, { situation, incidents }: HealthCase): Promise
   await clock.advance(15_000);
 
   const repairs = [];
-  for (const { inject } of incidents) {
+  const injected: Incident[] = [];
+  for (const incident of incidents) {
+    const { name, inject, needsMonitor } = incident;
+    injected.push(needsMonitor && !isKeystoneRunning(world) ? { name, inject, isOptional: true } : incident);
     repairs.push(await inject(cloud));
     truth.sample();
     await clock.advance(30_000);
@@ -88,7 +92,7 @@ async function play(cloud: Cloud, { situation, incidents }: HealthCase): Promise
 
   const [alertsDuring, alertsAfter] = scrapes.listAlerts([lastFaultyMinute, scrapes.count - 1]) as [Alert[], Alert[]];
   const isSilent = situation === 'silent-monitor' || situation === 'blind';
-  const common = { incidents, isBlind: situation === 'blind' };
+  const common = { incidents: injected, isBlind: situation === 'blind' };
   return [
     { ...common, ...during, phase: 'during', alerts: alertsDuring, isPaused: situation === 'paused', isSilent },
     { ...common, ...after, phase: 'after', alerts: alertsAfter, isPaused: false, isSilent: false },

@@ -14,13 +14,22 @@ export interface Period {
 const apis = { keystone: 'api', glance: 'api', placement: 'api', neutron: 'server', nova: 'api' };
 const labelOf = ({ metadata }: KubeObject, name: string): string =>
   metadata.labels?.[`app.kubernetes.io/${name}`] ?? '';
+const componentOf = (pod: KubeObject): string => `${labelOf(pod, 'name')}/${labelOf(pod, 'component')}`;
+const listReadyPods = ({ api }: SimulatedCluster): KubeObject[] =>
+  api.store.list(Builtin.Pod).filter((pod) => isPodReady(pod) && !isTerminating(pod));
+
+/** Returns false if no client can get a token, and therefore none can learn anything about the other services. */
+export function isKeystoneRunning(world: SimulatedCluster): boolean {
+  const running = listReadyPods(world).map(componentOf);
+  return running.includes('keystone/api') && running.includes('mariadb/server');
+}
 
 /** Returns the actions that fail for a user right now. */
-export function listLostCapabilities({ api, monitor }: SimulatedCluster): string[] {
-  const pods = api.store.list(Builtin.Pod).filter((pod) => isPodReady(pod) && !isTerminating(pod));
+export function listLostCapabilities(world: SimulatedCluster): string[] {
+  const { api, monitor } = world;
   const running = new Set(
-    pods.flatMap((pod) => {
-      const component = `${labelOf(pod, 'name')}/${labelOf(pod, 'component')}`;
+    listReadyPods(world).flatMap((pod) => {
+      const component = componentOf(pod);
       return [component, `${component}@${String(recordAt(pod, 'spec')['nodeName'])}`];
     }),
   );
