@@ -5,9 +5,9 @@ import { build } from 'esbuild';
 
 /** The Lucide icons that the web UI uses. For all names, see https://lucide.dev/icons. */
 const iconNames = `
-  arrow-right bell boxes chart-gantt check chevron-left chevron-right chevrons-up-down circle-arrow-up circle-help
-  clock cloud copy database download eye file-code flask-conical history inbox key-round layout-dashboard lightbulb
-  list lock log-out maximize minus moon network pause play plus refresh-cw search search-x shield-check sun
+  arrow-right bell boxes chart-gantt check chevron-left chevron-right chevrons-up-down circle-help
+  clock cloud copy database download eye file-code flask-conical history inbox layout-dashboard lightbulb
+  list lock log-out maximize minus moon network pause play plus refresh-cw search search-x sun
   triangle-alert undo-2 unplug workflow x zap zoom-in zoom-out
 `;
 

@@ -36,13 +36,13 @@ it.each(['light', 'dark'] as const)(
   'shows all services without scrolling in %s mode and has no accessibility violations',
   async (colorScheme) => {
     const { page, context, pageErrors } = await openMonitoredPage(browser, { colorScheme });
-    await page.goto(`${harness.url}${path}/summary`);
-    const box = await page.locator('#services').boundingBox();
+    await page.goto(harness.url + path);
+    const box = await page.locator('.topology').boundingBox();
     expect((box?.y ?? 0) + (box?.height ?? 10_000)).toBeLessThan(900);
-    expect(await page.locator('#services .card').count()).toBe(9);
-    expect(await page.locator('#services .card.failed').innerText()).toMatch(/^Neutron\/cloud-neutron/);
+    expect(await page.locator('[data-service]').count()).toBe(9);
+    expect(await page.locator('[data-service].failed').getAttribute('data-service')).toBe('Neutron');
     expect(await findAccessibilityViolations(page)).toEqual([]);
-    for (const each of ['/', '/workbench', path]) {
+    for (const each of ['/', '/workbench', `${path}/summary`, `${path}/timeline`]) {
       await page.goto(harness.url + each);
       expect(await findAccessibilityViolations(page), each).toEqual([]);
     }
@@ -67,15 +67,15 @@ it('links to the root cause and updates to Ready after the fault is fixed', asyn
   // Waits until the page reports ImagePullBackOff for the Neutron server. The reason alternates between
   // ImagePullBackOff and ErrImagePull.
   await page.locator('#message', { hasText: /Deployment\/cloud-neutron-server\b.*BackOff/ }).waitFor();
-  await page.goto(`${harness.url}${path}/summary`);
+  await page.goto(harness.url + path);
   harness.world.faults.clear(fault);
   await waitUntil(
     'the control plane is Ready',
     () => getMachineState(harness.cr('OpenStackControlPlane', 'cloud')) === 'Ready',
   );
   await page.locator('#health .done').waitFor();
-  await page.locator('#services .card.done').nth(8).waitFor();
-  expect(extractIntegers(await page.locator('#services h2').innerText())).toEqual([9, 9]);
+  await page.locator('[data-service].done').nth(8).waitFor();
+  expect(extractIntegers(await page.locator('.chart h2').innerText())).toEqual([9, 9]);
   expect(await page.locator('#message.done').innerText()).toBe(await harness.message(path));
   expect(await page.locator('.cause-line').count()).toBe(0);
   expect(pageErrors).toEqual([]);

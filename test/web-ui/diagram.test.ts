@@ -242,7 +242,7 @@ describe('a control plane', () => {
       expect(await page.locator('.root-cause').count()).toBe(1);
       expect(await page.locator('[data-service]').count()).toBe(9);
       expect(await page.locator('[data-service="Nova"]').getAttribute('class')).toContain('absent');
-      expect(await bottomOf(page, '#topology')).toBeLessThan(900);
+      expect(await bottomOf(page, '#tab-topology .chart')).toBeLessThan(900);
       expect(await findAccessibilityViolations(page)).toEqual([]);
       await page.locator('.root-cause').click();
       await page.locator('.state.failed[data-state="Deployed"]').waitFor();

@@ -194,8 +194,7 @@ async function expectAgreement(
       kind === 'OpenStackControlPlane'
         ? /class="chips badges".*?<span class="pill (\w+)"\s*><svg/s
         : new RegExp(`class="resource-chip (\\w+)"\\s+href="${path}"`);
-    // The chip of a Ready service also shows its failed checks.
-    expect(onOverview.exec(overview)?.[1]?.replace('warned', 'done'), `${id} on the overview`).toBe(health);
+    expect(onOverview.exec(overview)?.[1], `${id} on the overview`).toBe(tone);
 
     const state = visibleText(/id="state"[^>]*>(.*?)<\/span/s.exec(page)?.[1] ?? '');
     const cliLine = cliOutput.split('\n').find((line) => line.includes(` ${id} `) && line.indexOf(id) === 2);

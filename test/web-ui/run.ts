@@ -58,7 +58,7 @@ async function capture(name: string, path: string, prepare?: (page: Page) => Pro
     }
     // The browser script requests another layout of a diagram when the width changes.
     await page
-      .locator(`#statechart, .topology`)
+      .locator(`#tab-machine .chart, .topology`)
       .and(page.locator(width === 390 ? ':not(.narrow, :has(.narrow))' : '.narrow, :has(.narrow)'))
       .first()
       .waitFor({ state: 'detached' });

@@ -7,7 +7,7 @@ import { liveFrameId, type GraphEdge, type StateMachineGraph } from './graph.ts'
 import type { DiagramOverlay, EdgeAnnotation, StateAnnotation } from './svg.ts';
 import { follow } from './visible-nodes.ts';
 import { formatStepDuration } from '../diagnosis/duration.ts';
-import { healthLabels, isFailure, type ResourceHealth } from '../diagnosis/health.ts';
+import { healthBySeverity, healthLabels, isFailure, type ResourceHealth } from '../diagnosis/health.ts';
 import { isOperatingState } from '../../machines/engine/machine/state-value.ts';
 import { listReplayFrames, stateAtFrame, type ReplayFrame } from '../diagnosis/history/replay.ts';
 import { findLastWork, listStateVisits, type StateVisit } from '../diagnosis/history/visits.ts';
@@ -283,16 +283,6 @@ function describeProgress({ category, step, total, message }: WorkflowStatus, he
     ? message
     : `${health === 'waiting' ? 'Blocked at step' : 'Step'} ${step} of ${total}: ${message}`;
 }
-
-const healthBySeverity: readonly ResourceHealth[] = [
-  'actionRequired',
-  'failed',
-  'waiting',
-  'unknown',
-  'paused',
-  'active',
-  'done',
-];
 
 /** Builds an overlay that shows the number of resources in each state, colored by the least healthy of them. */
 export function buildStateCountOverlay(

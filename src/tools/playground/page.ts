@@ -1,10 +1,11 @@
 /** Renders the workbench. `web/client/workbench.ts` adds the editor, and sends the action of each `data-action` button. */
 import { formatDuration } from '../diagnosis/duration.ts';
 import type { ResourceHealth } from '../diagnosis/health.ts';
+import { nameOf } from '../diagnosis/history/activity.ts';
 import { listReplayFrames } from '../diagnosis/history/replay.ts';
+import { getResourceIdentity } from '../diagnosis/keys.ts';
 import { isControlledBy, type ResourceWithSummary } from '../diagnosis/owned.ts';
 import { groupCauses, listRootCauses, type RootCause } from '../diagnosis/problems.ts';
-import type { ResourceSummary } from '../diagnosis/summary.ts';
 import { shortStateName } from '../diagram/geometry.ts';
 import { Builtin, type KubeObject } from '../../kube/object.ts';
 import { isFault } from '../../machines/engine/status/problem.ts';
@@ -16,19 +17,15 @@ import { cephFaultCodes } from '../sandbox/faults/service-faults.ts';
 import { recordAt } from '../sandbox/json.ts';
 import { unfinishedPodsOnNode } from '../sandbox/nodes/node-faults.ts';
 import type { SkippableClock } from '../sandbox/skippable-clock.ts';
-import { requireStateMachine, summarizeVisible, type WebContext } from '../web/context.ts';
+import { listVisibleResources, requireStateMachine, requireVisibleResource, type WebContext } from '../web/context.ts';
 import {
-  getStatusLabel,
-  getTone,
-  renderElapsedSince,
-  renderMessage,
   renderCard,
   renderEmptyState,
   renderHealthBadge,
-  renderHealthIcon,
   renderIcon,
   renderOutageBadge,
   renderResourceBadge,
+  renderResourceChip,
   renderResourceLink,
   renderTimestamp,
   withQuery,
@@ -36,7 +33,7 @@ import {
 import { linkifyResourceNames } from '../web/pages/linkify.ts';
 import { overviewPath } from '../web/pages/page.ts';
 import { loadResourceTab } from '../web/pages/resource.ts';
-import { describeCloud, findNodeTitle, getCauseTone } from '../web/pages/root-causes.ts';
+import { describeCloud, renderCauseCard } from '../web/pages/root-causes.ts';
 import { renderMachineTab } from '../web/pages/tabs/machine.ts';
 import type { ResourceTabContext } from '../web/pages/tabs/tab.ts';
 import { formatManifest, type EditedResource } from './manifest.ts';
@@ -66,7 +63,6 @@ const diagramWidth = 730;
 const maxCauses = 4;
 
 const keyOf = ({ metadata }: Pick<KubeObject, 'metadata'>): string => `${metadata.namespace}/${metadata.name}`;
-const idOf = ({ kind, name }: ResourceSummary): string => `${kind}/${name}`;
 const labelOf = (kind: string): string => (kind === controlPlaneKind ? 'Control plane' : kind.replace('OpenStack', ''));
 const linkTo = ({ query }: PageRequest, resource?: string, at?: string): string =>
   withQuery(path, { cloud: query['cloud'], resource, at });
@@ -163,15 +159,10 @@ function renderEditor(resource: EditedResource): Html {
 
 /** Returns the control plane, followed by its services, its backups and its restores. */
 function listMachines({ context, authorizer }: PageRequest, cloud: KubeObject) {
-  const { view } = context;
-  const toMachine = (cr: KubeObject) => {
-    const machine = requireStateMachine(context, cr.kind);
-    return { ...machine, cr, summary: summarizeVisible(view, authorizer, machine.kind, cr) };
-  };
-  const others = view.kinds
-    .flatMap((kind) => view.all(kind))
-    .filter(({ metadata }) => metadata.namespace === cloud.metadata.namespace)
-    .filter((cr) => isControlledBy(cr, cloud) || recordAt(cr, 'spec')['controlPlaneRef'] === cloud.metadata.name);
+  const toMachine = (cr: KubeObject) => requireVisibleResource(context, authorizer, getResourceIdentity(cr));
+  const others = listVisibleResources(context, authorizer, cloud.metadata.namespace).filter(
+    (cr) => isControlledBy(cr, cloud) || recordAt(cr, 'spec')['controlPlaneRef'] === cloud.metadata.name,
+  );
   return [toMachine(cloud), ...others.map(toMachine)] as const;
 }
 
@@ -204,21 +195,18 @@ async function renderLiveDiagram(world: SimulatedCluster, page: PageRequest, mac
   const { problems, warnings } = groupCauses(causes);
   const listed = [...problems, ...warnings];
   const summaries = machines.map(({ summary }) => summary).filter(({ state }) => state !== 'Succeeded');
-  const pinned = machines.find(({ summary }) => idOf(summary) === query['resource']);
+  const pinned = machines.find(({ summary }) => nameOf(summary) === query['resource']);
   const shown = pinned ?? findActivity(machines, causes);
   const isExplained = problems.slice(0, maxCauses).some(({ resource }) => resource === shown.summary);
   const tab = await loadResourceTab({ ...page, ...shown, href: path });
-  const chips = summaries.map(
-    (summary) =>
-      html`<a
-        class="resource-chip ${getTone(summary)}"
-        id="machine-${summary.kind}-${summary.name}"
-        href="${linkTo(page, idOf(summary))}"
-        title="${idOf(summary)}: ${getStatusLabel(summary)}"
-        ${summary === shown.summary && html`aria-current="true"`}
-        >${renderHealthIcon(getTone(summary))}${labelOf(summary.kind)}</a
-      >`,
-  );
+  const chips = summaries.map((summary) => {
+    const target = html`id="machine-${summary.kind}-${summary.name}" href="${linkTo(page, nameOf(summary))}"`;
+    return renderResourceChip(
+      summary,
+      labelOf(summary.kind),
+      html`${target} ${summary === shown.summary && html`aria-current="true"`}`,
+    );
+  });
   const isIdle = summaries.every(({ health, workflows = [] }) => health === 'done' && workflows.length === 0);
   return html`<section
       class="card machines"
@@ -228,12 +216,7 @@ async function renderLiveDiagram(world: SimulatedCluster, page: PageRequest, mac
       ${isIdle && html`data-idle`}
     >
       <h2 id="headline">${describeCloud(machines[0].summary, causes)}</h2>
-      ${
-        listed.length > 0 &&
-        html`<ul class="causes" aria-label="Root causes">
-          ${listed.slice(0, maxCauses).map((cause) => renderCause(world, page, cause))}
-        </ul>`
-      }
+      ${listed.slice(0, maxCauses).map((cause) => renderCause(world, page, cause))}
       ${listed.length > maxCauses && html`<p><a href="${withQuery(overviewPath, { namespace: shown.summary.namespace })}">${listed.length - maxCauses} more on the overview</a></p>`}
       <nav class="chips" aria-label="State machines">${chips}</nav>
       <div class="toolbar">
@@ -250,29 +233,29 @@ async function renderLiveDiagram(world: SimulatedCluster, page: PageRequest, mac
     ${renderMachineTab(tab, diagramWidth)}`;
 }
 
-/** Renders a root cause in two lines. It adds the pending restart after a cleared fault, or a button for a failed operation. */
-function renderCause({ api, kubelet }: SimulatedCluster, page: PageRequest, cause: RootCause): Html {
-  const { problem, resource, capabilities } = cause;
-  const {
-    subject: { kind, name },
-    message,
-    since,
-  } = problem;
-  const pod = kind === 'Pod' ? api.find(Builtin.Pod, { namespace: resource.namespace, name }) : undefined;
-  const recoveryMs = pod && kubelet.findRecoveryTime(pod);
-  const restartAt = recoveryMs === undefined ? undefined : new Date(recoveryMs).toISOString();
-  const [id, tone] = [idOf(resource), getCauseTone(cause)];
-  const isOperation = requireStateMachine(page.context, resource.kind).kind.plan.operation !== undefined;
-  return html`<li class="${tone}">
-    <div class="toolbar">
-      ${renderHealthIcon(tone)} <a class="ref" href="${linkTo(page, id)}">${findNodeTitle(cause) ?? id}</a>
-      ${capabilities.length > 0 && html`<span>Unavailable: <strong>${capabilities.join(', ')}</strong></span>`}
-      <span class="follow">${renderElapsedSince(since || undefined, page.context.view.now())}</span>
-      ${isOperation && renderAction(`dismiss-${resource.name}-${problem.id}`, 'dismiss', id, 'Delete', `Delete ${id}`)}
-    </div>
-    <blockquote title="${message}">${renderMessage(message)}</blockquote>
-    ${restartAt !== undefined && html`<p class="restart">The fault is cleared. The container restarts <time datetime="${restartAt}" data-until>${restartAt}</time>, after its back-off delay. To avoid the wait, skip ahead.</p>`}
-  </li>`;
+/** Renders a root cause with the pending restart after a cleared fault, or with a button for a failed operation. */
+function renderCause({ api, kubelet }: SimulatedCluster, { context }: PageRequest, cause: RootCause): Html {
+  const { problem, resource } = cause;
+  const pod =
+    problem.subject.kind === 'Pod' &&
+    api.find(Builtin.Pod, { namespace: resource.namespace, name: problem.subject.name });
+  const recoveryMs = pod ? kubelet.findRecoveryTime(pod) : undefined;
+  const restartAt = recoveryMs !== undefined && new Date(recoveryMs).toISOString();
+  const restart =
+    restartAt &&
+    html`<span class="restart"
+      >The container restarts <time datetime="${restartAt}" data-until>${restartAt}</time>, after its back-off delay. To
+      avoid the wait, skip ahead.</span
+    >`;
+  const id = nameOf(resource);
+  const isOperation = requireStateMachine(context, resource.kind).kind.plan.operation !== undefined;
+  return renderCauseCard(cause, context.view.now(), [
+    ['Fault cleared', restart],
+    [
+      'Action',
+      isOperation && renderAction(`dismiss-${resource.name}-${problem.id}`, 'dismiss', id, 'Delete', `Delete ${id}`),
+    ],
+  ]);
 }
 
 /** Offers the two ways to start an upgrade that waits for a backup, unless a backup is already running. */
@@ -297,7 +280,7 @@ function renderTransitions(page: PageRequest, machines: readonly ResourceWithSum
       ({ at, key, from, to, summary }) =>
         html`<li>
           <span class="note">${renderTimestamp(at)}</span> <strong>${labelOf(summary.kind)}</strong>
-          <a href="${linkTo(page, idOf(summary), key)}" title="${from} → ${to}">→ ${shortStateName(to)}</a>
+          <a href="${linkTo(page, nameOf(summary), key)}" title="${from} → ${to}">→ ${shortStateName(to)}</a>
         </li>`,
     );
   return renderCard(

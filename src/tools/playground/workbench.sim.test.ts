@@ -145,7 +145,7 @@ it('names one lost hypervisor as a warning, and the loss of all as an outage', a
   };
   await post('deploy-site');
   await waitFor(() => isReady(cloud.world.api.find(cloud.typeOf('OpenStackControlPlane'), site)));
-  expect(await lose('compute-1')).toMatch(/^site\/site is available, with \d warnings? .*Node\/compute-1 since/);
+  expect(await lose('compute-1')).toMatch(/^site\/site is available, with \d warnings? .*Node\/compute-1 Warning /);
   expect(await lose('compute-2', 'compute-3')).toMatch(/^site\/site is unavailable, with 3 problems.*Compute nodes/);
 });
 
@@ -173,7 +173,7 @@ it('shows the pending restart only after a crash fault is cleared', async () => 
   await post('inject', 'pod-crash:cloud-keystone-api');
   await cloud.clock.advance(200_000);
   expect(await readStatus()).toMatch(
-    /^default\/cloud is unavailable, with 1 problem Keystone\/cloud-keystone Unavailable: /,
+    /^default\/cloud is unavailable, with 1 problem Keystone\/cloud-keystone .* Unavailable Keystone/,
   );
   expect([await readFollowed(), await read('/workbench')]).toEqual([
     'Keystone',

@@ -18,6 +18,7 @@ import { requireStateMachine, type WebContext } from '../web/context.ts';
 import { withQuery } from '../web/pages/components.ts';
 import { renderPlanSection, renderPlanSummary } from '../web/pages/tabs/preview.ts';
 import { createProcessPlanner } from '../web/plan-process.ts';
+import { abortOnDisconnect } from '../web/preview.ts';
 import type { WebUiExtension } from '../web/web.ts';
 import { manager, writeManifest, type EditedResource } from './manifest.ts';
 import { deploySite, NodeDrainer, site } from './nodes.ts';
@@ -143,10 +144,7 @@ function mountActions(app: Express, workbench: Workbench, context: WebContext): 
         if (live === undefined) throw new HttpProblemError(404, 'Not found', 'The control plane does not exist.');
         return { api, type, live };
       };
-      const disconnect = new AbortController();
-      // A plan can take longer than the idle timeout of the server. The planner has its own time limit.
-      request.setTimeout(0).res?.on('close', () => disconnect.abort());
-      response.json((await act(data.value, requireCloud, disconnect.signal)) ?? {});
+      response.json((await act(data.value, requireCloud, abortOnDisconnect(request))) ?? {});
     };
     app.post(
       `${path}/${name}`,

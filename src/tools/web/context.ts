@@ -87,11 +87,11 @@ export function listVisibleComponents(
   authorizer: Authorizer,
   kind: KindDefinition,
   cr: KubeObject,
-): ResourceWithSummary[] {
+): (ResourceWithSummary & { readonly kind: KindDefinition })[] {
   return view.managedResources(kind, cr).flatMap((child) => {
     const ref = { kind: child.kind, name: child.metadata.name };
     const found = isControlledBy(child, cr) && findVisibleResource(view, authorizer, cr.metadata.namespace, ref);
-    return found ? { cr: child, summary: summarizeVisible(view, authorizer, found.kind, child) } : [];
+    return found ? { ...found, summary: summarizeVisible(view, authorizer, found.kind, child) } : [];
   });
 }
 

@@ -8,14 +8,15 @@ import { readStoredStatus } from '../../machines/engine/status/stored-status.ts'
 import type { ResourceEvaluation, OperatorView } from '../../runtime/server/operator-view.ts';
 import type { Authorizer } from './access/access.ts';
 import { isMereWarning } from '../diagnosis/problems.ts';
+import { nameOf } from '../diagnosis/history/activity.ts';
 import { SuggestedAction } from '../diagnosis/advice.ts';
 import { BlockingChain, describeChain, findBlockingStep, ResourceRef } from '../diagnosis/root-cause.ts';
-import { getStatusMessage, isBlockedBy } from '../diagnosis/summary.ts';
-import { listVisibleSummaries, summarizeVisible } from './context.ts';
-import { RootCauseResponse, suggestAction, toRootCauseResponse, traceCauses } from './problems.ts';
+import { getStatusMessage } from '../diagnosis/summary.ts';
+import { listVisibleSummaries, type requireVisibleResource } from './context.ts';
+import { RootCauseResponse, suggestAction, toRootCauseResponse, listVisibleCauses } from './problems.ts';
 
 /** The result of a state machine guard, with the observed value and the required value. */
-export const GuardDiagnosis = z.object({
+const GuardDiagnosis = z.object({
   name: z.string(),
   path: z.string().describe('Name of the observed value that the guard reads'),
   value: z.string(),
@@ -25,7 +26,7 @@ export const GuardDiagnosis = z.object({
 });
 
 /** An outgoing transition and the result of its guard. */
-export const TransitionDiagnosis = z.object({
+const TransitionDiagnosis = z.object({
   from: z.string(),
   to: z.string(),
   workflow: z.string().optional().describe('Workflow that the states belong to. Omitted for provisioning states.'),
@@ -37,13 +38,13 @@ export const TransitionDiagnosis = z.object({
   satisfied: z.boolean(),
   guard: GuardDiagnosis.optional().describe('Omitted if the transition is unconditional'),
 });
-export type TransitionDiagnosis = z.infer<typeof TransitionDiagnosis>;
+type TransitionDiagnosis = z.infer<typeof TransitionDiagnosis>;
 
 /**
  * The progress and health of one step, which is a stage of the resource's provisioning or deletion. `involvedObject` is
  * the Kubernetes object that determines the step's status.
  */
-export const StepDiagnosis = z.object({
+const StepDiagnosis = z.object({
   name: z.string(),
   progress: z.string(),
   healthy: z.boolean(),
@@ -82,49 +83,34 @@ export type ResourceDiagnosis = z.infer<typeof ResourceDiagnosis>;
 export function diagnoseResource(
   view: OperatorView,
   authorizer: Authorizer,
-  kind: KindDefinition,
-  cr: KubeObject,
+  { kind, cr, summary }: Pick<ReturnType<typeof requireVisibleResource>, 'kind' | 'cr' | 'summary'>,
   evaluation: ResourceEvaluation | string,
 ): ResourceDiagnosis {
-  const status = readStoredStatus(cr);
-  const summary = summarizeVisible(view, authorizer, kind, cr);
   const attempts = Object.fromEntries(
-    Object.entries(status?.machine.attempts ?? {}).map(([child, { failures }]) => [child, failures]),
+    Object.entries(readStoredStatus(cr)?.machine.attempts ?? {}).map(([child, { failures }]) => [child, failures]),
   );
-  const causes = traceCauses(view, authorizer, summary);
-  const rootCauses = causes.map((cause) => toRootCauseResponse(view, authorizer, cause));
+  const causes = listVisibleCauses(view, authorizer, summary);
   const blocking = causes.find((cause) => !isMereWarning(cause));
   const advice = blocking && suggestAction(view, authorizer, blocking);
-  const common = {
+  const evaluated = typeof evaluation === 'string' ? undefined : evaluation;
+  const steps = evaluated ? diagnoseSteps(kind, evaluated) : [];
+  const isVisible = (ref: ResourceRef): boolean =>
+    authorizer.canView(ref.kind, summary.namespace) || !view.kinds.some(({ type }) => type.kind === ref.kind);
+  return {
     message: getStatusMessage(summary),
+    state: evaluated?.decision.state ?? summary.state,
+    transitions: evaluated ? diagnoseTransitions(kind, evaluated) : [],
+    steps,
+    gates: evaluated?.delays.map(({ gate, action, message }) => ({ gate, action, message })) ?? [],
+    blockedBy: [selectBlockingStep(cr, steps)?.involvedObject ?? []].flat().filter(isVisible),
+    blocks: listVisibleSummaries({ view }, authorizer, {
+      namespace: summary.namespace,
+      waitingOn: nameOf(summary),
+    }).map((other) => ResourceRef.parse(other)),
+    rootCauses: causes.map((cause) => toRootCauseResponse(view, authorizer, cause)),
     attempts,
-    blocks: listVisibleSummaries({ view }, authorizer, { namespace: summary.namespace })
-      .filter((other) => isBlockedBy(other, summary))
-      .map((other) => ResourceRef.parse(other)),
-    rootCauses,
     commands: advice?.commands ?? [],
     ...omitUndefined({ cause: blocking && describeChain(summary, blocking), advice, retryAt: summary.retryAt }),
-  };
-  if (typeof evaluation === 'string') {
-    return { ...common, state: summary.state, transitions: [], steps: [], gates: [], blockedBy: [] };
-  }
-  const { decision } = evaluation;
-  const steps = diagnoseSteps(kind, evaluation);
-  const blockingStep = selectBlockingStep(cr, steps);
-  const { namespace = '' } = cr.metadata;
-  const isVisible = ({ kind: refKind }: ResourceRef): boolean =>
-    authorizer.canView(refKind, namespace) || !view.kinds.some(({ declaration }) => declaration.kind === refKind);
-  const blockedBy =
-    blockingStep?.involvedObject !== undefined && isVisible(blockingStep.involvedObject)
-      ? [blockingStep.involvedObject]
-      : [];
-  return {
-    ...common,
-    state: decision.state,
-    transitions: diagnoseTransitions(kind, evaluation),
-    steps,
-    gates: evaluation.delays.map(({ gate, action, message }) => ({ gate, action, message })),
-    blockedBy,
   };
 }
 
@@ -132,7 +118,7 @@ export function diagnoseResource(
  * Returns the progress and health of each provisioning step of a resource. For a resource that is being deleted, it
  * returns the deletion steps instead.
  */
-export function diagnoseSteps(
+function diagnoseSteps(
   kind: KindDefinition,
   { machineInput }: Pick<ResourceEvaluation, 'machineInput'>,
 ): z.infer<typeof StepDiagnosis>[] {
@@ -162,12 +148,8 @@ export function selectBlockingStep(cr: KubeObject, steps: ResourceDiagnosis['ste
   );
 }
 
-/** Returns all outgoing transitions of the current state, or an empty list if the resource could not be evaluated. */
-export function diagnoseTransitions(
-  kind: KindDefinition,
-  evaluation: ResourceEvaluation | string,
-): TransitionDiagnosis[] {
-  if (typeof evaluation === 'string') return [];
+/** Returns all outgoing transitions of the current state. */
+function diagnoseTransitions(kind: KindDefinition, evaluation: ResourceEvaluation): TransitionDiagnosis[] {
   return outgoingTransitions(kind, evaluation.decision.value).map(({ guard: name, ...transition }) => {
     const direction = directionOf(kind, transition);
     if (name === undefined) return { ...transition, direction, satisfied: true };

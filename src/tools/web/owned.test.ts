@@ -121,20 +121,16 @@ describe('a control plane in which Placement is not Ready and blocks Nova', () =
     expect(placementBody).not.toHaveProperty('cause');
   });
 
-  it('shows the services by step, including blocked services and those not created yet', async () => {
-    const services = async (path = controlPlanePath) =>
-      /id="services">(.*?<\/h2>.*?)<h2/s.exec((await requestPath(`${path}/summary`)).text)?.[1] ?? '';
-    const text = visibleText(await services());
-    expect(text).toMatch(/\b7\D+9\D+CoreServices\b/);
-    expect(text).toMatch(/1\. InfrastructureReady \D*4\D+4/);
-    expect(text).toMatch(/3\. CoreServicesReady \D*2\D+4/);
-    expect(stableText(text)).toMatchSnapshot();
-    expect(text).toMatch(/Nova\/cloud-nova [^/]*Placement\/cloud-placement/);
+  it('shows blocked services and those not created yet', async () => {
+    const listServices = async (path: string) =>
+      (await requestPath(path)).text.match(/(?<=data-service="\w+"[^>]*>\s*<title>).*?(?=<\/title>)/g) ?? [];
+    expect(visibleText((await requestPath(controlPlanePath)).text)).toContain('7 of 9 Ready');
+    expect(await listServices(controlPlanePath)).toContainEqual(mentioning('Nova/cloud-nova', 'Waiting for Placement'));
     await cloud.apply('OpenStackControlPlane', 'other', { ovnNetwork: {}, mariadb: { replicas: 0 } });
     await cloud.clock.advance(10_000);
-    const other = visibleText(await services(controlPlanePath.replace('/cloud', '/other')));
-    expect(other).toMatch(/2\. IdentityReady \D*Keystone\/other-keystone/);
-    expect(other.slice(other.indexOf('2. IdentityReady'))).toMatchSnapshot();
+    expect(await listServices(controlPlanePath.replace('/cloud', '/other'))).toContainEqual(
+      mentioning('Keystone/other-keystone', 'Does not exist yet'),
+    );
     const trace = await captureCliOutput('trace', 'oscp/other');
     expect(trace).toContain('   IdentityReady\n        Keystone/other-keystone  ');
     expect(trace.slice(trace.indexOf('IdentityReady\n'))).toMatchSnapshot();
@@ -171,8 +167,7 @@ describe('a control plane in which Placement is not Ready and blocks Nova', () =
     authenticate = () => Promise.resolve({ ...allowAllAuthorizer, canView: (kind) => kind !== 'Placement' });
     for (const tab of ['topology', 'machine', 'summary', 'timeline', 'resources'])
       expect((await requestPath(`${controlPlanePath}/${tab}`)).text, tab).not.toContain('/resources/Placement/');
-    const { text } = await requestPath(`${controlPlanePath}/summary`);
-    expect(visibleText(text)).toMatch(/\b7\D+8\D+CoreServices\b/);
+    expect(visibleText((await requestPath(controlPlanePath)).text)).toContain('7 of 8 Ready');
     expect((await requestPath(`/api/v1${controlPlanePath}/why`)).body).not.toHaveProperty('cause');
     expect(JSON.stringify((await requestPath(`/api/v1${controlPlanePath}/children`)).body)).not.toContain(
       '"Placement"',

@@ -3,12 +3,11 @@
 import * as z from 'zod';
 import { omitUndefined } from '../../kube/object.ts';
 import { getOperatorOf } from '../../machines/engine/operator-definition.ts';
-import { Problem } from '../../machines/engine/status/problem.ts';
+import { isSameSubject, Problem } from '../../machines/engine/status/problem.ts';
 import type { OperatorView } from '../../runtime/server/operator-view.ts';
 import { buildSuggestedAction, SuggestedAction } from '../diagnosis/advice.ts';
 import { findFailingContainer } from '../diagnosis/children.ts';
-import { formatResourceKey, type ResourceIdentity } from '../diagnosis/keys.ts';
-import { listRootCauses, type RootCause } from '../diagnosis/problems.ts';
+import { listCausesOf, listRootCauses, type RootCause } from '../diagnosis/problems.ts';
 import type { ResourceSummary } from '../diagnosis/summary.ts';
 import type { Authorizer } from './access/access.ts';
 import { findVisibleResource } from './access/visibility.ts';
@@ -38,21 +37,11 @@ export function toRootCauseResponse(
   };
 }
 
-/** A root cause as one resource sees it. `chain` leads to the resource of the cause, and is empty for its own problem. */
-export interface TracedCause extends RootCause {
-  readonly chain: readonly ResourceSummary[];
-}
-
 /** Returns the root causes of all problems of one resource, the most urgent first. */
-export function traceCauses(view: OperatorView, authorizer: Authorizer, summary: ResourceSummary): TracedCause[] {
+export function listVisibleCauses(view: OperatorView, authorizer: Authorizer, summary: ResourceSummary): RootCause[] {
   if (summary.problems.length === 0) return [];
-  const isSelf = (other: ResourceIdentity): boolean => formatResourceKey(other) === formatResourceKey(summary);
-  return listRootCauses(listVisibleSummaries({ view }, authorizer, { namespace: summary.namespace })).flatMap(
-    (cause) => {
-      const chain = isSelf(cause.resource) ? [] : cause.reports.find(({ reporter }) => isSelf(reporter))?.chain;
-      return chain === undefined ? [] : { ...cause, chain: chain.slice(1) };
-    },
-  );
+  const all = listVisibleSummaries({ view }, authorizer, { namespace: summary.namespace });
+  return listCausesOf(summary, listRootCauses(all.map((each) => (isSameSubject(each, summary) ? summary : each))));
 }
 
 /** Returns the suggested action for a root cause. The commands for a Pod name its failing container. */

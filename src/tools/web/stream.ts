@@ -209,18 +209,11 @@ class StreamClient {
     const { name: nameFilter, ...filter } = this.#filter;
     if (nameFilter !== undefined && name !== nameFilter) return;
     const summary = unfiltered && selectVisibleProblems(this.#view, this.#authorizer, unfiltered);
-    // Build a reduced filter for deleted resources. They have no summary, so they can be matched only by kind and
-    // namespace.
-    const scopeFilter = {
-      ...(filter.kind === undefined ? {} : { kind: filter.kind }),
-      ...(filter.namespace === undefined ? {} : { namespace: filter.namespace }),
-    };
-    const isShown =
-      summary === undefined
-        ? matchesFilter({ kind, namespace } as ResourceSummary, scopeFilter)
-        : matchesFilter(summary, filter);
+    // A deleted resource has no summary, so it can be matched only by kind and namespace.
+    if (!matchesFilter({ kind, namespace } as ResourceSummary, { kind: filter.kind, namespace: filter.namespace }))
+      return;
+    const isShown = summary === undefined || matchesFilter(summary, filter);
     const data = JSON.stringify({ key, summary: isShown ? summary : undefined, isShown });
-    if (!isShown && !matchesFilter({ kind, namespace } as ResourceSummary, scopeFilter)) return;
     // Delete the older event first so that the new one moves to the end of the queue. This keeps event IDs increasing.
     this.#pending.delete(key);
     this.#pending.set(key, `id: ${epoch}-${seq}\nevent: resource\ndata: ${data}\n\n`);

@@ -164,13 +164,12 @@ export const apiRoutes: readonly ApiRoute[] = [
     '/why',
     'Explain the current state of a resource: each outgoing transition, its guards, and the values that they read.',
     ResourceDiagnosis,
-    async ({ kind, cr }, apiRequest) =>
+    async (found, { context: { view }, authorizer, request }) =>
       diagnoseResource(
-        apiRequest.context.view,
-        apiRequest.authorizer,
-        kind,
-        cr,
-        await apiRequest.context.view.evaluate(kind, cr, abortSignalForRequest(apiRequest.request)),
+        view,
+        authorizer,
+        found,
+        await view.evaluate(found.kind, found.cr, abortSignalForRequest(request)),
       ),
   ),
   resourceRoute(

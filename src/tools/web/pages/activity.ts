@@ -51,7 +51,7 @@ export function renderActivityPage(context: WebContext, authorizer: Authorizer, 
   const { namespace, q = '', type, hours = Infinity, page } = parsePageQuery(ActivityQuery, query);
   const now = context.view.now();
   const words = q.toLowerCase().split(/\s+/);
-  const found = listActivity(context, authorizer, namespace).filter((entry) => {
+  const found = buildActivityTimeline(listVisibleResources(context, authorizer, namespace)).filter((entry) => {
     if (!isActiveSince(entry, now - hours * 3_600_000)) return false;
     if (type !== undefined && !typeFilters[type](entry)) return false;
     const text = [
@@ -92,14 +92,6 @@ export function renderActivityPage(context: WebContext, authorizer: Authorizer, 
       ${pager}
     </div>`;
   return { title: 'Activity', path: '/activity', streamQuery: withQuery('', { namespace }), body };
-}
-
-export function listActivity(
-  context: WebContext,
-  authorizer: Authorizer,
-  namespace: string | undefined,
-): TimelineEntry[] {
-  return buildActivityTimeline(listVisibleResources(context, authorizer, namespace));
 }
 
 const outcomeBadges: Readonly<Record<TimelineEntry['outcome'], readonly [ResourceHealth, string]>> = {
@@ -162,10 +154,11 @@ export function renderActivityTable(
   const rows = entries.map((entry) => {
     const [health, label] = outcomeBadges[entry.outcome];
     const [headline = '', ...details] = describeEntry(entry);
+    const replayPath = withQuery(`${resourcePagePath(entry)}/machine`, { at: entry.startTime });
     const isDataLoss = (index: number): boolean =>
       entry.deletedData !== undefined && index + 1 === entry.changes.length;
     return [
-      renderTimestamp(entry.startTime),
+      html`${renderTimestamp(entry.startTime)}${isIncident(entry) && html`<div><a href="${replayPath}">Replay</a></div>`}`,
       renderEnd(entry, now),
       renderRunLink(entry),
       renderHealthBadge(isIncident(entry) && health === 'active' ? 'failed' : health, label),

@@ -23,7 +23,7 @@ import {
   withQuery,
 } from './components.ts';
 import type { WebPage } from './page.ts';
-import { renderCauseCard } from './root-causes.ts';
+import { renderCauseSection } from './root-causes.ts';
 
 type Resource = StoredResource<
   { controlPlaneRef: string; schedule: string; suspend: boolean; keep: number },
@@ -96,12 +96,8 @@ export function renderBackupsPage(context: WebContext, authorizer: Authorizer, n
         const own = summarizeVisible(context.view, authorizer, requireStateMachine(context, kind).kind, cr);
         const summary = { ...own, problems: [...own.problems, ...listOverdue(cr)] };
         const status = html`${renderResourceBadge(summary)} ${renderProblemMessages(summary)}`;
-        return [
-          renderResourceLink(summary),
-          summary.namespace,
-          status,
-          ...Object.values(columns).map((cell) => cell(cr)),
-        ];
+        const cells = Object.values(columns).map((cell) => cell(cr));
+        return [renderResourceLink(summary), summary.namespace, status, ...cells];
       });
     const headers = ['Name', 'Namespace', 'Status', ...Object.keys(columns)];
     return rows.length === 0 ? [] : renderCard(title, renderHtmlTable(headers, rows));
@@ -115,13 +111,7 @@ export function renderBackupsPage(context: WebContext, authorizer: Authorizer, n
   const commands = ['backup', 'backup list', 'restore BACKUP'].map((command) => `kubectl openstack ${command} ${flag}`);
   const description = 'The backups that have a resource in the cluster. The storage can contain more.';
   const body = html`${renderPageHeader('Backups', description)}
-  ${
-    overdue.length > 0 &&
-    html`<section aria-label="Warnings">
-      <h2>Warnings</h2>
-      ${overdue.map((cause) => renderCauseCard(context.view, authorizer, cause))}
-    </section>`
-  }
-  ${cards.length === 0 ? html`<div class="card">${empty}</div>` : [...cards, renderCard('Commands', html`<div class="card-body">${renderCommands(commands)}</div>`)]}`;
+  ${renderCauseSection(context.view, authorizer, 'Warnings', overdue)}
+  ${cards.length === 0 ? html`<div class="card">${empty}</div>` : [...cards, renderCard('Commands', renderCommands(commands))]}`;
   return { title: 'Backups', path: '/backups', streamQuery: withQuery('', { namespace }), body };
 }

@@ -8,23 +8,38 @@ export function hasNarrowScreen(request: Request): boolean {
   return /(?:^|; )screen=narrow(?:;|$)/.test(request.get('Cookie') ?? '');
 }
 
-/**
- * Wraps a diagram in a scrollable area, to which the browser script adds panning and zooming. `id` must be unique on
- * the page.
- */
-export function renderCanvas(id: string, diagram: Html): Html {
-  return html`<div class="canvas" id="${id}">${diagram}</div>`;
+interface ChartParts {
+  /** Replaces the label as the first item of the toolbar. */
+  readonly heading?: Html;
+  readonly actions?: Html | false;
+  readonly notice?: Html | false;
+  readonly footer?: Html;
 }
 
-export function renderZoomControls(): Html {
-  const button = (action: string, icon: IconName, label: string): Html =>
-    html`<button type="button" class="button icon-only" data-zoom="${action}" aria-label="${label}" title="${label}">
+/** Renders a card with a diagram, to which the browser script adds panning and zooming. `id` must be unique on the page. */
+export function renderChart(
+  id: string,
+  label: string,
+  diagram: Html,
+  { heading, actions, notice, footer }: ChartParts = {},
+): Html {
+  const button = (action: string, icon: IconName, text: string): Html =>
+    html`<button type="button" class="button icon-only" data-zoom="${action}" aria-label="${text}" title="${text}">
       ${renderIcon(icon)}
     </button>`;
-  return html`<div class="button-group needs-script" role="group" aria-label="Zoom">
-    ${button('out', 'zoom-out', 'Zoom out')} ${button('fit', 'maximize', 'Fit to width')}
-    ${button('in', 'zoom-in', 'Zoom in')}
-  </div>`;
+  return html`<section class="card chart" aria-label="${label}" data-in-place>
+    <div class="chart-toolbar">
+      ${heading ?? html`<h2>${label}</h2>`}
+      <div class="button-group needs-script" role="group" aria-label="Zoom">
+        ${button('out', 'zoom-out', 'Zoom out')} ${button('fit', 'maximize', 'Fit to width')}
+        ${button('in', 'zoom-in', 'Zoom in')}
+      </div>
+      ${actions}
+    </div>
+    ${notice}
+    <div class="canvas" id="${id}">${diagram}</div>
+    ${footer && html`<div class="chart-footer">${footer}</div>`}
+  </section>`;
 }
 
 /**

@@ -30,13 +30,14 @@ export function renderResourceBadge(summary: ResourceSummary): Html {
 }
 
 /** Renders a compact link to a resource, with the icon and color of its status. */
-export function renderResourceChip(summary: ResourceSummary, text: string, tone = getTone(summary)): Html {
+export function renderResourceChip(
+  summary: ResourceSummary,
+  text: string,
+  target = html`href="${resourcePagePath(summary)}"`,
+): Html {
+  const tone = getTone(summary);
   const label = `${summary.kind}/${summary.name}: ${getStatusLabel(summary)}${isDown(summary) ? ', unavailable' : ''}`;
-  return html`<a
-    class="resource-chip ${tone}"
-    href="${resourcePagePath(summary)}"
-    title="${label}"
-    aria-label="${text}, ${label}"
+  return html`<a class="resource-chip ${tone}" ${target} title="${label}" aria-label="${text}, ${label}"
     >${renderHealthIcon(tone)}${text}</a
   >`;
 }
@@ -151,6 +152,39 @@ export function renderCard(title: string, body: Html, actions?: Html): Html {
   </section>`;
 }
 
+/** The most items that a section shows, and the URL of the complete list. */
+export type SectionLimit = readonly [count: number, moreHref: string];
+
+/** Renders a section with a heading, or nothing if there are no items. */
+export function renderListSection<T>(
+  title: string,
+  items: readonly T[],
+  render: (shown: readonly T[]) => Html,
+  [count, moreHref]: SectionLimit = [Infinity, ''],
+): Html | '' {
+  if (items.length === 0) return '';
+  return html`<section aria-label="${title}" id="${title.toLowerCase().replaceAll(' ', '-')}">
+    <div class="card-header">
+      <h2>${title}</h2>
+      ${items.length > count && html`<a href="${moreHref}">${items.length - count} more</a>`}
+    </div>
+    ${render(items.slice(0, count))}
+  </section>`;
+}
+
+export type Fact = readonly [label: Html | string, value: Html | string | false | undefined];
+
+/** Renders labels with their values, and omits those without a value. A phone shows a `stacked` value below its label. */
+export function renderFacts(facts: readonly Fact[], layout?: 'stacked'): Html | false {
+  const rows = facts.flatMap(([label, value]) =>
+    value
+      ? html`<dt>${label}</dt>
+          <dd>${value}</dd>`
+      : [],
+  );
+  return rows.length > 0 && html`<dl class="facts ${layout}">${rows}</dl>`;
+}
+
 /** Renders a placeholder that explains why there is nothing to show and what to do next. */
 export function renderEmptyState(icon: IconName, title: string, description: Html | string, action?: Html): Html {
   return html`<div class="empty">
@@ -209,9 +243,7 @@ export function renderResourceRow(summary: ResourceSummary): Html {
   const cells = [
     renderResourceLink(summary),
     summary.namespace,
-    isDown(summary)
-      ? html`<span class="chips">${renderResourceBadge(summary)} ${renderUnavailableBadge()}</span>`
-      : renderResourceBadge(summary),
+    html`<span class="chips">${renderResourceBadge(summary)} ${renderOutageBadge(summary)}</span>`,
     html`<span class="mono">${summary.activity ?? summary.state}</span>`,
     renderProblemMessages(summary),
     renderTimestamp(summary.since),

@@ -5,7 +5,7 @@ import { html, type Html } from '../../markup/html.ts';
 import type { ResourceSummary } from '../../diagnosis/summary.ts';
 import { parseResourceKey } from '../../diagnosis/keys.ts';
 import type { WebPage } from './page.ts';
-import { renderCanvas, renderZoomControls } from './canvas.ts';
+import { renderChart } from './canvas.ts';
 import { renderEmptyState, renderHtmlTable, renderPageHeader, withQuery } from './components.ts';
 import { renderTopologyLegend, renderTopologySvg } from './topology.ts';
 
@@ -45,7 +45,7 @@ export function renderDependenciesPage(
   namespace: string | undefined,
   isNarrow: boolean,
 ): WebPage {
-  const all = listVisibleSummaries(context, authorizer, namespace === undefined ? {} : { namespace });
+  const all = listVisibleSummaries(context, authorizer, { namespace });
   if (all.length > maxGraphNodes && namespace === undefined) return renderNamespacePicker(all);
   const { resources: found, edges } = buildDependencyGraph(context, authorizer, namespace);
   // If the graph has too many resources, drop the Ready ones first. Keep the rest in their original order, so that a
@@ -58,12 +58,7 @@ export function renderDependenciesPage(
   ${shownResources.length === 0 && html`<div class="card">${renderEmptyState('network', 'No resources found', 'The graph appears when you create a custom resource.')}</div>`}
   ${found.length > maxGraphNodes && html`<p class="callout">Showing ${maxGraphNodes} of ${found.length} resources, starting with those that are not Ready. <a href="${withQuery('/resources', { namespace })}">View all</a></p>`}
   ${[...Map.groupBy(shownResources, (resource) => resource.namespace)].map(([name, members]) => renderNamespace(context, name, members, edges, isNarrow))}`;
-  return {
-    title: 'Dependencies',
-    path: '/dependencies',
-    streamQuery: namespace === undefined ? '' : `?namespace=${encodeURIComponent(namespace)}`,
-    body,
-  };
+  return { title: 'Dependencies', path: '/dependencies', streamQuery: withQuery('', { namespace }), body };
 }
 
 function renderNamespace(
@@ -73,24 +68,14 @@ function renderNamespace(
   allEdges: readonly DependencyEdge[],
   isNarrow: boolean,
 ): Html {
-  const edges = allEdges.filter(({ from }) => parseResourceKey(from).namespace === namespace);
+  const edges = allEdges
+    .filter(({ from }) => parseResourceKey(from).namespace === namespace)
+    .map((edge) => ({ ...edge, blocking: edge.blocking || !edge.exists }));
   const missing = new Set(edges.filter(({ exists }) => !exists).map(({ to }) => to));
   const nodes = [
     ...members.map((summary) => ({ ...summary, summary })),
     ...[...missing].slice(0, maxGraphNodes).map(parseResourceKey),
   ];
-  const svg = renderTopologySvg(
-    context,
-    nodes,
-    edges.map((edge) => ({ ...edge, blocking: edge.blocking || !edge.exists })),
-    isNarrow,
-  );
-  return html`<section class="card chart" aria-label="${namespace}">
-    <div class="chart-toolbar">
-      <h2>${namespace}</h2>
-      ${renderZoomControls()}
-    </div>
-    ${renderCanvas(`dependencies-${namespace}`, svg)}
-    <div class="chart-footer">${renderTopologyLegend()}</div>
-  </section>`;
+  const svg = renderTopologySvg(context, nodes, edges, isNarrow);
+  return renderChart(`dependencies-${namespace}`, namespace, svg, { footer: renderTopologyLegend() });
 }

@@ -4,9 +4,11 @@ import type { WebPage } from './page.ts';
 import {
   renderCard,
   renderCommands,
+  renderFacts,
   renderHealthBadge,
   renderPageHeader,
   renderUnavailableBadge,
+  type Fact,
 } from './components.ts';
 
 const healthDescriptions = {
@@ -29,26 +31,17 @@ const shortcuts = {
 };
 
 export function renderHelpPage(command: string): WebPage {
-  const statuses = [...healthValues, 'warned' as const].map(
-    (health) =>
-      html`<dt>${renderHealthBadge(health)}</dt>
-        <dd>${healthDescriptions[health]}</dd>`,
-  );
-  const keys = Object.entries(shortcuts).map(
-    ([key, action]) =>
-      html`<dt><kbd>${key}</kbd></dt>
-        <dd>${action}</dd>`,
-  );
+  const statuses: Fact[] = [
+    ...[...healthValues, 'warned' as const].map((tone): Fact => [renderHealthBadge(tone), healthDescriptions[tone]]),
+    [renderUnavailableBadge(), 'Users cannot use a capability of the resource. This badge appears next to the status.'],
+  ];
+  const keys = Object.entries(shortcuts).map(([key, action]): Fact => [html`<kbd>${key}</kbd>`, action]);
   const body = html`${renderPageHeader('Help')}
     <div class="columns">
       <div>
         ${renderCard(
           'Resource status',
-          html`<dl class="facts stacked">
-              ${statuses}
-              <dt>${renderUnavailableBadge()}</dt>
-              <dd>Users cannot use a capability of the resource. This badge appears next to the status.</dd>
-            </dl>
+          html`${renderFacts(statuses, 'stacked')}
             <p class="note">
               The status summarizes the health of a resource. The state is the current step of its state machine. The
               state is <code>Degraded</code> if the resource was deployed successfully and then it or one of its
@@ -66,7 +59,7 @@ export function renderHelpPage(command: string): WebPage {
         )}
       </div>
       <div>
-        ${renderCard('Keyboard shortcuts', html`<dl class="facts">${keys}</dl>`)}
+        ${renderCard('Keyboard shortcuts', html`${renderFacts(keys)}`)}
         ${renderCard(
           'Command line and HTTP API',
           html`<p>

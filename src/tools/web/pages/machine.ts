@@ -10,7 +10,7 @@ import { paginateSummaries } from '../../diagnosis/summary.ts';
 import { buildStateCountOverlay } from '../../diagram/overlay.ts';
 import type { PageQuery, WebPage } from './page.ts';
 import { renderWalk, renderWalkStart } from './step-through.ts';
-import { renderCanvas, renderLegend, renderZoomControls } from './canvas.ts';
+import { renderChart, renderLegend } from './canvas.ts';
 import {
   renderCard,
   renderDownloadLinks,
@@ -79,23 +79,17 @@ export function renderStateMachinePage(
     description,
     html`<span class="mono">${effects.join(', ')}</span>`,
   ]);
+  const hint = walk
+    ? 'Select a blue transition to take it.'
+    : 'The regions run in parallel. Select a state to list the resources in it.';
+  const chart = renderChart('diagram', 'Diagram', unescapedHtml(svg), {
+    heading: html`<p class="note">${hint}</p>
+      ${covered && html`<a class="button small" id="coverage-toggle" href="/statemachines/${geometry.id}${withCoverage ? '' : '?overlay=coverage'}">${renderIcon('flask-conical')}${withCoverage ? 'Hide' : 'Show'} test coverage</a>`}`,
+    actions: renderDownloadLinks(`/api/v1/statemachines/${geometry.id}/diagram`, geometry.id),
+    footer: renderLegend(withCoverage ? coverageLegend : { back: 'Step runs again', final: 'Final state' }),
+  });
   const body = html`${renderPageHeader(geometry.id, kind.declaration.description)}
-    <div class="inspected">
-      <section class="card chart" aria-label="Diagram" data-in-place>
-        <div class="chart-toolbar">
-          <p class="note">
-            ${walk ? 'Select a blue transition to take it.' : 'The regions run in parallel. Select a state to list the resources in it.'}
-          </p>
-          ${covered && html`<a class="button small" id="coverage-toggle" href="/statemachines/${geometry.id}${withCoverage ? '' : '?overlay=coverage'}">${renderIcon('flask-conical')}${withCoverage ? 'Hide' : 'Show'} test coverage</a>`}
-          ${renderZoomControls()} ${renderDownloadLinks(`/api/v1/statemachines/${geometry.id}/diagram`, geometry.id)}
-        </div>
-        ${renderCanvas('diagram', unescapedHtml(svg))}
-        <div class="chart-footer">
-          ${renderLegend(withCoverage ? coverageLegend : { back: 'Step runs again', final: 'Final state' })}
-        </div>
-      </section>
-      ${walk?.inspector ?? renderWalkStart(geometry)}
-    </div>
+    <div class="inspected">${chart} ${walk?.inspector ?? renderWalkStart(geometry)}</div>
     ${renderCard('Resources', html`${items.length === 0 ? html`<p class="note">No resources of this kind.</p>` : renderResourceTable(items)}${remaining > 0 && html`<p><a href="/resources?kind=${geometry.id}">and ${remaining} more</a></p>`}`)}
     <details class="card" id="definition">
       <summary>Definition</summary>

@@ -3,37 +3,37 @@ import type { KindDefinition } from '../../../machines/engine/kind.ts';
 import { getOperatorOf } from '../../../machines/engine/operator-definition.ts';
 import { readStoredStatus } from '../../../machines/engine/status/stored-status.ts';
 import type { Authorizer } from '../access/access.ts';
-import { listVisibleSummaries, type WebContext } from '../context.ts';
+import { findVisibleResource } from '../access/visibility.ts';
+import { listVisibleResources, listVisibleSummaries, type WebContext } from '../context.ts';
 import { summarizeChecks } from '../../diagnosis/checks.ts';
-import { isDown, healthBySeverity } from '../../diagnosis/health.ts';
+import { healthBySeverity, isDown } from '../../diagnosis/health.ts';
 import { html, type Html } from '../../markup/html.ts';
 import { formatResourceKey } from '../../diagnosis/keys.ts';
 import { groupCauses, listRootCauses, type RootCause } from '../../diagnosis/problems.ts';
-import { countReadyResources, getStatusMessage, type ResourceSummary } from '../../diagnosis/summary.ts';
-import { isActiveSince, isOutage } from '../../diagnosis/history/activity.ts';
-import { listActivity, renderActivityTable } from './activity.ts';
+import { countReadyResources, type ResourceSummary } from '../../diagnosis/summary.ts';
+import { buildActivityTimeline, isActiveSince, isOutage } from '../../diagnosis/history/activity.ts';
+import { renderActivityTable } from './activity.ts';
 import {
   formatCount,
   getTone,
-  renderOutageBadge,
   renderCard,
   renderCommands,
   renderEmptyState,
   renderHealthBadge,
-  renderHtmlTable,
   renderIcon,
+  renderListSection,
+  renderOutageBadge,
   renderPageHeader,
   renderResourceBadge,
   renderResourceChip,
-  renderResourceLink,
+  renderResourceTable,
   resourcePagePath,
   toneLabels,
   withQuery,
-  type Tone,
 } from './components.ts';
 import { overviewPath, type WebPage } from './page.ts';
-import { describeCloud, describeCounts, getCauseTone, renderCauseCard } from './root-causes.ts';
-import { describeDowntime, renderAvailabilityTimeline } from './timeline.ts';
+import { describeCloud, describeCounts, getCauseTone, renderCauseSection } from './root-causes.ts';
+import { renderAvailabilityTimeline } from './timeline.ts';
 import { renderWorkflowProgress } from './workflows.ts';
 
 /** The maximum number of items in each section of the overview page. Each section links to the complete list. */
@@ -60,61 +60,30 @@ export function renderOverviewPage(
   if (all.length === 0) return { ...page, body: renderNoResources(view.kinds, authorizer, namespace) };
   const { noun = 'resource' } = getOperatorOf(view.kinds).root ?? {};
   const title = `${noun.charAt(0).toUpperCase()}${noun.slice(1)}s`;
-  const controlPlanes = listControlPlanes(context, all);
+  const controlPlanes = listControlPlanes(context, authorizer, all);
   const causes = listRootCauses(all);
   const { problems, warnings } = groupCauses(causes);
   const staleness = all.find((summary) => summary.staleness !== undefined)?.staleness;
   const changes = all.filter(({ health }) => health === 'active');
   const byStatus = withQuery('/resources', { namespace, sort: 'Status' });
-  const activity = listActivity(context, authorizer, namespace);
+  const activity = buildActivityTimeline(listVisibleResources(context, authorizer, namespace));
   const outageCount = activity.filter((entry) => isOutage(entry) && isActiveSince(entry, now - 86_400_000)).length;
-  const renderCauses = (heading: string, list: readonly RootCause[]) =>
-    renderSection(
-      heading,
-      list,
-      maxShown.causes,
-      byStatus,
-      (shown) => html`${shown.map((cause) => renderCauseCard(view, authorizer, cause))}`,
-    );
-  const body = html`${renderPageHeader(headline(title, controlPlanes, all, causes))}
-  ${staleness !== undefined && html`<p class="warning" id="staleness">${staleness}</p>`}
-  ${renderHealthSummary(title, controlPlanes, all, causes, outageCount, namespace)}
-  ${renderCauses('Problems by root cause', problems)} ${renderCauses('Warnings', warnings)}
-  ${renderSection(
-    title,
-    controlPlanes,
-    maxShown.controlPlanes,
-    byStatus,
-    (shown) =>
-      html`<div class="control-planes">${shown.map((controlPlane) => renderControlPlaneCard(controlPlane, now))}</div>`,
-  )}
-  ${renderSection(
-    'In progress',
-    changes,
-    maxShown.changes,
-    byStatus,
-    (shown) =>
-      html`<div class="card flush">
-        ${renderHtmlTable(
-          ['Resource', 'Namespace', 'Status', 'Message'],
-          shown.map((summary) => [
-            renderResourceLink(summary),
-            summary.namespace,
-            renderResourceBadge(summary),
-            getStatusMessage(summary),
-          ]),
-        )}
-      </div>`,
-  )}
-  ${renderCard(
-    'Recent activity',
+  const renderCards = (shown: readonly ControlPlane[]): Html =>
+    html`<div class="control-planes">${shown.map((each) => renderControlPlaneCard(each, now))}</div>`;
+  const renderChanges = (shown: readonly ResourceSummary[]): Html =>
+    html`<div class="card flush">${renderResourceTable(shown)}</div>`;
+  const recent =
     activity.length === 0
       ? renderEmptyState('history', 'No activity yet', 'Deployments, changes and outages appear here.')
-      : renderActivityTable(activity.slice(0, maxShown.activity), now, 'recent-activity'),
-    html`<a class="button small" href="${withQuery('/activity', { namespace })}"
-      >View all ${renderIcon('arrow-right')}</a
-    >`,
-  )}`;
+      : renderActivityTable(activity.slice(0, maxShown.activity), now, 'recent-activity');
+  const body = html`${renderPageHeader(headline(title, controlPlanes, all, causes))}
+  ${staleness !== undefined && html`<p class="warning" id="staleness">${staleness}</p>`}
+  ${renderHealthSummary(all, causes, outageCount, namespace)}
+  ${renderCauseSection(view, authorizer, 'Problems by root cause', problems, [maxShown.causes, byStatus])}
+  ${renderCauseSection(view, authorizer, 'Warnings', warnings, [maxShown.causes, byStatus])}
+  ${renderListSection(title, controlPlanes, renderCards, [maxShown.controlPlanes, byStatus])}
+  ${renderListSection('In progress', changes, renderChanges, [maxShown.changes, byStatus])}
+  ${renderCard('Recent activity', recent, html`<a class="button small" href="${withQuery('/activity', { namespace })}">View all ${renderIcon('arrow-right')}</a>`)}`;
   return { ...page, body };
 }
 
@@ -158,40 +127,20 @@ function renderNoResources(
     ${name !== undefined && html`<div class="card">${check}</div>`}`;
 }
 
-/** Renders a section with the first `limit` items, or nothing if there are no items. */
-function renderSection<T>(
-  title: string,
-  items: readonly T[],
-  limit: number,
-  moreHref: string,
-  render: (shown: readonly T[]) => Html,
-): Html | '' {
-  if (items.length === 0) return '';
-  return html`<section aria-label="${title}" id="${title.toLowerCase().replaceAll(' ', '-')}">
-    <div class="section-header">
-      <h2>${title}</h2>
-      ${items.length > limit && html`<a href="${moreHref}">${items.length - limit} more</a>`}
-    </div>
-    ${render(items.slice(0, limit))}
-  </section>`;
-}
-
 /** Returns the control planes among `all`, or else the lasting resources without an owner. The least healthy is first. */
-function listControlPlanes({ view }: WebContext, all: readonly ResourceSummary[]): ControlPlane[] {
+function listControlPlanes(
+  { view }: WebContext,
+  authorizer: Authorizer,
+  all: readonly ResourceSummary[],
+): ControlPlane[] {
   const byOwner = Map.groupBy(all, ({ owner, namespace }) => owner && formatResourceKey({ ...owner, namespace }));
   const { root } = getOperatorOf(view.kinds);
-  return view.kinds
-    .filter(({ type, plan }) => (root ? type.kind === root.kind : plan.operation === undefined))
-    .flatMap((kind) =>
-      all
-        .filter(
-          (summary) => summary.kind === kind.declaration.kind && (root !== undefined || summary.owner === undefined),
-        )
-        .flatMap((summary) => {
-          const cr = view.find(kind, summary);
-          return cr === undefined ? [] : [{ cr, summary, members: byOwner.get(formatResourceKey(summary)) ?? [] }];
-        }),
-    )
+  return all
+    .filter(({ kind, owner }) => (root ? kind === root.kind : owner === undefined))
+    .flatMap((summary) => {
+      const { kind, cr } = findVisibleResource(view, authorizer, summary.namespace, summary) ?? {};
+      return cr && !kind?.plan.operation ? { cr, summary, members: byOwner.get(formatResourceKey(summary)) ?? [] } : [];
+    })
     .sort((a, b) => healthBySeverity.indexOf(a.summary.health) - healthBySeverity.indexOf(b.summary.health));
 }
 
@@ -208,17 +157,12 @@ function headline(
     const ready = countReadyResources(all.filter(({ staleness }) => staleness === undefined));
     return `${ready === all.length ? 'All' : `${ready} of`} ${all.length} resources are Ready${describeCounts(causes)}`;
   }
-  const [available, { length }] = [countAvailable(controlPlanes), controlPlanes];
+  const { length } = controlPlanes;
+  const available = controlPlanes.filter(({ summary }) => summary.available === 'True').length;
   return `${available === length ? 'All' : `${available} of ${length}`} ${title.toLowerCase()} are available${describeCounts(causes)}`;
 }
 
-function countAvailable(controlPlanes: readonly ControlPlane[]): number {
-  return controlPlanes.filter(({ summary }) => summary.available === 'True').length;
-}
-
 function renderHealthSummary(
-  title: string,
-  controlPlanes: readonly ControlPlane[],
   all: readonly ResourceSummary[],
   causes: readonly RootCause[],
   outageCount: number,
@@ -233,10 +177,6 @@ function renderHealthSummary(
     });
   const { problems, warnings } = groupCauses(causes);
   return html`<div class="stats">
-    <div class="card stat">
-      <span class="note">${renderIcon('cloud')} ${title}</span>
-      <span><b>${countAvailable(controlPlanes)}</b> of ${controlPlanes.length} available</span>
-    </div>
     <div class="card stat ${problems[0] && getCauseTone(problems[0])}">
       <span class="note">${renderIcon('triangle-alert')} Problems</span>
       <span
@@ -248,9 +188,7 @@ function renderHealthSummary(
       <span><b>${outageCount}</b> in the last 24 h</span>
     </a>
     <div class="card stat wide">
-      <span class="note"
-        >${renderIcon('boxes')} ${formatCount(all.length, 'resource')} ${renderHealthBar(counts, all.length)}</span
-      >
+      <span class="note">${renderIcon('boxes')} ${formatCount(all.length, 'resource')}</span>
       <span class="chips"
         >${counts.map(({ tone, health, count }) => html`<a href="${withQuery('/resources', { namespace, health })}">${renderHealthBadge(tone, `${count} ${tone === 'warned' ? 'with warnings' : toneLabels[tone]}`)}</a>`)}</span
       >
@@ -258,27 +196,10 @@ function renderHealthSummary(
   </div>`;
 }
 
-/** Renders a bar whose segments are proportional to the number of resources with each health. */
-function renderHealthBar(counts: readonly { tone: Tone; count: number }[], total: number): Html {
-  const offsetOf = (index: number): number => counts.slice(0, index).reduce((sum, { count }) => sum + count, 0);
-  return html`<svg class="health-bar" viewBox="0 0 ${total} 1" preserveAspectRatio="none" aria-hidden="true">
-    ${counts.map(({ tone, count }, index) => html`<rect class="${tone}" x="${offsetOf(index)}" width="${count}" height="1" />`)}
-  </svg>`;
-}
-
 function renderControlPlaneCard({ cr, summary, members }: ControlPlane, now: number): Html {
   const release = readStoredStatus(cr)?.['release'];
   const checks = summarizeChecks(cr, summary.health);
-  const chips = members.map((member) => {
-    const { notPassed = [] } =
-      checks?.services.find(({ name, health }) => name === member.kind.toLowerCase() && health === 'failed') ?? {};
-    if (notPassed.length === 0) return renderResourceChip(member, member.kind);
-    return renderResourceChip(
-      member,
-      `${member.kind} (${notPassed.join(', ')})`,
-      member.health === 'done' ? 'warned' : undefined,
-    );
-  });
+  const chips = members.map((member) => renderResourceChip(member, member.kind));
   // The cards describe a failed check, and passing checks say nothing about a capability that they do not cover.
   const hasCheckNote =
     checks !== undefined && checks.health !== 'failed' && !(checks.health === 'done' && isDown(summary));
@@ -296,10 +217,7 @@ function renderControlPlaneCard({ cr, summary, members }: ControlPlane, now: num
     </div>
     ${renderWorkflowProgress(cr, summary.health, members)}
     <div class="chips" role="group" aria-label="Services">${chips}</div>
-    ${hasCheckNote && html`<p class="note checks">${checks.message}</p>`} ${renderAvailabilityTimeline(cr, now)}
-    <div class="control-plane-footer">
-      <span class="note">${describeDowntime(cr, now)}</span>
-      <a href="${resourcePagePath(summary)}/timeline">Durations and outages ${renderIcon('arrow-right')}</a>
-    </div>
+    ${hasCheckNote && html`<p class="note checks">${checks.message}</p>`}
+    ${renderAvailabilityTimeline(cr, now, [], html`<a href="${resourcePagePath(summary)}/timeline">Durations and outages ${renderIcon('arrow-right')}</a>`)}
   </article>`;
 }

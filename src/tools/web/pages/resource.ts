@@ -10,12 +10,13 @@ import {
   requireVisibleResource,
   type WebContext,
 } from '../context.ts';
-import { isSameSubject } from '../../../machines/engine/status/problem.ts';
 import { diagnoseResource } from '../diagnosis.ts';
-import { traceCauses, type TracedCause } from '../problems.ts';
+import { listVisibleCauses } from '../problems.ts';
+import type { RootCause } from '../../diagnosis/problems.ts';
+import { describeChain } from '../../diagnosis/root-cause.ts';
 import { html, type Html } from '../../markup/html.ts';
 import { isControlPlaneKind } from '../../diagnosis/owned.ts';
-import { describeState } from '../../diagnosis/summary.ts';
+import { describeState, type ResourceSummary } from '../../diagnosis/summary.ts';
 import {
   getTone,
   renderElapsedSince,
@@ -120,17 +121,23 @@ export async function loadResourceTab(
     if (isApiError(error)) return `A request to the Kubernetes API server failed (${error.reason})`;
     throw error;
   });
-  const diagnosis = diagnoseResource(context.view, authorizer, kind, cr, evaluation);
+  const diagnosis = diagnoseResource(context.view, authorizer, input, evaluation);
   const children = await listVisibleChildren(context, authorizer, kind, cr);
-  return { ...input, evaluation, diagnosis, children, causes: traceCauses(context.view, authorizer, input.summary) };
+  return {
+    ...input,
+    evaluation,
+    diagnosis,
+    children,
+    causes: listVisibleCauses(context.view, authorizer, input.summary),
+  };
 }
 
 function renderHeader({ context, authorizer, kind, cr, summary, diagnosis, causes, href }: ResourceTabContext): Html {
   const { namespace, owner, failures, retryAt } = summary;
   const members = listVisibleComponents(context.view, authorizer, kind, cr).map((member) => member.summary);
   // The message already describes the first problem of the resource itself, and the current step of a change.
-  const listed = causes.filter(({ problem, chain }, index) =>
-    chain.length > 0
+  const listed = causes.filter(({ problem, resource }, index) =>
+    resource !== summary
       ? index === 0 || problem.severity !== 'Planned'
       : problem.severity !== 'Planned' && !diagnosis.message.includes(problem.message),
   );
@@ -156,7 +163,7 @@ function renderHeader({ context, authorizer, kind, cr, summary, diagnosis, cause
         </p>
         <div class="banner-details">
           ${summary.staleness !== undefined && html`<p id="staleness">${summary.staleness}</p>`}
-          ${listed.slice(0, maxListedCauses).map(renderCauseLine)}
+          ${listed.slice(0, maxListedCauses).map((cause) => renderCauseLine(summary, cause))}
           ${listed.length > maxListedCauses && html`<p><a href="${summaryPath}">${listed.length - maxListedCauses} more</a></p>`}
           ${(failures > 0 || retryAt !== undefined) && html`<p>${failures > 0 && `Failed attempts: ${failures}. `}${retryAt !== undefined && html`Next retry <time datetime="${retryAt}" data-until>${retryAt}</time>.`}</p>`}
           ${summary.observedGeneration !== summary.generation && html`<p>The operator has not reconciled the latest spec change yet.</p>`}
@@ -168,13 +175,14 @@ function renderHeader({ context, authorizer, kind, cr, summary, diagnosis, cause
 }
 
 /** Renders the links that lead to a root cause, or the message of a problem that the resource has itself. */
-function renderCauseLine({ chain, problem, resource }: TracedCause): Html {
-  const { severity, subject, reason, message } = problem;
+function renderCauseLine(summary: ResourceSummary, cause: RootCause): Html {
+  const { severity, reason, message } = cause.problem;
+  const { chain = [], object } = describeChain(summary, cause) ?? {};
   const label = severity === 'Planned' ? 'Waiting for' : severity === 'Warning' ? 'Warning' : 'Root cause';
-  const links = chain.map((each, index) => html`${index > 0 && ' → '}${renderResourceLink(each)}`);
+  const links = chain.map((each, index) => html`${index > 0 && ' → '}${renderResourceLink({ ...summary, ...each })}`);
   const details =
     chain.length === 0 || severity === 'Warning'
       ? html`${chain.length > 0 && ': '}${renderMessage(message)}`
-      : html`${!isSameSubject(subject, resource) && html` → <strong>${subject.kind}/${subject.name}</strong>`}${severity !== 'Planned' && ` (${reason})`}`;
+      : html`${object && html` → <strong>${object.kind}/${object.name}</strong>`}${severity !== 'Planned' && ` (${reason})`}`;
   return html`<p class="cause-line">${label}: ${links}${details}</p>`;
 }

@@ -3,6 +3,7 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 import { mentioning, visibleText } from '../../../../test/support/messages.ts';
 import { createReadyCluster, type TestCluster } from '../../../../test/support/test-cluster.ts';
 import { startTestWebServer, type TestWebServer } from '../../../../test/support/web-server.ts';
+import { readProblems } from '../../../machines/engine/status/problem.ts';
 import { Annotation } from '../../../machines/openstack/operator.ts';
 import { allowAllAuthorizer, type Authorizer } from '../access/access.ts';
 
@@ -40,7 +41,15 @@ it('shows a read-only database and a later crash as two causes', async () => {
     ]);
   const overview = await read('/');
   expect(visibleText(overview)).toEqual(mentioning('is unavailable, with 2 problems', 'Problems 2 open'));
-  expect(overview).not.toMatch(/resource-chip done"\s+href="\/resources\/(MariaDB|Glance|Keystone)\//);
+  expect(overview).not.toMatch(/resource-chip done"\s+href="\/resources\/(MariaDB|Glance)\//);
+  expect(overview).not.toContain('Other failure');
+  const listTones = (page: string, pattern: RegExp) =>
+    Array.from(page.matchAll(pattern), ([, tone, kind]) => `${kind} ${tone}`)
+      .filter((each) => !each.startsWith('OpenStack'))
+      .sort();
+  const inTopology = listTones(await read(controlPlane), /class="state (\w+)[^>]*data-service="(\w+)"/g);
+  expect(inTopology).toHaveLength(9);
+  expect(listTones(overview, /resource-chip (\w+)"\s+href="\/resources\/(\w+)/g)).toEqual(inTopology);
   expect(await listCards('/resources/MariaDB/default/cloud-mariadb/summary')).toEqual([mentioning('DatabaseReadOnly')]);
   expect(visibleText(await read('/resources/Glance/default/cloud-glance/resources'))).toContain('Deployment Failing');
   expect((await pages.request('/api/v1/root-causes')).body['items']).toHaveLength(2);
@@ -94,4 +103,20 @@ it('shows an expired backup as a warning on every page', async () => {
     expect(await listCards(path), path).toEqual([mentioning('BackupExpired')]);
   expect(visibleText(await read('/'))).toContain('is available, with 1 warning');
   expect(await read(`${controlPlane}/machine`)).toContain('Ready, with warnings: BackupExpired');
+});
+
+it('shows an expired backup in the row of each schedule of that control plane', async () => {
+  const schedule = { storage: { claimName: 'backups' }, publicKeySecretName: 'keys', schedule: '0 3 * * *' };
+  for (const name of ['cloud', 'other'])
+    await cloud.apply('OpenStackBackupSchedule', name, { ...schedule, controlPlaneRef: name });
+  const backedUpAt = new Date(cloud.clock.now() - 72 * 3_600_000).toISOString();
+  await annotate('MariaDB', 'cloud-mariadb', { [Annotation.backedUpAt]: backedUpAt });
+  await cloud.clock.advance(10_000);
+  const { message } = readProblems(cloud.cr('MariaDB', 'cloud-mariadb')!).find(
+    ({ reason }) => reason === 'BackupExpired',
+  )!;
+  const rows = ((await read('/backups')).match(/<tr.*?<\/tr>/gs) ?? []).map(visibleText);
+  const warned = rows.filter((row) => row.replaceAll(' ', '').includes(message.replaceAll(' ', '')));
+  expect(warned).toEqual([mentioning('OpenStackBackupSchedule/cloud')]);
+  expect(rows).toContainEqual(mentioning('OpenStackBackupSchedule/other'));
 });

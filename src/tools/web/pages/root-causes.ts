@@ -5,6 +5,7 @@ import { describeChange } from '../../../machines/engine/status/run.ts';
 import type { OperatorView } from '../../../runtime/server/operator-view.ts';
 import type { SuggestedAction } from '../../diagnosis/advice.ts';
 import { assessHealth, isDown } from '../../diagnosis/health.ts';
+import { nameOf } from '../../diagnosis/history/activity.ts';
 import { findSuspectedChange } from '../../diagnosis/history/suspect.ts';
 import { formatResourceKey } from '../../diagnosis/keys.ts';
 import { assessAvailability, groupCauses, type RootCause } from '../../diagnosis/problems.ts';
@@ -18,12 +19,16 @@ import {
   formatCount,
   renderCommands,
   renderElapsedSince,
+  renderFacts,
   renderHealthBadge,
   renderIcon,
+  renderListSection,
   renderMessage,
   renderResourceChip,
   renderResourceLink,
   renderTimestamp,
+  type Fact,
+  type SectionLimit,
   type Tone,
 } from './components.ts';
 
@@ -51,54 +56,61 @@ export function getCauseTone({ problem, reporter }: RootCause): Tone {
   return problem.severity === 'Warning' ? 'warned' : assessHealth({ problems: [problem], paused: false });
 }
 
-/** Returns `Node/NAME` for the problem of a node, which belongs to none of the custom resources that report it. */
-export function findNodeTitle({ problem: { subject } }: RootCause): string | undefined {
-  return subject.kind === 'Node' ? `Node/${subject.name}` : undefined;
+/** Returns the key of a cause in the IDs of a page. */
+const keyOf = ({ resource, problem }: RootCause): string =>
+  `${formatResourceKey(resource)}/${encodeURIComponent(problem.id)}`;
+
+/** Renders a root cause with its start, its message and the missing capabilities, followed by `details`. */
+export function renderCauseCard(cause: RootCause, now: number, details: readonly Fact[]): Html {
+  const { problem, resource, reporter, capabilities } = cause;
+  const tone = getCauseTone(cause);
+  const lost = capabilities.map((name) => html`<span class="pill failed">${renderIcon('unplug')} ${name}</span> `);
+  const facts: Fact[] = [
+    [
+      reporter.staleness ? 'Last reported' : 'Reported',
+      html`<blockquote>${renderMessage(problem.message)}</blockquote>`,
+    ],
+    ['Unavailable', lost.length > 0 && html`<div class="chips">${lost}</div>`],
+  ];
+  return html`<article class="card cause ${tone}" id="cause-${keyOf(cause)}">
+    <div class="toolbar">
+      <h3>${problem.subject.kind === 'Node' ? nameOf(problem.subject) : renderResourceLink(resource)}</h3>
+      ${renderHealthBadge(tone)} <span class="tag">${problem.reason}</span>
+      <span class="note">in ${resource.namespace} ${renderElapsedSince(problem.since || undefined, now)}</span>
+    </div>
+    ${renderFacts([...facts, ...details], 'stacked')}
+  </article>`;
 }
 
-/** Renders a root cause with its start, the missing capabilities, its message and its suggested action. */
-export function renderCauseCard(view: OperatorView, authorizer: Authorizer, cause: RootCause): Html {
-  const { problem, resource, reporter, capabilities } = cause;
-  const node = findNodeTitle(cause);
-  const affected = node === undefined ? cause.affected : [resource, ...cause.affected];
-  const [key, tone] = [`${formatResourceKey(resource)}/${encodeURIComponent(problem.id)}`, getCauseTone(cause)];
-  const advice = suggestAction(view, authorizer, cause);
-  const { cr } = findVisibleResource(view, authorizer, reporter.namespace, reporter) ?? {};
-  const change = cr && findSuspectedChange(cr, problem, listVisibleResources({ view }, authorizer, reporter.namespace));
-  const more = affected.length - maxAffected;
-  const facts = {
-    [reporter.staleness === undefined ? 'Reported' : 'Last reported']: html`<blockquote>
-      ${renderMessage(problem.message)}
-    </blockquote>`,
-    Unavailable:
-      capabilities.length > 0 &&
-      html`<div class="chips">
-        ${capabilities.map((name) => html`<span class="pill failed">${renderIcon('unplug')} ${name}</span>`)}
-      </div>`,
-    Affects:
-      affected.length > 0 &&
-      html`<div class="chips">
-        ${affected.slice(0, maxAffected).map((other) => renderResourceChip(other, other.name))}
-        ${more > 0 && html`<span class="note">and ${more} more</span>`}
-      </div>`,
-    'Last change': change && html`${describeChange(change)} in ${change.resource} at ${renderTimestamp(change.time)}`,
-    'Suggested action': advice && renderSuggestedAction(key, advice),
+/** Renders a card for each cause, with what it affects, the suspected change and the suggested action. */
+export function renderCauseSection(
+  view: OperatorView,
+  authorizer: Authorizer,
+  title: string,
+  causes: readonly RootCause[],
+  limit?: SectionLimit,
+): Html | '' {
+  const renderCause = (cause: RootCause): Html => {
+    const { problem, resource, reporter } = cause;
+    // The problem of a node belongs to none of the custom resources that report it.
+    const affected = problem.subject.kind === 'Node' ? [resource, ...cause.affected] : cause.affected;
+    const chips = affected.slice(0, maxAffected).map((other) => renderResourceChip(other, other.name));
+    const more =
+      affected.length > maxAffected && html`<span class="note">and ${affected.length - maxAffected} more</span>`;
+    const advice = suggestAction(view, authorizer, cause);
+    const { cr } = findVisibleResource(view, authorizer, reporter.namespace, reporter) ?? {};
+    const change =
+      cr && findSuspectedChange(cr, problem, listVisibleResources({ view }, authorizer, reporter.namespace));
+    return renderCauseCard(cause, view.now(), [
+      ['Affects', chips.length > 0 && html`<div class="chips">${chips} ${more}</div>`],
+      [
+        'Last change',
+        change && html`${describeChange(change)} in ${change.resource} at ${renderTimestamp(change.time)}`,
+      ],
+      ['Suggested action', advice && renderSuggestedAction(keyOf(cause), advice)],
+    ]);
   };
-  return html`<article class="card cause ${tone}" id="cause-${key}">
-    <div class="cause-header">
-      <h3>${node ?? renderResourceLink(resource)}</h3>
-      ${renderHealthBadge(tone)} <span class="tag">${problem.reason}</span>
-      <span class="note">in ${resource.namespace} ${renderElapsedSince(problem.since || undefined, view.now())}</span>
-    </div>
-    <dl class="facts stacked">
-      ${Object.entries(facts).map(
-        ([label, value]) =>
-          value &&
-          html`<dt>${label}</dt>
-            <dd>${value}</dd>`,
-      )}
-    </dl>
-  </article>`;
+  return renderListSection(title, causes, (shown) => html`${shown.map(renderCause)}`, limit);
 }
 
 function renderSuggestedAction(key: string, { description, commands }: SuggestedAction): Html {

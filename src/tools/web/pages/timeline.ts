@@ -1,65 +1,66 @@
-import type { Disruption } from '../../../machines/engine/status/run.ts';
 import type { KubeObject } from '../../../kube/object.ts';
 import { html, type Html } from '../../markup/html.ts';
 import { getResourceIdentity } from '../../diagnosis/keys.ts';
 import { formatDuration } from '../../diagnosis/duration.ts';
+import type { ResourceHealth } from '../../diagnosis/health.ts';
 import {
   getTimelineStartMs,
   buildAvailabilitySpans,
   type AvailabilitySpan,
 } from '../../diagnosis/history/availability.ts';
+import { nameOf } from '../../diagnosis/history/activity.ts';
 import { renderLegend } from './canvas.ts';
-import { renderTimestamp, resourcePagePath } from './components.ts';
+import { capitalize, renderTimestamp, resourcePagePath } from './components.ts';
 
 /**
- * Renders the availability of a resource over time as a bar. Each resource in `others` that had an outage gets its own
- * bar below.
+ * Renders the availability of a resource over time as a bar, and its downtime as a sentence that precedes `link`. Each
+ * resource in `others` that had an outage gets its own bar below.
  */
-export function renderAvailabilityTimeline(cr: KubeObject, now: number, others: readonly KubeObject[] = []): Html {
+export function renderAvailabilityTimeline(
+  cr: KubeObject,
+  now: number,
+  others: readonly KubeObject[],
+  link?: Html,
+): Html {
   const startMs = getTimelineStartMs([cr, ...others], now);
-  const shown = others.filter((other) =>
-    buildAvailabilitySpans(other, now).some(({ phase, until }) => isOutage(phase) && until > startMs),
+  const lanes = [cr, ...others]
+    .map((each) => ({
+      ...getResourceIdentity(each),
+      spans: buildAvailabilitySpans(each, now).filter(({ until }) => until > startMs),
+    }))
+    .filter(({ spans }, index) => index === 0 || spans.some(({ phase }) => isOutage(phase)));
+  const legend = Object.keys(bars).filter((phase) =>
+    lanes.some(({ spans }) => spans.some((span) => span.phase === phase)),
   );
-  const spans = [cr, ...shown]
-    .flatMap((each) => buildAvailabilitySpans(each, now))
-    .filter(({ until }) => until > startMs);
-  const legend = Object.entries(phaseLabels).filter(([phase]) => spans.some((span) => span.phase === phase));
   const ticks = [0, 1, 2, 3, 4].map((index) => new Date(startMs + ((now - startMs) * index) / 4).toISOString());
-  return html`<div class="timeline ${shown.length === 0 ? '' : 'many'}">
-    ${shown.length === 0 ? renderLane(cr, startMs, now) : [cr, ...shown].map((resource) => html`<a href="${resourcePagePath(getResourceIdentity(resource))}">${resource.kind}</a>${renderLane(resource, startMs, now)}`)}
-    <div class="ticks" aria-hidden="true">
-      ${ticks.map((at, index) => html`<span>${index === 4 ? 'now' : renderTimestamp(at)}</span>`)}
+  return html`<div class="timeline ${lanes.length > 1 && 'many'}">
+      ${lanes.map((lane) => html`${lanes.length > 1 && html`<a href="${resourcePagePath(lane)}">${lane.kind}</a>`}${renderLane(nameOf(lane), lane.spans, startMs, now)}`)}
+      <div class="ticks" aria-hidden="true">
+        ${ticks.map((at, index) => html`<span>${index === 4 ? 'now' : renderTimestamp(at)}</span>`)}
+      </div>
+      ${renderLegend(Object.fromEntries(legend.map((phase) => [phase, capitalize(phase)])))}
     </div>
-    ${renderLegend(Object.fromEntries(legend))}
-  </div>`;
+    <div class="downtime">
+      <span class="note">${describeSpans(lanes[0]?.spans ?? [], startMs, now)}</span> ${link}
+    </div>`;
 }
 
 function isOutage(phase: AvailabilitySpan['phase']): boolean {
   return phase === 'unavailable' || phase === 'degraded';
 }
 
-const phaseLabels: Readonly<Record<AvailabilitySpan['phase'], string>> = {
-  available: 'Available',
-  changing: 'Changing',
-  paused: 'Paused',
-  degraded: 'Degraded',
-  unavailable: 'Unavailable',
-  unknown: 'Unknown',
-};
-
 const width = 1000;
-/** The bar height for each availability phase. The heights differ so that the timeline does not rely on color alone. */
-const heights: Readonly<Record<AvailabilitySpan['phase'], number>> = {
-  available: 6,
-  changing: 10,
-  paused: 10,
-  degraded: 16,
-  unavailable: 26,
-  unknown: 28,
+/** The bar of each availability phase. The heights differ so that the timeline does not rely on color alone. */
+const bars: Readonly<Record<AvailabilitySpan['phase'], { health: ResourceHealth; height: number }>> = {
+  available: { health: 'done', height: 6 },
+  changing: { health: 'active', height: 10 },
+  paused: { health: 'paused', height: 10 },
+  degraded: { health: 'waiting', height: 16 },
+  unavailable: { health: 'failed', height: 26 },
+  unknown: { health: 'unknown', height: 28 },
 };
 
-function renderLane(cr: KubeObject, startMs: number, now: number): Html {
-  const spans = buildAvailabilitySpans(cr, now).filter(({ until }) => until > startMs);
+function renderLane(name: string, spans: readonly AvailabilitySpan[], startMs: number, now: number): Html {
   const spansInDrawOrder = [...spans].sort((a, b) => Number(isOutage(a.phase)) - Number(isOutage(b.phase)));
   const toX = (ms: number): number => Math.round(((Math.max(ms, startMs) - startMs) / (now - startMs)) * width);
   return html`<svg
@@ -67,32 +68,22 @@ function renderLane(cr: KubeObject, startMs: number, now: number): Html {
     viewBox="0 0 ${width} 28"
     preserveAspectRatio="none"
     role="img"
-    aria-label="${laneAriaLabel(cr, spans, startMs, now)}"
+    aria-label="${name}: ${describeSpans(spans, startMs, now)}"
   >
     ${spansInDrawOrder.map(({ phase, from, until, description }) => {
       const [left, right] = [toX(from), toX(until)];
       // Use a minimum width so that short outages remain visible.
       const barWidth = Math.max(right - left, isOutage(phase) ? 6 : 1);
       return html`<rect
-        class="${phase}"
+        class="${bars[phase].health}"
         x="${Math.min(left, width - barWidth)}"
-        y="${14 - heights[phase] / 2}"
+        y="${14 - bars[phase].height / 2}"
         width="${barWidth}"
-        height="${heights[phase]}"
+        height="${bars[phase].height}"
         ><title>${description}, for ${formatDuration(until - from)}</title></rect
       >`;
     })}
   </svg>`;
-}
-
-/** Returns the text alternative of a bar for screen readers. */
-function laneAriaLabel(
-  { kind, metadata }: KubeObject,
-  spans: readonly AvailabilitySpan[],
-  startMs: number,
-  now: number,
-): string {
-  return `${kind}/${metadata.name}: ${describeSpans(spans, startMs, now)}`;
 }
 
 function describeSpans(spans: readonly AvailabilitySpan[], windowStartMs: number, now: number): string {
@@ -109,39 +100,4 @@ function describeSpans(spans: readonly AvailabilitySpan[], windowStartMs: number
   // A run with many outages merges the oldest ones, and omits the uptime between them.
   if (times > down.length) return `Unavailable ${times} times, for at most ${formatDuration(total)} ${within}.`;
   return `Unavailable ${times === 1 ? 'once,' : `${times} times,`} for ${formatDuration(total)} ${within}${percent === 0 ? '' : ` (${percent}%)`}.`;
-}
-
-/**
- * Returns a sentence that summarizes the downtime of `cr`. The sentence covers the same period as the availability
- * timeline.
- */
-export function describeDowntime(cr: KubeObject, now: number, others: readonly KubeObject[] = []): string {
-  const startMs = getTimelineStartMs([cr, ...others], now);
-  return describeSpans(
-    buildAvailabilitySpans(cr, now).filter(({ until }) => until > startMs),
-    startMs,
-    now,
-  );
-}
-
-/** Returns a phrase such as "was degraded" or "has been unavailable". */
-export function describeOutageSeverity({ available, endTime }: Disruption): string {
-  return `${endTime === undefined ? 'has been' : 'was'} ${available ? 'degraded' : 'unavailable'}`;
-}
-
-/** Renders the start, end and duration of a run or a disruption. */
-export function renderPeriod(
-  { startTime, endTime, count }: Pick<Disruption, 'startTime' | 'endTime' | 'count'>,
-  now: number,
-): Html {
-  const duration =
-    startTime === undefined
-      ? ''
-      : formatDuration((endTime === undefined ? now : Date.parse(endTime)) - Date.parse(startTime));
-  const repeats = count === undefined ? '' : `, ${count} times`;
-  if (startTime === undefined) return html`until ${renderTimestamp(endTime)} (start time unknown)`;
-  if (endTime === undefined)
-    return html`since ${renderTimestamp(startTime)} (<time datetime="${startTime}" data-elapsed>${duration}</time
-      >${repeats})`;
-  return html`${renderTimestamp(startTime)} – ${renderTimestamp(endTime)} (${duration}${repeats})`;
 }

@@ -80,13 +80,14 @@ it('marks a waiting service as unavailable in the resource list', async () => {
 });
 
 it('does not blame the current outage on a service that has recovered', async () => {
-  const latest = await textOf(`${controlPlane}/timeline`, /<li id="outage-.*?<\/li>/s);
-  expect(latest).toEqual(mentioning('has been unavailable', 'Keystone/cloud-keystone'));
+  const rows = (await markupOf(`${controlPlane}/timeline`, /id="runs".*?<\/table>/s)).split('<tr').map(visibleText);
+  const latest = rows.find((row) => row.includes('Outage'));
+  expect(latest).toEqual(mentioning('Ongoing', 'Replay', 'Keystone/cloud-keystone'));
   expect(latest).not.toContain('MariaDB');
 });
 
 it('lists two consecutive outages separately', async () => {
-  expect(await textOf('/resources/MariaDB/default/cloud-mariadb/timeline', /<h2>Outages.*?<\/p>/s)).toMatch(
+  expect(await textOf('/resources/MariaDB/default/cloud-mariadb/timeline', /<div class="downtime".*?<\/div>/s)).toMatch(
     /Unavailable 2 times, for \d/,
   );
 });

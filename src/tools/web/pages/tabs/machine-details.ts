@@ -15,12 +15,13 @@ import { html, type Html } from '../../../markup/html.ts';
 import { findEdge, type MachineMoment } from '../../../diagram/overlay.ts';
 import {
   renderElapsedSince,
+  renderFacts,
   renderHealthBadge,
   renderHealthIcon,
   renderIconLink,
   renderTimestamp,
+  type Fact,
 } from '../components.ts';
-import { describeTrigger } from '../history.ts';
 import { linkifyResourceNames } from '../linkify.ts';
 import { listStateResources, renderSection, renderStateWork } from '../state-work.ts';
 import { findVisibleResource } from '../../access/visibility.ts';
@@ -38,8 +39,6 @@ export interface MachineDetailsView {
   /** Returns the URL that selects a state or an edge, or that clears the selection. */
   readonly link: (id: string | undefined) => string;
 }
-
-type Fact = readonly [label: string, value: Html | string | false | undefined];
 
 interface Details {
   readonly title: Html;
@@ -64,7 +63,6 @@ export function renderMachineDetails(tab: ResourceTabContext, view: MachineDetai
   const node = nodes.find(({ id }) => id === view.subject);
   const details = edge === undefined ? node && describeState(tab, view, node) : describeEdge(tab, view, edge);
   if (details === undefined) return html``;
-  const facts = details.facts.filter(([, value]) => value !== undefined && value !== false && value !== '');
   return html`<section
     class="card details ${view.isSelected ? 'selected' : ''}"
     id="details"
@@ -80,13 +78,7 @@ export function renderMachineDetails(tab: ResourceTabContext, view: MachineDetai
     <div class="details-columns">
       <div>
         <p class="note">${details.description}</p>
-        <dl class="facts">
-          ${facts.map(
-            ([label, value]) =>
-              html`<dt>${label}</dt>
-                <dd>${value}</dd>`,
-          )}
-        </dl>
+        ${renderFacts(details.facts)}
       </div>
       ${view.frame === undefined ? html`${renderGuards(tab, view, details)}${renderAttempts(tab, details)}${renderObjects(tab, details)}` : html`<p class="note">The history records transitions and their causes. Guard values and objects are shown only for the current state.</p>`}
       ${renderStateWork(tab.kind, tab.geometry, details.step, typeof tab.evaluation === 'string' ? [] : tab.evaluation.unusedResources)}
@@ -219,8 +211,12 @@ function describeLastUse(
   return [
     [taken === frame ? 'Time' : 'Last taken', renderTimestamp(taken.at)],
     ['Cause', linkify(tab, taken.reason)],
-    ['Trigger', taken.trigger && describeTrigger(taken.trigger)],
+    ['Trigger', describeTrigger(taken.trigger)],
   ];
+}
+
+export function describeTrigger(trigger: ReplayFrame['trigger']): string {
+  return trigger?.change === undefined ? (trigger?.type ?? '') : `${trigger.object} ${trigger.change.toLowerCase()}`;
 }
 
 function renderBlocker(tab: ResourceTabContext, { frame, moment }: MachineDetailsView, edge: GraphEdge): Html | false {

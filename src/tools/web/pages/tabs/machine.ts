@@ -14,7 +14,7 @@ import {
   pastMoment,
   type MachineMoment,
 } from '../../../diagram/overlay.ts';
-import { hasNarrowScreen, renderCanvas, renderLegend, renderZoomControls } from '../canvas.ts';
+import { hasNarrowScreen, renderChart, renderLegend } from '../canvas.ts';
 import {
   renderDownloadLinks,
   renderIcon,
@@ -67,19 +67,16 @@ export function renderMachineTab(tab: ResourceTabContext, width = inspectedCanva
     href: (id) => link({ select: id }),
     pulses: listPulses(geometry, recent),
   });
-  return html`<section class="card chart" id="statechart" aria-label="State machine" data-in-place>
-      <div class="chart-toolbar">
-        ${renderReplayControls(now.frames, index, link)} ${renderZoomControls()}
-        ${frame === undefined && renderDownloadLinks(`/api/v1${resourcePagePath(summary)}/graph`, `${summary.kind}-${summary.name}`)}
-      </div>
-      ${requested === -1 && html`<p class="callout">The recorded history does not reach back to ${at}.</p>`}
-      ${renderCanvas('diagram', unescapedHtml(svg))}
-      <div class="chart-footer">
-        ${renderLaneToggles(visible, moment, expanded, link)}
-        ${renderLegend({ taken: 'Taken', blocked: 'Waiting', back: 'Step runs again', final: 'Final state' })}
-      </div>
-    </section>
-    ${renderMachineDetails({ ...tab, geometry }, { subject, overlay, moment, frame, isSelected: selected !== undefined && selected === select, link: (id) => link({ select: id }) })}`;
+  const chart = renderChart('diagram', 'State machine', unescapedHtml(svg), {
+    heading: renderReplayControls(now.frames, index, link),
+    actions:
+      !frame && renderDownloadLinks(`/api/v1${resourcePagePath(summary)}/graph`, `${summary.kind}-${summary.name}`),
+    notice: requested === -1 && html`<p class="callout">The recorded history does not reach back to ${at}.</p>`,
+    footer: html`${renderLaneToggles(visible, moment, expanded, link)}
+    ${renderLegend({ taken: 'Taken', blocked: 'Waiting', back: 'Step runs again', final: 'Final state' })}`,
+  });
+  return html`${chart}
+  ${renderMachineDetails({ ...tab, geometry }, { subject, overlay, moment, frame, isSelected: selected !== undefined && selected === select, link: (id) => link({ select: id }) })}`;
 }
 
 /** Returns the ID of the edge that a frame took, or of its target if the workflow passed several states at once. */

@@ -9,8 +9,8 @@ import { html, unescapedHtml, type Html } from '../../../markup/html.ts';
 import { PlanError, type Plan } from '../../../plan/schema.ts';
 import { listPlanSections, summarizePlan, type PlanSection } from '../../../plan/sections.ts';
 import { previewChange } from '../../preview.ts';
-import { hasNarrowScreen, renderCanvas, renderZoomControls } from '../canvas.ts';
-import { renderCard, renderHtmlTable } from '../components.ts';
+import { hasNarrowScreen, renderChart } from '../canvas.ts';
+import { renderCard, renderFacts, renderHtmlTable } from '../components.ts';
 import type { ResourceTabContext } from './tab.ts';
 import { highlightYaml } from './yaml.ts';
 
@@ -103,16 +103,7 @@ const messageClasses = { NoChange: 'done', Change: 'active', Disruptive: 'waitin
 export function renderPlanSummary(plan: Plan, operator: OperatorDefinition): Html {
   const { headline, facts } = summarizePlan(plan, operator);
   return html`<p class="message ${messageClasses[plan.result]}">${headline}</p>
-    ${
-      facts.length > 0 &&
-      html`<dl class="facts">
-        ${facts.map(
-          ([label, value]) =>
-            html`<dt>${label}</dt>
-              <dd>${value}</dd>`,
-        )}
-      </dl>`
-    }`;
+    ${renderFacts(facts)}`;
 }
 
 function renderPlan(tab: ResourceTabContext, plan: Plan, input: Html): Html {
@@ -157,11 +148,5 @@ function renderPredictedPath({ kind, evaluation, summary, request }: ResourceTab
     hasNarrowScreen(request),
   );
   const svg = renderSvg(layout, buildPathOverlay(paths, plan.holds.length > 0));
-  return html`<section class="card chart" aria-label="Predicted path">
-    <div class="chart-toolbar">
-      <h2>Predicted path</h2>
-      ${renderZoomControls()}
-    </div>
-    ${renderCanvas('diagram', unescapedHtml(svg))}
-  </section>`;
+  return renderChart('diagram', 'Predicted path', unescapedHtml(svg));
 }

@@ -7,17 +7,18 @@ import {
   renderCard,
   renderCommands,
   renderEmptyState,
+  renderFacts,
   renderHealthBadge,
   renderHtmlTable,
   renderResourceLink,
   renderTimestamp,
+  type Fact,
 } from '../components.ts';
 import { linkifyResourceNames } from '../linkify.ts';
-import { renderOwnedResourcesSection } from '../services.ts';
-import { renderCauseCard } from '../root-causes.ts';
+import { renderCauseSection } from '../root-causes.ts';
 import type { ResourceTabContext } from './tab.ts';
 
-/** Renders the services, the root causes, the deployment steps, the main status fields and the conditions of a resource. */
+/** Renders the root causes, the deployment steps, the main status fields and the conditions of a resource. */
 export function renderSummaryTab(tab: ResourceTabContext): Html {
   const { context, authorizer, kind, cr, summary, diagnosis, causes } = tab;
   const { plugin } = kind.operator;
@@ -25,15 +26,7 @@ export function renderSummaryTab(tab: ResourceTabContext): Html {
   const shown = causes.filter(
     ({ problem }, index) => problem.severity !== 'Planned' || (index === 0 && diagnosis.advice),
   );
-  return html`${renderOwnedResourcesSection(context, authorizer, kind, cr)}
-    ${
-      shown.length > 0 &&
-      html`<section aria-label="Root causes" id="root-causes">
-        <h2>Root causes</h2>
-        ${shown.map((cause) => renderCauseCard(context.view, authorizer, cause))}
-      </section>`
-    }
-
+  return html`${renderCauseSection(context.view, authorizer, 'Root causes', shown)}
     <div class="columns">
       ${renderCard('Steps', renderSteps(tab))}
       <div>
@@ -85,33 +78,21 @@ const optionalStatusFields = {
   southboundDBEndpoint: 'Southbound database',
 };
 
-function renderDetails({ cr, summary, authorizer, diagnosis }: ResourceTabContext): Html {
-  const { kind, namespace, owner, generation, observedGeneration } = summary;
+function renderDetails({ cr, summary, diagnosis }: ResourceTabContext): Html {
+  const { kind, namespace, generation, observedGeneration } = summary;
   const status: Readonly<Record<string, unknown>> = { ...cr.status };
   const affected = diagnosis.blocks.map((ref) => html`${renderResourceLink({ ...ref, namespace })} `);
-  const facts: (readonly [string, Html | string | false | undefined])[] = [
+  const optional = Object.entries(optionalStatusFields).map(([field, label]): Fact => [
+    label,
+    typeof status[field] === 'string' && status[field],
+  ]);
+  return html`${renderFacts([
     ['Kind', html`<a href="/statemachines/${kind}">${kind}</a>`],
-    ['Namespace', namespace],
-    ['Owner', owner && authorizer.canView(owner.kind, namespace) && renderResourceLink({ ...owner, namespace })],
     ['Created', renderTimestamp(summary.created)],
-    [
-      'Generation',
-      observedGeneration === generation ? String(generation) : `${generation} (${observedGeneration} reconciled)`,
-    ],
-    ...Object.entries(optionalStatusFields).map(([field, label]) => {
-      const value = status[field];
-      return [label, typeof value === 'string' && value] as const;
-    }),
+    ['Generation', `${generation}${observedGeneration === generation ? '' : ` (${observedGeneration} reconciled)`}`],
+    ...optional,
     ['Blocks', affected.length > 0 && html`${affected}`],
-  ];
-  return html`<dl class="facts">
-    ${facts.map(
-      ([label, value]) =>
-        value &&
-        html`<dt>${label}</dt>
-          <dd>${value}</dd>`,
-    )}
-  </dl>`;
+  ])}`;
 }
 
 function renderConditions(cr: StoredResource): Html {

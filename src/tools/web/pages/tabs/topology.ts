@@ -3,7 +3,7 @@ import { buildDependencyGraph } from '../../dependencies.ts';
 import { html, type Html } from '../../../markup/html.ts';
 import { formatResourceKey } from '../../../diagnosis/keys.ts';
 import { groupOwnedResourcesByStep } from '../../../diagnosis/owned.ts';
-import { hasNarrowScreen, renderCanvas, renderZoomControls } from '../canvas.ts';
+import { hasNarrowScreen, renderChart } from '../canvas.ts';
 import { renderEmptyState } from '../components.ts';
 import { renderTopologyLegend, renderTopologySvg, type TopologyNode } from '../topology.ts';
 import type { ResourceTabContext } from './tab.ts';
@@ -16,12 +16,7 @@ export function renderTopologyTab({ context, authorizer, kind, cr, summary, requ
   const owned = listVisibleComponents(view, authorizer, kind, cr);
   const nodes = groupOwnedResourcesByStep(kind, cr, owned, (name) => authorizer.canView(name, namespace))
     .flatMap(({ members }) => members)
-    .map((member): TopologyNode => ({
-      kind: member.kind,
-      namespace,
-      name: member.name,
-      summary: member.summary,
-    }));
+    .map((member): TopologyNode => ({ ...member, namespace }));
   if (nodes.length === 0)
     return html`<div class="card">
       ${renderEmptyState('network', 'No services to show', 'This resource has not created any services yet, or you do not have permission to list them.')}
@@ -40,15 +35,9 @@ export function renderTopologyTab({ context, authorizer, kind, cr, summary, requ
     });
   const edges = [...buildDependencyGraph(context, authorizer, namespace).edges, ...plannedEdges];
   const readyCount = nodes.filter((node) => node.summary?.health === 'done').length;
-  return html`<section class="card chart" id="topology" aria-label="Topology">
-    <div class="chart-toolbar">
-      <h2>Services <span class="note">${readyCount} of ${nodes.length} Ready</span></h2>
-      ${renderZoomControls()}
-    </div>
-    ${renderCanvas('diagram', renderTopologySvg(context, nodes, edges, hasNarrowScreen(request)))}
-    <div class="chart-footer">
-      <span class="note">Point at a service to highlight its dependencies. Select it to open its state machine.</span
-      >${renderTopologyLegend()}
-    </div>
-  </section>`;
+  const hint = 'Point at a service to highlight its dependencies. Select it to open its state machine.';
+  return renderChart('diagram', 'Topology', renderTopologySvg(context, nodes, edges, hasNarrowScreen(request)), {
+    heading: html`<h2>Services <span class="note">${readyCount} of ${nodes.length} Ready</span></h2>`,
+    footer: html`<span class="note">${hint}</span>${renderTopologyLegend()}`,
+  });
 }
