@@ -93,7 +93,12 @@ it('reports a compute node without the network label, and does not count it as r
   for (const node of ['n1', 'n3', 'n4']) await labelNode(node, { [networkNodeLabel]: null });
   await cloud.waitFor(() => computes() === '0/4');
   expect(condition('ComputesAvailable')).toMatchObject({ status: 'False', reason: 'NetworkLabelMissing' });
+  // The advice ends with the label, and not only when the DaemonSets have reacted to it.
+  cloud.world.setDelayFactor(10_000);
   await labelNode('n2', { [networkNodeLabel]: `${namespace}.c-ovn` });
+  await cloud.waitFor(() => condition('ComputesAvailable')?.message?.includes('Node/n2') === false);
+  expect(cloud.podsOf('c-neutron-metadata-agent')).toEqual([]);
+  expect(condition('ComputesAvailable')?.message).toEqual(mentioning('Node/n1', 'Node/n3', 'Node/n4'));
   await cloud.waitFor(() => computes() === '1/4');
 });
 
