@@ -5,6 +5,7 @@ import { startKeystoneStack } from '../../../test/support/keystone-stack.ts';
 import { mentioning } from '../../../test/support/messages.ts';
 import { Builtin, type KubeObject } from '../../kube/object.ts';
 import { defaultOperatorConfig } from '../openstack/operator.ts';
+import { isFault, readProblems } from './status/problem.ts';
 
 const unlistedImage = 'registry.example/keystone:2026.1';
 const permissiveConfig = { ...defaultOperatorConfig, allowedImages: ['registry.example'] };
@@ -42,6 +43,7 @@ describe('an image that is not allowed', () => {
         'Keystone/keystone',
       ),
     });
+    expect(readProblems(keystone()!).filter(isFault)).toHaveLength(1);
     expect(workloadSpecsJson(cloud)).not.toContain(unlistedImage);
     await cloud.apply('Keystone', 'keystone');
     expect(await cloud.clock.advanceUntil(() => isReady(keystone()))).toBe(true);

@@ -32,9 +32,11 @@ export function listProblems(cr: KubeObject, observed: ObservedState, now: numbe
   const awaited = findAwaitedStep(machineInput);
   const toFinding = (id: string, step: Omit<StepStatus, 'progress' | 'healthy'>): ObservedFinding => {
     const { reason, message, involvedObject: subject, since, severity = 'Disrupted' } = step;
-    const found = findings.find(
-      (each) => each.affectsReady && each.reason === reason && isSameSubject(each.subject ?? self, subject ?? self),
-    );
+    const candidates = findings.filter((each) => each.affectsReady && each.reason === reason);
+    // One finding stands for all objects that refuse the spec.
+    const found =
+      candidates.find((each) => isSameSubject(each.subject ?? self, subject ?? self)) ??
+      candidates.find((each) => severity === 'Stalled' && each.severity === severity && each.cause === undefined);
     const cause = findAwaitedResource(self, step);
     const name = subject === undefined ? id : `${subject.kind}/${subject.name}/${reason}`;
     // Several objects can wait for one dependency, and the step says best what it lacks.

@@ -24,7 +24,18 @@ export function listObjectFindings(
   resources: readonly ObservedResource[],
 ): ObservedFinding[] {
   const outages = listDependencyOutages(kind, scope);
-  const own = resources.flatMap((resource) => describeObject(scope, resource, outages[0]));
+  const refusals = resources.filter(({ observation }) => observation.refusesSpec === true);
+  const own = resources.flatMap((resource) => {
+    // Objects that refuse the spec for the same reason have one problem, which names the first of them.
+    const { reason, refusesSpec } = resource.observation;
+    const first = (refusesSpec === true && refusals.find((each) => each.observation.reason === reason)) || resource;
+    const { message, involvedObject: subject } = first.observation;
+    return describeObject(scope, resource, outages[0]).map((finding) =>
+      first !== resource && finding.reason === reason
+        ? { ...finding, id: first.managed.id, message, subject }
+        : finding,
+    );
+  });
   return [...own, ...outages, ...resources.flatMap((resource) => listComponentFindings(scope, resource))];
 }
 
