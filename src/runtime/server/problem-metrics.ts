@@ -8,7 +8,7 @@ import { readStatusCheckpoint, readStoredStatus } from '../../machines/engine/st
 import { listRootCauses, type RootCause } from '../../tools/diagnosis/problems.ts';
 import { summarizeResource, type ResourceSummary } from '../../tools/diagnosis/summary.ts';
 
-type Labels = Readonly<Record<string, string>>;
+export type Labels = Readonly<Record<string, string>>;
 
 /** For each condition: the status that reports a problem, and the root causes that make it the resource's own. */
 const ownConditions: Readonly<Record<string, readonly [string, (cause: RootCause) => boolean]>> = {

@@ -4,10 +4,10 @@ import { nodesStatusSchema } from '../../machines/engine/status/nodes.ts';
 import { readStoredStatus, type StoredResource } from '../../machines/engine/status/stored-status.ts';
 import { type OperatorDefinition, getOperatorOf } from '../../machines/engine/operator-definition.ts';
 import { isLoss, readProblems } from '../../machines/engine/status/problem.ts';
-import { isIncident } from '../../machines/engine/status/run.ts';
+import { isIncident, listOpenPeriods } from '../../machines/engine/status/run.ts';
 import { listDisruptions, sumDowntime } from '../../tools/diagnosis/history/disruptions.ts';
 import { metricPrefix } from './metrics.ts';
-import { listProblemLabels } from './problem-metrics.ts';
+import { listProblemLabels, type Labels } from './problem-metrics.ts';
 
 /** Returns the condition types that are exported as metrics, because they are useful for alerts. */
 export function listConditionsInMetrics({ conditionsInMetrics = [] }: OperatorDefinition): string[] {
@@ -90,110 +90,72 @@ export function renderResourceMetrics(
   const conditionTypesInMetrics = new Set(listConditionsInMetrics(operator));
   const hasMetric = ({ type, reason }: { type: string; reason: string }): boolean =>
     conditionTypesInMetrics.has(type) && operator.reasonsWithoutMetric?.includes(reason) !== true;
+  const samples = new Map<string, Map<string, number>>();
+  const set: SetSample = (metric, labels, value = 1) =>
+    samples.getOrInsertComputed(metric, () => new Map()).set(formatLabels(labels), value);
   const all = kinds.flatMap((kind) => listResources(kind).map((cr) => ({ kind, cr })));
-  const labels = [...Map.groupBy(all, ({ cr }) => cr.metadata.namespace).values()].map(listProblemLabels);
-  const lines: Record<keyof typeof resourceMetricDefinitions, string[]> = {
-    resources: [],
-    resource_condition: [],
-    resource_problem: infoSeries(labels.flatMap(({ problems }) => problems)),
-    resource_condition_inherited: infoSeries(labels.flatMap(({ inherited }) => inherited)),
-    resource_unavailable_seconds: [],
-    resource_job_failures: [],
-    overdue_certificate_expiry_timestamp_seconds: [],
-    workflow_step: [],
-    workflow_steps: [],
-    nodes: [],
-    nodes_ready: [],
-    node_unreachable: [],
-    volume_info: claims.flatMap((claim) => volumeSeries(operator, claim)),
-  };
-  for (const definition of kinds) {
-    const { kind } = definition.declaration;
-    const states = new Map<string, number>();
-    for (const cr of listResources(definition)) {
-      const { namespace = '', name } = cr.metadata;
-      const status = readStoredStatus(cr);
-      const state = reportedState(cr);
-      states.set(state, (states.get(state) ?? 0) + 1);
-      const resource = `kind="${kind}",namespace="${namespace}",name="${name}"`;
-      const conditions = status?.conditions ?? [];
-      for (const { type, status: conditionStatus } of conditions.filter(hasMetric))
-        lines.resource_condition.push(`{${resource},condition="${type}"} ${conditionStatus === 'True' ? 1 : 0}`);
-      lines.resource_unavailable_seconds.push(`{${resource}} ${getOutageMs(cr, now) / 1000}`);
-      for (const [job, { failures }] of Object.entries(status?.machine.attempts ?? {}))
-        lines.resource_job_failures.push(`{${resource},job_name="${sanitizeLabelValue(job)}"} ${failures}`);
-      lines.overdue_certificate_expiry_timestamp_seconds.push(...expirySeries(resource, cr));
-      const workflows = workflowSeries(resource, status);
-      lines.workflow_step.push(...workflows.map(({ labels, step }) => `${labels} ${step}`));
-      lines.workflow_steps.push(...workflows.map(({ labels, total }) => `${labels} ${total}`));
-      const nodes = nodesOf(cr);
-      if (nodes === undefined) continue;
-      lines.nodes.push(`{${resource}} ${nodes.total}`);
-      lines.nodes_ready.push(`{${resource}} ${nodes.ready}`);
-      for (const node of new Set(nodes.unreachable))
-        lines.node_unreachable.push(`{${resource},node="${sanitizeLabelValue(node, 253)}"} 1`);
-    }
-    for (const [state, count] of states)
-      lines.resources.push(`{kind="${kind}",state="${sanitizeLabelValue(state)}"} ${count}`);
+  for (const [kind, resources] of Map.groupBy(all, (each) => each.kind.declaration.kind))
+    for (const [state, { length }] of Map.groupBy(resources, ({ cr }) => reportedState(cr)))
+      set('resources', { kind, state }, length);
+  for (const resources of Map.groupBy(all, ({ cr }) => cr.metadata.namespace).values()) {
+    const { problems, inherited } = listProblemLabels(resources);
+    for (const labels of problems) set('resource_problem', labels);
+    for (const labels of inherited) set('resource_condition_inherited', labels);
   }
-  return Object.entries(lines)
-    .map(([name, values]) => {
+  for (const { kind, cr } of all) {
+    const resource = { kind: kind.declaration.kind, namespace: cr.metadata.namespace ?? '', name: cr.metadata.name };
+    for (const { type, status } of readStoredStatus(cr)?.conditions.filter(hasMetric) ?? [])
+      set('resource_condition', { ...resource, condition: type }, Number(status === 'True'));
+    set('resource_unavailable_seconds', resource, getOutageMs(cr, now) / 1000);
+    setStatusSamples(set, resource, cr);
+  }
+  for (const { metadata } of claims) {
+    const { namespace = '', name: persistentvolumeclaim, annotations } = metadata;
+    const [kind = '', name] = annotations?.[operator.annotations.owner]?.split('/') ?? [];
+    if (name !== undefined) set('volume_info', { kind, namespace, name, persistentvolumeclaim });
+  }
+  return Object.entries(resourceMetricDefinitions)
+    .map(([name, { help }]) => {
       const metric = metricPrefix(operator) + name;
-      const header = `# HELP ${metric} ${resourceMetricDefinitions[name as keyof typeof resourceMetricDefinitions].help}\n# TYPE ${metric} gauge\n`;
-      return header + values.map((value) => `${metric}${value}\n`).join('');
+      const lines = Array.from(samples.get(name) ?? [], ([labels, value]) => `${metric}{${labels}} ${value}\n`);
+      return `# HELP ${metric} ${help}\n# TYPE ${metric} gauge\n${lines.join('')}`;
     })
     .join('');
 }
 
-/** Returns one sample with the value 1 for each distinct set of labels. */
-function infoSeries(series: readonly Readonly<Record<string, string>>[]): string[] {
-  const format = ([name, value]: [string, string]): string => `${name}="${sanitizeLabelValue(value, 320)}"`;
-  return [...new Set(series.map((labels) => `{${Object.entries(labels).map(format).join(',')}} 1`))];
+/** Sets the value of one series. The default is 1. */
+type SetSample = (metric: keyof typeof resourceMetricDefinitions, labels: Labels, value?: number) => unknown;
+
+function setStatusSamples(set: SetSample, resource: Labels, cr: StoredResource): void {
+  const status = readStoredStatus(cr);
+  for (const [job, { failures }] of Object.entries(status?.machine.attempts ?? {}))
+    set('resource_job_failures', { ...resource, job_name: job }, failures);
+  const expiry = Date.parse(cr.status?.machine?.certificateExpiry ?? '');
+  if (!Number.isNaN(expiry)) set('overdue_certificate_expiry_timestamp_seconds', resource, expiry / 1000);
+  for (const { name: workflow, state, category, step, total } of status?.workflows ?? []) {
+    set('workflow_step', { ...resource, workflow, state, category }, step);
+    set('workflow_steps', { ...resource, workflow, state, category }, total);
+  }
+  const nodes = cr.status?.['nodes'] === undefined ? undefined : nodesStatusSchema.safeParse(cr.status['nodes']).data;
+  if (nodes === undefined) return;
+  set('nodes', resource, nodes.total);
+  set('nodes_ready', resource, nodes.ready);
+  for (const node of nodes.unreachable ?? []) set('node_unreachable', { ...resource, node });
+}
+
+/** Truncates and escapes the values, because a status can contain arbitrary text. */
+function formatLabels(labels: Labels): string {
+  const format = ([name, value]: [string, string]) => `${name}="${value.slice(0, 320).replaceAll(/["\\\n]/g, '_')}"`;
+  return Object.entries(labels).map(format).join(',');
 }
 
 function getOutageMs(cr: KubeObject, now: number): number {
   // Reading the history is slow.
   if (!readProblems(cr).some(isLoss)) return 0;
-  const ongoing = listDisruptions(cr).filter(({ run, disruption }) => isIncident(run) && !disruption.endTime);
-  return sumDowntime(
-    ongoing.map(({ disruption }) => disruption),
-    now,
-  );
+  const periods = listDisruptions(cr).flatMap(({ run, disruption }) => (isIncident(run) ? disruption : []));
+  return sumDowntime(listOpenPeriods({ disruptions: periods }), now);
 }
 
 function reportedState({ status }: StoredResource): string {
   return typeof status?.state === 'string' ? status.state : 'Pending';
-}
-
-function workflowSeries(resource: string, status: StoredResource['status']) {
-  return (status?.workflows ?? []).map(({ name, state, category, step, total }) => ({
-    labels: `{${resource},workflow="${sanitizeLabelValue(name)}",state="${sanitizeLabelValue(state)}",category="${category}"}`,
-    step,
-    total,
-  }));
-}
-
-function volumeSeries(
-  operator: OperatorDefinition,
-  { metadata: { namespace = '', name, annotations } }: KubeObject,
-): string[] {
-  const [kind, owner] = annotations?.[operator.annotations.owner]?.split('/') ?? [];
-  if (kind === undefined || owner === undefined) return [];
-  const resource = `kind="${sanitizeLabelValue(kind)}",namespace="${namespace}",name="${sanitizeLabelValue(owner, 253)}"`;
-  return [`{${resource},persistentvolumeclaim="${name}"} 1`];
-}
-
-function nodesOf(cr: StoredResource) {
-  const nodes = cr.status?.['nodes'];
-  return nodes === undefined ? undefined : nodesStatusSchema.safeParse(nodes).data;
-}
-
-/** Truncates and escapes a label value. Object names do not need this, but a status can contain arbitrary text. */
-function sanitizeLabelValue(text: string, maxLength = 64): string {
-  return text.slice(0, maxLength).replaceAll(/["\\\n]/g, '_');
-}
-
-function expirySeries(labels: string, { status }: StoredResource): string[] {
-  const time = Date.parse(status?.machine?.certificateExpiry ?? '');
-  return Number.isNaN(time) ? [] : [`{${labels}} ${time / 1000}`];
 }

@@ -14,10 +14,10 @@ import { labelCheckedService, summarizeChecks } from '../diagnosis/checks.ts';
 import { formatResourceKey } from '../diagnosis/keys.ts';
 import { assessAvailability, groupCauses, listRootCauses, type RootCause } from '../diagnosis/problems.ts';
 import { isFault } from '../../machines/engine/status/problem.ts';
-import { healthGlyphs, healthLabels, isFailure, type ResourceHealth } from '../diagnosis/health.ts';
+import { healthGlyphs, healthLabels, isFailure } from '../diagnosis/health.ts';
 import type { CauseDiagnosis, DependencyTree, ResourceDiagnosis } from './diagnosis.ts';
 import type { ResourceEntry } from './resource-entries.ts';
-import type { OperatorHealth } from './operator-health.ts';
+import type { PodReport } from './pod-report.ts';
 
 interface TableLayout {
   readonly withNamespace: boolean;
@@ -128,14 +128,13 @@ export function formatCauseNotes(causes: readonly RootCause[]): string {
 /** Formats the diagnosis of one resource, including its steps and all of its root causes. */
 export function formatDiagnosis(diagnosis: ResourceDiagnosis, now: number): string {
   const steps = formatTable(
-    diagnosis.steps.map(({ name: step, done, message }) => [
-      `  ${healthGlyphs[done ? 'done' : diagnosis.activity === undefined ? 'failed' : 'active']} ${step}`,
+    diagnosis.steps.map(({ name, health, message }) => [
+      `  ${healthGlyphs[health]} ${name}`,
       message === diagnosis.message ? '(see above)' : message,
     ]),
   );
-  const { kind, name } = diagnosis;
   const others = diagnosis.otherCauses.map((cause) => {
-    const details = formatDiagnosisDetails({ ...cause, kind, name, message: cause.problem.message }, now);
+    const details = formatDiagnosisDetails({ ...cause, message: cause.problem.message }, now);
     return `${toLine(`Also in ${cause.resource}: ${cause.problem.message}`)}\n${details}`;
   });
   return joinBlocks([formatDiagnosisHeader(diagnosis, now), steps, formatDiagnosisDetails(diagnosis, now), ...others]);
@@ -189,47 +188,33 @@ function describeRecovery({ root, problem, isPaused }: Partial<CauseDiagnosis>):
   return root.reason === 'Degraded' ? recoveryMessages.UnreadyPod : 'The operator continues after the fault has ended.';
 }
 
-type Details = Partial<CauseDiagnosis> &
-  Pick<ResourceDiagnosis, 'kind' | 'name' | 'message' | 'workflows' | 'rollback'>;
+type Details = Partial<CauseDiagnosis> & Pick<ResourceDiagnosis, 'message' | 'workflows' | 'rollback'>;
 
 /** Formats a root cause, its consequences and the suggested action. */
 function formatDiagnosisDetails(diagnosis: Details, now: number): string {
-  const { problem, root, pod, blocks = [], sameCause = [], capabilities = [], advice } = diagnosis;
+  const { problem, root, pod, blocks, sameCause, capabilities, advice } = diagnosis;
   const rows: DetailRow[] = [
     ...(diagnosis.workflows ?? []).map(workflowDetailRow),
-    ['Blocked by:', formatCauseChain(diagnosis)],
+    ['Blocked by:', diagnosis.chain?.join(' → ')],
     ['Cause:', diagnosis.message.includes(problem?.message ?? '') ? undefined : problem?.message],
-    ['Missing:', capabilities.join(', ') || undefined],
+    ['Missing:', capabilities?.join(', ')],
     ['Gate:', root?.gate],
     ['Since:', root && formatTimeWithAge(root.since, now)],
     ...(pod === undefined ? [] : podDetailRows(pod, now)),
     ['Last change:', formatSuspectedChange(diagnosis, now)],
     ['Recovery:', describeRecovery(diagnosis)],
     ['Rollback:', diagnosis.rollback],
-    ['Same cause:', sameCause.join(', ') || undefined],
-    ['Blocks:', blocks.join(', ') || undefined],
+    ['Same cause:', sameCause?.join(', ')],
+    ['Blocks:', blocks?.join(', ')],
   ];
-  const details = formatTable(rows.flatMap(([name, value]) => (value === undefined ? [] : [[`  ${name}`, value]])));
-  const suggestion =
-    advice === undefined
-      ? ''
-      : [`Suggested action: ${advice.description}`, ...advice.commands.map((line) => `  ${line}`)]
-          .map(toLine)
-          .join('\n');
-  return [details, suggestion].filter((part) => part !== '').join('\n');
+  const details = formatTable(rows.flatMap(([name, value]) => (value ? [[`  ${name}`, value]] : [])));
+  return advice === undefined ? details : `${details && `${details}\n`}${formatAdvice(advice)}`;
 }
 
-/**
- * Formats the chain of objects that leads from a blocked resource to its root cause. Returns undefined if the resource
- * itself is the root cause.
- */
-function formatCauseChain({ cause, root, pod, ...self }: Details): string | undefined {
-  if (root === undefined) return undefined;
-  const pods = pod === undefined ? [] : [{ kind: 'Pod', name: pod.name }];
-  const causeChain = [...(cause?.chain ?? []), ...(root.kind === 'Node' ? [...pods, root] : [root, ...pods])].map(
-    ({ kind, name }) => `${kind}/${name}`,
-  );
-  return causeChain.at(-1) === `${self.kind}/${self.name}` ? undefined : [...new Set(causeChain)].join(' → ');
+/** Formats a suggested action with its commands. */
+export function formatAdvice({ description, commands }: SuggestedAction, indent = ''): string {
+  const lines = [`Suggested action: ${description}`, ...commands.map((command) => `  ${command}`)];
+  return lines.map((line) => `${indent}${toLine(line)}\n`).join('');
 }
 
 /** A label and its value. A row without a value is omitted. */
@@ -240,27 +225,24 @@ function workflowDetailRow(workflow: NonNullable<ResourceDiagnosis['workflows']>
   return [`${name}:`, `${state} (${category === 'fault' ? 'fault' : `step ${step} of ${total}`}). ${message}`];
 }
 
-function podDetailRows(pod: NonNullable<ResourceDiagnosis['pod']>, now: number): DetailRow[] {
+function podDetailRows(pod: PodReport, now: number): DetailRow[] {
+  const { lastTermination: exit, restarts, container, nextRestartAt = '', deletionTimestamp = '', probe } = pod;
+  const formatFuture = (at: string): string | undefined =>
+    Date.parse(at) > now ? `${at.slice(11)} (in ${formatDuration(Date.parse(at) - now)})` : undefined;
+  const code = `exit code ${exit?.exitCode}${exit?.reason === 'OOMKilled' ? ' (out of memory)' : ''}`;
+  const gracePeriodEnd = formatFuture(deletionTimestamp);
   return [
     [
       'Last exit:',
-      pod.lastTermination &&
-        `${formatTimeWithAge(pod.lastTermination.at, now)}, exit code ${pod.lastTermination.exitCode}${pod.lastTermination.reason === 'OOMKilled' ? ' (out of memory)' : ''}, ${pluralize(pod.restarts, 'restart')}${pod.container === undefined ? '' : `, container ${pod.container}`}`,
+      exit && `${formatTimeWithAge(exit.at, now)}, ${code}, ${pluralize(restarts, 'restart')}, container ${container}`,
     ],
-    ['Terminating:', pod.deletionTimestamp && formatGracePeriod(pod.deletionTimestamp, now)],
+    ['Next restart:', formatFuture(nextRestartAt)],
+    ['Terminating:', gracePeriodEnd && `The grace period of the Pod expires at ${gracePeriodEnd}.`],
     [
       'Probe failure:',
-      pod.probe &&
-        `${formatTimeWithAge(pod.probe.at, now)}, ${pluralize(pod.probe.count, 'time')}: ${pod.probe.message}`,
+      probe && `${formatTimeWithAge(probe.at, now)}, ${pluralize(probe.count, 'time')}: ${probe.message}`,
     ],
-    ['Node:', pod.unreachableNode && `Unreachable since ${formatTimeWithAge(pod.unreachableNode.since, now)}`],
   ];
-}
-
-function formatGracePeriod(at: string, now: number): string {
-  return Date.parse(at) <= now
-    ? `The Pod still exists, although its termination grace period ended at ${formatTimeWithAge(at, now)}.`
-    : `The Pod is terminating, and its grace period expires at ${at.slice(11)}.`;
 }
 
 function formatSuspectedChange({ changed, problem }: Details, now: number): string | undefined {
@@ -285,39 +267,12 @@ export function formatOperatorHeartbeat(at: string | undefined, now: number): st
   return `\nThe operator is running (last heartbeat ${duration} ago).\n`;
 }
 
-export function formatLeaseForbiddenWarning(operatorNamespace: string): string {
-  return `Warning: Could not check whether the operator is running, because you do not have permission to get its Lease in namespace ${sanitizeForTerminal(operatorNamespace)}.\n\n`;
-}
-
-/** Formats the warning that the operator is not running and the statuses may be stale. */
-export function formatOperatorDownWarning(
-  operatorHealth: OperatorHealth,
-  advice: SuggestedAction,
-  now: number,
-): string {
-  const since = operatorHealth.state === 'unresponsive' ? operatorHealth.since : undefined;
-  const heartbeatTime = since === undefined ? undefined : formatTimeWithAge(since, now);
-  const warning =
-    heartbeatTime !== undefined
-      ? `The last heartbeat of the operator was at ${heartbeatTime}. The status of the custom resources may be out of date.`
-      : 'The operator has never run in this cluster, so the status of the custom resources is not being updated.';
-  return sanitizeForTerminal(
-    [
-      `Warning: ${warning}`,
-      `  Suggested action: ${advice.description}`,
-      ...advice.commands.map((line) => `    ${line}`),
-      '',
-      '',
-    ].join('\n'),
-  );
-}
-
 /** Formats the output of `kubectl openstack trace` as an indented tree. */
 export function formatDependencyTree(tree: DependencyTree, indent = ''): string {
   const { kind, name, health, state, waitingFor, children, blockedBy } = tree;
   const childIndent = `${indent}   `;
   const waitingText = waitingFor === undefined ? '' : `  ${waitingFor}`;
-  const glyph = healthGlyphs[(health ?? 'failed') as ResourceHealth];
+  const glyph = healthGlyphs[health ?? 'failed'];
   const header = !tree.exists
     ? tree.step === undefined
       ? `${glyph} ${kind}/${name}  does not exist`

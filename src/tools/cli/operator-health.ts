@@ -11,14 +11,17 @@ export const getPodSelector = ({ name }: OperatorDefinition): string => `app.kub
 export const getQuickstartLabel = ({ group }: OperatorDefinition): string => `${group}/quickstart`;
 
 /** Whether the operator is running, according to its leader Lease. */
-export type OperatorHealth =
-  | { readonly state: 'running'; readonly renewedAt: string; readonly lease: Lease }
-  /** The Lease is no longer renewed. `since` is the time of the last renewal. */
-  | { readonly state: 'unresponsive'; readonly since?: string }
-  /** The leader Lease does not exist, which means that no operator has ever become the leader in this namespace. */
-  | { readonly state: 'notFound' }
-  /** The user lacks permission to read the Lease. */
-  | { readonly state: 'forbidden' };
+export interface OperatorHealth {
+  /**
+   * `unresponsive`: the Lease is no longer renewed. `notFound`: no operator has ever become the leader in this
+   * namespace. `forbidden`: the user lacks permission to read the Lease.
+   */
+  readonly state: 'running' | 'unresponsive' | 'notFound' | 'forbidden';
+  /** The time of the last renewal. */
+  readonly renewedAt?: string | undefined;
+  /** Set while the operator is running. */
+  readonly lease?: Lease;
+}
 
 /** Returns the namespace of the operator that manages a custom resource. The operator records it in an annotation. */
 export function getOperatorNamespace(operator: OperatorDefinition, { metadata }: KubeObject): string {
@@ -38,16 +41,15 @@ export async function checkOperatorHealth(
   const readLease = () => client.get(Builtin.Lease, { namespace, name: operator.name });
   try {
     const first = await readLease();
-    if (isLeaseFresh(first, clock.now()))
-      return { state: 'running', renewedAt: first.spec?.renewTime ?? '', lease: first };
+    const renewedAt = first.spec?.renewTime;
+    if (isLeaseFresh(first, clock.now())) return { state: 'running', renewedAt, lease: first };
     for (let attempt = 0; attempt < 4; attempt++) {
       await sleep(clock, 1000);
       const lease = await readLease();
-      if (!!lease.spec?.holderIdentity && lease.spec.renewTime !== first.spec?.renewTime)
+      if (!!lease.spec?.holderIdentity && lease.spec.renewTime !== renewedAt)
         return { state: 'running', renewedAt: new Date(clock.now()).toISOString(), lease };
     }
-    const since = first.spec?.renewTime;
-    return since === undefined ? { state: 'unresponsive' } : { state: 'unresponsive', since };
+    return { state: 'unresponsive', renewedAt };
   } catch (error) {
     if (isApiError(error, 'NotFound')) return { state: 'notFound' };
     if (isApiError(error, 'Forbidden')) return { state: 'forbidden' };
@@ -62,23 +64,6 @@ function isLeaseFresh({ spec = {} }: Lease, now: number): boolean {
 }
 
 /**
- * Returns advice for when the operator does not renew its Lease. The advice depends on the state of the operator's
- * Deployment.
- */
-export async function adviceForMissingLeader(
-  operator: OperatorDefinition,
-  client: KubeClient,
-  namespace: string,
-): Promise<SuggestedAction> {
-  const logsCommand = `kubectl -n ${namespace} logs deployment/${operator.name} --tail=50`;
-  const noLeaderAdvice = {
-    description: 'The operator Pods are running, but none holds the leader election Lease. Check their logs.',
-    commands: [logsCommand],
-  };
-  return (await diagnoseOperatorDeployment(operator, client, namespace)) ?? noLeaderAdvice;
-}
-
-/**
  * Returns advice if the operator's Deployment is missing, is scaled to zero or has no ready Pod. Returns undefined if a
  * Pod is ready or the user may not read the Deployment.
  */
@@ -87,23 +72,18 @@ export async function diagnoseOperatorDeployment(
   client: KubeClient,
   namespace: string,
 ): Promise<SuggestedAction | undefined> {
-  const inspectCommands = [`kubectl -n ${namespace} get deployment,pods`, `kubectl -n ${namespace} describe pods`];
   try {
     const { spec, status } = await client.get(Builtin.Deployment, { namespace, name: operator.name });
-    if (spec?.replicas === 0) {
-      const scaleCommand = `kubectl -n ${namespace} scale deployment/${operator.name} --replicas=2`;
+    if (spec?.replicas === 0)
       return {
         description: `The operator is not running, because Deployment/${operator.name} is scaled to zero replicas. Scale it up.`,
-        commands: [scaleCommand],
+        commands: [`kubectl -n ${namespace} scale deployment/${operator.name} --replicas=2`],
       };
-    }
-    const hasReadyPod = (status?.readyReplicas ?? 0) > 0;
-    return hasReadyPod
-      ? undefined
-      : {
-          description: `No operator Pod is ready. Check the status and Events of the Pods in namespace ${namespace}.`,
-          commands: inspectCommands,
-        };
+    if ((status?.readyReplicas ?? 0) > 0) return undefined;
+    return {
+      description: `No operator Pod is ready. Check the status and Events of the Pods in namespace ${namespace}.`,
+      commands: [`kubectl -n ${namespace} get deployment,pods`, `kubectl -n ${namespace} describe pods`],
+    };
   } catch (error) {
     if (isApiError(error, 'NotFound')) {
       const live = await ignoreApiError(client.get(Builtin.Namespace, { name: namespace }), 'NotFound', 'Forbidden');

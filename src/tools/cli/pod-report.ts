@@ -3,8 +3,13 @@ import { ignoreApiError } from '../../kube/errors.ts';
 import type { KubeClient } from '../../kube/client.ts';
 import { Builtin, type ResourceType, type Workload, type Pod, type Wire, omitUndefined } from '../../kube/object.ts';
 import { toKubernetesTime } from '../../kube/time.ts';
-import { getControllerRef } from '../../machines/engine/ownership.ts';
-import { hasTerminalPhase } from '../../machines/resources/pods/pods.ts';
+import {
+  hasTerminalPhase,
+  isNodeUnreachable,
+  isPodReady,
+  listContainers,
+  podReadinessTimes,
+} from '../../machines/resources/pods/pods.ts';
 import { listEventsForObject } from '../../runtime/controller/list-events.ts';
 import type { ResourceRef } from '../diagnosis/root-cause.ts';
 import { findFailingContainer } from '../diagnosis/children.ts';
@@ -23,8 +28,6 @@ export interface PodReport {
   readonly nextRestartAt?: string;
   /** The most recent probe failure. */
   readonly probe?: { readonly at: string; readonly message: string; readonly count: number };
-  /** The Pod's node, if that node is not Ready. */
-  readonly unreachableNode?: { readonly name: string; readonly since: string };
 }
 
 /** A probe failure explains an unready Pod only if the Pod became unready within this time after the failure. */
@@ -43,10 +46,7 @@ export async function fetchPodReport(
   if (pod === undefined) return undefined;
   const { name, deletionTimestamp } = pod.metadata;
   const container = findFailingContainer(pod);
-  const { initContainerStatuses = [], containerStatuses = [] } = pod.status ?? {};
-  const containerStatus = [...initContainerStatuses, ...containerStatuses].find(
-    (candidate) => candidate.name === container,
-  );
+  const containerStatus = listContainers(pod).find((candidate) => candidate.name === container);
   const termination = containerStatus?.state?.terminated ?? containerStatus?.lastState?.terminated;
   const lastTermination = termination && {
     at: termination.finishedAt ?? '',
@@ -55,14 +55,10 @@ export async function fetchPodReport(
   };
   const nextRestartAt = getNextRestartTime(containerStatus);
   const probe = await findProbeFailure(client, namespace, pod);
-  const unreachableNode = await findUnreachableNode(client, pod.spec?.nodeName);
-  // Do not report a DaemonSet Pod on an unreachable node. A DaemonSet rollout skips such nodes, so the Pod cannot be
-  // what blocks it.
-  if (unreachableNode !== undefined && getControllerRef(pod)?.kind === Builtin.DaemonSet.kind) return undefined;
   return {
     name,
     restarts: containerStatus?.restartCount ?? 0,
-    ...omitUndefined({ deletionTimestamp, container, lastTermination, nextRestartAt, probe, unreachableNode }),
+    ...omitUndefined({ deletionTimestamp, container, lastTermination, nextRestartAt, probe }),
   };
 }
 
@@ -81,9 +77,7 @@ async function findProbeFailure(client: KubeClient, namespace: string, pod: Pod)
   const { uid = '' } = pod.metadata;
   const events =
     (await ifReadable(listEventsForObject(client, { uid, namespace }, new AbortController().signal))) ?? [];
-  const unreadySince = Date.parse(
-    pod.status?.conditions?.find(({ type }) => type === 'Ready')?.lastTransitionTime ?? '',
-  );
+  const { since: unreadySince = 0 } = podReadinessTimes(pod);
   // Ignore old probe failures, such as those during startup, because they do not explain the current problem.
   const probe = summarizeEvents(events).find(
     ({ reason, at }) => reason === 'Unhealthy' && !(Date.parse(at) < unreadySince - probeLagMs),
@@ -102,25 +96,9 @@ async function findAffectedPod(
   const labels = Object.entries(workload?.spec?.selector.matchLabels ?? {}).map((pair) => pair.join('='));
   if (labels.length === 0) return undefined;
   const list = await ifReadable(client.list(Builtin.Pod, { namespace, labelSelector: labels.join(',') }));
-  return list?.items.find((pod) => !isPodReady(pod) && !hasTerminalPhase(pod));
+  // A DaemonSet rollout skips unreachable nodes, so a Pod on such a node cannot be what blocks it.
+  const isSkipped = (pod: Pod): boolean => kind === Builtin.DaemonSet.kind && isNodeUnreachable(pod);
+  return list?.items.find((pod) => !isPodReady(pod) && !hasTerminalPhase(pod) && !isSkipped(pod));
 }
 
 const workloadTypes: readonly ResourceType<Workload>[] = [Builtin.StatefulSet, Builtin.Deployment, Builtin.DaemonSet];
-
-function isPodReady({ metadata, status }: Pod): boolean {
-  const { containerStatuses = [] } = status ?? {};
-  const areContainersReady = containerStatuses.length > 0 && containerStatuses.every(({ ready }) => ready);
-  return areContainersReady && metadata.deletionTimestamp === undefined;
-}
-
-async function findUnreachableNode(
-  client: KubeClient,
-  name: string | undefined,
-): Promise<PodReport['unreachableNode']> {
-  if (name === undefined) return undefined;
-  const node = await ifReadable(client.get(Builtin.Node, { name }));
-  const { conditions = [] } = node?.status ?? {};
-  const ready = conditions.find(({ type }) => type === 'Ready');
-  if (ready === undefined || ready.status === 'True') return undefined;
-  return { name, since: ready.lastTransitionTime ?? '' };
-}

@@ -4,7 +4,8 @@ import { ignoreApiError } from '../../kube/errors.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
 import type { KindOutline } from '../../machines/engine/kind-outline.ts';
 import { UsageError } from '../../runtime/usage-error.ts';
-import { sortSummaries, summarizeResource, type ResourceSummary } from '../diagnosis/summary.ts';
+import { formatResourceKey } from '../diagnosis/keys.ts';
+import { summarizeResource, type ResourceSummary } from '../diagnosis/summary.ts';
 import { isControlledBy } from '../diagnosis/owned.ts';
 import type { CommandContext } from './command.ts';
 import { listPaginated } from './pagination.ts';
@@ -24,24 +25,15 @@ export async function listCustomResources<Kind extends KindOutline>(
   kinds: readonly Kind[],
   namespace: string | undefined,
 ): Promise<ResourceEntry<Kind>[]> {
-  const lists = await Promise.all(kinds.map((kind) => listResourcesOfKind(client, kind, namespace)));
-  const entries = lists.flat();
-  const bySummary = new Map(entries.map((entry) => [entry.summary, entry]));
-  return sortSummaries(
-    kinds,
-    entries.map(({ summary }) => summary),
-  ).flatMap((summary) => bySummary.get(summary) ?? []);
-}
-
-async function listResourcesOfKind<Kind extends KindOutline>(
-  client: KubeClient,
-  kind: Kind,
-  namespace: string | undefined,
-): Promise<ResourceEntry<Kind>[]> {
-  const pages = listPaginated(client, kind.type, { limit: 500, ...omitUndefined({ namespace }) });
-  const stored = (await ignoreApiError(Array.fromAsync(pages), 'NotFound')) ?? [];
-  const crs = stored.map((cr) => maskIncompatibleStatus(kind.operator, cr));
-  return crs.map((cr) => ({ kind, cr, summary: summarizeResource(kind, cr) }));
+  const lists = kinds.map(async (kind) => {
+    const pages = listPaginated(client, kind.type, { limit: 500, ...omitUndefined({ namespace }) });
+    const stored = (await ignoreApiError(Array.fromAsync(pages), 'NotFound')) ?? [];
+    return stored
+      .map((cr) => maskIncompatibleStatus(kind.operator, cr))
+      .map((cr) => ({ kind, cr, summary: summarizeResource(kind, cr) }))
+      .sort((a, b) => (formatResourceKey(a.summary) < formatResourceKey(b.summary) ? -1 : 1));
+  });
+  return (await Promise.all(lists)).flat();
 }
 
 /**

@@ -73,6 +73,7 @@ describe('kubectl openstack', () => {
     }
     expect(await runCliCommand('why', 'keystone')).toBe(1);
     expect(capturedStdout).toMatch(/^\? Keystone\/keystone .*Ready/m);
+    expect(capturedStdout).not.toContain('✓');
     expectOutputSnapshot();
     expect(await runCliCommand('status', '-o', 'json')).toBe(1);
     expect(JSON.parse(capturedStdout)).toMatchObject({ items: [{ health: 'unknown' }, {}, {}] });
@@ -250,7 +251,7 @@ describe('kubectl openstack', () => {
       health: 'failed',
       failures: 1,
       retryAt: expect.any(String),
-      blockedBy: 'Job/keystone-db-sync',
+      chain: ['Job/keystone-db-sync'],
     });
   });
 

@@ -1,5 +1,6 @@
 import type { KubeClient } from '../../kube/client.ts';
 import type { KubeObject } from '../../kube/object.ts';
+import { sanitizeForTerminal } from '../../kube/sanitize.ts';
 import { readLeaderInfo } from '../../runtime/leader-info.ts';
 import { explainStaleness, type Leader } from '../../runtime/staleness.ts';
 import type { KindOutline } from '../../machines/engine/kind-outline.ts';
@@ -11,10 +12,10 @@ import { listCustomResources, type ResourceEntry } from './resource-entries.ts';
 import {
   getOperatorNamespace,
   checkOperatorHealth,
-  adviceForMissingLeader,
+  diagnoseOperatorDeployment,
   type OperatorHealth,
 } from './operator-health.ts';
-import { formatOperatorDownWarning, formatLeaseForbiddenWarning } from './format.ts';
+import { formatAdvice, formatTimeWithAge } from './format.ts';
 
 /**
  * Lists the custom resources and checks that their operators are running. A resource whose status may be out of
@@ -41,19 +42,15 @@ export async function listWithStaleness<Kind extends KindOutline>(
     listed.filter((entry) => !isNew(entry)).map(({ cr }) => getOperatorNamespace(operator, cr)),
   );
   const checks = await Promise.all(
-    [...operatorNamespaces].map(async (name) => ({
-      name,
-      health: await checkOperatorHealth(operator, client, clock, name),
-    })),
-  );
-  const warnings = await Promise.all(
-    checks.map(async ({ name, health }) => {
-      if (health.state === 'running') return '';
-      if (health.state === 'forbidden') return formatLeaseForbiddenWarning(name);
-      return formatOperatorDownWarning(health, await adviceForMissingLeader(operator, client, name), clock.now());
+    [...operatorNamespaces].map(async (name) => {
+      const health = await checkOperatorHealth(operator, client, clock, name);
+      // A user without permission to read the Lease gets a warning and the stored statuses.
+      const isTrusted = health.state === 'running' || health.state === 'forbidden';
+      const leader: Leader = isTrusted ? (readLeaderInfo(operator, health.lease) ?? {}) : undefined;
+      return { ...health, name, leader, warning: await describeOperator(operator, client, name, health, clock.now()) };
     }),
   );
-  const leaders = new Map(checks.map(({ name, health }) => [name, toLeader(operator, health)]));
+  const leaders = new Map(checks.map(({ name, leader }) => [name, leader]));
   const reader = {
     now: () => clock.now(),
     staleness: (cr: KubeObject): string | undefined => {
@@ -61,8 +58,12 @@ export async function listWithStaleness<Kind extends KindOutline>(
       return leaders.has(name) ? explainStaleness(leaders.get(name), cr) : undefined;
     },
   };
-  // The resources were read before the Lease, and the leader may have finished its first pass in between.
-  const isListOutdated = checks.some(({ health }) => hasJustFinishedFirstPass(operator, health));
+  // The resources were read before the Lease, and the leader may have finished its first pass in between. Both
+  // times come from the clock of the leader.
+  const isListOutdated = checks.some(
+    ({ lease, leader }) =>
+      Date.parse(lease?.spec?.renewTime ?? '') - Date.parse(leader?.firstPass?.finishedAt ?? '') < 60_000,
+  );
   const entries = isListOutdated ? await listCustomResources(client, kinds, namespace) : listed;
   const summaries = withAllOwnerProblems(entries.map(({ kind, cr }) => summarizeCurrent(kind, cr, reader)));
   const all = entries.map((entry, index) => ({ ...entry, summary: summaries[index]! }));
@@ -70,22 +71,32 @@ export async function listWithStaleness<Kind extends KindOutline>(
   const reasons = all.flatMap(({ cr, summary }) =>
     leaders.get(getOperatorNamespace(operator, cr)) === undefined ? [] : (summary.staleness ?? []),
   );
+  const warnings = [...checks.flatMap(({ warning }) => warning ?? []), ...new Set(reasons)];
   return {
     all,
-    warnings: [...warnings, ...[...new Set(reasons)].map((reason) => `Warning: ${reason}\n\n`)].join(''),
-    lastHeartbeat: checks.flatMap(({ health }) => (health.state === 'running' ? health.renewedAt : [])).sort()[0],
+    warnings: warnings.map((text) => `Warning: ${sanitizeForTerminal(text)}\n\n`).join(''),
+    lastHeartbeat: checks.flatMap(({ state, renewedAt }) => (state === 'running' && renewedAt) || []).sort()[0],
   };
 }
 
-/** A user without permission to read the Lease gets a warning and the stored statuses. */
-function toLeader(operator: OperatorDefinition, health: OperatorHealth): Leader {
-  if (health.state === 'running') return readLeaderInfo(operator, health.lease) ?? {};
-  return health.state === 'forbidden' ? {} : undefined;
-}
-
-/** Both times come from the clock of the leader. */
-function hasJustFinishedFirstPass(operator: OperatorDefinition, health: OperatorHealth): boolean {
-  if (health.state !== 'running') return false;
-  const finishedAt = toLeader(operator, health)?.firstPass?.finishedAt ?? '';
-  return Date.parse(health.lease.spec?.renewTime ?? '') - Date.parse(finishedAt) < 60_000;
+/** Returns the warning about an operator that is not known to be running. */
+async function describeOperator(
+  operator: OperatorDefinition,
+  client: KubeClient,
+  namespace: string,
+  { state, renewedAt }: OperatorHealth,
+  now: number,
+): Promise<string | undefined> {
+  if (state === 'running') return undefined;
+  if (state === 'forbidden')
+    return `Could not check whether the operator is running, because you do not have permission to get its Lease in namespace ${namespace}.`;
+  const problem =
+    renewedAt === undefined
+      ? 'The operator has never run in this cluster, so the status of the custom resources is not being updated.'
+      : `The last heartbeat of the operator was at ${formatTimeWithAge(renewedAt, now)}. The status of the custom resources may be out of date.`;
+  const advice = (await diagnoseOperatorDeployment(operator, client, namespace)) ?? {
+    description: 'The operator Pods are running, but none holds the leader election Lease. Check their logs.',
+    commands: [`kubectl -n ${namespace} logs deployment/${operator.name} --tail=50`],
+  };
+  return `${problem}\n${formatAdvice(advice, '  ').trimEnd()}`;
 }

@@ -1,15 +1,7 @@
 import * as z from 'zod';
 import type { V1ContainerStatus } from '@kubernetes/client-node';
 import type { CachedPod, CachedJob } from '../../machines/engine/render-context.ts';
-import {
-  type KubeObject,
-  asWorkload,
-  ofType,
-  Builtin,
-  type StatefulSet,
-  type Deployment,
-  type Wire,
-} from '../../kube/object.ts';
+import { type KubeObject, asWorkload, ofType, Builtin, type Wire, type Workload } from '../../kube/object.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
 import { getStatusMessage, summarizeCurrent, type StatusReader } from './summary.ts';
 import { isFault, type Problem } from '../../machines/engine/status/problem.ts';
@@ -47,22 +39,23 @@ export function summarizeChild(
     subject.kind === kind
       ? subject.name === metadata.name
       : subject.kind === 'Pod' && subject.name.startsWith(`${metadata.name}-`);
-  const isFailing = health === 'active' && problems.some((problem) => isFault(problem) && concerns(problem));
-  return { kind, name: metadata.name, health: isFailing ? 'failed' : health, message };
+  const hasFault = health === 'active' && problems.some((problem) => isFault(problem) && concerns(problem));
+  return { kind, name: metadata.name, health: hasFault ? 'failed' : health, message };
 }
 
 /**
  * Returns the name of the first container that exited with an error or cannot start. Falls back to the first container
  * that is not ready.
  */
-export function findFailingContainer(pod: CachedPod): string | undefined {
-  const { initContainerStatuses = [], containerStatuses = [] } = pod.status ?? {};
-  const isFailing = ({ state = {} }: Wire<V1ContainerStatus>): boolean =>
-    (state.terminated?.exitCode ?? 0) !== 0 ||
-    (state.waiting !== undefined && !startupWaitReasons.has(state.waiting.reason ?? ''));
-  const found = [...initContainerStatuses, ...containerStatuses].find(isFailing);
-  return (found ?? containerStatuses.find(({ ready }) => !ready))?.name;
+export function findFailingContainer({ status = {} }: CachedPod): string | undefined {
+  return (findFailure(status) ?? status.containerStatuses?.find(({ ready }) => !ready))?.name;
 }
+
+const findFailure = ({ initContainerStatuses = [], containerStatuses = [] }: NonNullable<CachedPod['status']>) =>
+  [...initContainerStatuses, ...containerStatuses].find(isFailing);
+
+const isFailing = ({ state: { terminated, waiting } = {} }: Wire<V1ContainerStatus>): boolean =>
+  (terminated?.exitCode ?? 0) !== 0 || (waiting?.reason !== undefined && !startupWaitReasons.has(waiting.reason));
 
 /** Waiting reasons that are part of a normal container start. */
 const startupWaitReasons = new Set(['PodInitializing', 'ContainerCreating']);
@@ -73,18 +66,15 @@ function summarizeStatus(object: KubeObject): HealthAndMessage | undefined {
   if (object.kind === 'Pod') return summarizePod(object);
   if (object.kind === 'Job') return summarizeJob(object);
   const workload = asWorkload(object);
-  if (workload?.kind === 'Deployment')
-    return summarizeReplicas(workload, 'available', workload.status?.availableReplicas);
-  if (workload?.kind === 'StatefulSet') return summarizeReplicas(workload, 'ready', workload.status?.readyReplicas);
-  if (workload?.kind === 'DaemonSet') return summarizeDaemonSet(workload.status);
+  if (workload !== undefined) return summarizeWorkload(workload);
   const claim = ofType(Builtin.PersistentVolumeClaim, object);
   const phase = claim?.status?.phase ?? 'Pending';
   return claim && [phase === 'Bound' ? 'done' : phase === 'Lost' ? 'failed' : 'active', phase];
 }
 
 function summarizePod({ status = {} }: CachedPod): HealthAndMessage {
-  const containerFailure = describeContainerFailure({ status });
-  if (containerFailure !== undefined) return containerFailure;
+  const failing = findFailure(status);
+  if (failing !== undefined) return ['failed', describeFailure(failing)];
   const unscheduled = status.conditions?.find(({ type, status }) => type === 'PodScheduled' && status === 'False');
   if (unscheduled !== undefined) return ['active', `Not scheduled: ${unscheduled.message ?? unscheduled.reason ?? ''}`];
   if (status.phase === 'Failed') return ['failed', status.message ?? status.reason ?? 'Failed'];
@@ -99,18 +89,9 @@ function summarizePod({ status = {} }: CachedPod): HealthAndMessage {
   ];
 }
 
-function describeContainerFailure({ status = {} }: Pick<CachedPod, 'status'>): HealthAndMessage | undefined {
-  for (const container of [...(status.initContainerStatuses ?? []), ...(status.containerStatuses ?? [])]) {
-    const { waiting, terminated } = container.state ?? {};
-    if (waiting?.reason !== undefined && !startupWaitReasons.has(waiting.reason))
-      return [
-        'failed',
-        `Container ${container.name} is waiting: ${waiting.reason}${waiting.message === undefined ? '' : `: ${waiting.message}`}`,
-      ];
-    if ((terminated?.exitCode ?? 0) !== 0)
-      return ['failed', `Container ${container.name} exited with code ${terminated?.exitCode}`];
-  }
-  return undefined;
+function describeFailure({ name, state: { terminated, waiting } = {} }: Wire<V1ContainerStatus>): string {
+  if (waiting === undefined) return `Container ${name} exited with code ${terminated?.exitCode}`;
+  return `Container ${name} is waiting: ${waiting.reason}${waiting.message === undefined ? '' : `: ${waiting.message}`}`;
 }
 
 function summarizeJob({ status = {} }: CachedJob): HealthAndMessage {
@@ -120,13 +101,15 @@ function summarizeJob({ status = {} }: CachedJob): HealthAndMessage {
   return ['active', status.active === undefined ? 'Not started' : 'Running'];
 }
 
-function summarizeReplicas({ spec }: Deployment | StatefulSet, adjective: string, actual = 0): HealthAndMessage {
-  const desired = spec?.replicas ?? 1;
-  return [actual >= desired ? 'done' : 'active', `${actual} of ${desired} replicas ${adjective}`];
+function summarizeWorkload({ kind, spec, status }: Workload): HealthAndMessage {
+  if (kind === 'DaemonSet')
+    return summarizeCount('Pods ready', status?.numberReady, status?.desiredNumberScheduled ?? 0);
+  if (kind === 'StatefulSet') return summarizeCount('replicas ready', status?.readyReplicas, spec?.replicas);
+  return summarizeCount('replicas available', status?.availableReplicas, spec?.replicas);
 }
 
-function summarizeDaemonSet({ numberReady = 0, desiredNumberScheduled: desired = 0 } = {}): HealthAndMessage {
-  return [numberReady >= desired ? 'done' : 'active', `${numberReady} of ${desired} Pods ready`];
+function summarizeCount(unit: string, actual = 0, desired = 1): HealthAndMessage {
+  return [actual >= desired ? 'done' : 'active', `${actual} of ${desired} ${unit}`];
 }
 
 /** Replaces the node in the name of a per-node object with `*`. Returns other names unchanged. */

@@ -3,6 +3,7 @@ import type { KubeObject } from '../../kube/object.ts';
 import { Label } from '../../machines/engine/annotations.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
 import { managedResourceName } from '../../machines/engine/render-context.ts';
+import { isSameSubject } from '../../machines/engine/status/problem.ts';
 import type { ResourceRef } from './root-cause.ts';
 import { isBlockedBy, type ResourceSummary } from './summary.ts';
 
@@ -13,9 +14,9 @@ import { isBlockedBy, type ResourceSummary } from './summary.ts';
 export interface OwnedResourceNode extends ResourceRef {
   /** The status summary of the owned resource. Undefined if the owner has not created the resource yet. */
   readonly summary?: ResourceSummary;
-  /** The sibling that this resource is waiting for. Siblings are resources with the same owner. */
-  readonly blockedBy?: ResourceRef;
-  /** The siblings that are waiting for this resource. Siblings are resources with the same owner. */
+  /** The sibling that this resource is waiting for. */
+  readonly blockedBy?: ResourceRef | undefined;
+  /** The siblings that are waiting for this resource. */
   readonly blocks: readonly ResourceRef[];
 }
 
@@ -65,6 +66,7 @@ export function groupOwnedResourcesByStep(
   isKindVisible: (kind: string) => boolean = () => true,
 ): OwnedResourceStage[] {
   const expected = getExpectedServices(cr);
+  const siblings = owned.map(({ summary }) => summary);
   return Object.entries(kind.plan.steps).flatMap(([step, { resources }]) => {
     const members = resources.flatMap(({ id, type }): OwnedResourceNode[] => {
       if (type.group !== kind.operator.group || !isKindVisible(type.kind)) return [];
@@ -73,18 +75,10 @@ export function groupOwnedResourcesByStep(
       );
       const ref = { kind: type.kind, name: found?.summary.name ?? managedResourceName(cr.metadata, id) };
       if (found === undefined)
-        return expected.some((candidate) => isSameRef(candidate, ref)) ? [{ ...ref, blocks: [] }] : [];
+        return expected.some((candidate) => isSameSubject(candidate, ref)) ? [{ ...ref, blocks: [] }] : [];
       const { summary } = found;
-      const blocker = owned.find((other) => isBlockedBy(summary, other.summary))?.summary;
-      const blocked = owned.filter((other) => isBlockedBy(other.summary, summary));
-      return [
-        {
-          ...ref,
-          summary,
-          ...(blocker === undefined ? {} : { blockedBy: toRef(blocker) }),
-          blocks: blocked.map((other) => toRef(other.summary)),
-        },
-      ];
+      const blockedBy = siblings.find((other) => isBlockedBy(summary, other));
+      return [{ ...ref, summary, blockedBy, blocks: siblings.filter((other) => isBlockedBy(other, summary)) }];
     });
     return members.length === 0 ? [] : [{ step, members }];
   });
@@ -105,12 +99,14 @@ export function listStatesOfAbsentServices(kind: KindDefinition, cr: KubeObject)
   );
 }
 
-function toRef({ kind, name }: ResourceRef): ResourceRef {
-  return { kind, name };
-}
-
-function isSameRef(a: ResourceRef, b: ResourceRef): boolean {
-  return a.kind === b.kind && a.name === b.name;
+/** Returns the dependencies in the spec of a resource, whether or not they exist. They are in its namespace. */
+export function listDependencyRefs({ kind, cr }: { kind: KindDefinition; cr: KubeObject }): ResourceRef[] {
+  const parsed = kind.declaration.spec.safeParse(cr['spec'] ?? {});
+  if (!parsed.success) return [];
+  return Object.values(kind.plan.dependencies ?? {}).flatMap((dependency) => {
+    const name = dependency.ref(parsed.data);
+    return name === undefined ? [] : [{ kind: dependency.kind, name }];
+  });
 }
 
 /** Returns the services listed in `status.services`, including those that have not been created yet. */

@@ -76,9 +76,18 @@ export function listRootCauses(resources: readonly ResourceSummary[]): RootCause
   );
 }
 
+/** A root cause as one resource sees it. `chain` leads to the resource of the cause, and is empty for its own problem. */
+export interface TracedCause extends RootCause {
+  readonly chain: readonly ResourceSummary[];
+}
+
 /** Returns the causes that concern or affect a resource. */
-export function listCausesOf(resource: ResourceSummary, causes: readonly RootCause[]): RootCause[] {
-  return causes.filter((cause) => cause.resource === resource || cause.affected.includes(resource));
+export function listCausesOf(resource: ResourceSummary, causes: readonly RootCause[]): TracedCause[] {
+  const isSelf = (other: ResourceSummary): boolean => formatResourceKey(other) === formatResourceKey(resource);
+  return causes.flatMap((cause) => {
+    const chain = isSelf(cause.resource) ? [] : cause.reports.find(({ reporter }) => isSelf(reporter))?.chain;
+    return chain === undefined ? [] : { ...cause, chain: chain.slice(1) };
+  });
 }
 
 /** Returns true if a cause affects neither availability nor readiness. */

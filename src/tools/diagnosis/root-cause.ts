@@ -1,12 +1,10 @@
 import * as z from 'zod';
 import type { KubeObject } from '../../kube/object.ts';
-import { readStoredStatus } from '../../machines/engine/status/stored-status.ts';
-import { blockerCategories } from '../../machines/engine/status/stored-status.ts';
+import { blockerCategories, readStoredStatus } from '../../machines/engine/status/stored-status.ts';
 import type { ResourceSummary } from './summary.ts';
-import { formatResourceKey } from './keys.ts';
 import { getNeed } from '../../machines/engine/status/dependencies.ts';
 import { isSameSubject } from '../../machines/engine/status/problem.ts';
-import type { RootCause } from './problems.ts';
+import type { TracedCause } from './problems.ts';
 import { healthValues } from './health.ts';
 
 /** Identifies an object by kind and name within a known namespace. */
@@ -33,13 +31,8 @@ export const BlockingChain = z.object({
 export type BlockingChain = z.infer<typeof BlockingChain>;
 
 /** Describes how a resource depends on a root cause. Returns undefined if the cause concerns the resource itself. */
-export function describeChain(
-  summary: ResourceSummary,
-  { problem, resource, reports }: RootCause,
-): BlockingChain | undefined {
-  const isSelf = (other: ResourceSummary): boolean => formatResourceKey(other) === formatResourceKey(summary);
-  const [, ...chain] = reports.find(({ reporter }) => isSelf(reporter))?.chain ?? [];
-  if (chain.length === 0 || isSelf(resource)) return undefined;
+export function describeChain({ problem, resource, chain }: TracedCause): BlockingChain | undefined {
+  if (chain.length === 0) return undefined;
   const { subject, message, reason, since } = problem;
   return {
     chain: chain.map(({ kind, name }) => ({ kind, name })),

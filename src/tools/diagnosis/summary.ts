@@ -3,10 +3,10 @@ import { type KubeObject, type Condition, omitUndefined } from '../../kube/objec
 import type { KindOutline } from '../../machines/engine/kind-outline.ts';
 import { workflowStates } from '../../machines/engine/machine/state-value.ts';
 import { getControllerRef } from '../../machines/engine/ownership.ts';
-import { blockerCategories } from '../../machines/engine/status/stored-status.ts';
-import { compareProblems, isLoss, Problem, readProblems } from '../../machines/engine/status/problem.ts';
+import { compareProblems, isLoss, isSameSubject, Problem, readProblems } from '../../machines/engine/status/problem.ts';
 import { findActivity } from '../../machines/engine/workflow.ts';
 import {
+  blockerCategories,
   readStoredStatus,
   type StoredResource,
   type CustomResourceStatus,
@@ -92,51 +92,40 @@ export type ResourceSummary = z.infer<typeof ResourceSummary>;
 export function summarizeResource(kind: KindOutline, cr: StoredResource, now?: number): ResourceSummary {
   const status = readStoredStatus(cr);
   const { metadata } = cr;
-  const { ready, available, stalled, readyGeneration, reason } = summarizeConditions(cr, status);
-  const { state, machine, cause, waitingFor, observedGeneration = 0 }: Partial<CustomResourceStatus> = status ?? {};
-  const { attempts = {}, retryAt }: Partial<CustomResourceStatus['machine']> = machine ?? {};
-  const failures = Math.max(0, ...Object.values(attempts).map(({ failures }) => failures));
-  const paused = isPauseRequest(metadata.annotations?.[kind.operator.annotations.paused]);
-  const reconciledGeneration = Math.max(observedGeneration, readyGeneration);
+  const conditions = summarizeConditions(cr);
+  const { state, machine, cause, step, workflows }: Partial<CustomResourceStatus> = status ?? {};
+  const observedGeneration = Math.max(status?.observedGeneration ?? 0, conditions.observedGeneration);
   const isReconcileOverdue =
-    now !== undefined && now - unreconciledSince(cr, reconciledGeneration, now) > reconcileGracePeriodMs;
+    now !== undefined && now - unreconciledSince(cr, observedGeneration, now) > reconcileGracePeriodMs;
   const controllerRef = getControllerRef(cr);
-  const { step, workflows }: Partial<CustomResourceStatus> = status ?? {};
-  const activity = findActivity(kind.plan, state, workflows);
   const summary: Omit<ResourceSummary, 'health' | 'problems'> = {
     kind: kind.declaration.kind,
     namespace: metadata.namespace ?? '',
     name: metadata.name,
     uid: metadata.uid ?? '',
     state: state ?? 'Pending',
-    ready,
-    available,
-    reason,
-    stalled,
-    paused,
-    failures,
+    ...conditions,
+    paused: isPauseRequest(metadata.annotations?.[kind.operator.annotations.paused]),
+    failures: Math.max(0, ...Object.values(machine?.attempts ?? {}).map(({ failures }) => failures)),
     generation: metadata.generation ?? 0,
-    observedGeneration: reconciledGeneration,
+    observedGeneration,
     ...omitUndefined({
-      since: status && stateSince(status, ready),
-      waitingFor: waitingFor ?? readWaitingFor(cr),
-      workflowStates: listWorkflowStates(kind, status),
-      activity,
+      since: status && stateSince(status, conditions.ready),
+      waitingFor: readWaitingFor(cr),
+      workflowStates: machine && kind.plan.workflows && workflowStates(machine.value),
+      activity: findActivity(kind.plan, state, workflows),
       step,
       workflows,
       cause,
-      retryAt,
+      retryAt: machine?.retryAt,
       created: metadata.creationTimestamp,
       owner: controllerRef && { kind: controllerRef.kind, name: controllerRef.name },
     }),
   };
   const problems = addUnreportedProblem(summary, readProblems(cr), isReconcileOverdue);
   const parts = [summary, ...listWorkingComponents(status)];
-  return {
-    ...summary,
-    health: isReconcileOverdue ? 'unknown' : assessHealth({ ...summary, problems, parts }),
-    problems,
-  };
+  const health = isReconcileOverdue ? 'unknown' : assessHealth({ ...summary, problems, parts });
+  return { ...summary, health, problems };
 }
 
 const Components = z.array(z.object({ kind: z.string(), name: z.string(), state: z.string() }));
@@ -176,21 +165,17 @@ export function summarizeCurrent(kind: KindOutline, cr: StoredResource, reader: 
   return staleness === undefined ? summary : { ...summary, health: 'unknown', available: 'Unknown', staleness };
 }
 
-function listWorkflowStates(kind: KindOutline, status: CustomResourceStatus | undefined): string[] | undefined {
-  return status && kind.plan.workflows && workflowStates(status.machine.value);
-}
-
-function summarizeConditions(cr: StoredResource, status: CustomResourceStatus | undefined) {
-  const conditions = status?.conditions ?? readRawConditions(cr);
+function summarizeConditions({ metadata, status }: StoredResource) {
+  const conditions: readonly Condition[] = Array.isArray(status?.conditions) ? status.conditions : [];
   const storedReady = conditions.find(({ type }) => type === 'Ready');
   // Report a resource that is being deleted as not Ready. Its stored Ready condition can still be True until the
   // operator reconciles the deletion.
-  const isStale = cr.metadata.deletionTimestamp !== undefined && storedReady?.status === 'True';
+  const isStale = metadata.deletionTimestamp !== undefined && storedReady?.status === 'True';
   const ready = isStale ? ({ ...storedReady, status: 'False', reason: 'Deleting' } as const) : storedReady;
   return {
     ready: ready?.status ?? 'Unknown',
     reason: ready?.reason ?? 'NotSeen',
-    readyGeneration: ready?.observedGeneration ?? 0,
+    observedGeneration: ready?.observedGeneration ?? 0,
     available: conditions.find(({ type }) => type === 'Available')?.status ?? 'Unknown',
     stalled: conditions.some(({ type, status }) => type === 'Stalled' && status === 'True'),
   };
@@ -241,11 +226,6 @@ function unreconciledSince(cr: KubeObject, reconciledGeneration: number, now: nu
   return firstSeenTimes.get(cr) ?? now;
 }
 
-function readRawConditions(cr: StoredResource): readonly Condition[] {
-  const { conditions } = cr.status ?? {};
-  return Array.isArray(conditions) ? conditions : [];
-}
-
 /**
  * Returns the message that explains the resource's readiness. The web UI, the HTTP API and the CLI all show this
  * message.
@@ -268,25 +248,14 @@ export function findProblemMessage({ waitingFor, problems, activity, workflows }
 }
 
 /** Returns the state as `kubectl get` shows it, including the progress of a change: `Upgrading 2/5 Migrating`. */
-export function describeState({
-  state,
-  activity = state,
-  step,
-}: {
-  state: string;
-  activity?: string | undefined;
-  step?: string | undefined;
-}): string {
-  if (step === undefined) return activity;
-  return state === 'Degraded' ? `${state} (at ${step})` : `${activity} ${step}`;
+export function describeState({ state, activity, step }: Pick<ResourceSummary, 'state' | 'activity' | 'step'>): string {
+  if (step === undefined) return activity ?? state;
+  return state === 'Degraded' ? `${state} (at ${step})` : `${activity ?? state} ${step}`;
 }
 
 /** Returns true if the resource is not Ready and its `status.cause` names `other`. */
-export function isBlockedBy(
-  { cause, ready }: ResourceSummary,
-  other: { readonly kind: string; readonly name: string },
-): boolean {
-  return ready !== 'True' && cause?.kind === other.kind && cause.name === other.name;
+export function isBlockedBy({ cause, ready }: ResourceSummary, other: Problem['subject']): boolean {
+  return ready !== 'True' && isSameSubject(cause, other);
 }
 
 /** Counts the resources whose Ready condition is True. A paused resource is counted too if its condition is True. */

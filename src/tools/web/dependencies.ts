@@ -1,11 +1,10 @@
 import * as z from 'zod';
-import { parseCustomResource } from '../../runtime/controller/snapshot.ts';
 import type { Authorizer } from './access/access.ts';
 import { findVisibleResource } from './access/visibility.ts';
 import { type WebContext, listVisibleOfKind, summarizeVisible } from './context.ts';
 import { ResourceSummary, isBlockedBy } from '../diagnosis/summary.ts';
 import { formatResourceKey } from '../diagnosis/keys.ts';
-import { isControlledBy, getOwnedCustomKinds } from '../diagnosis/owned.ts';
+import { isControlledBy, getOwnedCustomKinds, listDependencyRefs } from '../diagnosis/owned.ts';
 import type { ResourceRef } from '../diagnosis/root-cause.ts';
 
 /** The dependency graph of custom resources. Each edge stands for a reference in a spec or for ownership. */
@@ -64,14 +63,8 @@ export function buildDependencyGraph(
         if (isControlledBy(child, cr) && ownedKinds.includes(child.kind))
           addEdge({ kind: child.kind, name: child.metadata.name }, true, true);
 
-      const parsed = parseCustomResource(kind, cr);
-      if (typeof parsed === 'string') continue;
-      for (const dependency of Object.values(kind.plan.dependencies ?? {})) {
-        const name = dependency.ref(parsed.spec);
-        if (name === undefined) continue;
-        const ref = { kind: dependency.kind, name };
+      for (const ref of listDependencyRefs({ kind, cr }))
         addEdge(ref, findVisibleResource(view, authorizer, summary.namespace, ref) !== undefined, false);
-      }
     }
   }
   return { resources: nodes, edges };

@@ -110,7 +110,7 @@ export function diagnoseResource(
     rootCauses: causes.map((cause) => toRootCauseResponse(view, authorizer, cause)),
     attempts,
     commands: advice?.commands ?? [],
-    ...omitUndefined({ cause: blocking && describeChain(summary, blocking), advice, retryAt: summary.retryAt }),
+    ...omitUndefined({ cause: blocking && describeChain(blocking), advice, retryAt: summary.retryAt }),
   };
 }
 

@@ -3,11 +3,11 @@
 import * as z from 'zod';
 import { omitUndefined } from '../../kube/object.ts';
 import { getOperatorOf } from '../../machines/engine/operator-definition.ts';
-import { isSameSubject, Problem } from '../../machines/engine/status/problem.ts';
+import { Problem } from '../../machines/engine/status/problem.ts';
 import type { OperatorView } from '../../runtime/server/operator-view.ts';
 import { buildSuggestedAction, SuggestedAction } from '../diagnosis/advice.ts';
 import { findFailingContainer } from '../diagnosis/children.ts';
-import { listCausesOf, listRootCauses, type RootCause } from '../diagnosis/problems.ts';
+import { listCausesOf, listRootCauses, type RootCause, type TracedCause } from '../diagnosis/problems.ts';
 import type { ResourceSummary } from '../diagnosis/summary.ts';
 import type { Authorizer } from './access/access.ts';
 import { findVisibleResource } from './access/visibility.ts';
@@ -38,10 +38,10 @@ export function toRootCauseResponse(
 }
 
 /** Returns the root causes of all problems of one resource, the most urgent first. */
-export function listVisibleCauses(view: OperatorView, authorizer: Authorizer, summary: ResourceSummary): RootCause[] {
+export function listVisibleCauses(view: OperatorView, authorizer: Authorizer, summary: ResourceSummary): TracedCause[] {
   if (summary.problems.length === 0) return [];
   const all = listVisibleSummaries({ view }, authorizer, { namespace: summary.namespace });
-  return listCausesOf(summary, listRootCauses(all.map((each) => (isSameSubject(each, summary) ? summary : each))));
+  return listCausesOf(summary, listRootCauses(all));
 }
 
 /** Returns the suggested action for a root cause. The commands for a Pod name its failing container. */

@@ -171,6 +171,8 @@ it('reports the time at which a crashing container restarts', async () => {
   world.faults.inject('pod-crash:mariadb-server');
   await clock.advance(200_000);
   const { nextRestartAt = '', restarts = 0 } = (await report()) ?? {};
+  await runCliCommand('why');
+  expect(capturedStdout).toMatch(new RegExp(`Next restart: +${nextRestartAt.slice(11)} \\(in \\d`));
   await clock.advance(Date.parse(nextRestartAt) - clock.now() - 1000);
   expect(await report()).toMatchObject({ restarts });
   await clock.advance(3000);

@@ -64,7 +64,7 @@ export function buildAvailabilitySpans(cr: KubeObject, now: number): Availabilit
       count: disruption.count,
     };
   });
-  return mergeAdjacentSpans([...ofRuns, ...ofDisruptions].reduce(overlay, base));
+  return flatten([...base, ...ofRuns, ...ofDisruptions]);
 }
 
 const unknown = { phase: 'unknown', description: 'not recorded' } as const;
@@ -73,27 +73,18 @@ function describeRun({ type, id }: Run): Pick<AvailabilitySpan, 'phase' | 'descr
   return { phase: type === 'Pause' ? 'paused' : 'changing', description: `run ${id} (${type})` };
 }
 
-function overlay(spans: readonly AvailabilitySpan[], top: AvailabilitySpan): AvailabilitySpan[] {
-  const { from, until } = top;
-  const before = spans
-    .filter((span) => span.from < from)
-    .map((span) => ({ ...span, until: Math.min(span.until, from) }));
-  const after = spans
-    .filter((span) => span.until > until)
-    .map((span) => ({ ...span, from: Math.max(span.from, until) }));
-  return [...before, top, ...after];
-}
-
-/** Drops empty spans and merges adjacent spans that have the same phase and description. */
-function mergeAdjacentSpans(spans: readonly AvailabilitySpan[]): AvailabilitySpan[] {
-  const merged: AvailabilitySpan[] = [];
-  for (const span of spans) {
-    const last = merged.at(-1);
-    if (span.until <= span.from) continue;
+/** Lets each layer cover the earlier ones, and merges adjacent spans that have the same phase and description. */
+function flatten(layers: readonly AvailabilitySpan[]): AvailabilitySpan[] {
+  const times = [...new Set(layers.flatMap(({ from, until }) => [from, until]))].sort((a, b) => a - b);
+  const spans: AvailabilitySpan[] = [];
+  for (const [index, from] of times.entries()) {
+    const [until = from, last] = [times[index + 1], spans.at(-1)];
+    const top = layers.findLast((layer) => layer.from <= from && layer.until > from);
+    if (top === undefined) continue;
     // One outage can have several causes.
-    if (last?.phase === span.phase && (last.description === span.description || span.phase === 'unavailable'))
-      merged[merged.length - 1] = { ...last, until: span.until };
-    else merged.push(span);
+    if (last?.phase === top.phase && (last.description === top.description || top.phase === 'unavailable'))
+      spans[spans.length - 1] = { ...last, until };
+    else spans.push({ ...top, from, until });
   }
-  return merged;
+  return spans;
 }

@@ -12,7 +12,7 @@ import {
 } from '../context.ts';
 import { diagnoseResource } from '../diagnosis.ts';
 import { listVisibleCauses } from '../problems.ts';
-import type { RootCause } from '../../diagnosis/problems.ts';
+import type { TracedCause } from '../../diagnosis/problems.ts';
 import { describeChain } from '../../diagnosis/root-cause.ts';
 import { html, type Html } from '../../markup/html.ts';
 import { isControlPlaneKind } from '../../diagnosis/owned.ts';
@@ -175,9 +175,9 @@ function renderHeader({ context, authorizer, kind, cr, summary, diagnosis, cause
 }
 
 /** Renders the links that lead to a root cause, or the message of a problem that the resource has itself. */
-function renderCauseLine(summary: ResourceSummary, cause: RootCause): Html {
+function renderCauseLine(summary: ResourceSummary, cause: TracedCause): Html {
   const { severity, reason, message } = cause.problem;
-  const { chain = [], object } = describeChain(summary, cause) ?? {};
+  const { chain = [], object } = describeChain(cause) ?? {};
   const label = severity === 'Planned' ? 'Waiting for' : severity === 'Warning' ? 'Warning' : 'Root cause';
   const links = chain.map((each, index) => html`${index > 0 && ' → '}${renderResourceLink({ ...summary, ...each })}`);
   const details =

@@ -1,5 +1,4 @@
-import { isControlledBy } from '../../../diagnosis/owned.ts';
-import { listDependencyRefs } from '../../diagnosis.ts';
+import { isControlledBy, listDependencyRefs } from '../../../diagnosis/owned.ts';
 import type { ResourceEntry } from '../../resource-entries.ts';
 
 /**

@@ -3,7 +3,7 @@ import type { ResourceEvaluation } from '../../../../runtime/server/operator-vie
 import type { Authorizer } from '../../access/access.ts';
 import type { listVisibleChildren, requireVisibleResource, WebContext } from '../../context.ts';
 import type { ResourceDiagnosis } from '../../diagnosis.ts';
-import type { RootCause } from '../../../diagnosis/problems.ts';
+import type { TracedCause } from '../../../diagnosis/problems.ts';
 import type { PageQuery } from '../page.ts';
 
 /** The input of a tab of the resource page. The user's permission to view the resource has been checked. */
@@ -14,7 +14,7 @@ export interface ResourceTabContext extends ReturnType<typeof requireVisibleReso
   /** The state machine's evaluation of the resource, or an error message if the spec is invalid or a read failed. */
   readonly evaluation: ResourceEvaluation | string;
   readonly diagnosis: ResourceDiagnosis;
-  readonly causes: readonly RootCause[];
+  readonly causes: readonly TracedCause[];
   /** `shown` has the owned objects that the user may list. `hidden` names the kinds that the user may not list. */
   readonly children: Awaited<ReturnType<typeof listVisibleChildren>>;
   readonly query: PageQuery;
