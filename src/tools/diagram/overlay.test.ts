@@ -23,7 +23,9 @@ it('marks the step with the fault as failing, and not an earlier step that is be
     condition('IdentityReady', 'Keystone/a-keystone is being updated'),
     condition('CoreServicesReady', 'Nova/a-nova is Degraded'),
   ];
-  expect(overlayOf('OpenStackControlPlane', { Provisioning: 'Degraded' }, { conditions })).toMatchObject({
+  const [subject, since] = [{ kind: 'Nova', name: 'a-nova' }, '2026-01-01T00:00:00Z'];
+  const problems = [{ id: 'nova', reason: 'Waiting', severity: 'Failing', subject, message: 'Degraded', since }];
+  expect(overlayOf('OpenStackControlPlane', { Provisioning: 'Degraded' }, { conditions, problems })).toMatchObject({
     states: { IdentityReady: { health: 'waiting' }, CoreServicesReady: { health: 'failed' } },
     focus: 'CoreServicesReady',
   });

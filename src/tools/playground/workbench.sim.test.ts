@@ -173,7 +173,7 @@ it('shows the pending restart only after a crash fault is cleared', async () => 
   await post('inject', 'pod-crash:cloud-keystone-api');
   await cloud.clock.advance(200_000);
   expect(await readStatus()).toMatch(
-    /^default\/cloud is unavailable, with 1 problem Keystone\/cloud-keystone .* Unavailable Keystone/,
+    /^default\/cloud is unavailable, with 1 problem Keystone\/cloud-keystone .*Unavailable Keystone/,
   );
   expect([await readFollowed(), await read('/workbench')]).toEqual([
     'Keystone',

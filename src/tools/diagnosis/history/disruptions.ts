@@ -2,7 +2,7 @@ import { omitUndefined, type KubeObject } from '../../../kube/object.ts';
 import { listRuns, type Disruption, type Run } from '../../../machines/engine/status/run.ts';
 
 /** A disruption with the run and the resource that it belongs to. */
-export interface ResourceDisruption {
+interface ResourceDisruption {
   readonly cr: KubeObject;
   readonly run: Run;
   readonly disruption: Disruption;

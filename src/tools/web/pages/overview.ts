@@ -14,6 +14,7 @@ import { countReadyResources, type ResourceSummary } from '../../diagnosis/summa
 import { buildActivityTimeline, isActiveSince, isOutage } from '../../diagnosis/history/activity.ts';
 import { renderActivityTable } from './activity.ts';
 import {
+  capitalize,
   formatCount,
   getTone,
   renderCard,
@@ -59,7 +60,7 @@ export function renderOverviewPage(
   if (all.length === 0 && !view.isSynced()) return { ...page, reloadAfterSeconds: 2, body: renderLoading() };
   if (all.length === 0) return { ...page, body: renderNoResources(view.kinds, authorizer, namespace) };
   const { noun = 'resource' } = getOperatorOf(view.kinds).root ?? {};
-  const title = `${noun.charAt(0).toUpperCase()}${noun.slice(1)}s`;
+  const title = `${capitalize(noun)}s`;
   const controlPlanes = listControlPlanes(context, authorizer, all);
   const causes = listRootCauses(all);
   const { problems, warnings } = groupCauses(causes);
@@ -203,16 +204,13 @@ function renderControlPlaneCard({ cr, summary, members }: ControlPlane, now: num
   // The cards describe a failed check, and passing checks say nothing about a capability that they do not cover.
   const hasCheckNote =
     checks !== undefined && checks.health !== 'failed' && !(checks.health === 'done' && isDown(summary));
-  const key = formatResourceKey(summary);
-  return html`<article class="card control-plane" id="control-plane-${key}">
-    <div class="control-plane-header">
-      <span class="avatar ${isDown(summary) ? 'failed' : getTone(summary)}">${renderIcon('cloud')}</span>
-      <div>
-        <h3><a href="${resourcePagePath(summary)}">${summary.name}</a></h3>
-        <span class="note"
-          >${summary.namespace}${typeof release === 'string' && ` · ${release}`}${summary.available === 'True' && summary.health !== 'done' && ' · Available'}</span
-        >
-      </div>
+  const isStillAvailable = summary.available === 'True' && summary.health !== 'done';
+  const notes = [summary.namespace, typeof release === 'string' && release, isStillAvailable && 'Available'].filter(
+    Boolean,
+  );
+  return html`<article class="card control-plane" id="control-plane-${formatResourceKey(summary)}">
+    <div class="card-header">
+      <h3><a href="${resourcePagePath(summary)}">${summary.name}</a> <span class="note">${notes.join(' · ')}</span></h3>
       <span class="chips badges">${renderResourceBadge(summary)}${renderOutageBadge(summary)}</span>
     </div>
     ${renderWorkflowProgress(cr, summary.health, members)}

@@ -78,24 +78,13 @@ function totalOf(spans: readonly Span[]): number {
     .reduce((sum, part) => sum + durationOf(part), 0);
 }
 
-/** Returns the service that took longest in the first deployment. Returns undefined for an update or a workflow. */
-function findSlowestService({ type }: Run, { groups }: Waterfall): { kind: string; ms: number } | undefined {
-  if (type !== 'Deployment') return undefined;
-  return groups
-    .slice(1)
-    .map(({ cr, spans }) => ({ kind: cr.kind, ms: totalOf(spans) }))
-    .sort((a, b) => b.ms - a.ms)[0];
-}
-
 function renderHeadline(run: Run, chart: Waterfall): Html {
   const { type, endTime, outcome } = run;
   const ending = outcome === 'Refused' ? 'was refused. The run lasted' : 'took';
   const { longest } = chart;
-  const slowest = findSlowestService(run, chart);
   return html`<p id="waterfall-headline">
     ${type} ${endTime === undefined ? 'has been running for' : ending}
     <strong>${formatStepDuration(durationOf(chart))}</strong>.
-    ${slowest && html`The service that took longest is ${slowest.kind}, with <strong>${formatStepDuration(slowest.ms)}</strong>.`}
     ${
       longest &&
       html`The longest single step on the critical path is
@@ -116,10 +105,7 @@ function spanPath({ cr, state, end, isRunning }: Span): string {
 function renderGroup(chart: Waterfall, run: Run, { cr, spans }: Waterfall['groups'][number]): Html | '' {
   if (spans.length === 0) return '';
   const isOpen =
-    chart.groups.length === 1 ||
-    chart.longest?.cr === cr ||
-    spans.some(({ failedAttempts }) => failedAttempts > 0) ||
-    findSlowestService(run, chart)?.kind === cr.kind;
+    chart.groups.length === 1 || chart.longest?.cr === cr || spans.some(({ failedAttempts }) => failedAttempts > 0);
   const rows = spans.filter((span) => span.isRunning || durationOf(span) >= durationOf(chart) * minRowFraction);
   return html`<details id="waterfall-${run.id}-${cr.kind}" ${isOpen && html`open`}>
     <summary class="waterfall-row">

@@ -10,7 +10,6 @@ import {
   renderFacts,
   renderHealthBadge,
   renderHtmlTable,
-  renderResourceLink,
   renderTimestamp,
   type Fact,
 } from '../components.ts';
@@ -78,10 +77,9 @@ const optionalStatusFields = {
   southboundDBEndpoint: 'Southbound database',
 };
 
-function renderDetails({ cr, summary, diagnosis }: ResourceTabContext): Html {
-  const { kind, namespace, generation, observedGeneration } = summary;
+function renderDetails({ cr, summary }: ResourceTabContext): Html {
+  const { kind, generation, observedGeneration } = summary;
   const status: Readonly<Record<string, unknown>> = { ...cr.status };
-  const affected = diagnosis.blocks.map((ref) => html`${renderResourceLink({ ...ref, namespace })} `);
   const optional = Object.entries(optionalStatusFields).map(([field, label]): Fact => [
     label,
     typeof status[field] === 'string' && status[field],
@@ -91,7 +89,6 @@ function renderDetails({ cr, summary, diagnosis }: ResourceTabContext): Html {
     ['Created', renderTimestamp(summary.created)],
     ['Generation', `${generation}${observedGeneration === generation ? '' : ` (${observedGeneration} reconciled)`}`],
     ...optional,
-    ['Blocks', affected.length > 0 && html`${affected}`],
   ])}`;
 }
 
