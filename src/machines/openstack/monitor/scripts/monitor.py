@@ -28,6 +28,7 @@ import threading
 import time
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
+from http.client import RemoteDisconnected
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from typing import Any, Optional
@@ -122,6 +123,11 @@ class Outcome:
     seconds: float = 0
 
 
+def is_unanswered(error: Optional[BaseException]) -> bool:
+    """Returns True if the server closed the connection after the request, as Keystone does after a database error."""
+    return error is not None and (isinstance(error, RemoteDisconnected) or is_unanswered(error.__context__))
+
+
 def classify_error(error: Exception) -> str:
     if isinstance(error, CheckError):
         return error.cause
@@ -130,7 +136,7 @@ def classify_error(error: Exception) -> str:
     if isinstance(error, exceptions.ConnectTimeout):
         return "Timeout"
     if isinstance(error, exceptions.ConnectionError):
-        return "Unreachable"
+        return "ServerError" if is_unanswered(error) else "Unreachable"
     if isinstance(error, exceptions.HttpError):
         return "ServerError" if error.http_status >= 500 else "Rejected"
     return "WrongResult"
