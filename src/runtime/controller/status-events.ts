@@ -2,14 +2,7 @@ import type { EventSpec } from '../../machines/engine/managed-resource.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
 import { provisioningState } from '../../machines/engine/machine/state-value.ts';
 import { isOutageTransition, omitPassedStates } from '../../machines/engine/status/status.ts';
-import {
-  describeChange,
-  findRootPeriod,
-  ifOpen,
-  listOpenPeriods,
-  type Disruption,
-  type Run,
-} from '../../machines/engine/status/run.ts';
+import { describeChange, findRootPeriod, ifOpen, listOpenPeriods, type Run } from '../../machines/engine/status/run.ts';
 import type { TransitionRecord, CustomResourceStatus } from '../../machines/engine/status/stored-status.ts';
 
 /** The transitions and Kubernetes Events to report after one status update. */
@@ -80,68 +73,48 @@ function transitionEvent(
   return { type: isWarning ? 'Warning' : 'Normal', reason: cause.reason, message };
 }
 
-function findStateBeforeOutage({ run, incident }: CustomResourceStatus): string {
-  const last = [run, incident]
-    .flatMap((each) => each?.transitions.filter(({ workflow }) => workflow === undefined) ?? [])
-    .sort((a, b) => (a.sequence ?? 0) - (b.sequence ?? 0))
-    .at(-1);
-  return last?.from === 'Progressing' && last.to === 'Degraded' ? last.from : 'Ready';
+/** The history already has the transition of an outage that has interrupted a change. */
+function hasInterruptedChange({ run, incident }: CustomResourceStatus): boolean {
+  const all = [run, incident].flatMap((each) => each?.transitions.filter(({ workflow }) => !workflow) ?? []);
+  const last = all.sort((a, b) => (a.sequence ?? 0) - (b.sequence ?? 0)).at(-1);
+  return last?.from === 'Progressing' && last.to === 'Degraded';
 }
 
-const ifReported = (incident: Run | undefined): Run | undefined =>
-  incident?.isReported === true ? incident : undefined;
+const ifReported = (incident: Run | undefined) => (incident?.isReported === true ? incident : undefined);
 const listFailures = (incident: Run | undefined) => listOpenPeriods(incident).filter(({ isPlanned }) => !isPlanned);
+const report = (event?: EventSpec, ...transitions: TransitionRecord[]) => ({
+  transitions,
+  events: event ? [event] : [],
+});
 
 /** Reports the start and the end of an incident that has lasted long enough. Planned downtime is never reported. */
 function outageEvents(before: CustomResourceStatus | undefined, after: CustomResourceStatus): StatusEvents {
   const [previous, latest] = [ifReported(before?.incident), ifReported(after.incident)];
-  const root = latest && findRootPeriod(latest);
-  if (latest === undefined || root === undefined || (previous?.id === latest.id && previous.endTime === latest.endTime))
-    return { transitions: [], events: [] };
-  return latest.endTime === undefined ? startEvents(after, latest, root) : endEvents(before, after, latest, root);
-}
-
-const only = (event: EventSpec): StatusEvents => ({ transitions: [], events: [event] });
-
-function startEvents(after: CustomResourceStatus, latest: Run, root: Disruption): StatusEvents {
-  const {
-    cause,
-    available,
-    startTime = latest.startTime,
-  } = findRootPeriod({ disruptions: listFailures(latest) }) ?? root;
-  const { reason, message } = cause;
-  if (after.state !== 'Degraded') return only({ type: 'Warning', reason, message });
-  // If the outage interrupted a change, the history already has the transition from Progressing to Degraded. Add a
-  // transition only for an outage that started in Ready.
-  const from = findStateBeforeOutage(after);
-  const availabilityNote = available ? ' (still available)' : '';
-  return {
-    transitions: from === 'Ready' ? [{ at: startTime, from, to: 'Degraded', reason: message }] : [],
-    events: [{ type: 'Warning', reason, message: `${from} → Degraded${availabilityNote}: ${message}` }],
-  };
-}
-
-function endEvents(
-  before: CustomResourceStatus | undefined,
-  after: CustomResourceStatus,
-  latest: Run,
-  root: Disruption,
-): StatusEvents {
+  const root = latest && (findRootPeriod({ disruptions: listFailures(latest) }) ?? findRootPeriod(latest));
+  if (!latest || !root || (previous?.id === latest.id && previous.endTime === latest.endTime)) return report();
   const { kind, name, reason, message } = root.cause;
-  if (reason === 'Unobserved') return only({ type: 'Warning', reason, message });
-  if (provisioningState(after.machine.value)?.startsWith('Deleting') === true) return { transitions: [], events: [] };
+  const warning = { type: 'Warning', reason, message } as const;
+  if (reason === 'Unobserved' || (latest.endTime === undefined && after.state !== 'Degraded')) return report(warning);
+  if (latest.endTime === undefined) {
+    const from = hasInterruptedChange(after) ? 'Progressing' : 'Ready';
+    const event = {
+      ...warning,
+      message: `${from} → Degraded${root.available ? ' (still available)' : ''}: ${message}`,
+    };
+    const at = root.startTime ?? latest.startTime;
+    return from === 'Ready' ? report(event, { at, from, to: 'Degraded', reason: message }) : report(event);
+  }
+  if (provisioningState(after.machine.value)?.startsWith('Deleting') === true) return report();
   const down = latest.disruptions.filter(({ available }) => !available);
   const times = (down.length > 0 ? down : [latest]).flatMap(({ startTime, endTime }) => [startTime, endTime]).sort();
   const incident = `${down.length > 0 ? 'an outage' : 'a degradation'} that lasted from ${times[0]} to ${times.at(-1)} (${kind}/${name}: ${reason})`;
   if (latest.outcome === 'Unknown')
-    return only({ type: 'Normal', reason: 'Unknown', message: `Nothing confirms the end of ${incident}` });
+    return report({ type: 'Normal', reason: 'Unknown', message: `Nothing confirms the end of ${incident}` });
   const recovery = `The custom resource recovered from ${incident}`;
   if (after.state !== 'Ready' || before?.state === 'Progressing')
-    return only({ type: 'Normal', reason: 'Recovered', message: recovery });
-  return {
-    transitions: [{ at: latest.endTime ?? latest.startTime, from: 'Degraded', to: 'Ready', reason: recovery }],
-    events: [{ type: 'Normal', reason: 'Ready', message: `Degraded → Ready: ${recovery}` }],
-  };
+    return report({ type: 'Normal', reason: 'Recovered', message: recovery });
+  const transition = { at: latest.endTime, from: 'Degraded', to: 'Ready', reason: recovery };
+  return report({ type: 'Normal', reason: 'Ready', message: `Degraded → Ready: ${recovery}` }, transition);
 }
 
 /** Returns the reason of the latest failure of the incident, if it is in progress and has been reported. */
@@ -155,15 +128,17 @@ function getReportedReason(status: CustomResourceStatus | undefined): string | u
  */
 function failureEvents(before: CustomResourceStatus | undefined, after: CustomResourceStatus): readonly EventSpec[] {
   const blocker = findBlocker(after);
+  const [reported, latest] = [before, after].map(getReportedReason);
   // Emit no Warning if the ongoing outage was already reported with the same reason.
-  if (blocker !== undefined && getReportedReason(before) === blocker.reason) return [];
+  if (blocker !== undefined && reported === blocker.reason) return [];
   if (blocker !== undefined && findBlocker(before)?.reason !== blocker.reason) return [{ type: 'Warning', ...blocker }];
   const previousAttempts = before?.machine.attempts ?? {};
   const hasFailed = Object.entries(after.machine.attempts ?? {}).some(
     ([resourceId, { key, failures }]) =>
       failures > (previousAttempts[resourceId]?.key === key ? previousAttempts[resourceId].failures : 0),
   );
-  if (!(hasFailed || isOutageCauseIdentified(before, after)) || after.cause === undefined) return [];
+  const isCauseIdentified = reported && latest && reported !== latest && before?.cause?.needs === 'Wait';
+  if (!(hasFailed || isCauseIdentified) || after.cause === undefined) return [];
   return [{ type: 'Warning', reason: after.cause.reason, message: after.waitingFor ?? '' }];
 }
 
@@ -175,9 +150,4 @@ function findBlocker(status: CustomResourceStatus | undefined): Pick<EventSpec, 
   return cause?.needs === 'UserAction' && state !== 'Paused'
     ? { reason: cause.reason, message: waitingFor }
     : undefined;
-}
-
-function isOutageCauseIdentified(before: CustomResourceStatus | undefined, after: CustomResourceStatus): boolean {
-  const [previous, latest] = [before, after].map(getReportedReason);
-  return previous !== undefined && latest !== undefined && previous !== latest && before?.cause?.needs === 'Wait';
 }

@@ -88,26 +88,20 @@ function listFailures({ checks, drift }: Findings): Failure[] {
       const reason = each.reason === 'Disabled' ? 'AccountDisabled' : 'CatalogDrifted';
       return { ...each, reason, message: describeDrift(each), checks: [] };
     });
-  return [...Map.groupBy([...ofChecks, ...ofDrift], idOf).values()].flatMap((group) => {
+  return [...Map.groupBy([...ofChecks, ...ofDrift], idOf).values()].map((group) => {
+    const { service, reason, message } = group[0]!;
     const names = group.flatMap((each) => each.checks);
     const since = Math.min(...group.map((each) => Date.parse(each.since)));
     const more = names.length > 4 ? ` and ${names.length - 4} more` : '';
     const others = names.length > 1 ? `. Other failed checks: ${names.slice(1, 4).join(', ')}${more}` : '';
-    const unreachable = group.every((each) => 'cause' in each && each.cause === 'Unreachable') && {
-      isUnreachable: true,
-    };
-    return group
-      .slice(0, 1)
-      .map(({ service, reason, message }) => ({
-        service,
-        reason,
-        message: message + others,
-        since,
-        checks: names,
-        ...unreachable,
-      }));
+    const isUnreachable = group.every((each) => 'cause' in each && each.cause === 'Unreachable');
+    const failure = { service, reason, message: message + others, since, checks: names };
+    return isUnreachable ? { ...failure, isUnreachable } : failure;
   });
 }
+
+const listResults = (scope: Scope, names: readonly string[]): Check[] =>
+  getFindings(scope)?.checks.filter((check) => names.includes(nameOfCheck(check))) ?? [];
 
 const refOf = (scope: Scope, { id, kind }: Components[number]) => ({
   kind: kind.type.kind,
@@ -150,8 +144,7 @@ function explain(scope: Scope, components: Components, { service, reason, checks
   if (broker && server && readProblems(server).some((problem) => problem.reason === 'ResourceAlarm'))
     return { severity: 'Disrupted', cause: refOf(scope, broker) };
   if (provenCauses.includes(reason)) return undefined;
-  const failed = getFindings(scope)?.checks.filter((check) => checks.includes(nameOfCheck(check))) ?? [];
-  const explanations = failed.map((check) => explainByComponent(scope, components, check));
+  const explanations = listResults(scope, checks).map((check) => explainByComponent(scope, components, check));
   if (checks.length > 0) return explanations.includes(undefined) ? undefined : explanations[0];
   // The monitor expects what the previous registration Job has written.
   const live = components.flatMap(({ id, kind }) => (id === service && getComponent(scope, kind, id)) || []);
@@ -162,7 +155,7 @@ function explain(scope: Scope, components: Components, { service, reason, checks
 /** Returns the failure of an API that all checks of `failure` need, if it started at about the same time or earlier. */
 function findFailedApi(scope: Scope, components: Components, failure: Failure, roots: readonly Failure[]) {
   if (provenCauses.includes(failure.reason) || failure.checks.length === 0) return undefined;
-  const failed = getFindings(scope)?.checks.filter((check) => failure.checks.includes(nameOfCheck(check))) ?? [];
+  const failed = listResults(scope, failure.checks);
   return roots.find(
     ({ service, checks, since }) =>
       service !== failure.service &&
@@ -198,19 +191,14 @@ export function assessFailures(scope: Scope, all: Components): { failures: Failu
     return [{ ...failure, message, isExplained: true, recheckAt }, { severity: 'Unknown' }];
   });
   const roots = current.flatMap(([failure, explanation]) => (explanation ? [] : failure));
-  const hasResult = (name: string, status: Check['status']): boolean =>
-    findings?.checks.some((check) => nameOfCheck(check) === name && check.status === status) === true;
-  const isOpen = (name: string): boolean =>
-    hasResult(name, 'Unknown') ||
-    hasResult(name, 'Failing') ||
-    (hasResult(name, 'Failed') && !roots.some(({ checks }) => checks.includes(name)));
-  const unconfirmed = stored.filter(
-    ({ isExplained, checks, ...old }) =>
-      isExplained !== true &&
-      components.some(({ id }) => id === old.service) &&
-      !current.some(([failure]) => idOf(failure) === idOf(old)) &&
-      (findings === undefined || (checks.some(isOpen) && !checks.some((name) => hasResult(name, 'Passed')))),
-  );
+  const isOpen = (check: Check): boolean =>
+    check.status !== 'Failed' || !roots.some(({ checks }) => checks.includes(nameOfCheck(check)));
+  const unconfirmed = stored.filter((old) => {
+    if (old.isExplained === true || current.some(([failure]) => idOf(failure) === idOf(old))) return false;
+    const results = listResults(scope, old.checks);
+    const mayLast = !findings || (results.some(isOpen) && results.every(({ status }) => status !== 'Passed'));
+    return mayLast && components.some(({ id }) => id === old.service);
+  });
   const listed = [...current, ...unconfirmed.map((failure): [Failure, Explanation?] => [failure])];
   return {
     failures: listed.map(([failure]) => failure),
