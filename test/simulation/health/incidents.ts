@@ -151,7 +151,7 @@ function connectionFault(name: RequestFaultName | WatchEventFaultName): Incident
 const loseNodes = (target: string, nodes: readonly string[], cause: RegExp, area?: string): Incident =>
   sandboxFault(
     `node-lost:${target}`,
-    { cause, parts: nodes.map((node) => new RegExp(node)), ...(area !== undefined && { area }) },
+    { cause, parts: nodes.map((node) => new RegExp(`${node} is unreachable`)), ...(area !== undefined && { area }) },
     nodes.map((node) => `node-lost:${node}`),
   );
 
@@ -264,7 +264,7 @@ export const incidents: readonly Incident[] = [
       await operator.start();
       await apply('MariaDB', 'spare', {});
       await apply('Keystone', 'spare', { mariadbRef: 'spare', memcachedRef: 'cloud-memcached' });
-      await clock.advanceUntil(() => isReady(get('Keystone', 'spare')));
+      await clock.advanceUntil(() => isReady(get(typeOf('Keystone'), 'spare')));
       await admin.delete(typeOf('MariaDB'), ref);
       return () => admin.delete(typeOf('Keystone'), ref);
     },
