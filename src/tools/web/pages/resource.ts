@@ -1,4 +1,3 @@
-import { isDown } from '../../diagnosis/health.ts';
 import type { Request } from 'express';
 import { isApiError } from '../../../kube/errors.ts';
 import type { Authorizer } from '../access/access.ts';
@@ -10,6 +9,8 @@ import {
   requireVisibleResource,
   type WebContext,
 } from '../context.ts';
+import { isDown } from '../../diagnosis/health.ts';
+import { readStoredStatus } from '../../../machines/engine/status/stored-status.ts';
 import { diagnoseResource } from '../diagnosis.ts';
 import { listVisibleCauses } from '../problems.ts';
 import type { TracedCause } from '../../diagnosis/problems.ts';
@@ -142,6 +143,7 @@ function renderHeader({ context, authorizer, kind, cr, summary, diagnosis, cause
       : problem.severity !== 'Planned' && !diagnosis.message.includes(problem.message),
   );
   const summaryPath = `${resourcePagePath(summary)}/summary`;
+  const downSince = readStoredStatus(cr)?.conditions.find(({ type }) => type === 'Available')?.lastTransitionTime;
   return html`<div class="resource-header">
       <h1>${summary.name}</h1>
       <span class="tag">${summary.kind}</span> <span id="health">${renderResourceBadge(summary)}</span>
@@ -151,6 +153,7 @@ function renderHeader({ context, authorizer, kind, cr, summary, diagnosis, cause
           State <span class="mono" id="state">${describeState(summary)}</span>
           ${renderElapsedSince(summary.since, context.view.now())}
         </li>
+        ${isDown(summary) && downSince !== summary.since && html`<li>Unavailable ${renderElapsedSince(downSince, context.view.now())}</li>`}
         ${summary.available === 'True' && html`<li>Available</li>`}
         ${summary.available === 'Unknown' && html`<li>Availability unknown</li>`}
         ${owner && authorizer.canView(owner.kind, namespace) && html`<li>Part of <a href="${resourcePagePath({ ...owner, namespace })}">${owner.name}</a></li>`}
