@@ -46,8 +46,9 @@ export function listProblems(cr: KubeObject, observed: ObservedState, now: numbe
   const first = awaited && toFinding(awaited.reason, awaited);
   const pauseCause = machineInput.lifecycle === 'paused' ? observed.pauseCause : undefined;
   const loss = findings.find((each) => isLoss(each));
-  // The objects of a resource that the operator stops are missing on purpose.
-  if (machineInput.lifecycle === 'deleting' || (pauseCause && first)) {
+  const isDeleted = machineInput.lifecycle === 'deleting' || awaited?.namespaceTerminating === true;
+  // The objects of a resource that is deleted, or that the operator stops, are missing on purpose.
+  if (isDeleted || (pauseCause && first)) {
     const stop = pauseCause ? toFinding('Paused', { ...pauseCause, severity: severityOfPause(pauseCause) }) : first;
     return addStartTimes(cr, stop ? [{ ...stop, ...(loss && { capability: cr.kind }) }] : [], now);
   }
