@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { mentioning } from '../../../test/support/messages.ts';
 import {
   conditionOf,
@@ -13,9 +13,11 @@ import {
   listChangedChildren,
   listPeriods,
 } from '../../tools/diagnosis/history/activity.ts';
+import type { KubeClient } from '../../kube/client.ts';
 import { Builtin } from '../../kube/object.ts';
 import { listRevisions } from '../../machines/engine/status/run.ts';
 import { kinds } from '../../machines/index.ts';
+import { MANAGED_BY } from '../../machines/openstack/operator.ts';
 import { buildWaterfall } from '../../tools/web/waterfall.ts';
 
 let cloud: TestCluster;
@@ -148,4 +150,30 @@ it('names an edit of a Secret without its value', async () => {
   const rows = await record(() => setSecret({ password: 'second-value' }));
   expect(rows.map((row) => describeEntry(row)[0])).toEqual([mentioning('Secret/admin')]);
   expect(JSON.stringify(rows)).not.toMatch(/-value/);
+});
+
+it('lists a crash once if the monitor reports it before its service does', async () => {
+  const spec = { ovnNetwork: {}, nova: { virtType: 'fake' } };
+  const { world, clock, cr, start } = await createReadyCluster([['OpenStackControlPlane', 'cloud', spec]], {
+    monitorChecksPods: true,
+  });
+  onTestFinished(() => world.stop());
+  const client = world.client({ manager: MANAGED_BY });
+  const delay = Promise.withResolvers<void>();
+  let isDelayed = false;
+  const replace: KubeClient['replace'] = async (type, ...rest) => {
+    if (isDelayed && type.kind === 'Glance') await delay.promise;
+    return client.replace(type, ...rest);
+  };
+  await start({ client: { ...client, replace } });
+  world.faults.inject('database-read-only');
+  await clock.advance(120_000);
+  isDelayed = true;
+  world.faults.inject('pod-crash:cloud-glance-api');
+  const listCauses = () =>
+    cr('OpenStackControlPlane', 'cloud')?.status?.incident?.disruptions.map(({ cause }) => cause.reason);
+  expect(await clock.advanceUntil(() => listCauses()?.includes('CheckFailed') === true, 120_000)).toBe(true);
+  delay.resolve();
+  await clock.advance(60_000);
+  expect(listCauses()).toEqual(['DatabaseReadOnly', 'CrashLoopBackOff']);
 });

@@ -92,6 +92,8 @@ function isSuccessor(gone: Disruption, current: Period, isReported: boolean): bo
   if (gone.isPlanned === true) return isSymptom(current);
   if (isSymptom(current) || current.isPlanned === true) return true;
   if (gone.node !== undefined && gone.origin !== undefined && gone.origin === current.origin) return true;
+  // The monitor can notice the failure of a component before the component has recorded its incident.
+  if (current.source?.startsWith(`${gone.cause.kind}/${gone.cause.name}#`) === true) return true;
   // Pods fail while they recover from a lost node. The cause of a symptom can become known late.
   return current.isError === true ? gone.node !== undefined || isSymptom(gone) : isSymptom(gone) && !isReported;
 }
