@@ -5,26 +5,19 @@ import type { KindDefinition } from '../../machines/engine/kind.ts';
 import { managedResourceName } from '../../machines/engine/render-context.ts';
 import { isSameSubject } from '../../machines/engine/status/problem.ts';
 import type { ResourceRef } from './root-cause.ts';
-import { isBlockedBy, type ResourceSummary } from './summary.ts';
+import { type ResourceSummary } from './summary.ts';
 
-/**
- * A custom resource that another resource owns, with its dependencies on its siblings. Siblings are resources with the
- * same owner.
- */
-export interface OwnedResourceNode extends ResourceRef {
+/** A custom resource that another resource owns. */
+interface OwnedResourceNode extends ResourceRef {
   /** The status summary of the owned resource. Undefined if the owner has not created the resource yet. */
   readonly summary?: ResourceSummary;
-  /** The sibling that this resource is waiting for. */
-  readonly blockedBy?: ResourceRef | undefined;
-  /** The siblings that are waiting for this resource. */
-  readonly blocks: readonly ResourceRef[];
 }
 
 /**
  * One provisioning step and the custom resources that it creates. The step belongs to an owner resource, such as a
  * control plane.
  */
-export interface OwnedResourceStage {
+interface OwnedResourceStage {
   readonly step: string;
   readonly members: readonly OwnedResourceNode[];
 }
@@ -66,7 +59,6 @@ export function groupOwnedResourcesByStep(
   isKindVisible: (kind: string) => boolean = () => true,
 ): OwnedResourceStage[] {
   const expected = getExpectedServices(cr);
-  const siblings = owned.map(({ summary }) => summary);
   return Object.entries(kind.plan.steps).flatMap(([step, { resources }]) => {
     const members = resources.flatMap(({ id, type }): OwnedResourceNode[] => {
       if (type.group !== kind.operator.group || !isKindVisible(type.kind)) return [];
@@ -74,11 +66,8 @@ export function groupOwnedResourcesByStep(
         (candidate) => candidate.cr.kind === type.kind && candidate.cr.metadata.labels?.[Label.component] === id,
       );
       const ref = { kind: type.kind, name: found?.summary.name ?? managedResourceName(cr.metadata, id) };
-      if (found === undefined)
-        return expected.some((candidate) => isSameSubject(candidate, ref)) ? [{ ...ref, blocks: [] }] : [];
-      const { summary } = found;
-      const blockedBy = siblings.find((other) => isBlockedBy(summary, other));
-      return [{ ...ref, summary, blockedBy, blocks: siblings.filter((other) => isBlockedBy(other, summary)) }];
+      if (found !== undefined) return [{ ...ref, summary: found.summary }];
+      return expected.some((candidate) => isSameSubject(candidate, ref)) ? [ref] : [];
     });
     return members.length === 0 ? [] : [{ step, members }];
   });

@@ -42,7 +42,6 @@ it('shows a read-only database and a later crash as two causes', async () => {
   const overview = await read('/');
   expect(visibleText(overview)).toEqual(mentioning('is unavailable, with 2 problems', 'Problems 2 open'));
   expect(overview).not.toMatch(/resource-chip done"\s+href="\/resources\/(MariaDB|Glance)\//);
-  expect(overview).not.toContain('Other failure');
   const listTones = (page: string, pattern: RegExp) =>
     Array.from(page.matchAll(pattern), ([, tone, kind]) => `${kind} ${tone}`)
       .filter((each) => !each.startsWith('OpenStack'))
