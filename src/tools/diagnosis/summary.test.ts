@@ -28,6 +28,15 @@ const ready = (status: string, reason: string) => ({ type: 'Ready', status, reas
 const cause = (needs: string) => ({ kind: 'Pod', name: 'p', reason: 'r', since: '2026-01-01T00:00:00Z', needs });
 
 describe('summarizeResource', () => {
+  it('shows a failure that has become a warning neither as Ready nor as in progress', () => {
+    const subject = { kind: 'Job', name: 'j' };
+    const problems = [
+      { id: 'j', reason: 'JobFailed', severity: 'Warning', subject, message: '', since: machine.since },
+    ];
+    const status = { conditions: [ready('False', 'JobFailed')], machine, problems };
+    expect(summary(status)).toMatchObject({ health: 'waiting', problems });
+  });
+
   it.each([
     ['done', { conditions: [ready('True', 'Ready')], machine: { ...machine, value: { Provisioning: 'Ready' } } }, {}],
     ['active', { conditions: [ready('False', 'JobRunning')], machine }, {}],

@@ -125,7 +125,8 @@ export function summarizeResource(kind: KindOutline, cr: StoredResource, now?: n
   const problems = addUnreportedProblem(summary, readProblems(cr), isReconcileOverdue);
   const parts = [summary, ...listWorkingComponents(status)];
   const health = isReconcileOverdue ? 'unknown' : assessHealth({ ...summary, problems, parts });
-  return { ...summary, health, problems };
+  // A failed operation that a later one has replaced has only a warning, but is not Ready.
+  return { ...summary, health: health === 'done' && summary.ready === 'False' ? 'waiting' : health, problems };
 }
 
 const Components = z.array(z.object({ kind: z.string(), name: z.string(), state: z.string() }));
@@ -143,7 +144,9 @@ function addUnreportedProblem(
   isOverdue: boolean,
 ): readonly Problem[] {
   const { kind, name, reason, ready, activity, stalled, failures, since = summary.created ?? '' } = summary;
-  const isExplained = (ready === 'True' && !activity) || stored.some(({ severity }) => severity !== 'Warning');
+  const isExplained =
+    (ready === 'True' && !activity) ||
+    stored.some((each) => each.severity !== 'Warning' || (ready === 'False' && each.reason === reason));
   if (isExplained && !isOverdue) return stored;
   const message = getStatusMessage({ ...summary, problems: [], health: isOverdue ? 'unknown' : 'active' });
   const common = { id: 'status', subject: { kind, name }, message, since };

@@ -68,7 +68,7 @@ export function renderCauseCard(cause: RootCause, now: number, details: readonly
   const facts: Fact[] = [
     [
       reporter.staleness ? 'Last reported' : 'Reported',
-      html`<blockquote>${renderMessage(problem.message)}</blockquote>`,
+      html`<blockquote title="${problem.message}">${renderMessage(problem.message)}</blockquote>`,
     ],
     ['Unavailable', lost.length > 0 && html`<div class="chips">${lost}</div>`],
   ];
