@@ -80,8 +80,9 @@ async function play(cloud: Cloud, { situation, incidents }: HealthCase): Promise
   }
   await wait(minutes.detection);
   const during = await look();
-  // The alerts for an outage are already due.
-  await wait(during.lost.length > 0 && situation !== 'blind' ? 0 : minutes.alerting);
+  // The alerts for an outage are already due. A deliberate outage has none.
+  const isDue = during.lost.length > 0 && situation !== 'blind' && !incidents.every((each) => each.isDeliberate);
+  await wait(isDue ? 0 : minutes.alerting);
   const lastFaultyMinute = scrapes.count - 1;
 
   for (const repair of repairs) await repair();
