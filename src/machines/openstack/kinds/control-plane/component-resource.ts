@@ -171,7 +171,10 @@ function assessComponentHealth<Spec>(
     hasBeenDeployed(live) && (scope.statusCheckpoint === undefined || isUpgrading(live) || hasLostNodes);
   const wasReady = scope.checkpoint.completed[id] === 'Ready' || isRecovered;
   const notReady = dependencyNotReady(scope.operator, dependency, !wasReady);
-  const serving = isAuxiliary !== true && dependencyUnavailable(dependency) === undefined && { available: true };
+  // The loss of a component's status neither starts nor ends an outage.
+  const isUnchanged = wasReady && conditions.length === 0 && !readProblems(scope.cr).some((each) => isLoss(each));
+  const isServing = isUnchanged || dependencyUnavailable(dependency) === undefined;
+  const serving = isAuxiliary !== true && isServing && { available: true };
   if (notReady === undefined) {
     const message = `${kind}/${metadata.name} is Ready`;
     return { ...completedAs('Ready', message), ...serving, checkpointPatch: { completed: { [id]: 'Ready' } } };
