@@ -37,6 +37,7 @@ export function listComputeProblems(scope: RenderContext<NovaSpec>): Finding[] {
   const condition = computesAvailableCondition(scope);
   const { ready: usable, total } = countReadyNodes(scope, selectComputes(scope), listUnusableComputes(scope));
   if (usesFakeDriver(scope)) {
+    if (condition.reason === 'Available') return [];
     // Simulated hosts have no instances, so their planned restart is no outage.
     const hasFailed = severityOf(observeResource(scope, selectComputes(scope))) !== 'Planned';
     const pool = { capability: simulatedHosts, usable, selected: total, pods: [], agents: ['compute'], condition };
