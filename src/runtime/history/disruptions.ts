@@ -153,6 +153,9 @@ export function updatePeriods(
     (period) => updated.get(period) ?? { endTime: latest(period.startTime, endTime), ...period },
   );
   // Dependent resources fail and recover one after another. The moments in between are no periods of their own.
-  const lasting = [...all, ...added].filter((period) => !period.available || period.startTime !== period.endTime);
+  const isBetween = (period: Disruption): boolean =>
+    period.available ||
+    (isSymptom(period) && all.some((each) => !isSymptom(each) && !each.available && each.endTime === period.endTime));
+  const lasting = [...all, ...added].filter((period) => period.startTime !== period.endTime || !isBetween(period));
   return lasting.length > 0 ? lasting : all;
 }
