@@ -259,16 +259,15 @@ export const incidents: readonly Incident[] = [
   {
     // The catalog's own referrer is a kind of the model tests. Here, a second Keystone blocks the deletion of its database.
     name: 'referrer-added:spare',
-    inject: async ({ admin, apply, clock, get, operator, typeOf }) => {
-      const ref = { namespace, name: 'spare' };
+    inject: async ({ admin, apply, get, operator, typeOf, waitFor }) => {
       await operator.start();
       await apply('MariaDB', 'spare', {});
-      await apply('Keystone', 'spare', { mariadbRef: 'spare', memcachedRef: 'cloud-memcached' });
-      await clock.advanceUntil(() => isReady(get(typeOf('Keystone'), 'spare')));
-      await admin.delete(typeOf('MariaDB'), ref);
-      return () => admin.delete(typeOf('Keystone'), ref);
+      await apply('Keystone', 'second', { mariadbRef: 'spare', memcachedRef: 'cloud-memcached' });
+      await waitFor(() => isReady(get(typeOf('Keystone'), 'second')));
+      await admin.delete(typeOf('MariaDB'), { namespace, name: 'spare' });
+      return () => admin.delete(typeOf('Keystone'), { namespace, name: 'second' });
     },
-    cause: /Keystone\/spare/,
+    cause: /Keystone\/second/,
     isEdit: true,
   },
 

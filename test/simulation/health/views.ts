@@ -147,8 +147,7 @@ function readWorkbench(html: string): Reading {
   const status = /<section[^>]*aria-label="Status".*?<\/section>/s.exec(html)?.[0];
   if (status === undefined) throw new Error('the workbench has no section with the label Status');
   const headline = toText(/<h2.*?<\/h2>/s.exec(status)?.[0] ?? '');
-  const causeCount = findNumber(headline, /(\d+) problems?\b/);
-  return { view: 'workbench', text: toText(status), available: findAvailability(headline), causeCount };
+  return { view: 'workbench', text: toText(status), available: findAvailability(headline) };
 }
 
 function readActivity(html: string): string[] {
