@@ -2,7 +2,14 @@ import type { EventSpec } from '../../machines/engine/managed-resource.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
 import { provisioningState } from '../../machines/engine/machine/state-value.ts';
 import { isOutageTransition, omitPassedStates } from '../../machines/engine/status/status.ts';
-import { describeChange, findRootPeriod, ifOpen, listOpenPeriods, type Run } from '../../machines/engine/status/run.ts';
+import {
+  describeChange,
+  findRootPeriod,
+  ifOpen,
+  listOpenPeriods,
+  type Disruption,
+  type Run,
+} from '../../machines/engine/status/run.ts';
 import type { TransitionRecord, CustomResourceStatus } from '../../machines/engine/status/stored-status.ts';
 
 /** The transitions and Kubernetes Events to report after one status update. */
@@ -92,7 +99,7 @@ function outageEvents(before: CustomResourceStatus | undefined, after: CustomRes
   const [previous, latest] = [ifReported(before?.incident), ifReported(after.incident)];
   const root = latest && (findRootPeriod({ disruptions: listFailures(latest) }) ?? findRootPeriod(latest));
   if (!latest || !root || (previous?.id === latest.id && previous.endTime === latest.endTime)) return report();
-  const { kind, name, reason, message } = root.cause;
+  const { reason, message } = root.cause;
   const warning = { type: 'Warning', reason, message } as const;
   if (reason === 'Unobserved' || (latest.endTime === undefined && after.state !== 'Degraded')) return report(warning);
   if (latest.endTime === undefined) {
@@ -104,7 +111,17 @@ function outageEvents(before: CustomResourceStatus | undefined, after: CustomRes
     const at = root.startTime ?? latest.startTime;
     return from === 'Ready' ? report(event, { at, from, to: 'Degraded', reason: message }) : report(event);
   }
+  return endEvents(before, after, latest, root);
+}
+
+function endEvents(
+  before: CustomResourceStatus | undefined,
+  after: CustomResourceStatus,
+  latest: Run,
+  root: Disruption,
+) {
   if (provisioningState(after.machine.value)?.startsWith('Deleting') === true) return report();
+  const { kind, name, reason } = root.cause;
   const down = latest.disruptions.filter(({ available }) => !available);
   const times = (down.length > 0 ? down : [latest]).flatMap(({ startTime, endTime }) => [startTime, endTime]).sort();
   const incident = `${down.length > 0 ? 'an outage' : 'a degradation'} that lasted from ${times[0]} to ${times.at(-1)} (${kind}/${name}: ${reason})`;
@@ -113,7 +130,7 @@ function outageEvents(before: CustomResourceStatus | undefined, after: CustomRes
   const recovery = `The custom resource recovered from ${incident}`;
   if (after.state !== 'Ready' || before?.state === 'Progressing')
     return report({ type: 'Normal', reason: 'Recovered', message: recovery });
-  const transition = { at: latest.endTime, from: 'Degraded', to: 'Ready', reason: recovery };
+  const transition = { at: latest.endTime ?? latest.startTime, from: 'Degraded', to: 'Ready', reason: recovery };
   return report({ type: 'Normal', reason: 'Ready', message: `Degraded → Ready: ${recovery}` }, transition);
 }
 

@@ -155,6 +155,23 @@ function isUpgrading(component: KubeObject): boolean {
   return conditions.some(({ type, reason }) => type === 'Progressing' && reason === 'Upgrading');
 }
 
+/**
+ * The control plane records which components have been Ready only in its own status, which can be lost. If that record
+ * is missing or the component is upgrading, the component's own record of a finished deployment counts. It also counts
+ * for a component that lost its nodes before it was first seen Ready.
+ */
+function countsAsDeployed({ statusCheckpoint }: RenderContext<unknown>, live: KubeObject): boolean {
+  const hasLostNodes =
+    isSettled(live) && readProblems(live).some((each) => isLoss(each) && each.capability !== live.kind);
+  return hasBeenDeployed(live) && (statusCheckpoint === undefined || isUpgrading(live) || hasLostNodes);
+}
+
+/** The loss of a component's status neither starts nor ends an outage. */
+function isServing({ cr }: RenderContext<unknown>, live: KubeObject, wasReady: boolean): boolean {
+  if (wasReady && readStoredStatus(live) === undefined && !readProblems(cr).some((each) => isLoss(each))) return true;
+  return dependencyUnavailable({ kind: live.kind, name: live.metadata.name, object: live }) === undefined;
+}
+
 function assessComponentHealth<Spec>(
   scope: RenderContext<Spec>,
   { id, isAuxiliary, isOptionalService }: ControlPlaneComponent<Spec>,
@@ -163,18 +180,10 @@ function assessComponentHealth<Spec>(
   const { kind, metadata } = live;
   const dependency = { kind, name: metadata.name, object: live };
   const { conditions = [], cause } = readStoredStatus(live) ?? {};
-  // The control plane records which components have been Ready only in its own status, which can be lost. If that
-  // record is missing or the component is upgrading, use the component's own record of a finished deployment.
-  // That record also counts for a component that lost its nodes before it was first seen Ready.
-  const hasLostNodes = isSettled(live) && readProblems(live).some((each) => isLoss(each) && each.capability !== kind);
-  const isRecovered =
-    hasBeenDeployed(live) && (scope.statusCheckpoint === undefined || isUpgrading(live) || hasLostNodes);
+  const isRecovered = countsAsDeployed(scope, live);
   const wasReady = scope.checkpoint.completed[id] === 'Ready' || isRecovered;
   const notReady = dependencyNotReady(scope.operator, dependency, !wasReady);
-  // The loss of a component's status neither starts nor ends an outage.
-  const isUnchanged = wasReady && conditions.length === 0 && !readProblems(scope.cr).some((each) => isLoss(each));
-  const isServing = isUnchanged || dependencyUnavailable(dependency) === undefined;
-  const serving = isAuxiliary !== true && isServing && { available: true };
+  const serving = isAuxiliary !== true && isServing(scope, live, wasReady) && { available: true };
   if (notReady === undefined) {
     const message = `${kind}/${metadata.name} is Ready`;
     return { ...completedAs('Ready', message), ...serving, checkpointPatch: { completed: { [id]: 'Ready' } } };
