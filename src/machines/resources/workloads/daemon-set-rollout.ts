@@ -72,6 +72,7 @@ export function onDeleteDaemonSetStatus(
   if (unreachable.length > 0) clauses.push(describeUnreachableNodes(unreachableNodes));
   return {
     complete: ready + unreachableNodes.length >= total,
+    isObserved: true,
     rolling: false,
     message: clauses.join('; '),
     pods: reachable,

@@ -9,6 +9,8 @@ export interface RolloutStatus {
   readonly complete: boolean;
   /** True while Pods are being replaced with a new template, or while the workload is scaling down. */
   readonly rolling: boolean;
+  /** False while the status of the workload describes an earlier spec. */
+  readonly isObserved: boolean;
   /** Describes the progress, including what an incomplete rollout is waiting for. */
   readonly message: string;
   /** The Pods that can block this rollout. Defaults to all Pods of the workload. */
@@ -64,6 +66,7 @@ export function deploymentRolloutStatus(live: Deployment): RolloutStatus {
   const progress = status.conditions?.find(({ type }) => type === 'Progressing')?.reason ?? '';
   return {
     complete,
+    isObserved,
     rolling:
       !isObserved ||
       updatedReplicas < replicas ||
@@ -132,6 +135,7 @@ export function statefulSetRolloutStatus(live: StatefulSet, hasOutdatedPods?: bo
     // Use the replica counts to decide whether the rollout is complete. `currentRevision` and `updateRevision` are
     // unreliable: reverting a template change makes them equal while changed Pods still run.
     complete: isObserved && updatedReplicas === desired && replicas === desired && readyReplicas === desired,
+    isObserved,
     rolling: !isObserved || isChanged || replicas > desired,
     message: isObserved
       ? describeReplicaCounts(status, desired, 'ready', hasOutdatedPods ?? mayHaveOutdatedPods)
@@ -145,6 +149,7 @@ export function daemonSetRolloutStatus(live: DaemonSet): RolloutStatus {
   const isObserved = isGenerationObserved(live);
   return {
     complete: isObserved && updatedNumberScheduled === desired && numberAvailable === desired,
+    isObserved,
     rolling: !isObserved || updatedNumberScheduled < desired,
     message: !isObserved
       ? notObservedMessage

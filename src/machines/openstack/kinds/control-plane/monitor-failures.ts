@@ -175,6 +175,12 @@ function toFinding(scope: Scope, components: Components, failure: Failure, expla
   return { id: idOf(failure), reason, message, subject, since, severity, ...loss, requeueAt, ...explanation };
 }
 
+/** The monitor can report the effects of a node's restart before the component has noticed that restart. */
+function hasRestarted(scope: Scope, { cause }: Explanation): boolean {
+  const component = cause && scope.getCustomResource(cause.kind, cause.name);
+  return component !== undefined && readProblems(component).some(({ reason }) => reason === 'NodeRestarted');
+}
+
 /** Returns the failures to store, and their problems. A root cause stays one until a check shows its end. */
 export function assessFailures(scope: Scope, all: Components): { failures: Failure[]; problems: Finding[] } {
   const components = all.filter(({ isEnabled }) => isEnabled(scope.cr.spec));
@@ -182,7 +188,7 @@ export function assessFailures(scope: Scope, all: Components): { failures: Failu
   const current = (findings ? listFailures(findings) : []).map((failure): [Failure, Explanation?] => {
     const old = stored.find((each) => idOf(each) === idOf(failure));
     const explanation = explain(scope, components, failure);
-    const isSymptom = old?.isUnreachable === true && explanation !== undefined;
+    const isSymptom = explanation !== undefined && (old?.isUnreachable === true || hasRestarted(scope, explanation));
     if (old !== undefined && old.isExplained !== true && !isSymptom) return [explanation ? old : failure];
     if (explanation !== undefined) return [{ ...failure, isExplained: true }, explanation];
     const recheckAt = old && (old.recheckAt ?? scope.now + recheckMs);

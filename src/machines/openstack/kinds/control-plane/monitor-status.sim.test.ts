@@ -119,6 +119,23 @@ it('keeps a read-only database beside a crash, whose failed checks are no root c
   expect(readProblems(cloud()).find(({ reason }) => reason === 'CheckFailed')?.cause?.name).toBe('c-glance');
 });
 
+it('attributes missing heartbeats to a restart of the nodes that the components report later', async () => {
+  const { world, clock, listRoots } = await startCloud();
+  const failure = { cause: 'ServicesDown', message: 'Nova has no heartbeat from nova-scheduler' } as const;
+  world.monitor.inject({ fails: ({ name }) => name === 'queue', failure });
+  await clock.advance(3 * minuteMs);
+  expect(listRoots()).toEqual(['ServicesDown Nova/c-nova Failing']);
+  for (const node of ['n1', 'n2', 'n3']) world.faults.inject(`node-reboot:${node}`);
+  const roots = new Set<string>();
+  await clock.advance(20_000);
+  await clock.advanceUntil(() => {
+    const current = listRoots();
+    if (current.some((root) => root.startsWith('NodeRestarted'))) for (const root of current) roots.add(root.split(' ')[0]!);
+    return roots.size > 0 && !current.some((root) => root.startsWith('NodeRestarted'));
+  });
+  expect([...roots]).toEqual(['NodeRestarted']);
+});
+
 it('reports a check that fails just after an edit as a fault', async () => {
   const { world, clock, patch, waitForReady, listRoots } = await startCloud();
   await patch({ spec: { glance: { podLabels: { team: 'a' } } } });
