@@ -135,6 +135,8 @@ describe('a Deployment', () => {
       involvedObject: { kind: 'Pod' },
       message: mentioning('Deployment/a-api', 'Pod/a-api-x', 'CrashLoopBackOff', 42, 'boom'),
     });
+    const updated = liveDeployment({ availableReplicas: 0, observedGeneration: 0 });
+    expect(observeDeployment({ objects: [updated, crash] }).message).toMatch(/^Deployment\/a-api: Pod\/a-api-x/);
     const conditions = [{ type: 'ReplicaFailure', status: 'True', reason: 'FailedCreate', message: 'exceeded quota' }];
     expect(observeDeployment({ objects: [liveDeployment({ availableReplicas: 0, conditions })] })).toMatchObject({
       reason: 'FailedCreate',

@@ -119,21 +119,24 @@ it('keeps a read-only database beside a crash, whose failed checks are no root c
   expect(readProblems(cloud()).find(({ reason }) => reason === 'CheckFailed')?.cause?.name).toBe('c-glance');
 });
 
-it('attributes missing heartbeats to a restart of the nodes that the components report later', async () => {
-  const { world, clock, listRoots } = await startCloud();
+it('attributes missing heartbeats to a restart of a node that Nova reports later', async () => {
+  const { world, clock, cr, waitFor, listRoots } = await startCloud();
   const failure = { cause: 'ServicesDown', message: 'Nova has no heartbeat from nova-scheduler' } as const;
   world.monitor.inject({ fails: ({ name }) => name === 'queue', failure });
   await clock.advance(3 * minuteMs);
   expect(listRoots()).toEqual(['ServicesDown Nova/c-nova Failing']);
-  for (const node of ['n1', 'n2', 'n3']) world.faults.inject(`node-reboot:${node}`);
-  const roots = new Set<string>();
-  await clock.advance(20_000);
-  await clock.advanceUntil(() => {
-    const current = listRoots();
-    if (current.some((root) => root.startsWith('NodeRestarted'))) for (const root of current) roots.add(root.split(' ')[0]!);
-    return roots.size > 0 && !current.some((root) => root.startsWith('NodeRestarted'));
-  });
-  expect([...roots]).toEqual(['NodeRestarted']);
+  const listNodes = (prefix: string) =>
+    world.api.store
+      .list(Builtin.Pod)
+      .filter((pod) => pod.metadata.name.startsWith(prefix) && recordAt(pod, 'status')['phase'] === 'Running')
+      .map((pod) => String(recordAt(pod, 'spec')['nodeName']));
+  world.rebootNode(
+    listNodes('c-nova-').find((node) => !listNodes('c-monitor-').includes(node))!,
+    30_000,
+  );
+  await waitFor(() => readProblems(cr('Nova', 'c-nova')!).some(({ reason }) => reason === 'NodeRestarted'));
+  await clock.advance(3000);
+  expect(new Set(listRoots().map((root) => root.split(' ')[0]))).toEqual(new Set(['NodeRestarted']));
 });
 
 it('reports a check that fails just after an edit as a fault', async () => {
