@@ -124,16 +124,16 @@ function connectionFault(name: RequestFaultName | WatchEventFaultName): Incident
   const fault = faultCatalog[name];
   return withEdit(name, { neutron: { replicas: 2 } }, {}, async ({ operator, clock }) => {
     const { network } = operator;
-    const strike = <Name>(applies: boolean): Name | undefined => {
+    const strike = <Name>(applies: boolean, value: Name): Name | undefined => {
       if (applies && network.faults.length === 2) network.areFaultsEnabled = false;
-      return applies ? (name as Name) : undefined;
+      return applies ? value : undefined;
     };
     network.faultProfile = {
       request: ({ verb }) => {
         const type = verb === 'get' || verb === 'list' || verb === 'watch' ? verb : 'write';
-        return strike(fault.appliesTo === 'request' && fault.requests.includes(type));
+        return strike(fault.appliesTo === 'request' && fault.requests.includes(type), name as RequestFaultName);
       },
-      event: () => strike(fault.appliesTo === 'watch event'),
+      event: () => strike(fault.appliesTo === 'watch event', name as WatchEventFaultName),
       latencyMs: () => 1,
       lagMs: () => 0,
     };

@@ -16,7 +16,7 @@ export function severityOf(observation: ResourceObservation, runbook: Runbook = 
   if (runbook[reason]?.requiresUserAction === true) return 'Blocked';
   if (health === 'failed') return 'Failing';
   const isRecreated = action !== undefined && 'isRecreation' in action && action.isRecreation;
-  return severity === 'Planned' && (isRecreated === true || faultReasons.has(reason)) ? 'Disrupted' : severity;
+  return severity === 'Planned' && (isRecreated || faultReasons.has(reason)) ? 'Disrupted' : severity;
 }
 
 /** Returns true if a Job has failed or rejected its inputs, and no retry has passed yet. */
