@@ -3,9 +3,10 @@
 import socket
 import threading
 
-import monitor
 import pytest
 from keystoneauth1 import exceptions, session
+
+import monitor
 
 
 def classify_request(server: socket.socket) -> str:

@@ -45,8 +45,7 @@ function findRoot(observation: RunObservation, problem: Problem): Root {
   if (inherited !== undefined) return inherited;
   if (!isFault(problem)) return { source: symptom, isPlanned: true };
   if (cause !== undefined || severity === 'Disrupted') return { source: symptom };
-  // During an update, the failure of a workload's Pods is a problem of its own.
-  return { source: id.replace(/\/pods$/, ''), isError: true };
+  return { source: id, isError: true };
 }
 
 /** Returns the ID of the change that was rolling out to the resource that has the problem. */

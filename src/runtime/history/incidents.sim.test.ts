@@ -174,6 +174,28 @@ it('does not name a finished edit for a later crash', async () => {
   });
 });
 
+it('keeps the start of a crash, and blames no edit, while the failed service is being updated', async () => {
+  await record(async () => {
+    cloud.world.faults.inject('pod-oom:cloud-neutron-server');
+    await advance(50);
+    const starts = listFaults().map(({ since }) => since);
+    expect(starts).toHaveLength(1);
+    await edit({ neutron: { replicas: 2 } });
+    await advance(60);
+    expect([listFaults().map(({ since }) => since), listSuspects()]).toEqual([starts, [undefined]]);
+  });
+});
+
+it('names a read-only database in its own row if it follows a crash', async () => {
+  const rows = await record(async () => {
+    cloud.world.faults.inject('pod-crash:cloud-glance-api');
+    await advance(30);
+    cloud.world.faults.inject('database-read-only');
+    await advance(180);
+  });
+  expect(rows.map(({ message }) => message).filter((message) => message.includes('read-only'))).toHaveLength(1);
+});
+
 it('ends an outage as Unknown if the monitor that found it is disabled', async () => {
   const rows = await record(async () => {
     cloud.world.faults.inject('database-read-only');

@@ -97,7 +97,7 @@ describe('listRootCauses', () => {
     expect(describeCauses(...all)).toEqual(['A DependencyNotReady [] [B,C]']);
   });
 
-  it('puts an outage before a fault that takes nothing away, and changes and warnings last', () => {
+  it('puts an outage before a fault without a lost capability, and changes and warnings last', () => {
     const all = [
       resource('A', [problem('Expired', 'Warning')]),
       resource('B', [problem('Rollout', 'Planned')]),

@@ -82,7 +82,7 @@ const keyOf = ({ resource, id, subject }: Pick<ObservedFinding, 'resource' | 'id
 
 /**
  * Sorts the findings and drops repetitions. A stored problem keeps its start, unless it has become or ceased to be a
- * fault, or now takes a capability away. A new loss starts no earlier than the last change of the condition `Available`.
+ * fault, or has become a loss. A new loss starts no earlier than the last change of the condition `Available`.
  */
 export function addStartTimes(
   cr: KubeObject,
@@ -94,7 +94,12 @@ export function addStartTimes(
   const problems = new Map<string, ListedProblem>();
   const available = readStoredStatus(cr)?.conditions.find(({ type }) => type === 'Available');
   const earliestLoss = Date.parse(available?.lastTransitionTime ?? '') || 0;
-  for (const { requeueAt: _, since = now, subject, ...finding } of findings.toSorted(compareProblems)) {
+  // An update does not end the fault that has caused a loss. Only the return of the capability does.
+  const rated = findings.map((finding): ObservedFinding => {
+    const old = finding.severity === 'Planned' && isLoss(finding) ? stored.get(keyOf(finding)) : undefined;
+    return old && isFault(old) && isLoss(old) ? { ...finding, severity: 'Disrupted' } : finding;
+  });
+  for (const { requeueAt: _, since = now, subject, ...finding } of rated.sort(compareProblems)) {
     const key = keyOf({ ...finding, subject });
     if (problems.has(key)) continue;
     const old = finding.resource === undefined ? stored.get(key) : undefined;

@@ -110,9 +110,18 @@ function describeObject(
     findAwaitedResource(scope, observation);
   const capability = available === false && podFailure === undefined ? scope.kind : undefined;
   const impact = { severity, since, ...omitUndefined({ capability }) };
+  // The failure of a workload's Pods keeps its ID, and so its start, while an update is pending.
   return [
-    { id, reason, message, subject, ...impact, ...omitUndefined({ cause }), affectsReady: true },
-    ...(podFailure ? [{ id: `${id}/pods`, severity: 'Failing' as const, ...loss, ...textOf(podFailure) }] : []),
+    {
+      id: podFailure ? `${id}/update` : id,
+      reason,
+      message,
+      subject,
+      ...impact,
+      ...omitUndefined({ cause }),
+      affectsReady: true,
+    },
+    ...(podFailure ? [{ id, severity: 'Failing' as const, ...loss, ...textOf(podFailure) }] : []),
     ...(origin && cause
       ? [{ id: `${cause.kind}/${cause.name}`, ...textOf(origin), subject: cause, ...impact, affectsReady: false }]
       : []),

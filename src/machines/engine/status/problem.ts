@@ -64,7 +64,7 @@ export interface Finding extends Omit<Problem, 'since' | 'subject'> {
 type Ranked = Pick<Problem, 'capability' | 'severity' | 'cause'>;
 
 /**
- * The order of every list of problems. Faults come first: those that take a capability away, then root causes before
+ * The order of every list of problems. Faults come first: those with a lost capability, then root causes before
  * their consequences, and then by severity. Among warnings, a loss comes first. Equal problems keep their order.
  */
 export function compareProblems(a: Ranked, b: Ranked): number {

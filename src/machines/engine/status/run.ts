@@ -196,11 +196,12 @@ export const ifOpen = (run: Run | undefined): Run | undefined => (run?.endTime =
 export const listOpenPeriods = (run: Pick<Run, 'disruptions'> | undefined): Disruption[] =>
   run?.disruptions.filter(({ endTime }) => endTime === undefined) ?? [];
 
-/** Returns the period that explains an incident: a lost node, or else the first downtime, or else the first error. */
+/** Returns the period that explains an incident: a lost node, or else a downtime, preferably of its own error. */
 export function findRootPeriod({ disruptions }: Pick<Run, 'disruptions'>): Disruption | undefined {
   const failures = disruptions.filter(({ isPlanned }) => isPlanned !== true);
   return (
     failures.find(({ node }) => node !== undefined) ??
+    failures.find(({ available, isError }) => !available && isError) ??
     failures.find(({ available }) => !available) ??
     failures.find(({ isError }) => isError) ??
     failures[0] ??

@@ -221,7 +221,7 @@ function diagnosePod(pod: CachedPod): PodFailure | undefined {
     if (failure !== undefined) return { ...failure, involvedObject, since };
   }
   if (status.phase === 'Failed') {
-    // The kubelet reports a reason if it has ended the Pod itself, for example by an eviction.
+    // The kubelet reports a reason if it stopped the Pod itself, for example by an eviction.
     if (
       status.reason === undefined &&
       status.containerStatuses?.some(({ state }) => isStoppedWithNode(state?.terminated))

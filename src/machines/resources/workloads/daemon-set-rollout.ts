@@ -46,6 +46,7 @@ export function rollingDaemonSetStatus(live: DaemonSet, pods: DaemonSetPods): Ro
   const count = rolling ? Math.min(ready, updatedNumberScheduled) : ready;
   return {
     complete,
+    isObserved: true,
     rolling,
     message: `${count} of ${total} nodes ready; ${describeUnreachableNodes(unreachableNodes)}`,
     pods: reachable,
