@@ -202,7 +202,8 @@ function describeService(scope: Scope, kind: OpenStackServiceKind) {
   // Expect what the last Job has registered. The status already has the URL that the next Job will register.
   const isKeystone = type === identityCatalogType;
   const { url, public: origin } = readStatusCheckpoint(live)?.jobs[isKeystone ? 'bootstrap' : 'endpoint-create'] ?? {};
-  const apis = url === undefined ? [] : listCatalogApis(registration, url, origin);
+  // Another client can have damaged that record, and a paused service does not repair it.
+  const apis = url === undefined || !URL.canParse(url) ? [] : listCatalogApis(registration, url, origin);
   return { name, type, usesMessaging, apis, roles: isKeystone ? undefined : registration.roles };
 }
 
