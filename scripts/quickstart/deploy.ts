@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { delimiter, resolve } from 'node:path';
 import { requireConfirmation } from '../../src/tools/cli/command.ts';
-import { readManifests } from '../../src/tools/cli/commands/plan/input.ts';
+import { readManifests } from '../../src/tools/manifests/files.ts';
 import { prompt } from '../../src/tools/cli/desktop.ts';
 import { defaultOperatorNamespace } from '../../src/tools/cli/openstack-installation.ts';
 import { checkOperatorHealth } from '../../src/tools/cli/operator-health.ts';

@@ -1,5 +1,5 @@
 /** The cluster-scoped objects of the quickstart. Their label is the only record of what the quickstart created. */
-import { readManifests } from '../../src/tools/cli/commands/plan/input.ts';
+import { readManifests } from '../../src/tools/manifests/files.ts';
 import {
   defaultOperatorNamespace,
   operatorName,

@@ -3,7 +3,8 @@ import { apiVersionOf, Builtin, type KubeObject, type ResourceType } from '../..
 import type { KindDefinition } from '../../machines/engine/kind.ts';
 import { getOperatorOf } from '../../machines/engine/operator-definition.ts';
 import { clusterTypes, listNamespacedTypes } from './cluster-copy.ts';
-import { describeObject, isHook } from './manifests.ts';
+import { isHook } from '../manifests/parse.ts';
+import { describeObject } from './manifests.ts';
 
 /** Returns true for a custom resource of the operator, also if its API group is missing or misspelled. */
 export function isOwnResource(kinds: readonly KindDefinition[], { apiVersion, kind }: KubeObject): boolean {

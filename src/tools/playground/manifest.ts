@@ -5,8 +5,8 @@ import { isObject } from '../../kube/difference.ts';
 import { isApiError } from '../../kube/errors.ts';
 import { Builtin, qualifiedResourceName, refOf, type KubeObject, type ResourceType } from '../../kube/object.ts';
 import { Annotation } from '../../machines/openstack/operator.ts';
-import { buildPatchBetween, parseManifests, withoutServerFields } from '../plan/manifests.ts';
-import { PlanError } from '../plan/schema.ts';
+import { ManifestError, parseManifests } from '../manifests/parse.ts';
+import { buildPatchBetween, withoutServerFields } from '../plan/manifests.ts';
 import type { SandboxApi } from '../sandbox/api/api.ts';
 import { mergePatch, recordAt, recordsAt } from '../sandbox/json.ts';
 
@@ -85,7 +85,7 @@ export function writeManifest({ api, type, live }: EditedResource, text: string,
   };
   try {
     const [manifest] = parseManifests(text, 'manifest');
-    if (manifest === undefined) throw new PlanError('The manifest must not be empty');
+    if (manifest === undefined) throw new ManifestError('The manifest must not be empty');
     checkIdentity(live, manifest, report);
     if (problems.length > 0) return { problems };
     const patch = buildPatchBetween(getEditableFields(live), {
@@ -97,7 +97,7 @@ export function writeManifest({ api, type, live }: EditedResource, text: string,
       return { problems, result: dryRun ? checked : api.mergePatch(type, refOf(live), patch, { manager }) };
   } catch (error) {
     // The YAML library throws a ReferenceError for aliases that expand too far.
-    if (!(isApiError(error) || error instanceof PlanError || error instanceof ReferenceError)) throw error;
+    if (!(isApiError(error) || error instanceof ManifestError || error instanceof ReferenceError)) throw error;
     const causes = isApiError(error) ? error.causes.filter(({ field }) => field !== '<nil>') : [];
     for (const { field, message } of causes) report(field, `${field}: ${message}`);
     if (causes.length === 0) report('', error.message);

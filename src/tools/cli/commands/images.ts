@@ -13,7 +13,8 @@ import type { Simulation } from '../../plan/simulation.ts';
 import { UsageError } from '../../../runtime/usage-error.ts';
 import { CommandError, type CommandContext, type CommandDefinition } from '../command.ts';
 import { defaultOperatorNamespace } from '../openstack-installation.ts';
-import { filesOption, readManifests, selectCloudObjects, selectNamespace } from './plan/input.ts';
+import { readManifests } from '../../manifests/files.ts';
+import { filesOption, selectCloudObjects, selectNamespace } from './plan/input.ts';
 import { parseOperatorConfig } from './plan/openstack.ts';
 
 interface Flags {

@@ -1,12 +1,10 @@
-/** Reads the manifests and the operator's settings for a simulation. */
-import { readFileSync } from 'node:fs';
+/** Selects the manifests and the operator's settings for a simulation. */
 import { Option } from 'commander';
 import { ignoreApiError } from '../../../../kube/errors.ts';
 import type { KubeClient } from '../../../../kube/client.ts';
 import { Builtin, type KubeObject } from '../../../../kube/object.ts';
 import type { KindDefinition } from '../../../../machines/engine/kind.ts';
 import { getOperatorOf, type OperatorConfig } from '../../../../machines/engine/operator-definition.ts';
-import { parseManifests } from '../../../plan/manifests.ts';
 import { isOwnResource, isPlanInput, isSecret } from '../../../plan/selection.ts';
 import { readLeaderInfo } from '../../../../runtime/leader-info.ts';
 import { UsageError } from '../../../../runtime/usage-error.ts';
@@ -16,21 +14,6 @@ import type { CommandContext } from '../../command.ts';
 /** Returns an option that can be repeated. Its parsed value is a list of file names. */
 export function filesOption(flags: string, description: string): Option {
   return new Option(flags, description).argParser((file, earlier: string[] | undefined) => [...(earlier ?? []), file]);
-}
-
-/** Reads the objects in the files. The name `-` is standard input. */
-export function readManifests(files: readonly string[]): KubeObject[] {
-  return files.flatMap((file) => parseManifests(readFile(file), file));
-}
-
-function readFile(file: string): string {
-  try {
-    return readFileSync(file === '-' ? 0 : file, 'utf8');
-  } catch (error) {
-    throw new UsageError(
-      `Cannot read ${file} (${(error as NodeJS.ErrnoException).code}). Specify a YAML file, or - for standard input.`,
-    );
-  }
 }
 
 type NamespaceContext = Pick<CommandContext, 'cli' | 'namespace' | 'hasNamespaceFlag'>;

@@ -11,7 +11,8 @@ import { outputOption, toJson, type CommandDefinition } from '../../command.ts';
 import type { CliEnvironment } from '../../environment.ts';
 import { connectionOptions } from '../ui/connection.ts';
 import { formatPlanAsMarkdown, formatPlanAsText } from './format.ts';
-import { filesOption, findOperator, readManifests, selectNamespace, withDefaultNamespace } from './input.ts';
+import { readManifests } from '../../../manifests/files.ts';
+import { filesOption, findOperator, selectNamespace, withDefaultNamespace } from './input.ts';
 import { requestRemotePlan, type RemoteFlags } from './remote.ts';
 
 const formats = { text: formatPlanAsText, json: toJson, markdown: formatPlanAsMarkdown };
