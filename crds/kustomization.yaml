@@ -2,24 +2,4 @@
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
-  - mariadbs.yaml
-  - rabbitmqs.yaml
-  - memcacheds.yaml
-  - ovnnetworks.yaml
-  - keystones.yaml
-  - designates.yaml
-  - glances.yaml
-  - cinders.yaml
-  - placements.yaml
-  - neutrons.yaml
-  - novas.yaml
-  - barbicans.yaml
-  - heats.yaml
-  - manilas.yaml
-  - octavias.yaml
-  - horizons.yaml
-  - openstackcontrolplanes.yaml
-  - openstackinventories.yaml
-  - openstackbackups.yaml
-  - openstackbackupschedules.yaml
-  - openstackrestores.yaml
+  - ../charts/openstack-operator/charts/crds/definitions

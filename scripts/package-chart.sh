@@ -7,6 +7,6 @@ source=${1:?$usage} version=${2:?$usage} repository=${3:?$usage} digest=${4:?$us
 helm=$(command -v helm || "$(dirname "$0")/../cluster/tool.sh" helm)
 
 chart=$(mktemp -d); trap 'rm -rf "$chart"' EXIT
-cp -RL "$source/." "$chart"
+cp -R "$source/." "$chart"
 sed -i -E "s|(/image-repository:).*|\1 $repository|; s|(/image-digest:).*|\1 $digest|" "$chart/Chart.yaml"
 "$helm" package "$chart" --version "$version" --app-version "$version" --destination "$out"

@@ -1,4 +1,5 @@
 import { execFileSync } from 'node:child_process';
+import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { parseAllDocuments } from 'yaml';
@@ -47,6 +48,11 @@ it.each([
   expect(() => runHelm('template', helmReleaseName, chartPath, '--set', set)).toThrow(
     expect.objectContaining({ stderr: expect.stringMatching(error) }),
   );
+});
+
+it('contains no symbolic links, which Flux and npm omit', () => {
+  const entries = readdirSync(chartPath, { recursive: true, withFileTypes: true });
+  expect(entries.filter((entry) => entry.isSymbolicLink())).toEqual([]);
 });
 
 it('omits only the CRDs if crds.enabled is false', () => {

@@ -1,5 +1,4 @@
-import { execFileSync } from 'node:child_process';
-import { globSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, globSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { parseDocument } from 'yaml';
 import { chartPath } from './helm.ts';
@@ -10,7 +9,7 @@ import { allServices } from '../support/services.ts';
  * in the control plane CRD. Returns the names of the added CRDs.
  */
 export function createChartWithServices(target: string, count: number): string[] {
-  execFileSync('cp', ['-rL', chartPath, target]);
+  cpSync(chartPath, target, { recursive: true });
   const [heatFile = ''] = globSync(join(target, '**/heats.yaml'));
   const heat = readFileSync(heatFile, 'utf8');
   const controlPlaneFile = join(dirname(heatFile), 'openstackcontrolplanes.yaml');

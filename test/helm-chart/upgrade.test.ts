@@ -47,7 +47,10 @@ function documentedUpgrade(): string[] {
 
 beforeAll(() => {
   directory = mkdtempSync(join(tmpdir(), 'charts-'));
-  packageChart(join(checkOutBaselineVersion().folder, chartPath), '1.0.0');
+  // The chart of version 0.3.0 contains symbolic links.
+  const baselineChart = join(directory, 'baseline');
+  execFileSync('cp', ['-RL', join(checkOutBaselineVersion().folder, chartPath), baselineChart]);
+  packageChart(baselineChart, '1.0.0');
   packageChart(chartPath, '1.1.0');
   cluster = startBareCluster('test-helm-upgrade', { nodes: 0 });
   const values = 'replicas=0,networkPolicy=false,memory.limit=512';

@@ -4,6 +4,8 @@ import { startBareCluster, type BareCluster } from '../support/real-cluster.ts';
 import { openUiSession } from '../support/ui-session.ts';
 import { startCommand } from './command.ts';
 
+const crdFile = 'charts/openstack-operator/charts/crds/definitions/memcacheds.yaml';
+
 let cluster: BareCluster;
 let initialObjects: string;
 
@@ -35,10 +37,10 @@ it('changes nothing without a confirmation', () => expectRefusal(() => deploy('-
 it('refuses an existing namespace', () => expectRefusal(deploy, 'Namespace/openstack\n'));
 
 it('neither adopts nor removes an existing CRD', async () => {
-  kubectl('create -f crds/memcacheds.yaml');
+  kubectl(`create -f ${crdFile}`);
   await expectRefusal(() => deploy('--yes -n trial'), 'CRDs (1)');
   expect(await remove().result).toMatchObject({ code: 0 });
-  kubectl('delete -f crds/memcacheds.yaml');
+  kubectl(`delete -f ${crdFile}`);
 });
 
 it('installs no CRDs if a preflight check fails', async () => {
@@ -99,9 +101,9 @@ it('refuses both commands if the operator is installed, even without replicas', 
 });
 
 it('does not remove a cloud that has become permanent while no operator is installed', async () => {
-  kubectl('apply --server-side --force-conflicts --field-manager=helm -f crds/memcacheds.yaml');
+  kubectl(`apply --server-side --force-conflicts --field-manager=helm -f ${crdFile}`);
   await expectRefusal(remove, 'installed with helm');
-  kubectl('patch -f crds/memcacheds.yaml --type=merge -p {"metadata":{"managedFields":[{}]}}');
+  kubectl(`patch -f ${crdFile} --type=merge -p {"metadata":{"managedFields":[{}]}}`);
   const nova = 'sed /virtType/d samples/nova.yaml | kubectl create -n trial -f -';
   expect(await start(nova).result).toMatchObject({ code: 0 });
   await expectRefusal(remove, 'Nova/nova uses real compute nodes');

@@ -17,7 +17,7 @@ beforeAll(async () => {
     managedFile,
     objects.map((object) => stringify(object, { aliasDuplicateObjects: false })).join('---\n'),
   );
-  const shipped = ['config', 'crds'].flatMap((folder) =>
+  const shipped = ['config', 'charts/openstack-operator/charts/crds/definitions'].flatMap((folder) =>
     readdirSync(folder, { recursive: true, encoding: 'utf8' })
       .filter((name) => name.endsWith('.yaml') && !name.endsWith('kustomization.yaml'))
       .map((name) => join(folder, name)),
@@ -40,7 +40,7 @@ function matchesFinding(check: string, pattern: string, finding: ScanFinding): b
   return matchesObject && (finding.check === check || finding.check.startsWith(`${check}: `));
 }
 
-describe('scanner findings in config/, crds/, the Dockerfile and the managed resources of a control plane', () => {
+describe('scanner findings in config/, the CRDs, the Dockerfile and the managed resources of a control plane', () => {
   it('are all in the list of accepted findings', () => {
     const isAccepted = (finding: ScanFinding): boolean =>
       acceptedScanFindings.some(({ checks, objects }) =>

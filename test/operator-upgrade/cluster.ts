@@ -18,6 +18,7 @@ import { behaviorFromAnnotations } from '../../src/tools/sandbox/nodes/annotatio
 import { Label } from '../../src/machines/engine/annotations.ts';
 
 const operatorName = 'openstack-operator';
+const crdFolder = 'charts/openstack-operator/charts/crds/definitions';
 
 /** A highly available control plane needs three nodes. */
 const nodes = ['a', 'b', 'c'].map((name) => ({ name }));
@@ -252,8 +253,8 @@ const crdsByFolder = new Map<string, readonly KubeObject[]>();
 function readCrds(folder: string): readonly KubeObject[] {
   const crds =
     crdsByFolder.get(folder) ??
-    readdirSync(join(folder, 'crds'))
-      .map((file) => parse(readFileSync(join(folder, 'crds', file), 'utf8')) as KubeObject)
+    readdirSync(join(folder, crdFolder))
+      .map((file) => parse(readFileSync(join(folder, crdFolder, file), 'utf8')) as KubeObject)
       .filter(({ kind }) => kind === Builtin.CustomResourceDefinition.kind);
   crdsByFolder.set(folder, crds);
   return crds;

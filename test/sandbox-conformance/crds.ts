@@ -57,7 +57,7 @@ export function buildTestCrd(
 const CRD_PATH = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
 
 function readOperatorCrds(): CrdManifest[] {
-  const folder = new URL('../../crds/', import.meta.url);
+  const folder = new URL('../../charts/openstack-operator/charts/crds/definitions/', import.meta.url);
   const files = readdirSync(folder).filter((name) => name !== 'kustomization.yaml');
   return files.map((name) => parse(readFileSync(new URL(name, folder), 'utf8')) as CrdManifest);
 }

@@ -81,7 +81,7 @@
 
 {{- /*
 The values as YAML, completed with the defaults of this chart. After `helm upgrade --reuse-values`, .Values lacks the keys
-that the previous chart did not have. Templates cannot read values.yaml, so defaults.yaml is a symbolic link to it.
+that the previous chart did not have. Templates cannot read values.yaml, so defaults.yaml is a generated copy of it.
 */ -}}
 {{- define "openstack-operator.values" -}}
 {{- mergeOverwrite (.Files.Get "defaults.yaml" | fromYaml) .Values | toYaml -}}

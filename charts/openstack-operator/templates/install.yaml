@@ -1,4 +1,4 @@
-{{- /* Renders the manifests from config/ (or config/namespaced/), and applies the values to them. */ -}}
+{{- /* Renders the manifests in config/, which `npm run generate` copies into the chart, and applies the values to them. */ -}}
 {{- $values := include "openstack-operator.values" . | fromYaml -}}
 {{- $files := list "namespaced/generated.yaml" }}
 {{- if eq $values.scope "Cluster" }}
