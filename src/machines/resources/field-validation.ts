@@ -18,6 +18,15 @@ export function patternStringField(maxLength: number, pattern: RegExp, errorMess
     .meta(celValidations({ rule: `self.matches(r'${pattern.source}')`, message: errorMessage }));
 }
 
+/** Returns the schema of a name or a value that has no line breaks and no surrounding whitespace. */
+export function singleLineField(name: string, maxLength: number) {
+  return patternStringField(
+    maxLength,
+    /^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$/,
+    `${name} must be one line of text that does not start or end with a space`,
+  );
+}
+
 export function optionalTextField(maxLength: number, description: string) {
   return z.string().max(maxLength).optional().describe(description);
 }

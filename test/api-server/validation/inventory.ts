@@ -22,7 +22,7 @@ import {
 
 type Cases = readonly InvalidSpecCase[];
 
-const names = (path: string): Cases => strings(path, 64, ['', 'a b', 'admin ', 'a&domain_id=b', 'ädmin']);
+const names = (path: string): Cases => strings(path, 64, ['', ' a', 'admin ', 'a\nb']);
 const reserved = (...values: string[]): Cases =>
   values.map((name) => invalidValueCase('name', name, celRuleMatching('(?i)')));
 const sizes = (path: string, ...invalid: string[]): Cases => [
@@ -54,7 +54,7 @@ const properties: Cases = [
 
 /** Returns the cases for a list of named entries. The limit case has the maximum number of copies of `entry`. */
 function entries(path: string, max: number, entry: object, cases: Cases): FieldValidationCases {
-  const item = (index: number) => ({ name: `entry${index}`, ...entry });
+  const item = (index: number) => ({ name: index === 1 ? 'Ubuntu 24.04 (R&D)' : `entry${index}`, ...entry });
   return {
     invalid: [
       ...objectListCases(path, max, item, [...required('name'), ...cases]),
@@ -196,6 +196,7 @@ export const inventoryValidationCases = {
     ]),
     projects: entries('projects', 64, { description: 'A team', quotas, roleAssignments, adopt: true }, [
       ...names('name'),
+      ...strings('name', 64, ['ädmin']),
       ...reserved('admin', 'Admin', 'SERVICE', 'openstack-monitor', 'ceph-rgw', 'openstack-verify-1'),
       ...textCases('description', 255),
       invalidValueCase('quotas', [], 'must be of type object: "array"'),

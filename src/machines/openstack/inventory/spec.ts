@@ -8,6 +8,7 @@ import {
   objectNameField,
   labelNameField,
   patternStringField,
+  singleLineField,
 } from '../../resources/field-validation.ts';
 import { scratchSizeField } from '../../resources/pods/scratch-volumes.ts';
 import { deletionPolicyField } from '../config/spec-fields.ts';
@@ -15,10 +16,11 @@ import { monitorAccountName } from '../monitor/result.ts';
 import { providerNetworkNameField } from '../nodes/ovn-client.ts';
 import { objectStoreUser } from '../service/object-store-spec.ts';
 
-const namePattern = /^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$/;
-const nameMessage =
-  'the name must contain only letters, digits, hyphens, underscores and dots, and must start and end with a letter or digit';
-const nameField = patternStringField(64, namePattern, nameMessage);
+const nameField = singleLineField('the name', 64);
+
+/** MariaDB ignores accents when it compares names, so a name with other characters could select a reserved one. */
+const namePattern = /^[!-~]([ -~]*[!-~])?$/;
+const nameMessage = 'the name must contain only printable ASCII characters, and must not start or end with a space';
 
 /** Returns the schema of a name that does not match `reserved`. MariaDB compares names without regard to case. */
 function unreservedNameField(reserved: string, message: string) {
@@ -27,7 +29,9 @@ function unreservedNameField(reserved: string, message: string) {
     { rule: `!self.matches('(?i)^(${reserved})$')`, message },
   ];
   const pattern = new RegExp(`^(${reserved})$`, 'i');
-  return nameField.refine((name) => !pattern.test(name), message).meta(celValidations(...rules));
+  return patternStringField(64, namePattern, nameMessage)
+    .refine((name) => !pattern.test(name), message)
+    .meta(celValidations(...rules));
 }
 
 const namedList = <Entry extends z.ZodType>(entry: Entry, max: number) =>

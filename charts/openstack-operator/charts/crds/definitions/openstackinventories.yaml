@@ -92,10 +92,10 @@ spec:
                       name:
                         type: string
                         maxLength: 64
-                        pattern: ^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$
+                        pattern: ^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$
                         x-kubernetes-validations:
-                          - rule: self.matches(r'^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$')
-                            message: the name must contain only letters, digits, hyphens, underscores and dots, and must start and end with a letter or digit
+                          - rule: self.matches(r'^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$')
+                            message: the name must be one line of text that does not start or end with a space
                         description: Name of the flavor.
                       vcpus:
                         type: integer
@@ -146,10 +146,10 @@ spec:
                       name:
                         type: string
                         maxLength: 64
-                        pattern: ^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$
+                        pattern: ^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$
                         x-kubernetes-validations:
-                          - rule: self.matches(r'^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$')
-                            message: the name must contain only letters, digits, hyphens, underscores and dots, and must start and end with a letter or digit
+                          - rule: self.matches(r'^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$')
+                            message: the name must be one line of text that does not start or end with a space
                         description: Name of the image.
                       sourceURL:
                         type: string
@@ -213,10 +213,10 @@ spec:
                       name:
                         type: string
                         maxLength: 64
-                        pattern: ^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$
+                        pattern: ^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$
                         x-kubernetes-validations:
-                          - rule: self.matches(r'^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$')
-                            message: the name must contain only letters, digits, hyphens, underscores and dots, and must start and end with a letter or digit
+                          - rule: self.matches(r'^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$')
+                            message: the name must be one line of text that does not start or end with a space
                         description: Name of the network, which belongs to the project admin.
                       providerNetwork:
                         type: string
@@ -253,10 +253,10 @@ spec:
                             name:
                               type: string
                               maxLength: 64
-                              pattern: ^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$
+                              pattern: ^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$
                               x-kubernetes-validations:
-                                - rule: self.matches(r'^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$')
-                                  message: the name must contain only letters, digits, hyphens, underscores and dots, and must start and end with a letter or digit
+                                - rule: self.matches(r'^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$')
+                                  message: the name must be one line of text that does not start or end with a space
                               description: Name of the subnet.
                             cidr:
                               type: string
@@ -341,10 +341,10 @@ spec:
                       name:
                         type: string
                         maxLength: 64
-                        pattern: ^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$
+                        pattern: ^[!-~]([ -~]*[!-~])?$
                         x-kubernetes-validations:
-                          - rule: self.matches(r'^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$')
-                            message: the name must contain only letters, digits, hyphens, underscores and dots, and must start and end with a letter or digit
+                          - rule: self.matches(r'^[!-~]([ -~]*[!-~])?$')
+                            message: the name must contain only printable ASCII characters, and must not start or end with a space
                           - rule: "!self.matches('(?i)^(node-groups-.*)$')"
                             message: the name must not start with node-groups-, because the node groups of the control plane use such aggregates
                         description: Name of the host aggregate.
@@ -387,10 +387,10 @@ spec:
                       name:
                         type: string
                         maxLength: 64
-                        pattern: ^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$
+                        pattern: ^[!-~]([ -~]*[!-~])?$
                         x-kubernetes-validations:
-                          - rule: self.matches(r'^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$')
-                            message: the name must contain only letters, digits, hyphens, underscores and dots, and must start and end with a letter or digit
+                          - rule: self.matches(r'^[!-~]([ -~]*[!-~])?$')
+                            message: the name must contain only printable ASCII characters, and must not start or end with a space
                           - rule: "!self.matches('(?i)^(admin|service|openstack-monitor|ceph-rgw|openstack-verify-.*)$')"
                             message: the name must not be admin, service, openstack-monitor, ceph-rgw or start with openstack-verify-, because the operator uses these projects
                         description: Name of the project in the default domain.
@@ -498,10 +498,10 @@ spec:
                               description: Name of the domain of the user or group. Defaults to Default.
                               type: string
                               maxLength: 64
-                              pattern: ^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$
+                              pattern: ^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$
                               x-kubernetes-validations:
-                                - rule: self.matches(r'^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$')
-                                  message: the name must contain only letters, digits, hyphens, underscores and dots, and must start and end with a letter or digit
+                                - rule: self.matches(r'^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$')
+                                  message: the name must be one line of text that does not start or end with a space
                             role:
                               type: string
                               maxLength: 64
@@ -540,10 +540,10 @@ spec:
                       project:
                         type: string
                         maxLength: 64
-                        pattern: ^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$
+                        pattern: ^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$
                         x-kubernetes-validations:
-                          - rule: self.matches(r'^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$')
-                            message: the name must contain only letters, digits, hyphens, underscores and dots, and must start and end with a letter or digit
+                          - rule: self.matches(r'^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$')
+                            message: the name must be one line of text that does not start or end with a space
                         description: Name of an entry of spec.projects.
                       roles:
                         default:

@@ -118,9 +118,10 @@ def create(desired: Any, fields: dict[str, str]) -> None:
 def find(name: str) -> Any:
     """Returns the image of the admin project with this name, or None. Deletes the remains of an interrupted upload."""
     found = []
+    # Without `eq:`, Glance would take the text before a colon in the name for an operator.
+    filters = {"name": "eq:" + name, "owner": keystone.session.get_project_id(), "visibility": "all"}
     for is_hidden in ("false", "true"):
-        query = {"name": name, "owner": keystone.session.get_project_id(), "visibility": "all", "os_hidden": is_hidden}
-        for image in list_objects(cloud.image, "/images", "images", **query):
+        for image in list_objects(cloud.image, "/images", "images", **filters, os_hidden=is_hidden):
             if image.get(MARKER) == OWNER and INCOMPLETE in image:
                 call(cloud.image, "DELETE", "/images/" + image["id"])
                 print("Deleted the incomplete image", name)

@@ -5,6 +5,7 @@ import functools
 import ipaddress
 import json
 from typing import Any
+from urllib.parse import urlencode
 
 from entries import (
     OWNER,
@@ -119,7 +120,7 @@ def apply_aggregate(desired: Any) -> None:
 
 
 def apply_quotas(desired: Any) -> None:
-    project = keystone.find_one("project", f"name={desired['project']}&domain_id=default")
+    project = keystone.find_one("project", urlencode({"name": desired["project"], "domain_id": "default"}))
     if project is None or OWNER not in project["tags"]:
         raise RuntimeError("the inventory does not manage this project yet. See the condition IdentityApplied")
     service, (prefix, key) = getattr(cloud, desired["service"]), QUOTA_APIS[desired["service"]]

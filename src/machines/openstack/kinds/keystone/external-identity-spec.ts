@@ -1,16 +1,7 @@
 /** The fields that `spec.ldap` and `spec.oidc` share. */
 
 import * as z from 'zod';
-import { celValidations, patternStringField } from '../../../resources/field-validation.ts';
-
-/** Returns the schema of a name or a value that has no line breaks and no surrounding whitespace. */
-export function singleLineField(name: string, maxLength: number) {
-  return patternStringField(
-    maxLength,
-    /^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$/,
-    `${name} must be one line of text that does not start or end with a space`,
-  );
-}
+import { celValidations, singleLineField } from '../../../resources/field-validation.ts';
 
 const domainPattern = /^[a-z0-9]+([._-][a-z0-9]+)*$/;
 const domainFormat = 'domain must be a lowercase name, such as corp or example.org';

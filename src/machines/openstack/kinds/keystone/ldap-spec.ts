@@ -1,8 +1,13 @@
 /** The field `spec.ldap` of Keystone. */
 
 import * as z from 'zod';
-import { celValidations, patternStringField, secretNameField } from '../../../resources/field-validation.ts';
-import { domainNameField, grantFields, singleLineField } from './external-identity-spec.ts';
+import {
+  celValidations,
+  patternStringField,
+  secretNameField,
+  singleLineField,
+} from '../../../resources/field-validation.ts';
+import { domainNameField, grantFields } from './external-identity-spec.ts';
 
 const distinguishedNameField = (name: string) =>
   patternStringField(

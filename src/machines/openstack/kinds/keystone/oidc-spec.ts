@@ -1,8 +1,8 @@
 /** The field `spec.oidc` of Keystone, and the identifiers that clients such as Horizon need. */
 
 import * as z from 'zod';
-import { patternStringField, secretNameField } from '../../../resources/field-validation.ts';
-import { domainNameField, grantFields, singleLineField } from './external-identity-spec.ts';
+import { patternStringField, secretNameField, singleLineField } from '../../../resources/field-validation.ts';
+import { domainNameField, grantFields } from './external-identity-spec.ts';
 
 export const oidcIdentityProviderId = 'oidc';
 
