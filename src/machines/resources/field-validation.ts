@@ -27,6 +27,14 @@ export function singleLineField(name: string, maxLength: number) {
   );
 }
 
+/**
+ * Returns a `patternStringField` that has only its `pattern`, for the items of a long list. The API server multiplies the
+ * cost of a CEL rule by the limits of all lists around it, and rejects a CRD that exceeds its budget.
+ */
+export function withoutCelRules(field: z.ZodString): z.ZodString {
+  return field.meta({ 'x-kubernetes-validations': undefined });
+}
+
 export function optionalTextField(maxLength: number, description: string) {
   return z.string().max(maxLength).optional().describe(description);
 }

@@ -51,11 +51,12 @@ function* walkSchema(schema: Schema, path: string): Generator<[string, Schema]> 
 }
 
 /**
- * Returns the regular expressions in a field's CEL `matches` rules. If the field has an OpenAPI `pattern`, asserts that
- * it equals one of them.
+ * Returns the regular expressions in a field's CEL `matches` rules. If the field also has an OpenAPI `pattern`, asserts
+ * that it equals one of them. For a field without rules, returns its `pattern`.
  */
 function patternsIn(schema: Schema): string[] {
   const rules = schema['x-kubernetes-validations'] ?? [];
+  if (rules.length === 0 && schema.pattern !== undefined) return [schema.pattern];
   const patterns = rules.flatMap(({ rule }) => {
     const forbiddenCharacters = /^!self\.matches\('\[([^\]]+)\]'\)$/.exec(rule)?.[1];
     if (forbiddenCharacters !== undefined) return `^[^${forbiddenCharacters}]*$`;

@@ -138,7 +138,7 @@ const oidcCases: FieldValidationCases = {
       ...stringListCases('scopes', 16, 'groups', 128, ['profile email']),
       ...strings('usernameClaim', 128, ['', 'a b']),
       notEmpty('mapping'),
-      ...objectListCases('mapping', 64, claimEntry, [
+      ...objectListCases('mapping', 256, claimEntry, [
         ...required('value'),
         ...strings('claim', 128, ['']),
         ...strings('value', 255, [...notOneLine, 'a;b']),
@@ -157,7 +157,7 @@ const oidcCases: FieldValidationCases = {
     usernameClaim: 'email',
     dashboardURLs: ['https://dashboard.example.org:8443/horizon'],
   },
-  boundary: { ...provider, issuer: 'https://192.0.2.1:8443/', mapping: Array.from({ length: 64 }, claimEntry) },
+  boundary: { ...provider, issuer: 'https://192.0.2.1:8443/', mapping: Array.from({ length: 256 }, claimEntry) },
 };
 
 const booleanCases = (path: string) => ({ invalid: [notABoolean(path)], typical: true, boundary: false });

@@ -22,7 +22,12 @@ import {
 
 type Cases = readonly InvalidSpecCase[];
 
-const names = (path: string): Cases => strings(path, 64, ['', ' a', 'admin ', 'a\nb']);
+const invalidNames = ['', ' a', 'admin ', 'a\nb'];
+const names = (path: string): Cases => strings(path, 64, invalidNames);
+const patternCases = (path: string, max: number, invalid: readonly string[]): Cases => [
+  ...textCases(path, max),
+  ...invalid.map((value) => invalidValueCase(path, value, 'should match')),
+];
 const reserved = (...values: string[]): Cases =>
   values.map((name) => invalidValueCase('name', name, celRuleMatching('(?i)')));
 const sizes = (path: string, ...invalid: string[]): Cases => [
@@ -68,7 +73,7 @@ function entries(path: string, max: number, entry: object, cases: Cases): FieldV
 const pool = { start: '203.0.113.10', end: '203.0.113.20' };
 const subnets = entries(
   'subnets',
-  8,
+  32,
   {
     cidr: '203.0.113.0/24',
     gateway: '203.0.113.1',
@@ -130,7 +135,7 @@ export const inventoryValidationCases = {
     interval: durationFieldCases('interval', '5m', '168h'),
     flavors: entries(
       'flavors',
-      128,
+      1024,
       { vcpus: 1, memorySize: '512Mi', diskSize: '1Gi', properties: { a: 'b' }, adopt: true },
       [
         ...names('name'),
@@ -144,7 +149,7 @@ export const inventoryValidationCases = {
     ),
     images: entries(
       'images',
-      32,
+      256,
       {
         sourceURL: 'https://example.org:8443/a.img?version=1',
         checksum: `sha512:${'0'.repeat(128)}`,
@@ -166,7 +171,7 @@ export const inventoryValidationCases = {
     ),
     networks: entries(
       'networks',
-      32,
+      256,
       {
         providerNetwork: 'physnet1',
         vlanID: 100,
@@ -185,16 +190,16 @@ export const inventoryValidationCases = {
         adopt,
       ],
     ),
-    aggregates: entries('aggregates', 16, { hosts: ['node1.example.org'], properties: { ssd: 'true' }, adopt: true }, [
+    aggregates: entries('aggregates', 128, { hosts: ['node1.example.org'], properties: { ssd: 'true' }, adopt: true }, [
       ...names('name'),
       ...reserved('node-groups-a'),
-      ...listCases('hosts', 256, (index) => `node${index}`),
+      ...listCases('hosts', 2048, (index) => `node${index}`),
       ...textCases('hosts[0]', 253),
-      itemFormat('hosts', 'a b'),
+      invalidValueCase(itemOf('hosts'), 'a b', 'should match'),
       ...properties,
       adopt,
     ]),
-    projects: entries('projects', 64, { description: 'A team', quotas, roleAssignments, adopt: true }, [
+    projects: entries('projects', 1024, { description: 'A team', quotas, roleAssignments, adopt: true }, [
       ...names('name'),
       ...strings('name', 64, ['ädmin']),
       ...reserved('admin', 'Admin', 'SERVICE', 'openstack-monitor', 'ceph-rgw', 'openstack-verify-1'),
@@ -206,17 +211,17 @@ export const inventoryValidationCases = {
         ...sizes('memorySize'),
         ...sizes('volumeSize'),
       ]),
-      ...objectListCases('roleAssignments', 64, () => assignment, [
+      ...objectListCases('roleAssignments', 200, () => assignment, [
         ...required('role'),
-        ...strings('role', 64, ['', 'member ']),
-        ...names('domain'),
+        ...patternCases('role', 64, ['', 'member ']),
+        ...patternCases('domain', 64, invalidNames),
         ...textCases('user', 255),
         ...textCases('group', 255),
         ...[{ user: null }, { group: 'a' }].map((fields) => rejectedByRule(fields, 'has(self.user)')),
       ]),
       adopt,
     ]),
-    accounts: entries('accounts', 16, { project: 'entry0', roles: ['reader'], interface: 'public' }, [
+    accounts: entries('accounts', 32, { project: 'entry0', roles: ['reader'], interface: 'public' }, [
       ...strings('name', 20, ['', 'A', 'a@b', '../a']),
       ...required('project'),
       ...names('project'),

@@ -95,7 +95,8 @@ const commonGroupCases: Cases = [
       ...strings('key', 253, ['', 'a b']),
       ...enumFieldCases('operator', ['In', 'NotIn', 'Exists', 'DoesNotExist']).invalid,
       ...listCases('values', 128, String),
-      ...stringFieldCases(itemOf('values'), 63, ['a b'], {}).invalid,
+      ...stringFieldCases(itemOf('values'), 63, [], {}).invalid,
+      invalidValueCase(itemOf('values'), 'a b', 'should match'),
       ...[{ values: [] }, { values: null }, { operator: 'Exists' }].map((fields) =>
         rejectedByRule(fields, 'self.values'),
       ),
@@ -145,7 +146,7 @@ function nodeGroupCases(fieldCases: Cases, validFields: object, ...specCases: Ca
   const groups = [{ ...group(0), availabilityZone: 'zone-a', ...validFields }, { name: 'default' }];
   return {
     invalid: [
-      ...objectListCases('nodeGroups', 16, group, [...commonGroupCases, ...fieldCases]),
+      ...objectListCases('nodeGroups', 40, group, [...commonGroupCases, ...fieldCases]),
       invalidValueCase('nodeGroups', [group(0), group(0)], 'Duplicate value', { field: 'spec.nodeGroups[1]' }),
       ...specCases,
     ],
@@ -216,7 +217,7 @@ export const requiredMtuCases: FieldValidationCases = {
     unknownFieldCase('requiredMTU'),
     ...nest('requiredMTU', (requiredMTU) => ({ requiredMTU }), [
       ...integerFieldCases('tunnelMTU', 9216, 1280).invalid,
-      ...objectListCases('providerNetworks', 8, networkWithMtu, [
+      ...objectListCases('providerNetworks', 64, networkWithMtu, [
         ...required('name', 'mtu'),
         ...strings('name', 32, ['', 'a:b', '*']),
         ...integerFieldCases('mtu', 9216, 1280).invalid,
@@ -224,12 +225,12 @@ export const requiredMtuCases: FieldValidationCases = {
     ]),
   ],
   typical: { tunnelMTU: 1500, providerNetworks: [{ name: 'physnet1', mtu: 9000 }] },
-  boundary: { tunnelMTU: 1280, providerNetworks: [...Array(8).keys()].map(networkWithMtu) },
+  boundary: { tunnelMTU: 1280, providerNetworks: [...Array(64).keys()].map(networkWithMtu) },
 };
 
 export const neutronNetworkCases: Readonly<Record<string, FieldValidationCases>> = {
   providerNetworks: {
-    invalid: objectListCases('providerNetworks', 8, providerNetwork, [
+    invalid: objectListCases('providerNetworks', 64, providerNetwork, [
       ...required('name'),
       ...strings('name', 32, ['', 'a:b', '*']),
       ...integerFieldCases('mtu', 9216, 1280).invalid,
@@ -240,7 +241,7 @@ export const neutronNetworkCases: Readonly<Record<string, FieldValidationCases>>
       ]),
     ]),
     typical: [{ name: 'physnet1', mtu: 9000, vlanRanges: [{ start: 100, end: 199 }] }],
-    boundary: [...Array(8).keys()].map(providerNetwork),
+    boundary: [...Array(64).keys()].map(providerNetwork),
   },
   tunnelMTU: integerFieldCases('tunnelMTU', 9216, 1358),
   dnsServers: {

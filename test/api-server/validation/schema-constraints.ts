@@ -5,6 +5,7 @@ import { memoizeRecent } from '../../../src/kube/memoize.ts';
 export interface OpenApiSchema {
   readonly type?: string;
   readonly enum?: readonly string[];
+  readonly pattern?: string;
   readonly maxLength?: number;
   readonly maxItems?: number;
   readonly maxProperties?: number;
@@ -80,8 +81,8 @@ function walk(schema: OpenApiSchema, path: string): FieldConstraints[] {
 const NO_CONSTRAINTS = { isValueField: false, rules: [] };
 
 /**
- * Returns a fragment of the API server's error message for each OpenAPI constraint. Omits `pattern` constraints,
- * because each has an equivalent CEL rule.
+ * Returns a fragment of the API server's error message for each OpenAPI constraint. Omits a `pattern` that has an
+ * equivalent CEL rule.
  */
 function errorMessagesOf(schema: OpenApiSchema): string[] {
   const { type, minimum, maximum, maxLength, maxItems, maxProperties } = schema;
@@ -89,6 +90,7 @@ function errorMessagesOf(schema: OpenApiSchema): string[] {
     [type, `of type ${type}`],
     [minimum, `greater than or equal to ${minimum}`],
     [maximum, `less than or equal to ${maximum}`],
+    [schema['x-kubernetes-validations'] ? undefined : schema.pattern, 'should match'],
     [maxLength, `may not be more than ${maxLength}`],
     [maxItems ?? maxProperties, `at most ${maxItems ?? maxProperties} items`],
     [schema.enum, `supported values: ${schema.enum?.map((value) => `"${value}"`).join(', ')}`],

@@ -250,8 +250,8 @@ export const networkPolicyCases: FieldValidationCases = withValidValues(
       invalidValueCase('networkPolicy.nodeCIDRs', '10.0.0.0/24', 'must be of type array: "string"'),
       invalidValueCase(
         'networkPolicy.nodeCIDRs',
-        Array.from({ length: 17 }, (_, i) => `10.0.${i}.0/24`),
-        'at most 16 items',
+        Array.from({ length: 129 }, (_, i) => `10.0.${i}.0/24`),
+        'at most 128 items',
       ),
       ...stringFieldCases(cidrItem, 43, [], {}).invalid,
       ...['', '10.0.0.1', 'node-1', '10.0.0.0/33'].map((value) =>
@@ -259,7 +259,7 @@ export const networkPolicyCases: FieldValidationCases = withValidValues(
       ),
     ],
     typical: { nodeCIDRs: ['10.0.0.0/24', '2001:db8::/64'] },
-    boundary: { nodeCIDRs: Array.from({ length: 16 }, (_, i) => `10.0.${i}.0/24`) },
+    boundary: { nodeCIDRs: Array.from({ length: 128 }, (_, i) => `10.0.${i}.0/24`) },
   },
   'networkPolicy',
   { nodeCIDRs: [] },

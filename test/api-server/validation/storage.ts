@@ -167,7 +167,7 @@ export const cinderStorageCases: Readonly<Record<string, FieldValidationCases>> 
   rbd: { invalid: objectCases('rbd', {}, userCases), typical: user, boundary: { user: 'a'.repeat(64) } },
   backends: {
     invalid: [
-      ...objectListCases('backends', 8, backend, [
+      ...objectListCases('backends', 32, backend, [
         ...required('name', 'pool'),
         ...strings('name', 32, ['', 'SSD', 'a,b', 'a@b']),
         ...poolCases,
@@ -176,7 +176,7 @@ export const cinderStorageCases: Readonly<Record<string, FieldValidationCases>> 
       invalidValueCase('backends', [backend(0), backend(0)], 'Duplicate value', { field: 'spec.backends[1]' }),
     ],
     typical: [backend(0)],
-    boundary: [...Array(8).keys()].map(backend),
+    boundary: [...Array(32).keys()].map(backend),
   },
   backup: {
     invalid: [

@@ -14,6 +14,7 @@ import {
   quantitySchema,
   sizeField,
   secretNameField,
+  withoutCelRules,
   withQuantityText,
 } from '../../resources/field-validation.ts';
 import { networkPolicyField } from '../../resources/network/network-policy.ts';
@@ -115,7 +116,11 @@ const labelRequirement = z
     operator: z
       .enum(['In', 'NotIn', 'Exists', 'DoesNotExist'])
       .describe('Test for the label. NotIn also matches if the label does not exist.'),
-    values: z.array(labelValue).max(128).optional().describe('Label values for the operators In and NotIn.'),
+    values: z
+      .array(withoutCelRules(labelValue))
+      .max(128)
+      .optional()
+      .describe('Label values for the operators In and NotIn.'),
   })
   .meta(
     celValidations({

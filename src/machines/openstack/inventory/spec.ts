@@ -9,6 +9,7 @@ import {
   labelNameField,
   patternStringField,
   singleLineField,
+  withoutCelRules,
 } from '../../resources/field-validation.ts';
 import { scratchSizeField } from '../../resources/pods/scratch-volumes.ts';
 import { deletionPolicyField } from '../config/spec-fields.ts';
@@ -158,7 +159,7 @@ const network = z.strictObject({
     .boolean()
     .default(false)
     .describe('Whether all projects can attach instances to the network. Defaults to false.'),
-  subnets: namedList(subnet, 8).describe(
+  subnets: namedList(subnet, 32).describe(
     'Subnets of the network. The field adopt of the network also applies to them.',
   ),
   adopt: adoptField,
@@ -170,8 +171,8 @@ const aggregate = z.strictObject({
     'the name must not start with node-groups-, because the node groups of the control plane use such aggregates',
   ).describe('Name of the host aggregate.'),
   hosts: z
-    .array(objectNameField('a compute host'))
-    .max(256)
+    .array(withoutCelRules(objectNameField('a compute host')))
+    .max(2048)
     .optional()
     .describe('Names of the compute hosts. The operator removes all other hosts. If omitted, it changes no host.'),
   properties: propertiesField.describe(`Metadata of the aggregate. ${keptProperties}`),
@@ -208,8 +209,10 @@ const roleAssignment = z
   .strictObject({
     user: actorField.optional().describe('Name of an existing user.'),
     group: actorField.optional().describe('Name of an existing group.'),
-    domain: nameField.default('Default').describe('Name of the domain of the user or group. Defaults to Default.'),
-    role: roleField.describe(`Name of the role. ${allowedRoles}`),
+    domain: withoutCelRules(nameField)
+      .default('Default')
+      .describe('Name of the domain of the user or group. Defaults to Default.'),
+    role: withoutCelRules(roleField).describe(`Name of the role. ${allowedRoles}`),
   })
   .meta(
     celValidations({
@@ -233,7 +236,8 @@ const project = z.strictObject({
     ),
   roleAssignments: z
     .array(roleAssignment)
-    .max(64)
+    // Keystone stores the record of the assignments in a column of 64 KiB.
+    .max(200)
     .default([])
     .describe('Roles of users and groups in the project. Removing an entry revokes the role.'),
   adopt: adoptField,
@@ -262,12 +266,12 @@ export const inventorySpec = z.strictObject({
   controlPlaneRef: objectNameField('an OpenStackControlPlane', 20).describe(
     'Name of the OpenStackControlPlane in this namespace. Immutable.',
   ),
-  flavors: namedList(flavor, 128).describe('Public flavors.'),
-  images: namedList(image, 32).describe('Images, which the operator downloads and verifies.'),
-  networks: namedList(network, 32).describe('External and provider networks.'),
-  aggregates: namedList(aggregate, 16).describe('Host aggregates.'),
-  projects: namedList(project, 64).describe('Projects, with their quotas and role assignments.'),
-  accounts: namedList(account, 16).describe(
+  flavors: namedList(flavor, 1024).describe('Public flavors.'),
+  images: namedList(image, 256).describe('Images, which the operator downloads and verifies.'),
+  networks: namedList(network, 256).describe('External and provider networks.'),
+  aggregates: namedList(aggregate, 128).describe('Host aggregates.'),
+  projects: namedList(project, 1024).describe('Projects, with their quotas and role assignments.'),
+  accounts: namedList(account, 32).describe(
     'Client accounts. Each has a Keystone user, and the Secret INVENTORY-account-NAME with clouds.yaml. Removing an entry deletes both.',
   ),
   interval: durationField(

@@ -85,7 +85,7 @@ export const networkPolicyField = z
             }),
           ),
       )
-      .max(16)
+      .max(128)
       .optional()
       .describe(
         'IP address ranges of the Kubernetes nodes, such as 10.0.0.0/24. Pods that use the host network, such as nova-compute, can connect only from these ranges.',

@@ -695,7 +695,7 @@ spec:
                   properties:
                     nodeCIDRs:
                       description: IP address ranges of the Kubernetes nodes, such as 10.0.0.0/24. Pods that use the host network, such as nova-compute, can connect only from these ranges.
-                      maxItems: 16
+                      maxItems: 128
                       type: array
                       items:
                         type: string
@@ -900,7 +900,7 @@ spec:
                       pool: volumes
                   description: Ceph pools for volumes. The operator creates one volume type for each backend, and the first one is the default. Defaults to one backend named ceph with the pool volumes.
                   minItems: 1
-                  maxItems: 8
+                  maxItems: 32
                   type: array
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:

@@ -686,7 +686,7 @@ spec:
                   properties:
                     nodeCIDRs:
                       description: IP address ranges of the Kubernetes nodes, such as 10.0.0.0/24. Pods that use the host network, such as nova-compute, can connect only from these ranges.
-                      maxItems: 16
+                      maxItems: 128
                       type: array
                       items:
                         type: string
@@ -1284,7 +1284,7 @@ spec:
                           message: usernameClaim must be the name of a top-level claim, such as groups or email
                     mapping:
                       minItems: 1
-                      maxItems: 64
+                      maxItems: 256
                       type: array
                       description: Rules that grant roles in projects. A user gets the roles of every matching entry, and cannot sign in if no entry matches.
                       items:

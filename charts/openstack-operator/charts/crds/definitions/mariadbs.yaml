@@ -598,7 +598,7 @@ spec:
                   properties:
                     nodeCIDRs:
                       description: IP address ranges of the Kubernetes nodes, such as 10.0.0.0/24. Pods that use the host network, such as nova-compute, can connect only from these ranges.
-                      maxItems: 16
+                      maxItems: 128
                       type: array
                       items:
                         type: string

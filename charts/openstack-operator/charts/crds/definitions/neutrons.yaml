@@ -695,7 +695,7 @@ spec:
                   properties:
                     nodeCIDRs:
                       description: IP address ranges of the Kubernetes nodes, such as 10.0.0.0/24. Pods that use the host network, such as nova-compute, can connect only from these ranges.
-                      maxItems: 16
+                      maxItems: 128
                       type: array
                       items:
                         type: string
@@ -858,7 +858,7 @@ spec:
                   default:
                     - name: physnet1
                   description: Physical networks on which administrators can create flat and VLAN networks. To connect nodes to them, set networkMappings in a node group. Defaults to one network named physnet1.
-                  maxItems: 8
+                  maxItems: 64
                   type: array
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:

@@ -699,7 +699,7 @@ spec:
                   properties:
                     nodeCIDRs:
                       description: IP address ranges of the Kubernetes nodes, such as 10.0.0.0/24. Pods that use the host network, such as nova-compute, can connect only from these ranges.
-                      maxItems: 16
+                      maxItems: 128
                       type: array
                       items:
                         type: string
@@ -973,7 +973,7 @@ spec:
                           message: pool must start with a letter or digit and contain only letters, digits, dots, underscores and hyphens, such as volumes
                 nodeGroups:
                   description: Settings for groups of compute nodes. Must not be set if virtType is fake.
-                  maxItems: 16
+                  maxItems: 40
                   type: array
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
@@ -1048,9 +1048,6 @@ spec:
                                     type: string
                                     maxLength: 63
                                     pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
-                                    x-kubernetes-validations:
-                                      - rule: self.matches(r'^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$')
-                                        message: a label value must contain only letters, digits, hyphens, underscores and dots, and must start and end with a letter or digit
                               required:
                                 - key
                                 - operator

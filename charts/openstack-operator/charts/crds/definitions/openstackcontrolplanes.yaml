@@ -538,7 +538,7 @@ spec:
                       x-kubernetes-int-or-string: true
                 nodeGroups:
                   description: Roles and settings for groups of nodes. A group applies only to nodes that have the label openstack.k8s.io/network or openstack.k8s.io/compute. By default, all nodes have the role compute and no provider network.
-                  maxItems: 16
+                  maxItems: 40
                   type: array
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
@@ -617,9 +617,6 @@ spec:
                                     type: string
                                     maxLength: 63
                                     pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
-                                    x-kubernetes-validations:
-                                      - rule: self.matches(r'^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$')
-                                        message: a label value must contain only letters, digits, hyphens, underscores and dots, and must start and end with a letter or digit
                               required:
                                 - key
                                 - operator
@@ -1321,7 +1318,7 @@ spec:
                   properties:
                     nodeCIDRs:
                       description: IP address ranges of the Kubernetes nodes, such as 10.0.0.0/24. Pods that use the host network, such as nova-compute, can connect only from these ranges.
-                      maxItems: 16
+                      maxItems: 128
                       type: array
                       items:
                         type: string
@@ -2673,7 +2670,7 @@ spec:
                               message: usernameClaim must be the name of a top-level claim, such as groups or email
                         mapping:
                           minItems: 1
-                          maxItems: 64
+                          maxItems: 256
                           type: array
                           description: Rules that grant roles in projects. A user gets the roles of every matching entry, and cannot sign in if no entry matches.
                           items:
@@ -3827,7 +3824,7 @@ spec:
                           pool: volumes
                       description: Ceph pools for volumes. The operator creates one volume type for each backend, and the first one is the default. Defaults to one backend named ceph with the pool volumes.
                       minItems: 1
-                      maxItems: 8
+                      maxItems: 32
                       type: array
                       x-kubernetes-list-type: map
                       x-kubernetes-list-map-keys:
@@ -4432,7 +4429,7 @@ spec:
                       default:
                         - name: physnet1
                       description: Physical networks on which administrators can create flat and VLAN networks. To connect nodes to them, set networkMappings in a node group. Defaults to one network named physnet1.
-                      maxItems: 8
+                      maxItems: 64
                       type: array
                       x-kubernetes-list-type: map
                       x-kubernetes-list-map-keys:

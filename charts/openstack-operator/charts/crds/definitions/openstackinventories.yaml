@@ -81,7 +81,7 @@ spec:
                 flavors:
                   default: []
                   description: Public flavors.
-                  maxItems: 128
+                  maxItems: 1024
                   type: array
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
@@ -135,7 +135,7 @@ spec:
                 images:
                   default: []
                   description: Images, which the operator downloads and verifies.
-                  maxItems: 32
+                  maxItems: 256
                   type: array
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
@@ -202,7 +202,7 @@ spec:
                 networks:
                   default: []
                   description: External and provider networks.
-                  maxItems: 32
+                  maxItems: 256
                   type: array
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
@@ -242,7 +242,7 @@ spec:
                       subnets:
                         default: []
                         description: Subnets of the network. The field adopt of the network also applies to them.
-                        maxItems: 8
+                        maxItems: 32
                         type: array
                         x-kubernetes-list-type: map
                         x-kubernetes-list-map-keys:
@@ -330,7 +330,7 @@ spec:
                 aggregates:
                   default: []
                   description: Host aggregates.
-                  maxItems: 16
+                  maxItems: 128
                   type: array
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
@@ -350,15 +350,12 @@ spec:
                         description: Name of the host aggregate.
                       hosts:
                         description: Names of the compute hosts. The operator removes all other hosts. If omitted, it changes no host.
-                        maxItems: 256
+                        maxItems: 2048
                         type: array
                         items:
                           type: string
                           maxLength: 253
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
-                          x-kubernetes-validations:
-                            - rule: self.matches(r'^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
-                              message: the name of a compute host must contain only a-z, 0-9, hyphens and dots, and must start and end with a letter or digit
                       properties:
                         default: {}
                         description: Metadata of the aggregate. The operator keeps the properties that are not listed.
@@ -376,7 +373,7 @@ spec:
                 projects:
                   default: []
                   description: Projects, with their quotas and role assignments.
-                  maxItems: 64
+                  maxItems: 1024
                   type: array
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
@@ -475,7 +472,7 @@ spec:
                       roleAssignments:
                         default: []
                         description: Roles of users and groups in the project. Removing an entry revokes the role.
-                        maxItems: 64
+                        maxItems: 200
                         type: array
                         items:
                           type: object
@@ -499,16 +496,10 @@ spec:
                               type: string
                               maxLength: 64
                               pattern: ^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$
-                              x-kubernetes-validations:
-                                - rule: self.matches(r'^[^\x00-\x20]([^\x00-\x1f]*[^\x00-\x20])?$')
-                                  message: the name must be one line of text that does not start or end with a space
                             role:
                               type: string
                               maxLength: 64
                               pattern: ^[A-Za-z][-A-Za-z0-9_.:]*$
-                              x-kubernetes-validations:
-                                - rule: self.matches(r'^[A-Za-z][-A-Za-z0-9_.:]*$')
-                                  message: the name of a role must start with a letter, and contain only letters, digits, hyphens, underscores, dots and colons
                               description: Name of the role. A role other than reader, member and manager must be in the operator's flag --allowed-roles.
                           required:
                             - role
@@ -521,7 +512,7 @@ spec:
                 accounts:
                   default: []
                   description: Client accounts. Each has a Keystone user, and the Secret INVENTORY-account-NAME with clouds.yaml. Removing an entry deletes both.
-                  maxItems: 16
+                  maxItems: 32
                   type: array
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:

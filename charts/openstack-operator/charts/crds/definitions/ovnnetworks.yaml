@@ -524,7 +524,7 @@ spec:
                   description: Idle time after which the OVN databases and ovn-controller probe a connection. They close the connection if the probe is not answered within the same time. Defaults to 10s with Raft clustering, and to 60s otherwise. Must be a duration from 5s to 10m.
                 nodeGroups:
                   description: Settings for groups of network nodes. By default, no node is a gateway or has a provider network.
-                  maxItems: 16
+                  maxItems: 40
                   type: array
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
@@ -601,9 +601,6 @@ spec:
                                     type: string
                                     maxLength: 63
                                     pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
-                                    x-kubernetes-validations:
-                                      - rule: self.matches(r'^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$')
-                                        message: a label value must contain only letters, digits, hyphens, underscores and dots, and must start and end with a letter or digit
                               required:
                                 - key
                                 - operator
@@ -716,7 +713,7 @@ spec:
                       maximum: 9216
                     providerNetworks:
                       description: Minimum MTU for each provider network.
-                      maxItems: 8
+                      maxItems: 64
                       type: array
                       x-kubernetes-list-type: map
                       x-kubernetes-list-map-keys:
@@ -772,7 +769,7 @@ spec:
                   properties:
                     nodeCIDRs:
                       description: IP address ranges of the Kubernetes nodes, such as 10.0.0.0/24. Pods that use the host network, such as nova-compute, can connect only from these ranges.
-                      maxItems: 16
+                      maxItems: 128
                       type: array
                       items:
                         type: string

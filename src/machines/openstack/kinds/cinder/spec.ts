@@ -22,7 +22,7 @@ export const cinderFields = {
   backends: z
     .array(backendSchema)
     .min(1)
-    .max(8)
+    .max(32)
     .meta({ 'x-kubernetes-list-type': 'map', 'x-kubernetes-list-map-keys': ['name'] })
     .default([{ name: 'ceph', pool: 'volumes' }])
     .describe(

@@ -76,7 +76,7 @@ export const oidcField = z
         }),
       )
       .min(1)
-      .max(64)
+      .max(256)
       .describe(
         'Rules that grant roles in projects. A user gets the roles of every matching entry, and cannot sign in if no entry matches.',
       ),

@@ -38,7 +38,7 @@ const providerNetworkSchema = z.strictObject({
 export const networkFields = {
   providerNetworks: z
     .array(providerNetworkSchema)
-    .max(8)
+    .max(64)
     .meta({ 'x-kubernetes-list-type': 'map', 'x-kubernetes-list-map-keys': ['name'] })
     .default([{ name: 'physnet1' }])
     .describe(

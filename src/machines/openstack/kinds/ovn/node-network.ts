@@ -117,7 +117,7 @@ export const requiredMtuField = z
           mtu: mtuField(1280).describe('Minimum MTU in bytes of its uplink interfaces.'),
         }),
       )
-      .max(8)
+      .max(64)
       .meta({ 'x-kubernetes-list-type': 'map', 'x-kubernetes-list-map-keys': ['name'] })
       .optional()
       .describe('Minimum MTU for each provider network.'),
