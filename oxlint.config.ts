@@ -99,6 +99,7 @@ export default defineConfig({
         'no-console': 'off',
       },
     },
+    { files: ['src/entry/quickstart.ts', 'src/tools/quickstart/**'], rules: { 'no-console': 'off' } },
     {
       files: ['src/tools/web/client/**'],
       rules: {

@@ -1,6 +1,6 @@
 /** A Guestbook with a bug, and the invariant that detects it. To watch the model test find it, run `npm run find-bug`. */
-import { Builtin, defineKind } from '../src/index.ts';
-import type { Invariant } from '../src/testing/index.ts';
+import { Builtin, defineKind } from 'openstack-operator';
+import type { Invariant } from 'openstack-operator/testing';
 import { guestbook } from './guestbook.ts';
 
 export const runsOneVersion: Invariant = (cluster) => {

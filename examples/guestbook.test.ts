@@ -1,7 +1,6 @@
-// @module-tag slow
-/** The model-based test of the Guestbook. In your own project, import from `openstack-operator/testing`. */
+/** The model-based test of the Guestbook. */
 import { expect, it } from 'vitest';
-import { assertModel, type ModelOptions } from '../src/testing/index.ts';
+import { assertModel, type ModelOptions } from 'openstack-operator/testing';
 import { faultyGuestbook, runsOneVersion } from './guestbook-bug.ts';
 import { guestbook } from './guestbook.ts';
 

@@ -1,5 +1,5 @@
 /**
- * An operator for a web application with a database schema. In your own project, import from `openstack-operator`. See
+ * An operator for a web application with a database schema. See
  * docs/tutorials/build-an-operator.md.
  */
 import {
@@ -16,7 +16,7 @@ import {
   z,
   type RenderContext,
   Builtin,
-} from '../src/index.ts';
+} from 'openstack-operator';
 
 // The API group is also the prefix of the annotations and the finalizer, such as `guestbook.example.com/paused`.
 const operator = defineOperator({

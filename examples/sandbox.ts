@@ -1,5 +1,5 @@
 /** Runs a Guestbook on a simulated cluster, and prints the URL of the web UI. Start it with `npm run example`. */
-import { runSandbox } from '../src/testing/index.ts';
+import { runSandbox } from 'openstack-operator/testing';
 import { guestbook } from './guestbook.ts';
 
 process.exitCode = await runSandbox({

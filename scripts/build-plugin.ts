@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { chmodSync, readFileSync } from 'node:fs';
+import { chmodSync, readFileSync, renameSync } from 'node:fs';
 import { brotliCompressSync, constants } from 'node:zlib';
 import { build } from 'esbuild';
 import { bundleOptions } from './bundle-options.ts';
@@ -18,9 +18,11 @@ export async function buildKubectlPlugin(
   entryPoints = { main: 'src/entry/plugin.ts', status: 'src/entry/plugin-status.ts' },
 ): Promise<void> {
   const [main, status] = await Promise.all([buildBundle(entryPoints.main), buildBundle(entryPoints.status)]);
+  // A concurrent run of the plugin must never read a partial file.
+  const tempFile = `${file}.${process.pid}`;
   await build({
     entryPoints: ['scripts/launch-plugin.ts'],
-    outfile: file,
+    outfile: tempFile,
     bundle: true,
     platform: 'node',
     target: 'node26',
@@ -36,7 +38,8 @@ export async function buildKubectlPlugin(
       BUILD_HASH: JSON.stringify(createHash('sha256').update(main).update(status).digest('hex')),
     },
   });
-  chmodSync(file, 0o755);
+  chmodSync(tempFile, 0o755);
+  renameSync(tempFile, file);
 }
 
 /** Returns the bundle as Brotli in Base64. Each run parses the text of both bundles, which costs more than unpacking one. */

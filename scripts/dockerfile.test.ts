@@ -6,7 +6,7 @@ it('includes every path that the Dockerfile copies in the build context', () => 
   const dockerignoreLines = readFileSync('.dockerignore', 'utf8').split('\n');
   const sources = copyInstructions.flatMap(([, names = '']) => names.split(' '));
   expect(sources).toContain('src');
-  expect(sources.filter((name) => !dockerignoreLines.includes(`!${name}`))).toEqual([]);
+  expect(sources.filter((name) => !dockerignoreLines.includes(`!${name.split('/')[0]}`))).toEqual([]);
 });
 
 it('excludes no source file from the build context, because plans need even the sandbox', () => {

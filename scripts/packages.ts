@@ -6,6 +6,8 @@ interface LockfilePackage {
   /** True for a development dependency, which is not included in the operator image. */
   readonly dev?: boolean;
   readonly hasInstallScript?: boolean;
+  /** True for a link to a folder of this repository. */
+  readonly link?: boolean;
 }
 
 /** Licenses that are allowed in the operator image. */
@@ -26,7 +28,7 @@ export function findPackagePolicyViolations(
   allowScripts: Readonly<Record<string, boolean>>,
 ): string[] {
   const installed = Object.entries(packages)
-    .filter(([path]) => path !== '')
+    .filter(([path, { link }]) => path.includes('node_modules/') && link !== true)
     .map(([path, details]) => ({ name: path.slice(path.lastIndexOf('node_modules/') + 13), ...details }));
   const problems: string[] = [];
   for (const { name, license = 'none', dev = false, hasInstallScript = false } of installed) {

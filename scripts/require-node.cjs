@@ -5,7 +5,7 @@ if (parseInt(process.versions.node, 10) < 26) {
       process.versions.node +
       ' at ' +
       process.execPath +
-      '.\nUpgrade Node.js. On Linux (x64 or arm64), you can instead run `npm ci` without --omit=optional, which installs Node.js 26 for the npm scripts.',
+      '.\nUpgrade Node.js. In a clone on Linux (x64 or arm64), you can instead run `npm ci` without --omit=optional, which installs Node.js 26 for the npm scripts.',
   );
   process.exit(1);
 }

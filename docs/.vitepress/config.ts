@@ -68,6 +68,7 @@ export default defineConfig({
           page('Prerequisites and supported versions', '/installation/prerequisites'),
           page('Size a cloud', '/installation/sizing'),
           page('Run preflight checks', '/installation/preflight'),
+          page('Install the npm package', '/installation/package'),
           page('Install with Helm or Kustomize', '/installation/install'),
           page('Plan a change', '/operate/plan'),
           page('Upgrade or roll back the operator', '/installation/upgrade-operator'),

@@ -22,11 +22,12 @@ const imports: Readonly<Record<string, string>> = {
   plan: 'kube engine effects runtime codegen diagnosis sandbox manifests',
   web: 'kube engine runtime diagnosis markup diagram plan manifests',
   cli: 'kube engine resources openstack runtime diagnosis diagram plan manifests',
-  playground: 'kube engine openstack diagnosis markup diagram sandbox plan web manifests',
+  quickstart: 'kube engine openstack machines runtime codegen diagnosis manifests cli',
+  playground: 'kube engine openstack runtime diagnosis markup diagram sandbox plan web manifests',
   library: 'kube engine resources effects runtime codegen plan web cli manifests',
   testing: 'kube engine resources effects runtime diagnosis markup diagram sandbox plan web manifests',
   'index.ts': 'kube engine resources runtime codegen library',
-  entry: 'kube engine openstack machines runtime sandbox plan web cli playground testing manifests',
+  entry: 'kube engine openstack machines runtime sandbox plan web cli quickstart playground testing manifests',
 };
 
 /** The layers of `src/machines/openstack`, from the bottom. A folder may import only the rows before its own. */
@@ -64,8 +65,8 @@ export function explainForbiddenImport(from: string, to: string): string | undef
   if (from.startsWith('machines/') && /^kube\/(client|clock|virtual-clock)\.ts$/.test(to))
     return 'src/machines is pure, so it must not import the API client or a clock';
   if (source.part === 'cli' && target.folder === 'kinds') return 'cli must not import a single kind';
-  // The `plan` command parses the flags of the installed operator.
-  if (source.part === 'cli' && to === 'entry/flags.ts') return undefined;
+  // The `plan` command and the quickstart parse the flags of the operator.
+  if (['cli', 'quickstart'].includes(source.part) && to === 'entry/flags.ts') return undefined;
   if (source.part !== target.part)
     return imports[source.part]?.split(' ').includes(target.part) === true
       ? undefined

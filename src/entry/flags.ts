@@ -215,7 +215,7 @@ export function renderFlagReference(sandboxFlagGroups: FlagGroups): string {
     'This page lists the command-line flags of the operator. To print the same list, run the operator with `--help`. If you install with Helm, see [Helm values](helm-values.md).',
     ...renderGroups(operatorFlagGroups),
     ...renderGroups(sandboxFlagGroups),
-    'The sandbox runs the operator against a simulated Kubernetes cluster, and is not part of the operator image. To start it, run `npm start -- FLAGS` in a clone of the repository. In addition to its own flags, the sandbox accepts `--workers` and the flags in the sections [OpenStack](#openstack) and [Container images](#container-images).',
+    'The sandbox runs the operator against a simulated Kubernetes cluster, and is not part of the operator image. To start it, run `openstack-operator sandbox FLAGS`, or `npm start -- FLAGS` in a clone of the repository. In addition to its own flags, the sandbox accepts `--workers` and the flags in the sections [OpenStack](#openstack) and [Container images](#container-images).',
   ];
   return `${page.join('\n\n')}\n`;
 }

@@ -2,7 +2,7 @@
  * The entry point of the operator. The sandbox uses a separate entry point, `sandbox.ts`, which keeps its code out
  * of the operator's bundle.
  */
-import { extname, join } from 'node:path';
+import { join } from 'node:path';
 import { operatorConfigFromFlags, parseOperatorFlags, reportFatalError } from './flags.ts';
 import { kinds } from '../machines/index.ts';
 import { createLogReader } from '../runtime/client/pod-log.ts';
@@ -15,7 +15,7 @@ void run()
 
 async function run(): Promise<number> {
   const flags = parseOperatorFlags(process.argv.slice(2));
-  const planEntry = join(import.meta.dirname, `plan${extname(process.argv[1] ?? '')}`);
+  const planEntry = join(import.meta.dirname, process.argv[1]?.endsWith('.ts') === true ? 'plan.ts' : 'plan.js');
   const webUi: WebUiOptions = {
     address: { host: flags.webHost, port: flags.webPort },
     // The web UI is imported on demand, so that it uses no memory until its first request.

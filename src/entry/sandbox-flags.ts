@@ -1,5 +1,6 @@
-/** Defines the command-line flags of the sandbox, which runs the operator against a simulated cluster (`npm start`). */
+/** Defines the command-line flags of the sandbox, which runs the operator against a simulated cluster. */
 import { Command, Option } from 'commander';
+import { distribution } from '../runtime/distribution.ts';
 import { integerParser } from '../runtime/flag-parsers.ts';
 import { addFlags, operatorFlagGroups, type FlagGroups, type OperatorConfigFlags } from './flags.ts';
 
@@ -61,7 +62,7 @@ const sharedFlags = new Set<string>([
 
 /** Parses the arguments. Throws a `CommanderError` after it has printed the help, the version or a usage error. */
 export function parseSandboxFlags(args: readonly string[]): SandboxFlags {
-  const program = new Command('npm start --').description(
+  const program = new Command(distribution.commands.sandbox + distribution.flagSeparator).description(
     'Run the operator against a simulated cluster, and apply the manifests in samples/.',
   );
   const shared = Object.values(operatorFlagGroups)

@@ -1,6 +1,4 @@
-/** The entry point of the sandbox, which `npm start` runs. It is not part of the production bundle. */
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
+/** The entry point of the sandbox, which is not part of the operator's image. */
 import { kinds } from '../machines/index.ts';
 import { operatorConfigFromFlags, reportFatalError } from './flags.ts';
 import { parseSandboxFlags, type SandboxFlags } from './sandbox-flags.ts';
@@ -8,11 +6,12 @@ import { readManifests } from '../tools/manifests/files.ts';
 import { expandKustomizations } from '../tools/manifests/kustomization.ts';
 import { faultDescriptions } from '../tools/sandbox/faults/fault-spec.ts';
 import { createWorkbench } from '../tools/playground/workbench.ts';
+import { exportPluginPath } from '../tools/quickstart/shell.ts';
+import { projectFile } from '../runtime/distribution.ts';
 import { tuneForShortRun } from '../runtime/system.ts';
 import { runSandbox } from '../testing/run-sandbox.ts';
 
 const namespace = 'openstack';
-const samplesDir = join(import.meta.dirname, '../../samples');
 
 tuneForShortRun();
 try {
@@ -24,15 +23,13 @@ try {
 }
 
 function runInSandbox(flags: SandboxFlags): Promise<number> {
-  const bin = join(import.meta.dirname, '../../bin');
-  const hasPlugin = existsSync(join(bin, 'kubectl-openstack'));
   return runSandbox({
     ...flags,
     kinds,
     namespace,
-    manifests: readManifests(expandKustomizations(flags.file ?? [samplesDir])),
+    manifests: readManifests(expandKustomizations(flags.file ?? [projectFile('samples')])),
     settings: operatorConfigFromFlags(flags),
-    commands: hasPlugin ? [`export PATH="${bin}:$PATH"`, `kubectl openstack status -n ${namespace}`] : [],
+    commands: [exportPluginPath, `kubectl openstack status -n ${namespace}`],
     createExtension: createWorkbench,
   });
 }

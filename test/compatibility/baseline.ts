@@ -21,8 +21,9 @@ export function useTemporaryFolder(prefix: string): string {
 export function useBaselineTree(): string {
   const tree = useTemporaryFolder('baseline-');
   extractCommit(baselineCommit, tree, 'samples', 'docs/*.md', 'examples');
-  for (const path of ['src', 'node_modules', 'package.json'])
-    symlinkSync(join(currentOperatorVersion.folder, path), join(tree, path));
+  for (const path of ['src', 'node_modules']) symlinkSync(join(currentOperatorVersion.folder, path), join(tree, path));
+  // The manifest of that version lets the examples import the source files by the name of the package.
+  extractCommit(baselineCommit, tree, 'package.json');
   for (const exception of Object.values(exceptions)) applyException(tree, exception);
   return tree;
 }

@@ -2,7 +2,7 @@
 import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { findFreePort } from '../../scripts/quickstart/processes.ts';
+import { findFreePort } from '../../src/tools/quickstart/processes.ts';
 import { commandsUnderHeadings } from '../e2e/support/docs-shell.ts';
 import { startCommand } from '../kubectl/command.ts';
 import { startBareCluster, type BareCluster } from '../support/real-cluster.ts';

@@ -115,8 +115,8 @@ export const openStackOperator = defineOperator({
     crds: 'kubectl apply --server-side -k crds/',
     operator: 'kubectl apply -k config/',
     localUiHints: [
-      "With 'npm run quickstart', use the --operator-port value that it printed.",
-      "If you are trying the operator locally with 'npm start', you do not need to forward a port. Open the web UI at the URL that 'npm start' printed.",
+      'With the quickstart, use the --operator-port value that it printed.',
+      'The sandbox needs no forwarded port. Open the web UI at the URL that it printed.',
     ],
   },
   root: { kind: 'OpenStackControlPlane', noun: 'control plane', sampleCommand: 'kubectl apply -k samples/' },

@@ -1,6 +1,5 @@
 /** Renders the report of a model test as one HTML file that loads nothing else (ADR 26). */
 import { createHash } from 'node:crypto';
-import { readFileSync } from 'node:fs';
 import { buildCoverageOverlay, coverageLegend, toCoverageKey } from '../../tools/diagram/coverage.ts';
 import { inspectedCanvasWidth } from '../../tools/diagram/geometry.ts';
 import { getDiagram, layoutStateMachine } from '../../tools/diagram/layout.ts';
@@ -8,6 +7,7 @@ import { diagramCss } from '../../tools/diagram/style.ts';
 import { renderSvg } from '../../tools/diagram/svg.ts';
 import type { KindDefinition } from '../../machines/engine/kind.ts';
 import { html, unescapedHtml, type Html } from '../../tools/markup/html.ts';
+import { readGeneratedFile } from '../../tools/web/assets.ts';
 import { themeCss } from '../../tools/markup/theme.ts';
 import { renderLegend } from '../../tools/web/pages/canvas.ts';
 import { capitalize, renderCommands, renderHealthBadge } from '../../tools/web/pages/components.ts';
@@ -34,10 +34,8 @@ export function renderTestReport({ kind, description, failure, covered }: TestRe
   const redact = createRedactor(kind.operator, failure?.trace.changes.map(({ object }) => object) ?? []);
   const messages = failure?.messages.map((message) => capitalize(redact(message))) ?? [];
   const heading = messages[0] ?? 'Transition coverage';
-  const read = (name: string): string =>
-    readFileSync(new URL(`../../tools/web/generated/${name}`, import.meta.url), 'utf8');
-  const script = read('client.report.js');
-  const style = themeCss + diagramCss + read('client.css') + read('client.report.css');
+  const script = readGeneratedFile('client.report.js');
+  const style = themeCss + diagramCss + readGeneratedFile('client.css') + readGeneratedFile('client.report.css');
   const scriptHash = createHash('sha256').update(script).digest('base64');
   return html`<!doctype html>
     <html lang="en">

@@ -7,7 +7,7 @@ import type { OperatorDefinition } from '../../machines/engine/operator-definiti
 
 /** Returns the label selector of the operator's Pods. */
 export const getPodSelector = ({ name }: OperatorDefinition): string => `app.kubernetes.io/name=${name}`;
-/** Returns the label of the objects that `npm run quickstart` created. Its value is the namespace of the cloud. */
+/** Returns the label of the objects that the quickstart created. Its value is the namespace of the cloud. */
 export const getQuickstartLabel = ({ group }: OperatorDefinition): string => `${group}/quickstart`;
 
 /** Whether the operator is running, according to its leader Lease. */
@@ -90,8 +90,8 @@ export async function diagnoseOperatorDeployment(
       if (live?.metadata.labels?.[getQuickstartLabel(operator)] !== undefined)
         return {
           description:
-            'The operator runs outside this cluster, and only while the quickstart runs. If it has stopped, start it again.',
-          commands: ['npm run quickstart'],
+            'The operator runs outside this cluster, and only while the quickstart runs. If it has stopped, start it again. In a clone, the command is `npm run quickstart`.',
+          commands: ['openstack-operator quickstart'],
         };
       const description = `Deployment/${operator.name} does not exist in namespace ${namespace}. Install the operator.`;
       return { description, commands: [operator.installation.operator] };

@@ -1,4 +1,3 @@
-import { join } from 'node:path';
 import { json, type Express, type NextFunction, type Request, type Response } from 'express';
 import * as z from 'zod';
 import { isApiError } from '../../kube/errors.ts';
@@ -22,6 +21,7 @@ import { abortOnDisconnect } from '../web/preview.ts';
 import type { WebUiExtension } from '../web/web.ts';
 import { manager, writeManifest, type EditedResource } from './manifest.ts';
 import { deploySite, NodeDrainer, site } from './nodes.ts';
+import { distribution } from '../../runtime/distribution.ts';
 import { controlPlaneKind, findControlPlane, path, renderWorkbench, skipMinutes, type Workbench } from './page.ts';
 import { findUpgradeApproval, listOperations } from './scenarios.ts';
 
@@ -60,7 +60,7 @@ const ActionRequest = z.strictObject({ cloud: z.string().optional(), value: z.st
 type Action = (value: string, requireCloud: () => EditedResource, signal: AbortSignal) => unknown;
 
 /** A plan runs in a child process, so that the diagram stays live and a newer edit can cancel the plan. */
-const planner = createProcessPlanner(join(import.meta.dirname, '../../entry/plan.ts'));
+const planner = createProcessPlanner(distribution.planner);
 
 function listActions({ world, clock, drainer }: Workbench, context: WebContext): Record<string, Action> {
   const { view } = context;

@@ -16,7 +16,7 @@ interface WebAsset {
 
 /** Reads a file that `npm run generate` has bundled. */
 export function readGeneratedFile(name: string): string {
-  // In the built operator, `import.meta.dirname` is the directory of the bundle.
+  // In a build, `import.meta.dirname` is the directory of the bundle.
   return readFileSync(join(import.meta.dirname, 'generated', name), 'utf8');
 }
 

@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 import type { KindDefinition } from 'openstack-operator';
 import { afterAll, beforeAll, expect, onTestFinished, vi } from 'vitest';
-import { findFreePort } from '../../../scripts/quickstart/processes.ts';
+import { findFreePort } from '../../../src/tools/quickstart/processes.ts';
 import { startCommand } from '../../kubectl/command.ts';
 import { startBareCluster, type BareCluster } from '../../support/real-cluster.ts';
 import { openUiSession } from '../../support/ui-session.ts';

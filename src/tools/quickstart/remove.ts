@@ -1,14 +1,15 @@
-import { requireConfirmation } from '../../src/tools/cli/command.ts';
-import { formatNames } from '../../src/tools/cli/commands/preflight/result.ts';
-import { prompt } from '../../src/tools/cli/desktop.ts';
-import { listCustomResources } from '../../src/tools/cli/resource-entries.ts';
-import { formatResourceKey } from '../../src/tools/diagnosis/keys.ts';
-import type { KubeClient } from '../../src/kube/client.ts';
-import { ignoreApiError } from '../../src/kube/errors.ts';
-import { Builtin, refOf, PersistentVolume } from '../../src/kube/object.ts';
-import type { StoredResource } from '../../src/machines/engine/status/stored-status.ts';
-import { kinds } from '../../src/machines/index.ts';
-import { openStackOperator } from '../../src/machines/openstack/operator.ts';
+import { requireConfirmation } from '../cli/command.ts';
+import { formatNames } from '../cli/commands/preflight/result.ts';
+import { prompt } from '../cli/desktop.ts';
+import { listCustomResources } from '../cli/resource-entries.ts';
+import { formatResourceKey } from '../diagnosis/keys.ts';
+import type { KubeClient } from '../../kube/client.ts';
+import { ignoreApiError } from '../../kube/errors.ts';
+import { Builtin, refOf, PersistentVolume } from '../../kube/object.ts';
+import type { StoredResource } from '../../machines/engine/status/stored-status.ts';
+import { kinds } from '../../machines/index.ts';
+import { openStackOperator } from '../../machines/openstack/operator.ts';
+import { projectFile } from '../../runtime/distribution.ts';
 import {
   fieldManager,
   formatObjects,
@@ -28,10 +29,10 @@ export async function removeInstallation(client: KubeClient, flags: CommonFlags)
   const { namespace, objects } = await readInstallation(client);
   const owned = objects.filter(isOwned);
   if (owned.length === 0) {
-    console.log("The cluster has no objects that 'npm run quickstart' created.");
+    console.log('The cluster has no objects that the quickstart created.');
     return 0;
   }
-  const guide = 'docs/installation/uninstall.md';
+  const guide = projectFile('docs/installation/uninstall.md');
   await requireNoOperator(client, guide);
   const evidence = await findPermanentUse(client, namespace, objects);
   if (evidence !== undefined)

@@ -1,11 +1,12 @@
-/** Runs the operator and the kubectl plugin of the checkout as child processes. */
+/** Runs the operator and the kubectl plugin as child processes. */
 import { spawn, type SpawnOptions } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdir, open } from 'node:fs/promises';
 import { createServer, type AddressInfo } from 'node:net';
-import { dirname, resolve } from 'node:path';
+import { dirname, join } from 'node:path';
+import { distribution } from '../../runtime/distribution.ts';
 
-export const operatorLog = resolve('dist/quickstart.log');
+export const operatorLog: string = join(distribution.logDirectory, 'quickstart.log');
 
 /** Resolves to true if the process succeeds. If `signal` aborts, it stops the process, waits for its exit and throws. */
 async function runProcess(command: string, args: readonly string[], signal: AbortSignal, options: SpawnOptions) {
@@ -20,7 +21,8 @@ async function runProcess(command: string, args: readonly string[], signal: Abor
 
 /** Resolves to true if the command of the plugin succeeds within `timeout` milliseconds. */
 export function runPlugin(args: readonly string[], signal: AbortSignal, timeout: number): Promise<boolean> {
-  return runProcess('bin/kubectl-openstack', args, signal, { stdio: ['ignore', 'inherit', 'inherit'], timeout });
+  const plugin = join(distribution.pluginDirectory, 'kubectl-openstack');
+  return runProcess(plugin, args, signal, { stdio: ['ignore', 'inherit', 'inherit'], timeout });
 }
 
 /** Resolves when the operator exits. Its output is appended to `operatorLog`. */
@@ -28,7 +30,7 @@ export async function runOperatorProcess(args: readonly string[], signal: AbortS
   await mkdir(dirname(operatorLog), { recursive: true });
   const log = await open(operatorLog, 'a');
   try {
-    await runProcess(process.execPath, ['src/entry/operator.ts', ...args], signal, {
+    await runProcess(process.execPath, [distribution.operator, ...args], signal, {
       stdio: ['ignore', log.fd, log.fd],
     });
   } finally {

@@ -1,22 +1,23 @@
 /** The cluster-scoped objects of the quickstart. Their label is the only record of what the quickstart created. */
-import { readManifests } from '../../src/tools/manifests/files.ts';
+import { readManifests } from '../manifests/files.ts';
 import {
   defaultOperatorNamespace,
   operatorName,
   operatorPodSelector,
   quickstartLabel,
-} from '../../src/tools/cli/openstack-installation.ts';
-import { checkOperatorHealth } from '../../src/tools/cli/operator-health.ts';
-import { openStackOperator } from '../../src/machines/openstack/operator.ts';
-import { buildCrd } from '../../src/tools/codegen/crd.ts';
-import type { KubeClient } from '../../src/kube/client.ts';
-import { sleep } from '../../src/kube/clock.ts';
-import { ignoreApiError } from '../../src/kube/errors.ts';
-import { Builtin, refOf, type KubeObject, type ResourceType } from '../../src/kube/object.ts';
-import { sanitizeForTerminal } from '../../src/kube/sanitize.ts';
-import { kinds } from '../../src/machines/index.ts';
-import { ENABLED_LABEL } from '../../src/machines/openstack/operator.ts';
-import { systemClock as clock } from '../../src/runtime/system.ts';
+} from '../cli/openstack-installation.ts';
+import { checkOperatorHealth } from '../cli/operator-health.ts';
+import { openStackOperator } from '../../machines/openstack/operator.ts';
+import { buildCrd } from '../codegen/crd.ts';
+import type { KubeClient } from '../../kube/client.ts';
+import { sleep } from '../../kube/clock.ts';
+import { ignoreApiError } from '../../kube/errors.ts';
+import { Builtin, refOf, type KubeObject, type ResourceType } from '../../kube/object.ts';
+import { sanitizeForTerminal } from '../../kube/sanitize.ts';
+import { kinds } from '../../machines/index.ts';
+import { ENABLED_LABEL } from '../../machines/openstack/operator.ts';
+import { projectFile } from '../../runtime/distribution.ts';
+import { systemClock as clock } from '../../runtime/system.ts';
 
 export interface CommonFlags {
   readonly context: string;
@@ -62,7 +63,7 @@ export async function readMetadata(client: KubeClient, type: ResourceType, objec
  * label records the namespace of the cloud. That record takes precedence over `requestedNamespace`.
  */
 export async function readInstallation(client: KubeClient, requestedNamespace = 'openstack') {
-  const operatorNamespace = readManifests(['config/namespace.yaml'])[0]!;
+  const operatorNamespace = readManifests([projectFile('config/namespace.yaml')])[0]!;
   const record = await readMetadata(client, Builtin.Namespace, operatorNamespace);
   const namespace = record?.labels?.[quickstartLabel] ?? requestedNamespace;
   if (namespace === defaultOperatorNamespace)
@@ -77,7 +78,7 @@ export async function readInstallation(client: KubeClient, requestedNamespace = 
     read(Builtin.Namespace, operatorNamespace),
     read(Builtin.Namespace, { apiVersion: 'v1', kind: 'Namespace', metadata }),
     // `kubectl openstack ui` signs in with the role view, which this role extends.
-    read(ClusterRole, readManifests(['config/rbac/viewer.yaml'])[0]!),
+    read(ClusterRole, readManifests([projectFile('config/rbac/viewer.yaml')])[0]!),
     ...kinds.map((kind) => read(Builtin.CustomResourceDefinition, buildCrd(kind))),
   ]);
   return { namespace, objects };
@@ -97,7 +98,7 @@ export async function requireNoOperator(client: KubeClient, guide: string): Prom
       (await checkOperatorHealth(openStackOperator, client, clock, metadata.namespace ?? '')).state === 'running'
     )
       throw new Error(
-        `An operator is running for this cluster (${sanitizeForTerminal(holderIdentity)}), so this command made no changes. If 'npm run quickstart' started it, press Ctrl+C in that terminal. If it was killed, wait 15 seconds.`,
+        `An operator is running for this cluster (${sanitizeForTerminal(holderIdentity)}), so this command made no changes. If the quickstart started it, press Ctrl+C in that terminal. If it was killed, wait 15 seconds.`,
       );
 }
 

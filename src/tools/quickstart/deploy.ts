@@ -1,20 +1,21 @@
 import { spawnSync } from 'node:child_process';
 import { delimiter, resolve } from 'node:path';
-import { requireConfirmation } from '../../src/tools/cli/command.ts';
-import { readManifests } from '../../src/tools/manifests/files.ts';
-import { prompt } from '../../src/tools/cli/desktop.ts';
-import { defaultOperatorNamespace } from '../../src/tools/cli/openstack-installation.ts';
-import { checkOperatorHealth } from '../../src/tools/cli/operator-health.ts';
-import { openStackOperator } from '../../src/machines/openstack/operator.ts';
-import { requireCompatibleState } from '../../src/tools/cli/resources.ts';
-import { parseOperatorFlags, reportFatalError } from '../../src/entry/flags.ts';
-import type { KubeClient } from '../../src/kube/client.ts';
-import { sleep } from '../../src/kube/clock.ts';
-import { ignoreApiError } from '../../src/kube/errors.ts';
-import { Builtin } from '../../src/kube/object.ts';
-import { kinds } from '../../src/machines/index.ts';
-import { systemClock as clock } from '../../src/runtime/system.ts';
-import { UsageError } from '../../src/runtime/usage-error.ts';
+import { requireConfirmation } from '../cli/command.ts';
+import { readManifests } from '../manifests/files.ts';
+import { prompt } from '../cli/desktop.ts';
+import { defaultOperatorNamespace } from '../cli/openstack-installation.ts';
+import { checkOperatorHealth } from '../cli/operator-health.ts';
+import { openStackOperator } from '../../machines/openstack/operator.ts';
+import { requireCompatibleState } from '../cli/resources.ts';
+import { parseOperatorFlags, reportFatalError } from '../../entry/flags.ts';
+import type { KubeClient } from '../../kube/client.ts';
+import { sleep } from '../../kube/clock.ts';
+import { ignoreApiError } from '../../kube/errors.ts';
+import { Builtin } from '../../kube/object.ts';
+import { kinds } from '../../machines/index.ts';
+import { distribution, projectFile } from '../../runtime/distribution.ts';
+import { systemClock as clock } from '../../runtime/system.ts';
+import { UsageError } from '../../runtime/usage-error.ts';
 import {
   formatObjects,
   isOwned,
@@ -27,6 +28,7 @@ import {
   type InstallationObject,
 } from './installation.ts';
 import { findFreePort, operatorLog, runOperatorProcess, runPlugin } from './processes.ts';
+import { exportPluginPath, quote } from './shell.ts';
 
 export interface DeployFlags extends CommonFlags {
   readonly namespace?: string;
@@ -44,7 +46,11 @@ interface Session extends DeployFlags {
   readonly signal: AbortSignal;
 }
 
-const samplePath = 'samples/controlplane-minimal.yaml';
+const samplePath = projectFile('samples/controlplane-minimal.yaml');
+const {
+  commands: { quickstart, removeQuickstart },
+  flagSeparator,
+} = distribution;
 
 /** Deploys and verifies the sample, or continues an earlier run. Resolves to 0 only if the cloud was verified. */
 export async function deployCloud(client: KubeClient, flags: DeployFlags): Promise<number> {
@@ -85,8 +91,8 @@ export async function deployCloud(client: KubeClient, flags: DeployFlags): Promi
   const operatorFlags = flags.operatorFlags ? ` --operator-flags=${quote(flags.operatorFlags)}` : '';
   console.log(`
 The operator is not running. The objects in the cluster remain.
-  To continue:     npm run quickstart -- ${context}${operatorFlags}
-  To delete them:  npm run quickstart:remove -- ${context}`);
+  To continue:     ${quickstart}${flagSeparator} ${context}${operatorFlags}
+  To delete them:  ${removeQuickstart}${flagSeparator} ${context}`);
   return exitCode;
 }
 
@@ -94,20 +100,20 @@ The operator is not running. The objects in the cluster remain.
 async function checkInstallation(client: KubeClient, flags: DeployFlags) {
   if (spawnSync('kubectl', ['version', '--client']).error !== undefined)
     throw new Error('kubectl is not in PATH. To install it, see https://kubernetes.io/docs/tasks/tools/.');
-  await requireNoOperator(client, 'docs/tutorials/first-control-plane.md');
+  await requireNoOperator(client, projectFile('docs/tutorials/first-control-plane.md'));
   const { namespace, objects } = await readInstallation(client, flags.namespace);
   const foreign = objects.filter((object) => object.live !== undefined && !isOwned(object));
   if (foreign.length > 0) {
     const remedy = foreign.every(({ live }) => live?.name === namespace)
-      ? "Select another namespace with 'npm run quickstart -- --namespace NAME'."
-      : 'Use another cluster, or follow docs/installation/uninstall.md.';
+      ? `Select another namespace with '${quickstart}${flagSeparator} --namespace NAME'.`
+      : `Use another cluster, or follow ${projectFile('docs/installation/uninstall.md')}.`;
     throw new Error(`These objects exist, and the quickstart did not create them:\n${formatObjects(foreign)}${remedy}`);
   }
   if (objects.some(({ live }) => live?.deletionTimestamp !== undefined))
-    throw new Error("An earlier quickstart is partly deleted. Run 'npm run quickstart:remove' first.");
+    throw new Error(`An earlier quickstart is partly deleted. Run '${removeQuickstart}' first.`);
   if (namespace !== (flags.namespace ?? namespace))
     throw new Error(
-      `The quickstart already uses the namespace ${namespace}. Omit --namespace, or run 'npm run quickstart:remove' first.`,
+      `The quickstart already uses the namespace ${namespace}. Omit --namespace, or run '${removeQuickstart}' first.`,
     );
   await requireCompatibleResources(client);
   return { namespace, objects };
@@ -173,7 +179,7 @@ function writeObject(session: Session, object: InstallationObject): Promise<void
   return waitUntil(`the API server accepts ${nameOf(object)}`, session, async () => {
     const live = await readMetadata(client, type, desired);
     if (live !== undefined && !isOwned({ ...object, live }))
-      throw new Error(`Another client has created ${nameOf(object)}. Run 'npm run quickstart:remove'.`);
+      throw new Error(`Another client has created ${nameOf(object)}. Run '${removeQuickstart}'.`);
     const request =
       live?.uid === undefined
         ? client.create(type, desired)
@@ -229,7 +235,7 @@ function formatCommands({ context, namespace }: Session, commands: readonly stri
   const files = (process.env['KUBECONFIG'] ?? '').split(delimiter).flatMap((file) => (file ? resolve(file) : []));
   const lines = [
     ...(files.length > 0 ? [`export KUBECONFIG=${quote(files.join(delimiter))}`] : []),
-    `export PATH=${quote(resolve('bin'))}:"$PATH"`,
+    exportPluginPath,
     ...commands.map((command) => `kubectl openstack ${command} -n ${namespace} --context ${quote(context)}`),
   ];
   return lines.map((line) => `  ${line}\n`).join('');
@@ -242,7 +248,6 @@ function runCommand({ context, namespace, signal, timeout }: Session, ...args: s
 
 const uiCommand = ({ webPort }: Session): string => `ui --operator-port ${webPort}`;
 const printStep = (title: string): void => console.log(`\n==> ${title}`);
-const quote = (text: string): string => (/^[\w@:./=-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`);
 /** The API server responds with 429 while it initializes the storage of a new CRD. */
 const isFound = async (request: Promise<object>): Promise<boolean> =>
   (await ignoreApiError(request, 'NotFound', 'TooManyRequests')) !== undefined;

@@ -1,13 +1,14 @@
-/** `npm run quickstart` and `npm run quickstart:remove` (ADR 25). Run this file from the root of the repository. */
+/** The entry point of the quickstart (ADR 25). With the first argument `remove`, it deletes the cloud again. */
 import { Command, Option } from 'commander';
-import { parseDurationMs, yesOption } from '../../src/tools/cli/command.ts';
-import { addFlags, parseNamespace, reportFatalError } from '../../src/entry/flags.ts';
-import { HttpKubeClient } from '../../src/runtime/client/client.ts';
-import { loadKubeConfig } from '../../src/runtime/client/kubeconfig.ts';
-import { systemClock as clock } from '../../src/runtime/system.ts';
-import { deployCloud, type DeployFlags } from './deploy.ts';
-import { fieldManager } from './installation.ts';
-import { removeInstallation } from './remove.ts';
+import { parseDurationMs, yesOption } from '../tools/cli/command.ts';
+import { addFlags, parseNamespace, reportFatalError } from './flags.ts';
+import { HttpKubeClient } from '../runtime/client/client.ts';
+import { loadKubeConfig } from '../runtime/client/kubeconfig.ts';
+import { distribution } from '../runtime/distribution.ts';
+import { systemClock as clock } from '../runtime/system.ts';
+import { deployCloud, type DeployFlags } from '../tools/quickstart/deploy.ts';
+import { fieldManager } from '../tools/quickstart/installation.ts';
+import { removeInstallation } from '../tools/quickstart/remove.ts';
 
 const commonOptions = [
   new Option('--context <name>', 'Context in $KUBECONFIG or ~/.kube/config. Defaults to the current context.'),
@@ -18,7 +19,7 @@ const commonOptions = [
 ];
 
 const deploy = {
-  name: 'quickstart',
+  name: distribution.commands.quickstart,
   description: 'Deploy a minimal OpenStack cloud in a Kubernetes cluster, with the operator running on this computer.',
   options: [
     new Option('-n, --namespace <name>', 'Namespace to create for the cloud. Defaults to openstack.').argParser(
@@ -31,17 +32,18 @@ const deploy = {
 };
 
 const remove = {
-  name: 'quickstart:remove',
-  description: "Delete the cloud, its data and the other objects that 'npm run quickstart' created.",
+  name: distribution.commands.removeQuickstart,
+  description: 'Delete the cloud, its data and the other objects that the quickstart created.',
   options: [],
   run: removeInstallation,
 };
 
-async function main([action, ...args]: readonly string[]): Promise<number> {
-  const { name, description, options, run } = action === 'remove' ? remove : deploy;
-  const program = new Command(`npm run ${name} --`).description(description);
+async function main(args: readonly string[]): Promise<number> {
+  const isRemoval = args[0] === 'remove';
+  const { name, description, options, run } = isRemoval ? remove : deploy;
+  const program = new Command(name + distribution.flagSeparator).description(description);
   const flags = addFlags(program, { Options: [...commonOptions, ...options] })
-    .parse(args, { from: 'user' })
+    .parse(args.slice(isRemoval ? 1 : 0), { from: 'user' })
     .opts<DeployFlags & { context?: string }>();
   const access = await loadKubeConfig({ clock, context: flags.context });
   const { context, server } = access;

@@ -1,0 +1,7 @@
+/** Formats the commands that a user copies from the output of the sandbox and the quickstart. */
+import { distribution } from '../../runtime/distribution.ts';
+
+export const quote = (text: string): string =>
+  /^[\w@:./=-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
+
+export const exportPluginPath = `export PATH=${quote(distribution.pluginDirectory)}:"$PATH"`;
