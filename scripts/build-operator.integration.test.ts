@@ -33,19 +33,19 @@ describe('the operator bundle', () => {
     expect(bundled.filter((folder) => packages[folder]?.dev === true)).toEqual([]);
   });
 
-  it('contains only KubeConfig and Log of @kubernetes/client-node', () => {
+  it('contains only KubeConfig of @kubernetes/client-node', () => {
     const library = 'node_modules/@kubernetes/client-node/';
     const importers = Object.entries(metafile.inputs).filter(
       ([file, { imports }]) => !file.startsWith(library) && imports.some(({ path }) => path.startsWith(library)),
     );
     expect(importers.map(([path]) => path).sort()).toEqual([
-      'src/runtime/client/kubeconfig.ts',
-      'src/runtime/client/pod-log.ts',
+      'src/runtime/client/exec-plugin.ts',
+      'src/runtime/client/oidc-provider.ts',
     ]);
     expect(/listNamespacedPod|V1PodSpec/.test(readFileSync(join(outdir, 'bundle.js'), 'utf8'))).toBe(false);
   });
 
-  it.each(['@peculiar/x509', 'express', 'yaml', 'undici/lib'])('leaves %s to a separate file', (name) => {
+  it.each(['@peculiar/x509', 'express', 'yaml'])('leaves %s to a separate file', (name) => {
     const isInPackage = (path: string): boolean => path.startsWith(`node_modules/${name}/`);
     expect(Object.keys(libraries.inputs).some(isInPackage)).toBe(true);
     expect(Object.keys(metafile.inputs).filter(isInPackage)).toEqual([]);

@@ -11,7 +11,6 @@ const lazyLibraries: Readonly<Record<string, { readonly in: string; readonly out
   express: { in: 'express', out: 'express' },
   yaml: { in: 'yaml', out: 'yaml' },
   './x509.ts': { in: 'src/effects/x509.ts', out: 'x509' },
-  './index-fetch.js': { in: 'undici/index-fetch.js', out: 'undici' },
 };
 
 const requireLazyLibraries: Plugin = {

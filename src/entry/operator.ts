@@ -5,7 +5,6 @@
 import { join } from 'node:path';
 import { operatorConfigFromFlags, parseOperatorFlags, reportFatalError } from './flags.ts';
 import { kinds } from '../machines/index.ts';
-import { createLogReader } from '../runtime/client/pod-log.ts';
 import { runOperator, type WebUiOptions } from '../runtime/main.ts';
 
 // The bundle is not an ES module, so it cannot use a top-level `await`.
@@ -20,7 +19,7 @@ async function run(): Promise<number> {
     address: { host: flags.webHost, port: flags.webPort },
     // The web UI is imported on demand, so that it uses no memory until its first request.
     mount: async (...args) =>
-      (await import('../tools/web/access/in-cluster.ts')).mountInClusterWebUi(...args, planEntry, createLogReader),
+      (await import('../tools/web/access/in-cluster.ts')).mountInClusterWebUi(...args, planEntry),
   };
   return runOperator({
     kinds,

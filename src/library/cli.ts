@@ -19,7 +19,6 @@ import { buildManifests } from '../tools/codegen/manifests.ts';
 import { integerParser, ipFamilyOption, parseImageList } from '../runtime/flag-parsers.ts';
 import type { KindDefinition } from '../machines/engine/kind.ts';
 import { getOperatorOf } from '../machines/engine/operator-definition.ts';
-import { createLogReader } from '../runtime/client/pod-log.ts';
 import { runOperator, type RunOperatorOptions, type WebUiOptions } from '../runtime/main.ts';
 
 /** The web UI computes each plan in a child process, which runs the same script with this command. */
@@ -102,7 +101,7 @@ function addOperatorCommands(
       const webUi: WebUiOptions = {
         address: { host: '127.0.0.1', port: webPort },
         mount: async (...args) =>
-          (await import('../tools/web/access/in-cluster.ts')).mountInClusterWebUi(...args, planEntry, createLogReader),
+          (await import('../tools/web/access/in-cluster.ts')).mountInClusterWebUi(...args, planEntry),
       };
       const overrides = { imagePrefix, allowedImages: [...settings.allowedImages, ...allowedImages] };
       setExitCode(

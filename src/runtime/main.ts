@@ -93,7 +93,12 @@ async function runProcess(options: RunOperatorOptions): Promise<number> {
   const { name } = definition;
   const { clock } = options;
   const log = createLogger({ clock, level: options.logLevel, format: options.logFormat });
-  const access = await loadKubeConfig({ clock, kubeconfig: options.kubeconfig, context: options.context });
+  const access = await loadKubeConfig({
+    clock,
+    kubeconfig: options.kubeconfig,
+    context: options.context,
+    isOperator: true,
+  });
   const settings = { ipFamily: detectIPFamily(access), ...options.settings };
   const ownNamespace =
     options.ownNamespace ?? (process.env['KUBERNETES_SERVICE_HOST'] === undefined ? name : (access.namespace ?? name));

@@ -36,17 +36,6 @@ function after(ms: number, run: () => void): () => void {
 }
 
 /**
- * Stops V8 from optimizing WebAssembly. The only WebAssembly module is the HTTP parser of undici, and optimizing it
- * costs about 10 MiB of resident memory.
- *
- * The flags are set at run time, because passing them on the command line would slow down the start. V8 rejects a code
- * cache that was created with different flags, including the cache for the built-in modules of Node.js.
- */
-export function disableWasmOptimizer(): void {
-  setFlagsFromString('--no-wasm-dynamic-tiering --no-wasm-tier-up');
-}
-
-/**
  * Makes V8 optimize only the most frequently called functions. In a process that is busy for a few seconds, optimizing
  * the others costs more CPU time than it saves.
  */

@@ -3,7 +3,6 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { createLogReader } from '../../src/runtime/client/pod-log.ts';
 import { kinds } from '../../src/machines/index.ts';
 import { HttpKubeClient } from '../../src/runtime/client/client.ts';
 import { loadKubeConfig } from '../../src/runtime/client/kubeconfig.ts';
@@ -98,7 +97,7 @@ beforeAll(async () => {
         clock: systemClock,
         authenticate: createClusterAuthenticator({ client, clock: systemClock, view }),
         planner: createPlan,
-        logReaderFor: readLogsAsRequestUser(client, createLogReader),
+        logReaderFor: readLogsAsRequestUser(client),
         dryRunFor: dryRunAsRequestUser(client),
         requiresSignIn: true,
         epoch: 'e',

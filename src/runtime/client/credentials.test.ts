@@ -131,19 +131,6 @@ describe('KubeCredentials', () => {
     expect((await credentials.get()).tls).toEqual({ ca: Buffer.from('two') });
   });
 
-  it('runs an exec credential plugin through client-node', async () => {
-    const status = { token: 'from-exec', clientCertificateData: 'CERT', clientKeyData: 'KEY' };
-    const exec = {
-      apiVersion: 'client.authentication.k8s.io/v1',
-      command: process.execPath,
-      args: ['-e', `console.log(${JSON.stringify(JSON.stringify({ status }))})`],
-    };
-    expect(await (await fromKubeconfig({ server }, { exec })).get()).toEqual({
-      headers: { Authorization: 'Bearer from-exec' },
-      tls: { cert: 'CERT', key: 'KEY' },
-    });
-  });
-
   it('delegates the oidc auth provider to client-node', async () => {
     const token = [{ alg: 'RS256' }, { exp: 2 ** 32 }, 'signature']
       .map((part) => Buffer.from(JSON.stringify(part)).toString('base64url'))
@@ -155,7 +142,7 @@ describe('KubeCredentials', () => {
   it.each(['gcp', 'azure'])('rejects the removed auth provider %s instead of connecting anonymously', async (name) => {
     const user = { 'auth-provider': { name, config: { 'access-token': 'from-provider' } } };
     await expect(fromKubeconfig({ server }, user)).rejects.toThrow(
-      `the auth provider ${name} of the user test is not supported. Use an exec credential plugin`,
+      `the auth provider ${name} is not supported. Use an exec credential plugin`,
     );
   });
 });

@@ -1,6 +1,7 @@
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
+import { inspect } from 'node:util';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { mentions } from '../../../test/support/messages.ts';
 import { stubServiceAccount } from '../../../test/support/service-account.ts';
@@ -12,6 +13,8 @@ const clock = new VirtualClock();
 
 beforeEach(async () => {
   dir = await mkdtemp(join(tmpdir(), 'kubeconfig-'));
+  for (const name of ['HTTPS_PROXY', 'https_proxy', 'NO_PROXY', 'no_proxy', 'POD_NAMESPACE'])
+    vi.stubEnv(name, undefined);
 });
 afterEach(async () => {
   vi.unstubAllEnvs();
@@ -31,7 +34,7 @@ contexts:
 - {name: other, context: {cluster: other, user: u}}
 clusters:
 - {name: c, cluster: {server: 'https://one:6443/', certificate-authority: ca.pem, proxy-url: 'http://proxy:3128'}}
-- {name: other, cluster: {server: 'http://other'}}
+- {name: other, cluster: {server: 'https://other'}}
 users:
 - {name: u, user: {token: t1}}
 `;
@@ -40,7 +43,7 @@ describe('loadKubeConfig', () => {
   it('reads the current context, with paths relative to the file', async () => {
     await write('ca.pem', 'CA');
     const access = await loadKubeConfig({ clock, kubeconfig: await write('config', kubeconfig) });
-    expect(access).toMatchObject({ server: 'https://one:6443', namespace: 'openstack', proxy: 'http://proxy:3128' });
+    expect(access).toMatchObject({ server: 'https://one:6443', namespace: 'openstack', proxy: 'http://proxy:3128/' });
     expect(await access.credentials.get()).toEqual({
       headers: { Authorization: 'Bearer t1' },
       tls: { ca: Buffer.from('CA') },
@@ -53,7 +56,7 @@ describe('loadKubeConfig', () => {
       kubeconfig: await write('config', kubeconfig),
       context: 'other',
     });
-    expect([access.server, access.namespace, access.proxy]).toEqual(['http://other', undefined, undefined]);
+    expect([access.server, access.namespace, access.proxy]).toEqual(['https://other', undefined, undefined]);
   });
 
   it('merges the files of KUBECONFIG, with precedence for the first definition of a name', async () => {
@@ -61,7 +64,7 @@ describe('loadKubeConfig', () => {
     const files = [first, await write('second', kubeconfig)].join(delimiter);
     vi.stubEnv('KUBECONFIG', files);
     const access = await loadKubeConfig({ clock });
-    expect(access.server).toBe('http://other');
+    expect(access.server).toBe('https://other');
     expect((await access.credentials.get()).headers).toEqual({ Authorization: 'Bearer mine' });
   });
 
@@ -87,7 +90,7 @@ describe('loadKubeConfig', () => {
     await write('.kube/config', kubeconfig.replace('current-context: one', ''));
     await stubServiceAccount(dir);
     expect(await loadKubeConfig({ clock, podRootDir: dir, context: 'other' })).toMatchObject({
-      server: 'http://other',
+      server: 'https://other',
     });
   });
 
@@ -124,6 +127,45 @@ describe('loadKubeConfig', () => {
       headers: { Authorization: 'Bearer one' },
       tls: { ca: Buffer.from('CA') },
     });
+  });
+
+  it('applies the proxy variables and POD_NAMESPACE to the ServiceAccount, except in the operator', async () => {
+    await stubServiceAccount(dir);
+    vi.stubEnv('HTTPS_PROXY', 'proxy:3128');
+    vi.stubEnv('POD_NAMESPACE', 'other');
+    const options = { clock, podRootDir: dir };
+    expect(await loadKubeConfig(options)).toMatchObject({ proxy: 'http://proxy:3128/', namespace: 'other' });
+    expect(await loadKubeConfig({ ...options, isOperator: true })).toMatchObject({ proxy: undefined, namespace: 'ns' });
+  });
+
+  it('replaces a missing file in KUBECONFIG with the ServiceAccount, except in the operator', async () => {
+    await stubServiceAccount(dir);
+    const [options, missing] = [{ clock, podRootDir: dir }, join(dir, 'missing')];
+    await expect(loadKubeConfig({ ...options, kubeconfig: missing })).rejects.toThrow(missing);
+    vi.stubEnv('KUBECONFIG', missing);
+    expect((await loadKubeConfig(options)).server).toBe('https://10.0.0.1:443');
+    await expect(loadKubeConfig({ ...options, context: 'staging' })).rejects.toThrow('staging');
+    await expect(loadKubeConfig({ ...options, isOperator: true })).rejects.toThrow(missing);
+  });
+
+  it('uses the namespace of the Pod for a context without a namespace', async () => {
+    await write('.kube/config', kubeconfig);
+    await stubServiceAccount(dir);
+    expect((await loadKubeConfig({ clock, podRootDir: dir })).namespace).toBe('openstack');
+    expect((await loadKubeConfig({ clock, podRootDir: dir, context: 'other' })).namespace).toBe('ns');
+  });
+
+  it.each([
+    { from: '{token: t1}', to: '{token: [s3cret]}', fact: 'user u: token' },
+    { from: '{token: t1}', to: '{token: *s3cret}', fact: 'unknown alias' },
+    { from: '{token: t1}', to: '{token: "s3cret}', fact: 'config:11' },
+    { from: 'http://proxy:3128', to: 'http://user:s3cret/@proxy', fact: 'proxy-url' },
+    { from: 'https://one:6443/', to: 'https://user:s3cret@', fact: 'server' },
+  ])('names the cause, but not the value, of $to', async ({ from, to, fact }) => {
+    const file = await write('config', kubeconfig.replace(from, to));
+    const error = inspect(await loadKubeConfig({ clock, kubeconfig: file }).catch((thrown: unknown) => thrown));
+    expect(error).toContain(fact);
+    expect(error).not.toContain('s3cret');
   });
 
   it('names the missing file if the ServiceAccount is not mounted', async () => {

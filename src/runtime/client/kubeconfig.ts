@@ -1,56 +1,94 @@
-/** Adapts `KubeConfig` of @kubernetes/client-node (ADR 5). */
-import { accessSync, readFileSync } from 'node:fs';
-import type { RequestOptions } from 'node:https';
+/** Finds the API server and the credentials for it in the same places as kubectl. */
+import { accessSync, existsSync, readFileSync } from 'node:fs';
+import { isIPv6 } from 'node:net';
 import { homedir } from 'node:os';
-import { delimiter, dirname, join, resolve } from 'node:path';
-import { KubeConfig, type User } from '@kubernetes/client-node';
+import { delimiter, dirname, join } from 'node:path';
 import type { Clock } from '../../kube/clock.ts';
-import { KubeCredentials, type RequestCredentials } from './credentials.ts';
-import { omitUndefined } from '../../kube/object.ts';
+import type { KubeCredentials } from './credentials.ts';
+import type { KubeContext } from './kubeconfig-files.ts';
+import { findProxyInEnvironment, parseProxyUrl } from './proxy.ts';
+import { createCredentials } from './user-credentials.ts';
 
 /**
- * Loads the API server's address and credentials. As in kubectl, the sources are tried in this order: the `kubeconfig`
- * option, KUBECONFIG, ~/.kube/config, the Pod's ServiceAccount.
+ * Loads the API server's address and credentials. As in kubectl, it reads the `kubeconfig` option, or else KUBECONFIG,
+ * or else ~/.kube/config. If they select no context, it uses the Pod's ServiceAccount.
  * @throws An error that names the file if it is missing or invalid.
  * @throws An error if the `context` option is set and no kubeconfig defines that context.
  */
 export async function loadKubeConfig(options: KubeConfigOptions): Promise<KubeConnectionConfig> {
-  const { KUBECONFIG, KUBERNETES_SERVICE_HOST, KUBERNETES_SERVICE_PORT } = process.env;
-  const files = (options.kubeconfig ?? KUBECONFIG ?? '').split(delimiter).filter((file) => file !== '');
-  if (files.length === 0 && KUBERNETES_SERVICE_HOST && KUBERNETES_SERVICE_PORT) return loadInPod(options);
-  if (files.length === 0) files.push(homeKubeConfigPath());
-  // As in kubectl, a list can name files that do not exist.
+  const { KUBECONFIG = '', KUBERNETES_SERVICE_HOST: host, KUBERNETES_SERVICE_PORT: port } = process.env;
+  const podServer = host && port ? `https://${isIPv6(host) ? `[${host}]` : host}:${port}` : undefined;
+  const named = options.kubeconfig ? [options.kubeconfig] : KUBECONFIG.split(delimiter).filter(Boolean);
+  const files = named.length > 0 ? named : podServer === undefined ? [homeKubeConfigPath()] : findHomeKubeConfig();
   const existing = files.filter((file) => !isMissing(file));
-  if (existing.length === 0)
-    throw new Error(
-      `no kubeconfig found at ${files.join(delimiter)}. Set KUBECONFIG to the kubeconfig of your cluster`,
-    );
-  return loadKubeConfigFiles(existing, options);
+  // The operator does not load the YAML parser in a Pod.
+  const context =
+    existing.length === 0 ? undefined : (await import('./kubeconfig-files.ts')).readContext(existing, options.context);
+  if (context !== undefined) return loadContext(context, podServer !== undefined, options);
+
+  const needsFile = (options.kubeconfig && existing.length === 0) || (options.isOperator && named.length > 0);
+  if (podServer !== undefined && !needsFile) return loadServiceAccount(podServer, options);
+  throw new Error(
+    existing.length === 0
+      ? `no kubeconfig found at ${files.join(delimiter)}. Set KUBECONFIG to the kubeconfig of your cluster`
+      : `kubeconfig ${existing.join(delimiter)}: current-context is not set. Select a context with kubectl config use-context`,
+  );
 }
 
-/** Loads ~/.kube/config if a context is selected, and otherwise the Pod's ServiceAccount. */
-async function loadInPod(options: KubeConfigOptions): Promise<KubeConnectionConfig> {
-  const file = findHomeKubeConfig();
-  if (file !== undefined && (options.context !== undefined || (await readKubeConfigFile(file)).currentContext))
-    return loadKubeConfigFiles([file], options);
+function loadContext(context: KubeContext, isInPod: boolean, options: KubeConfigOptions): KubeConnectionConfig {
+  const { name, namespace, cluster, user } = context;
+  const url = URL.parse(cluster.server.includes('://') ? cluster.server : `http://${cluster.server}`);
+  if (url === null || !/^https?:$/.test(url.protocol))
+    throw new Error(`kubeconfig: the server of the context ${name} is not a valid URL`);
+  const server = url.origin + url.pathname.replace(/\/$/, '');
+  const proxy = cluster['proxy-url'];
+  return {
+    server,
+    context: name,
+    namespace: namespace ?? (isInPod && !options.isOperator ? readPodNamespace(options) : undefined),
+    proxy: proxy ? parseProxyUrl(proxy, `proxy-url of the context ${name}`) : findProxyInEnvironment(server),
+    credentials: createCredentials({ ...cluster, server }, user, options.clock),
+  };
+}
+
+function loadServiceAccount(server: string, options: KubeConfigOptions): KubeConnectionConfig {
   if (options.context !== undefined)
     throw new Error(
       `the context ${options.context} does not exist, because this Pod has no kubeconfig. Set KUBECONFIG to the kubeconfig of your cluster, or omit --context to use the Pod's ServiceAccount`,
     );
-  return loadServiceAccount(options);
+  const file = (name: string): string => serviceAccountFile(name, options);
+  if (!existsSync(file('namespace')))
+    throw new Error(`cannot read the Pod's ServiceAccount: ${file('namespace')} does not exist`);
+  const cluster = { server, 'certificate-authority': file('ca.crt') };
+  return {
+    server,
+    namespace: readPodNamespace(options),
+    proxy: options.isOperator ? undefined : findProxyInEnvironment(server),
+    credentials: createCredentials(cluster, { tokenFile: file('token') }, options.clock),
+  };
+}
+
+function readPodNamespace(options: KubeConfigOptions): string | undefined {
+  const file = serviceAccountFile('namespace', options);
+  if (!existsSync(file)) return undefined;
+  return (!options.isOperator && process.env['POD_NAMESPACE']) || readFileSync(file, 'utf8').trim() || undefined;
+}
+
+function serviceAccountFile(name: string, { podRootDir = '/' }: KubeConfigOptions): string {
+  return join(podRootDir, 'var/run/secrets/kubernetes.io/serviceaccount', name);
 }
 
 const homeKubeConfigPath = (): string => join(homedir(), '.kube', 'config');
 
-/** Returns the path of ~/.kube/config, unless it is missing. */
-function findHomeKubeConfig(): string | undefined {
+/** Returns the path of ~/.kube/config, unless its directory is inaccessible. */
+function findHomeKubeConfig(): string[] {
   try {
     const file = homeKubeConfigPath();
     accessSync(dirname(file));
-    return isMissing(file) ? undefined : file;
+    return [file];
   } catch {
     // The user of a Pod may have no home directory, or no permission to enter it.
-    return undefined;
+    return [];
   }
 }
 
@@ -66,10 +104,15 @@ function isMissing(file: string): boolean {
 
 export interface KubeConfigOptions {
   readonly clock: Clock;
-  /** One file, or several separated as in PATH. The first file that defines a name takes precedence. */
+  /** The path of one file. */
   readonly kubeconfig?: string | undefined;
   /** Overrides the kubeconfig's current context. */
   readonly context?: string | undefined;
+  /**
+   * Makes the ServiceAccount independent of variables that a webhook may add to every Pod, such as HTTPS_PROXY. It also
+   * never replaces a named kubeconfig, because the operator would then manage another cluster.
+   */
+  readonly isOperator?: boolean;
   /** The directory that contains the `var/run/secrets` of the Pod. Defaults to the root directory. */
   readonly podRootDir?: string;
 }
@@ -80,9 +123,9 @@ export interface KubeConnectionConfig {
   readonly server: string;
   /** The name of the kubeconfig context. Not set for the ServiceAccount of a Pod. */
   readonly context?: string;
-  /** The namespace of the kubeconfig context or of the operator's Pod. */
+  /** The namespace of the kubeconfig context or of the Pod. */
   readonly namespace: string | undefined;
-  /** URL of an HTTP proxy. */
+  /** The URL of an HTTP, HTTPS or SOCKS5 proxy. It can contain a password. */
   readonly proxy: string | undefined;
   readonly credentials: KubeCredentials;
 }
@@ -93,130 +136,4 @@ export interface KubeConnectionConfig {
  */
 export function detectIPFamily({ server, context }: Pick<KubeConnectionConfig, 'server' | 'context'>): 'IPv4' | 'IPv6' {
   return context === undefined && new URL(server).hostname.startsWith('[') ? 'IPv6' : 'IPv4';
-}
-
-/** Returns the `KubeConfig` that the library's `Log`, `Exec` and `PortForward` need. Use it for one request. */
-export function toLibraryConfig({ server, proxy, credentials }: KubeConnectionConfig): KubeConfig {
-  const config = new KubeConfig();
-  const cluster = {
-    name: 'cluster',
-    server,
-    skipTLSVerify: server.startsWith('http:'),
-    ...(proxy && { proxyUrl: proxy }),
-  };
-  config.loadFromClusterAndUser(cluster, { name: 'user' });
-  const addAgent = config.applyToHTTPSOptions.bind(config);
-  config.applyToHTTPSOptions = async (request: RequestOptions) => {
-    const { headers, tls } = await credentials.get();
-    await addAgent(Object.assign(request, tls, { headers: { ...headers } }));
-  };
-  return config;
-}
-
-function loadServiceAccount({ clock, podRootDir }: KubeConfigOptions): KubeConnectionConfig {
-  const config = new KubeConfig();
-  config.loadFromCluster(podRootDir);
-  // The library selects plain HTTP for some ports, such as 8080. As in client-go, always use TLS.
-  config.clusters = config.clusters.map((cluster) => ({
-    ...cluster,
-    server: cluster.server.replace(/^http:/, 'https:'),
-  }));
-  // The library caches the token for a minute, even after the API server has rejected it. Read the file directly.
-  const { tokenFile } = config.users[0]!.authProvider.config as { tokenFile: string };
-  const { namespace } = config.contexts[0]!;
-  if (namespace === undefined)
-    throw new Error(`cannot read the Pod's ServiceAccount: ${join(dirname(tokenFile), 'namespace')} does not exist`);
-  return {
-    server: config.clusters[0]!.server,
-    namespace: namespace.trim() || undefined,
-    proxy: undefined,
-    credentials: new KubeCredentials(() => readCredentials(config, tokenFile), clock),
-  };
-}
-
-/**
- * Loads the selected context from kubeconfig files.
- * @throws An error that names the files if one is unreadable, or if the context, its cluster or its user is missing.
- * @throws An error if the user has an auth provider other than `oidc`.
- */
-async function loadKubeConfigFiles(
-  files: readonly string[],
-  options: KubeConfigOptions,
-): Promise<KubeConnectionConfig> {
-  const configs = await Promise.all(files.map(readKubeConfigFile));
-  const fail = (problem: string): never => {
-    throw new Error(`kubeconfig ${files.join(delimiter)}: ${problem}`);
-  };
-  // Look up an entry in each file in turn. As in kubectl, the first definition of a name takes precedence.
-  // `KubeConfig.mergeConfig` is not used, because it rejects duplicate names.
-  const find = <T>(contextClusterOrUser: string, name: string, get: (config: KubeConfig) => T | null): T =>
-    configs.map(get).find(Boolean) ??
-    fail(`the ${contextClusterOrUser} entry named ${name} is missing from the kubeconfig or is incomplete`);
-  const current =
-    options.context ??
-    configs.map((each) => each.currentContext).find(Boolean) ??
-    fail('current-context is not set. Select a context with kubectl config use-context');
-  const context = find('context', current, (each) => each.getContextObject(current));
-  const cluster = find('cluster', context.cluster, (each) => each.getCluster(context.cluster));
-  const user: KubeConfigUser = context.user
-    ? find('user', context.user, (each) => each.getUser(context.user))
-    : { name: 'anonymous' };
-  // The library ignores other providers, and would send anonymous requests. kubectl also supports only oidc.
-  const provider = (user.authProvider as { name?: string } | undefined)?.name;
-  if (provider !== undefined && provider !== 'oidc')
-    fail(`the auth provider ${provider} of the user ${user.name} is not supported. Use an exec credential plugin`);
-  const config = new KubeConfig();
-  // The library accepts a plain HTTP server, such as `kubectl proxy`, only with `skipTLSVerify`.
-  const skipTLSVerify = cluster.skipTLSVerify || cluster.server.startsWith('http:');
-  config.loadFromClusterAndUser({ ...cluster, skipTLSVerify }, user);
-  return {
-    server: cluster.server,
-    context: current,
-    namespace: context.namespace,
-    proxy: cluster.proxyUrl || undefined,
-    credentials: new KubeCredentials(() => readCredentials(config, user.tokenFile), options.clock),
-  };
-}
-
-async function readKubeConfigFile(file: string): Promise<KubeConfig> {
-  // The operator does not load this package in a Pod.
-  const { parse } = await import('yaml');
-  const config = new KubeConfig();
-  try {
-    const document = parse(readFileSync(file, 'utf8'), { logLevel: 'error' }) as KubeConfigDocument | null;
-    if (document === null) return config;
-    config.loadFromFile(file, { onInvalidEntry: 'filter' });
-    // @kubernetes/client-node drops `tokenFile`, and sends a missing password as the text "undefined".
-    config.users = config.users.map((user): KubeConfigUser => {
-      const tokenFile = document.users?.find(({ name }) => name === user.name)?.user?.tokenFile;
-      return { ...user, password: user.password ?? '', tokenFile: tokenFile && resolve(dirname(file), tokenFile) };
-    });
-    return config;
-  } catch (cause) {
-    // Omit the YAML parser's message from the error. It quotes the kubeconfig and could reveal credentials.
-    throw new Error(`cannot read kubeconfig ${file}: ${(cause as NodeJS.ErrnoException).code ?? 'invalid YAML'}`, {
-      cause,
-    });
-  }
-}
-
-type KubeConfigUser = User & { readonly tokenFile?: string | undefined };
-
-interface KubeConfigDocument {
-  readonly users?: readonly { readonly name: string; readonly user?: { readonly tokenFile?: string } }[];
-}
-
-/**
- * Reads the certificate files, and runs the exec plugin or auth provider if the user has one. As in kubectl, a token
- * file takes precedence over a static token.
- */
-async function readCredentials(config: KubeConfig, tokenFile: string | undefined): Promise<RequestCredentials> {
-  const headers: Record<string, string> = {};
-  const request: RequestOptions = { headers };
-  await config.applyToHTTPSOptions(request);
-  const { auth, ca, cert, key, servername, rejectUnauthorized } = request;
-  if (auth) headers['Authorization'] ??= `Basic ${Buffer.from(auth).toString('base64')}`;
-  // A token file usually ends with a newline, which is invalid in a header.
-  if (tokenFile) headers['Authorization'] = `Bearer ${readFileSync(tokenFile, 'utf8').trim()}`;
-  return { headers, tls: omitUndefined({ ca, cert, key, servername, rejectUnauthorized }) };
 }

@@ -22,7 +22,8 @@ export async function streamCommandOutput(
   const sink = isFile ? createWriteStream('', { fd: output.fd, autoClose: false }) : output;
   // Ignore the stream's error event, because the `write` callback below receives the same error.
   sink.on('error', () => {});
-  const child = spawn(command, args, { stdio: ['ignore', 'pipe', 'inherit'] });
+  // The credential plugin of kubectl may need the terminal for a prompt.
+  const child = spawn(command, args, { stdio: ['inherit', 'pipe', 'inherit'] });
   let tail = Buffer.alloc(0);
   const copy = async (): Promise<void> => {
     for await (const chunk of child.stdout as AsyncIterable<Buffer>) {

@@ -1,10 +1,13 @@
 /** Adapts `Exec` and `PortForward` of @kubernetes/client-node. */
 import type { EventEmitter } from 'node:events';
+import type { ClientRequest } from 'node:http';
 import { duplexPair, PassThrough, Writable, type Duplex } from 'node:stream';
-import { Exec, PortForward, type V1Status } from '@kubernetes/client-node';
+import { Exec, PortForward, type KubeConfig, type V1Status } from '@kubernetes/client-node';
 import { sleep } from '../../kube/clock.ts';
+import { ApiError } from '../../kube/errors.ts';
 import type { ContainerRef } from '../../kube/pod-log.ts';
-import { toLibraryConfig, type KubeConnectionConfig } from '../../runtime/client/kubeconfig.ts';
+import { createAgent } from '../../runtime/client/connections.ts';
+import type { KubeConnectionConfig } from '../../runtime/client/kubeconfig.ts';
 import { systemClock } from '../../runtime/system.ts';
 
 /** The used members of the WebSocket that the library returns. The library ships without its type. */
@@ -33,12 +36,22 @@ export async function execAttached(
   const closed = new AbortController();
   const done = AbortSignal.any([signal, closed.signal]);
   let status: V1Status | undefined;
-  const socket: WebSocket = await new Exec(toLibraryConfig(access))
-    .exec(namespace, pod, container, [...command], output, isTty ? null : stderr, input, isTty, (result) => {
-      status = result;
-      closed.abort();
-    })
-    .catch(rethrowConnectError(pod, 'exec'));
+  const socket = await openWebSocket(access, pod, 'exec', (config) =>
+    new Exec(config).exec(
+      namespace,
+      pod,
+      container,
+      [...command],
+      output,
+      isTty ? null : stderr,
+      input,
+      isTty,
+      (result) => {
+        status = result;
+        closed.abort();
+      },
+    ),
+  );
   socket.once('close', () => closed.abort());
   // The library has no flow control. Without this pause, an image upload would be read into memory.
   const throttle = async (): Promise<void> => {
@@ -75,18 +88,34 @@ export async function connectToPod(
 ): Promise<Duplex> {
   const [local, remote] = duplexPair();
   remote.on('error', (error) => local.destroy(error));
-  const socket: WebSocket = await new PortForward(toLibraryConfig(access))
-    .portForward(namespace, pod, [port], remote, null, remote)
-    .catch(rethrowConnectError(pod, 'portforward'));
+  const socket = await openWebSocket(access, pod, 'portforward', (config) =>
+    new PortForward(config).portForward(namespace, pod, [port], remote, null, remote),
+  );
   socket.once('close', () => remote.end());
   return local.once('close', () => socket.terminate());
 }
 
-/** The library rejects with a WebSocket event, which is not an `Error`. */
-function rethrowConnectError(pod: string, subresource: string) {
-  return ({ message }: { message: string }): never => {
-    throw new Error(
-      `Cannot connect to Pod/${pod} (${message}). Check that you may get and create pods/${subresource}.`,
-    );
-  };
+/** Calls `open` with the two methods of `KubeConfig` that the library uses for a WebSocket. */
+function openWebSocket(
+  access: KubeConnectionConfig,
+  pod: string,
+  subresource: string,
+  open: (config: KubeConfig) => Promise<WebSocket>,
+): Promise<WebSocket> {
+  return access.credentials.authenticate(({ headers, tls }) => {
+    let code: number | undefined;
+    // The library rejects with a WebSocket event, which is not an `Error` and has no status code.
+    const finishRequest = (request: ClientRequest): void =>
+      void request.prependOnceListener('response', ({ statusCode }) => (code = statusCode)).end();
+    const config = {
+      getCurrentCluster: () => ({ server: access.server }),
+      applyToHTTPSOptions: (options: object) =>
+        void Object.assign(options, { headers, agent: createAgent(access, tls), finishRequest }),
+    };
+    return open(config as unknown as KubeConfig).catch(({ message }: { message: string }) => {
+      const problem = `Cannot connect to Pod/${pod} (${message}).`;
+      if (code === 401) throw new ApiError('Unauthorized', problem, { code });
+      throw new Error(`${problem} Check that you may get and create pods/${subresource}.`);
+    });
+  });
 }

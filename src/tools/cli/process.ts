@@ -8,7 +8,6 @@ import { ExitCode } from './command.ts';
 import { openBrowser, prompt, saveClientFile, trapSignals } from './desktop.ts';
 import { streamCommandOutput } from './download.ts';
 import type { CliEnvironment } from './environment.ts';
-import { connectToPod, execAttached } from './pod-streams.ts';
 
 /** Calls `run` with the standard streams and the kubeconfig of this process, and then closes the API client. */
 export async function runInProcess<Kind extends KindOutline>(
@@ -39,8 +38,9 @@ export async function runInProcess<Kind extends KindOutline>(
       return { client, namespace: access.namespace ?? 'default' };
     },
     readLog: (...args) => createLogReader(client!.access)(...args),
-    exec: (...args) => execAttached(client!.access, ...args),
-    connectToPod: (...args) => connectToPod(client!.access, ...args),
+    // Only these two need @kubernetes/client-node, which is slow to load.
+    exec: async (...args) => (await import('./pod-streams.ts')).execAttached(client!.access, ...args),
+    connectToPod: async (...args) => (await import('./pod-streams.ts')).connectToPod(client!.access, ...args),
     getBearerToken: async () => {
       const { headers } = await client!.access.credentials.get();
       return 'Impersonate-User' in headers ? undefined : /^Bearer (.+)$/.exec(headers['Authorization'] ?? '')?.[1];

@@ -203,8 +203,8 @@ async function superviseOperator({ client, operatorArgs, signal }: Session): Pro
     signal.throwIfAborted();
     // Another installation may have replaced this one during a suspension.
     if (earlyExits === 3 || (await readUid()) !== uid)
-      throw new Error(`The operator exited. For the cause, see ${operatorLog}.`);
-    console.log(`The operator exited and is restarting. For the cause, see ${operatorLog}.`);
+      throw new Error(`The operator exited. For the cause, see above or ${operatorLog}.`);
+    console.log(`The operator exited and is restarting. For the cause, see above or ${operatorLog}.`);
   }
 }
 

@@ -22,16 +22,17 @@ async function runProcess(command: string, args: readonly string[], signal: Abor
 /** Resolves to true if the command of the plugin succeeds within `timeout` milliseconds. */
 export function runPlugin(args: readonly string[], signal: AbortSignal, timeout: number): Promise<boolean> {
   const plugin = join(distribution.pluginDirectory, 'kubectl-openstack');
-  return runProcess(plugin, args, signal, { stdio: ['ignore', 'inherit', 'inherit'], timeout });
+  return runProcess(plugin, args, signal, { stdio: 'inherit', timeout });
 }
 
-/** Resolves when the operator exits. Its output is appended to `operatorLog`. */
+/** Resolves when the operator exits. Its log is appended to `operatorLog`. */
 export async function runOperatorProcess(args: readonly string[], signal: AbortSignal): Promise<void> {
   await mkdir(dirname(operatorLog), { recursive: true });
   const log = await open(operatorLog, 'a');
   try {
     await runProcess(process.execPath, [distribution.operator, ...args], signal, {
-      stdio: ['ignore', log.fd, log.fd],
+      // A credential plugin of the kubeconfig may need the terminal for a prompt.
+      stdio: ['inherit', log.fd, 'inherit'],
     });
   } finally {
     await log.close();

@@ -1,6 +1,5 @@
 import type { Request } from 'express';
 import { expect, it, onTestFinished } from 'vitest';
-import { createLogReader } from '../../../runtime/client/pod-log.ts';
 import { StubApiServer } from '../../../../test/support/stub-api-server.ts';
 import { Builtin } from '../../../kube/object.ts';
 import type { HttpKubeClient } from '../../../runtime/client/client.ts';
@@ -29,7 +28,7 @@ it.each(['Bearer theirs', undefined])(
     const api = await StubApiServer.start();
     onTestFinished(() => api.stop());
     const client = api.clientFor({}, () => ({ Authorization: 'Bearer operator' }));
-    const readLog = readLogsAsRequestUser(client, createLogReader)({ get: () => header } as unknown as Request);
+    const readLog = readLogsAsRequestUser(client)({ get: () => header } as unknown as Request);
     await Array.fromAsync(readLog({ namespace: 'n', pod: 'p', container: 'c' }, {}));
     expect(api.received.map(({ headers }) => headers.authorization)).toEqual([header]);
   },

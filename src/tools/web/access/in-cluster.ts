@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import type { Express, Request } from 'express';
 import type { LogReader } from '../../../kube/pod-log.ts';
-import type { KubeConnectionConfig } from '../../../runtime/client/kubeconfig.ts';
 import type { HttpKubeClient } from '../../../runtime/client/client.ts';
+import { createLogReader } from '../../../runtime/client/pod-log.ts';
 import type { OperatorView } from '../../../runtime/server/operator-view.ts';
 import { systemClock } from '../../../runtime/system.ts';
 import { createProcessPlanner } from '../plan-process.ts';
@@ -26,17 +26,8 @@ export function dryRunAsRequestUser(client: HttpKubeClient): (request: Request) 
     };
 }
 
-/**
- * The caller provides this function. If the lazily loaded web UI imported @kubernetes/client-node, the bundle would
- * contain all models of the library.
- */
-type LogReaderFactory = (access: KubeConnectionConfig) => LogReader;
-
 /** Returns a factory for log readers that authenticate only with the bearer token of an HTTP request. */
-export function readLogsAsRequestUser(
-  { access }: HttpKubeClient,
-  createLogReader: LogReaderFactory,
-): (request: Request) => LogReader {
+export function readLogsAsRequestUser({ access }: HttpKubeClient): (request: Request) => LogReader {
   return (request) =>
     createLogReader({ ...access, credentials: access.credentials.withToken(getBearerToken(request) ?? '') });
 }
@@ -50,14 +41,13 @@ export function mountInClusterWebUi(
   view: OperatorView,
   client: HttpKubeClient,
   planEntry: string | readonly string[],
-  createLogReader: LogReaderFactory,
 ): { close: () => void } {
   return mountWebUiAndApi(app, {
     view,
     clock: systemClock,
     authenticate: createClusterAuthenticator({ client, clock: systemClock, view }),
     dryRunFor: dryRunAsRequestUser(client),
-    logReaderFor: readLogsAsRequestUser(client, createLogReader),
+    logReaderFor: readLogsAsRequestUser(client),
     planner: createProcessPlanner(planEntry),
     requiresSignIn: true,
     epoch: randomBytes(6).toString('hex'),
