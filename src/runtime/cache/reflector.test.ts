@@ -187,6 +187,21 @@ describe('Reflector', () => {
   });
 });
 
+describe('Reflector, without bookmarks', () => {
+  it('resumes an idle watch without an error or a full list, and shortens it until an event arrives', async () => {
+    await runFor(300_000, [page(10), page(11)], [['open'], [80_000], [80_000], [5_000, added('a', 11)], ['open']]);
+    expect(watches.map(({ timeoutSeconds }) => timeoutSeconds)).toEqual([450, 80, 80, 80, 450]);
+    expect(lists.map(({ limit }) => limit)).toEqual([100, 1, 1, 1, 1]);
+    expect([names(), errors]).toEqual([['a'], []]);
+  });
+
+  it('reports an error and relists if the end of the shortened watch does not arrive either', async () => {
+    await runFor(180_000, [page(10), page(11, [pod('a', 11)])], [['open']]);
+    expect(errors).toMatchObject([{ reason: 'Network' }]);
+    expect(names()).toEqual(['a']);
+  });
+});
+
 describe('Reflector, after a possible etcd restore', () => {
   it.each([
     { description: 'fails', script: [5_000, new ApiError('Network', 'reset')] satisfies WatchScript, at: 5_000 },
@@ -279,12 +294,14 @@ describe('Reflector, back-off', () => {
 });
 
 describe('Reflector, health', () => {
-  it('reconnects and reports an error after 90 s without data', async () => {
+  it('reconnects after 90 s without data, and reports an error after another 90 s', async () => {
     const reflector = await runFor(149_999, [page(1)], [[60_000, added('a', 5), 'open'], ['open']]);
     expect(watches).toHaveLength(1);
     expect(reflector.lastActivityMs()).toBe(89_999);
     await clock.advance(1);
     expect(watchStartTimes()).toEqual([0, 150_000]);
+    expect(errors).toEqual([]);
+    await clock.advance(90_000);
     expect(errors).toMatchObject([{ reason: 'Network', message: mentioning('pods', 90) }]);
   });
 

@@ -9,11 +9,15 @@ import { isNewerResourceVersion, type Store } from './store.ts';
  * Keeps a store in sync with the API server for one type and selector, like the Reflector of client-go. It retries
  * until its signal aborts. Failures go to `onError`, but a missing type is reported only once.
  *
- * The reflector lists page by page and then watches. It relists if the watch fails, expires or stays idle.
+ * The reflector lists page by page and then watches. It relists if the watch fails or expires.
  *
  * If the server closes the watch, the reflector checks the server's resourceVersion with a one-item list. It relists if
  * that version has regressed, and otherwise resumes the watch. This check detects an etcd restore, which closes all
  * watches. A watch resumed from a rolled-back version would deliver neither events nor an error.
+ *
+ * An idle watch is either broken or has no bookmarks, which etcd's default settings cause for an unused type. The
+ * reflector resumes it in the same way, but asks the server to close it before the idle limit. If that watch also stays
+ * idle, it has failed.
  */
 export class Reflector<T extends KubeObject = KubeObject> {
   readonly type: ResourceType<T>;
@@ -28,6 +32,8 @@ export class Reflector<T extends KubeObject = KubeObject> {
   #isStopped = false;
   /** The resourceVersion at which the next watch starts. Undefined forces a list first. */
   #version: string | undefined;
+  /** True from an idle watch until the next event or bookmark. */
+  #isQuiet = false;
   #lastActivity = -Infinity;
   #listedAt = -Infinity;
   /** Callbacks that run when the next list is complete or the reflector stops. */
@@ -238,22 +244,24 @@ export class Reflector<T extends KubeObject = KubeObject> {
       const events = client.watch(this.type, {
         ...this.#selection(),
         resourceVersion: this.#version!,
-        timeoutSeconds: Math.round(300 + 300 * random.fraction()),
+        timeoutSeconds: this.#isQuiet ? QUIET_TIMEOUT_SECONDS : Math.round(300 + 300 * random.fraction()),
         signal: watchdog.signal,
       });
       for await (const event of events) {
         if (signal.aborted) return;
+        this.#isQuiet = false;
         this.#recordActivity();
         this.#applyEvent(event);
       }
-      if (watchdog.hasTimedOut()) {
+      if (watchdog.hasTimedOut() && this.#isQuiet) {
         const idleSeconds = IDLE_LIMIT_MS / 1000;
         throw new ApiError(
           'Network',
           `the watch on ${qualifiedResourceName(this.type)} received no data for ${idleSeconds} seconds`,
         );
       }
-      if (!signal.aborted) this.#recordActivity();
+      if (watchdog.hasTimedOut()) this.#isQuiet = true;
+      else if (!signal.aborted) this.#recordActivity();
     } finally {
       watchdog.stop();
     }
@@ -340,11 +348,9 @@ export interface ReflectorStats {
   errors: number;
 }
 
-/**
- * A watch that is idle for this long is treated as broken. The limit exceeds the interval between watch bookmarks,
- * which is about one minute.
- */
+/** The limit exceeds the interval between watch bookmarks, which is about one minute. */
 const IDLE_LIMIT_MS = 90_000;
+const QUIET_TIMEOUT_SECONDS = 80;
 const INITIAL_BACKOFF_MS = 800;
 const MAX_BACKOFF_MS = 30_000;
 const BACKOFF_RESET_MS = 60_000;
