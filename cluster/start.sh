@@ -24,7 +24,8 @@ trap '[ $? = 0 ] || "$here/stop.sh" --name "$name" >&2' EXIT
 
 # --- Reserve ten consecutive ports that are free and not assigned to another cluster. Restarts reuse them. ---
 is_port_range_in_use() { ss -Hltn "sport >= :$1 and sport < :$(($1 + 10))" | grep . >/dev/null; }
-if ! is_running "$dir/run/kube-apiserver.pid" && { [ ! -f "$dir/ports" ] || is_port_range_in_use "$(cat "$dir/ports")"; }; then
+is_any_daemon_running() { for file in "$dir"/run/*.pid; do ! is_running "$file" || return 0; done; return 1; }
+if ! is_any_daemon_running && { [ ! -f "$dir/ports" ] || is_port_range_in_use "$(cat "$dir/ports")"; }; then
   rm -f "$dir/ports"
   for ((base = 16440; base < 20000; base += 10)); do
     grep -qsx "$base" "$clusters"/*/ports || is_port_range_in_use "$base" || break
@@ -44,7 +45,8 @@ if $for_node && [ "$IP_FAMILIES" != IPv4 ]; then
 fi
 
 etcd=http://127.0.0.1:$etcd_port
-spawn etcd "$bin/etcd" --name "$name" --data-dir "$dir/etcd" --log-level warn --unsafe-no-fsync \
+# Without progress notifications, the watch of an unused kind gets no bookmarks. kubeadm sets the same interval.
+spawn etcd "$bin/etcd" --name "$name" --data-dir "$dir/etcd" --log-level warn --unsafe-no-fsync --watch-progress-notify-interval 5s \
   --listen-client-urls "$etcd" --advertise-client-urls "$etcd" \
   --listen-peer-urls "http://127.0.0.1:$peer_port" --initial-advertise-peer-urls "http://127.0.0.1:$peer_port" \
   --initial-cluster "$name=http://127.0.0.1:$peer_port"
