@@ -10,6 +10,7 @@ import { renderCliReference } from '../src/tools/cli/run.ts';
 import { renderFlagReference } from '../src/entry/flags.ts';
 import { sandboxFlagGroups } from '../src/entry/sandbox-flags.ts';
 import { renderAnnotationReference } from './annotation-reference.ts';
+import { renderLimitReference } from './limit-reference.ts';
 import { renderPatchReference } from './patch-reference.ts';
 import { updateAccountPolicy } from '../src/tools/codegen/account-policy.ts';
 import { buildDeletionAdmissionPolicies } from './deletion-policy.ts';
@@ -151,6 +152,7 @@ for (const path of globSync('config/*/*', { exclude: unusedByChart }))
 files.set('src/tools/cli/generated/kind-outlines.json', `[\n${kinds.map(serializeKindOutline).join(',\n')}\n]\n`);
 files.set('docs/reference/cli.md', await renderCliReference());
 files.set('docs/reference/runtime-patches.md', renderPatchReference());
+files.set('docs/reference/limits.md', renderLimitReference(kinds));
 files.set('docs/reference/ports.md', renderPortReference(kinds));
 const imagePage = 'docs/reference/image-requirements.md';
 files.set(imagePage, updateApiImageTable(readFileSync(imagePage, 'utf8'), kinds));

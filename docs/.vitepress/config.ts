@@ -196,6 +196,7 @@ export default defineConfig({
           page('Helm values', '/reference/helm-values'),
           page('Metrics', '/reference/metrics'),
           page('Labels and annotations', '/reference/annotations'),
+          page('Limits', '/reference/limits'),
           page('Ports', '/reference/ports'),
           page('Backup format', '/reference/backup-format'),
           page('HTTP API', '/reference/http-api'),

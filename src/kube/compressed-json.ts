@@ -1,7 +1,7 @@
 import { gunzipSync, gzipSync } from 'node:zlib';
 
 /** The size limit of a decompressed value, in bytes. Other clients can write the field that holds the value. */
-export const maxDecompressedBytes = 524_288;
+export const maxDecompressedBytes = 1_572_864;
 
 /** Encodes a value for a string field of a Kubernetes object, as Base64 of gzipped JSON. */
 export function compressJson(value: unknown): string {

@@ -101,6 +101,8 @@ export const userSecretKeys = [
 /** The cache entry for an owned object that exceeds the size limit for reading. */
 export interface OversizedObject extends KubeObject {
   readonly unreadBytes: number;
+  /** For a custom resource, the name of the largest field of its spec. */
+  readonly largestField?: string;
 }
 
 /** A dependency of a custom resource, together with its cached object. */

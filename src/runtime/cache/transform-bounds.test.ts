@@ -117,7 +117,7 @@ describe('a custom resource with an oversized spec', () => {
   const cached = transform(glance.type)(buildObject(glance.type, 'g', { spec: { image: 'own', extraConfig } }));
 
   it('fails to parse with a message that names the limit and the field to shorten', () => {
-    expect(parseCustomResource(glance, cached)).toMatch(mentions('spec', 1031, 128, 'extraConfig'));
+    expect(parseCustomResource(glance, cached)).toMatch(mentions('spec', 1031, 512, 'extraConfig'));
   });
 
   it('keeps its small fields for dependent resources', () => {

@@ -33,6 +33,7 @@ import { truncateName, trimMetadata } from './trim-metadata.ts';
 import type { OperatorDefinition } from '../../machines/engine/operator-definition.ts';
 import { maskIncompatibleStatus } from '../../machines/engine/state-version.ts';
 import { maxRevisionLength } from '../../machines/engine/status/accepted-revision.ts';
+import { maxRevisionsLength } from '../../machines/engine/status/run.ts';
 import type { StoredResource } from '../../machines/engine/status/stored-status.ts';
 import { withResults } from '../../machines/engine/termination.ts';
 
@@ -159,13 +160,13 @@ export function ownershipSignatureVerifier(
   };
 }
 
-/** The size limit for one cached managed object. The operator's own objects use at most a third of it. */
-const maxObjectBytes = 65_536;
-/** The size limit for a status without its accepted revision. The history uses at most three quarters of it. */
+/** The size limit for one cached managed object. Only a DaemonSet that lists its nodes uses most of it. */
+export const maxObjectBytes = 131_072;
+/** The size limit for a status without the specs that it stores. The runs use at most three quarters of it. */
 const maxStatusBytes = 131_072;
 /**
- * The size limit for the spec of a custom resource. The API server bounds each string but not their sum. A large
- * spec is about 5 KB.
+ * The size limit for the spec of a custom resource. The API server bounds each string but not their sum. The spec, its
+ * copies in the status and `metadata.managedFields` share the 1.5 MiB that etcd accepts.
  */
 export const maxSpecBytes: number = maxRevisionLength;
 /** When a spec exceeds `maxSpecBytes`, only its top-level fields up to this size are cached. */
@@ -180,45 +181,48 @@ const maxCertificateAnnotation = 1_024;
 const maxDigestLength = 64;
 /**
  * Limits on the number of keys in one Secret and on the total length of their names. The operator's Secrets have about
- * 12 keys.
+ * 12 keys, and one more for each node group or account.
  */
-const maxSecretKeys = 64;
+export const maxSecretKeys = 128;
 const maxSecretKeysLength = 4_096;
 
 /**
  * Returns the cached form of a custom resource. An oversized status is dropped, and the next reconcile rewrites it. An
- * oversized spec keeps only its small fields, because dependent resources read those. The spec's original size is
- * recorded.
+ * oversized spec keeps only its small fields, because dependent resources read those. The spec's original size and
+ * its largest field are recorded.
  */
 function trimCustomResource(operator: OperatorDefinition, resource: KubeObject): KubeObject {
   const { spec, status, ...rest } = maskIncompatibleStatus(operator, trimMetadata(operator, resource));
-  const fields = Object.entries(spec ?? {});
   const unreadBytes = jsonSize(spec);
   const fieldWriters = listFieldWriters(operator, resource);
   return {
     ...rest,
     ...(fieldWriters.length > 0 && { fieldWriters }),
-    ...(spec === undefined
-      ? {}
-      : unreadBytes <= maxSpecBytes
-        ? { spec }
-        : {
-            spec: Object.fromEntries(fields.filter(([, value]) => jsonSize(value) <= maxSpecFieldBytes)),
-            unreadBytes,
-          }),
+    ...(spec === undefined ? {} : unreadBytes <= maxSpecBytes ? { spec } : { ...trimOversizedSpec(spec), unreadBytes }),
     ...(status === undefined || isStatusOversized(status) ? {} : { status }),
   };
 }
 
+function trimOversizedSpec(spec: unknown): Pick<OversizedObject, 'spec' | 'largestField'> {
+  const fields = Object.entries(spec ?? {}).map(([name, value]) => ({ name, value, size: jsonSize(value) }));
+  const small = fields.filter(({ size }) => size <= maxSpecFieldBytes);
+  return {
+    spec: Object.fromEntries(small.map(({ name, value }) => [name, value])),
+    largestField: truncateName(fields.toSorted((a, b) => b.size - a.size)[0]?.name ?? ''),
+  };
+}
+
 function isStatusOversized(status: StoredResource['status'] | null): boolean {
-  const spec = status?.machine?.revision?.spec;
-  const revisionBytes = typeof spec === 'string' && spec.length <= maxRevisionLength ? jsonSize(spec) : 0;
-  return jsonSize(status) > maxStatusBytes + revisionBytes;
+  const sizeWithin = (limit: number, text: unknown): number =>
+    typeof text === 'string' && text.length <= limit ? jsonSize(text) : 0;
+  const { revision, recorder } = status?.machine ?? {};
+  const specBytes = sizeWithin(maxRevisionLength, revision?.spec) + sizeWithin(maxRevisionsLength, recorder?.revisions);
+  return jsonSize(status) > maxStatusBytes + specBytes;
 }
 
 function jsonSize(value: unknown): number {
   try {
-    return value === undefined ? 0 : JSON.stringify(value).length;
+    return value === undefined ? 0 : Buffer.byteLength(JSON.stringify(value));
   } catch (error) {
     // The value is nested too deeply to serialize. Treat it as oversized, so that one object cannot fail the whole
     // list.

@@ -4,6 +4,7 @@ import { compressJson, maxDecompressedBytes } from '../../kube/compressed-json.t
 import {
   decodeRuns,
   isIncident,
+  maxRevisionsLength,
   type Change,
   type Disruption,
   type Run,
@@ -15,8 +16,13 @@ import { truncateMessage } from '../../machines/engine/status/truncate.ts';
 const changeLimits = { minRuns: 50, runSize: 24_576, listSize: 32_768 };
 const incidentLimits = { minRuns: 20, runSize: 12_288, listSize: 12_288 };
 const limitsOf = (run: Run | undefined) => (run !== undefined && isIncident(run) ? incidentLimits : changeLimits);
-const [maxRuns, maxRevisions, maxRevisionsSize] = [100, 20, 12_288];
-const [maxDisruptions, maxChanges, maxDetailedChanges] = [20, 32, 8];
+export const maxRuns = 100;
+export const maxRevisions = 20;
+export const maxChanges = 32;
+export const maxDetailedChanges = 8;
+const maxDisruptions = 20;
+/** The last two revisions may use more room, so that the last edit of a large spec can be reverted. */
+const sizeLimitOfRevisions = (count: number): number => (count > 2 ? 12_288 : maxRevisionsLength);
 
 const sizeOf = (value: unknown): number => Buffer.byteLength(JSON.stringify(value));
 
@@ -78,7 +84,7 @@ export function appendEarlierRuns(encoded: string | undefined, ended: readonly R
 export function encodeRevisions(all: readonly SpecRevision[]): string | undefined {
   for (let kept = all.slice(-maxRevisions); kept.length > 0; kept = kept.slice(1)) {
     const result = compressJson(kept);
-    if (result.length <= maxRevisionsSize && sizeOf(kept) <= maxDecompressedBytes) return result;
+    if (result.length <= sizeLimitOfRevisions(kept.length) && sizeOf(kept) <= maxDecompressedBytes) return result;
   }
   return undefined;
 }

@@ -16,7 +16,7 @@ const destinationFieldPattern = /^(urls?|endpoint|host|port|issuer|section|key|c
  * 10,000,000 CEL cost units of a policy (k8s.io/apiserver, pkg/cel/library/cost.go). One expression can spend only
  * 1,000,000, so each reference has its own validation.
  */
-const maxCheckedReferences = 20;
+export const maxCheckedReferences = 20;
 
 const authorizerFor = (resource: string) => `authorizer.group('').resource('${resource}').namespace(request.namespace)`;
 const secrets = authorizerFor('secrets');

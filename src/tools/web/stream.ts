@@ -7,6 +7,8 @@ import { selectVisibleProblems } from './access/visibility.ts';
 import { getOwnedCustomKinds } from '../diagnosis/owned.ts';
 import { formatResourceKey, parseResourceKey } from '../diagnosis/keys.ts';
 
+export const streamLimits = { maxClients: 200, maxClientsPerUser: 20 } as const;
+
 /** A change to a resource or to one of its owned objects. `summary` is undefined if the resource was deleted. */
 export interface ResourceChange {
   readonly seq: number;
@@ -48,8 +50,7 @@ export class ResourceChangeStream {
   constructor(options: ChangeStreamOptions) {
     this.#options = {
       ringSize: 5_000,
-      maxClients: 200,
-      maxClientsPerUser: 20,
+      ...streamLimits,
       ...options,
     };
     this.#unsubscribe = options.view.subscribe((key) => this.#onResourceChanged(key));

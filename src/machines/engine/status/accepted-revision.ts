@@ -1,7 +1,7 @@
 import * as z from 'zod';
 
 /** The limit of the stored text. The operator rejects a larger spec, so every valid spec has a revision. */
-export const maxRevisionLength = 131_072;
+export const maxRevisionLength = 524_288;
 
 export const maxListedLosses = 16;
 

@@ -23,8 +23,8 @@ const text = (description: string) => z.string().max(1024).describe(description)
 const time = (description: string) => z.string().max(64).describe(description);
 const list = <T extends z.ZodType>(item: T, description: string) => z.array(item).max(256).describe(description);
 const count = (description: string) => z.int32().min(0).describe(description);
-const compressed = (content: string) =>
-  z.string().max(65_536).describe(`Internal. ${content}, as Base64 of gzipped JSON.`).exactOptional();
+const compressed = (content: string, maxLength = 65_536) =>
+  z.string().max(maxLength).describe(`Internal. ${content}, as Base64 of gzipped JSON.`).exactOptional();
 
 const Cause = z.object({
   kind: text('Kind of the object.'),
@@ -133,6 +133,9 @@ export const Run = z.object({
 });
 export type Run = z.infer<typeof Run>;
 
+/** The limit of `RecorderState.revisions`. Only two large specs use that much. */
+export const maxRevisionsLength = 262_144;
+
 /** The field `status.machine.recorder`, which holds what the operator needs to continue the history. */
 export const RecorderState = z.object({
   fields: z.string().max(16_384).describe('Internal. Hashes of the current spec fields and request annotations.'),
@@ -149,7 +152,7 @@ export const RecorderState = z.object({
   requestedVersion: text('Internal. Other version that the current run has requested.').exactOptional(),
   earlierRuns: compressed('Changes before status.run'),
   earlierIncidents: compressed('Incidents before status.incident'),
-  revisions: compressed('Latest specs with their generations'),
+  revisions: compressed('Latest specs with their generations', maxRevisionsLength),
 });
 export type RecorderState = z.infer<typeof RecorderState>;
 

@@ -37,7 +37,7 @@ export const configCheckId = 'config-check';
 const copiesId = 'secret-options';
 
 /** The cache limits the total length of the keys in a Secret. */
-const maxSecretOptions = 24;
+export const maxSecretOptions = 24;
 
 const listSecretOptions = cachedPerContext(({ cr }: Scope) => {
   const spec = cr.spec as SecretOptionsSpec;

@@ -1,5 +1,6 @@
 /** The OpenStackInventory kind, which declares the OpenStack objects that an administrator provides (ADR 27). */
 
+import { compressJson } from '../../../kube/compressed-json.ts';
 import { Builtin } from '../../../kube/object.ts';
 import { unkeyedHash } from '../../engine/digest.ts';
 import { defineKind, type Dependency } from '../../engine/kind.ts';
@@ -114,10 +115,11 @@ const config = configSecret<Spec>({
     const keystone = getKeystone(scope);
     return {
       ...(keystone && renderCAFile(keystone)),
-      'identity.json': [JSON.stringify(buildIdentityRequest(scope))],
-      'resources.json': [JSON.stringify(buildResourcesRequest(scope))],
-      'images.json': [JSON.stringify(buildImagesRequest(scope))],
-      'revoke.json': [JSON.stringify({ projects: [], accounts: [], assignments: [] })],
+      // A request can be several times as large as the spec, and a Secret holds 1 MiB.
+      'identity.request': [compressJson(buildIdentityRequest(scope))],
+      'resources.request': [compressJson(buildResourcesRequest(scope))],
+      'images.request': [compressJson(buildImagesRequest(scope))],
+      'revoke.request': [compressJson({ projects: [], accounts: [], assignments: [] })],
     };
   },
 });
@@ -226,6 +228,7 @@ export const openStackInventory = defineKind(
     spec: inventorySpec,
     rules: inventoryRules,
     minimalSpec: { controlPlaneRef: 'cloud' },
+    sizeAdvice: 'Split the inventory: declare the new entries in another OpenStackInventory',
   },
   {
     version: 1,

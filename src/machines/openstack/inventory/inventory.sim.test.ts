@@ -3,15 +3,21 @@ import { expect, it } from 'vitest';
 import { backupSpec, startCloud } from '../../../../test/support/backup-cloud.ts';
 import { createCephKeySecrets, testCeph } from '../../../../test/support/ceph.ts';
 import { createTestCa, isSignedByBundle } from '../../../../test/support/certificates.ts';
-import { inventorySpec as spec } from '../../../../test/support/inventory.ts';
+import { buildLargeInventory, inventorySpec as spec } from '../../../../test/support/inventory.ts';
 import { conditionOf, createReadyCluster, isReady, namespace } from '../../../../test/support/test-cluster.ts';
+import { decompressJson } from '../../../kube/compressed-json.ts';
 import { Builtin } from '../../../kube/object.ts';
+import { listRevisions } from '../../engine/status/run.ts';
 import { Annotation, defaultOperatorConfig } from '../operator.ts';
+import type { buildIdentityRequest, buildResourcesRequest } from './requests.ts';
 import { failWith } from '../../../tools/sandbox/nodes/behavior.ts';
 
 const kind = 'OpenStackInventory';
 const [minute, hour] = [60_000, 3_600_000];
 const [account] = spec.accounts;
+
+type Requests = ReturnType<typeof buildIdentityRequest> & ReturnType<typeof buildResourcesRequest>;
+const parseRequest = (text: string) => decompressJson(text) as Requests;
 
 /** Starts a cloud with a Ready inventory. Both are named `c`. */
 async function startInventory(cloudSpec?: object) {
@@ -85,7 +91,7 @@ it.each([
   await cloud.clock.advance(10 * minute);
   expect(conditionOf(cloud.inventory(), 'ImagesApplied')).toMatchObject({ status: 'False', reason, message });
   expect([...cloud.reasons]).toEqual([reason]);
-  expect(cloud.readSecret('c-config', 'identity.json')).toContain('"accounts":[]');
+  expect(parseRequest(cloud.readSecret('c-config', 'identity.request')).accounts).toEqual([]);
   expect(conditionOf(cloud.inventory(), 'IdentityApplied')?.status).toBe('True');
   expect(cloud.takeRuns().filter((name) => name === 'c-images')).toHaveLength(1 + attempts);
   expect(isReady(cloud.controlPlane())).toBe(true);
@@ -112,7 +118,7 @@ it('reports an entry that fails in a repetition, and recovers in the next one', 
 it('applies the other entries while a volume quota lacks Cinder, and that quota once Cinder runs', async () => {
   const { admin, edit, patch, clock, inventory, readSecret, takeRuns, settle, cr } = await startInventory();
   const listServices = () =>
-    JSON.parse(readSecret('c-config', 'resources.json')).quotas.map(({ service }: { service: string }) => service);
+    parseRequest(readSecret('c-config', 'resources.request')).quotas.map(({ service }) => service);
   takeRuns();
   await edit({ projects: [{ name: 'team', quotas: { vcpus: 4, volumes: 2 } }] });
   await clock.advance(minute);
@@ -255,8 +261,8 @@ it.each([
   await cloud.apply(kind, 'c', { ...spec, projects, accounts: [{ ...account, roles: ['admin', 'member'] }] });
   await cloud.clock.advance(minute);
   cloud.stop();
-  const { assignments } = JSON.parse(cloud.readSecret('c-config', 'identity.json'));
-  expect(assignments.map(({ role }: { role: string }) => role)).toEqual(expected);
+  const { assignments } = parseRequest(cloud.readSecret('c-config', 'identity.request'));
+  expect(assignments.map(({ role }) => role)).toEqual(expected);
   expect(conditionOf(cloud.cr(kind, 'c'), 'Ready')?.reason).toBe(reason);
   expect(conditionOf(cloud.cr(kind, 'c'), 'ImagesApplied')?.status).toBe('True');
 });
@@ -329,4 +335,30 @@ it('revokes its accounts on deletion even if an entry has always failed, and the
   await admin.delete(typeOf(kind), { namespace, name: 'b' });
   await until(() => cr(kind, 'b') === undefined);
   expect(takeRuns()).toEqual(['b-revoke']);
+});
+
+it('applies 1,024 projects, and keeps them and their history while an edit exceeds the size limit', async () => {
+  const { edit, settle, inventory, readSecret, get, clock, takeRuns } = await startInventory();
+  const countAssignments = () => parseRequest(readSecret('c-config', 'identity.request')).assignments.length;
+  for (const members of [3, 4]) {
+    await edit(buildLargeInventory(1024, members));
+    await settle();
+  }
+  expect(countAssignments()).toBe(1024 * 4 + 32);
+  expect(listRevisions(inventory()!).map(({ generation }) => generation)).toEqual([2, 3]);
+  takeRuns();
+
+  await edit({ ...buildLargeInventory(1024, 6), accounts: [] });
+  await clock.advance(70 * minute);
+  expect(conditionOf(inventory(), 'Ready')).toMatchObject({
+    reason: 'InvalidSpec',
+    message: expect.stringMatching(/512 KiB.*spec\.projects.*OpenStackInventory/),
+  });
+  expect(takeRuns()).toEqual(allJobs);
+  expect(countAssignments()).toBe(1024 * 4 + 32);
+  expect(get(Builtin.Secret, 'c-account-ci-31')).toBeDefined();
+  expect(listRevisions(inventory()!).map(({ generation }) => generation)).toEqual([2, 3]);
+
+  await edit(buildLargeInventory(1024, 4));
+  await settle();
 });

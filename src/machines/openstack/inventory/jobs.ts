@@ -28,7 +28,7 @@ export function getKeystone(scope: Scope): KeystoneResource | undefined {
   return scope.dependency('identity').object as KeystoneResource | undefined;
 }
 
-/** Returns the container that runs `script` with the request `<id>.json` of the `-config` Secret. */
+/** Returns the container that runs `script` with the request `<id>.request` of the `-config` Secret. */
 export function inventoryContainer(scope: Scope, id: string, script: PythonProgram): Omit<ContainerOptions, 'name'> {
   const keystone = getKeystone(scope)!;
   const { nodeSelector, tolerations, region = '' } = keystone.spec ?? {};
@@ -37,7 +37,7 @@ export function inventoryContainer(scope: Scope, id: string, script: PythonProgr
   return {
     ...container,
     // The entries are in a file, because the kubelet would expand `$(NAME)` in a variable.
-    env: { ...container.env, INVENTORY: scope.name, REGION: region, REQUEST: `${cloudsDirectory}/${id}.json` },
+    env: { ...container.env, INVENTORY: scope.name, REGION: region, REQUEST: `${cloudsDirectory}/${id}.request` },
     scheduling: { nodeSelector, tolerations },
   };
 }

@@ -35,8 +35,8 @@ export const moveEntry = defineEntryPerResource(
 /** A term that matches no node, because a node affinity needs at least one term. */
 export const noNodesTerm = ['Exists', 'DoesNotExist'].map((operator) => ({ key: hostnameLabel, operator }));
 
-/** The DaemonSet lists the nodes that it keeps, and must stay below the size limit of the cache. */
-const maxNodeListLength = 32_768;
+/** The DaemonSet lists the nodes that it keeps, and must stay below the size limit of the cache. 1,000 names always fit. */
+export const maxNodeListLength = 81_920;
 
 interface MoveOptions<Spec> {
   /** The component label of the agent's Pods in all groups. */

@@ -43,7 +43,7 @@ export const availabilityZoneField = patternStringField(
   'availabilityZone must contain only letters, digits, hyphens, underscores and dots, such as zone-a',
 ).optional();
 
-const maxAffinityTerms = 128;
+export const maxAffinityTerms = 128;
 
 /** Returns the node affinity terms for the nodes that no group selects, or undefined if there would be too many. */
 function listDefaultGroupTerms(groups: readonly NodeGroup[]) {

@@ -2,8 +2,8 @@ import { HttpProblemError } from '../api/problem.ts';
 import type { Authorizer } from './access.ts';
 
 /** The maximum number of concurrent requests per user. */
-const maxConcurrentPerUser = 2;
-const maxQueuedPerUser = 10;
+export const maxConcurrentPerUser = 2;
+export const maxQueuedPerUser = 10;
 
 /**
  * Limits concurrent requests per user, because web requests share the process with reconciliation. Excess requests are

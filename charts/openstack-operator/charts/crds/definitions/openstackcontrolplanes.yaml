@@ -7583,7 +7583,7 @@ spec:
                       properties:
                         spec:
                           type: string
-                          maxLength: 131072
+                          maxLength: 524288
                           description: Internal. Accepted spec, as JSON. A large spec is compressed with gzip, and encoded in Base64.
                         signature:
                           type: string
@@ -7663,7 +7663,7 @@ spec:
                           description: Internal. Incidents before status.incident, as Base64 of gzipped JSON.
                         revisions:
                           type: string
-                          maxLength: 65536
+                          maxLength: 262144
                           description: Internal. Latest specs with their generations, as Base64 of gzipped JSON.
                       required:
                         - fields

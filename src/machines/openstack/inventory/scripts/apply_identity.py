@@ -5,7 +5,9 @@ its property RECORD. That list is in the same database as the assignments, so it
 """
 
 import contextlib
+import functools
 import json
+from collections import defaultdict
 from typing import Any
 
 from keystoneauth1 import exceptions
@@ -15,7 +17,12 @@ from pods.keystone_client import POLICY_EXEMPTIONS, create_session, read_file
 
 RECORD = "inventory_role_assignments"
 
+assignments_by_project = defaultdict(list)
+for each in request["assignments"]:
+    assignments_by_project[each["project"].lower()].append(each)
 
+
+@functools.cache
 def find_id(kind: str, name: str, **filters: str) -> str:
     found = keystone.list_all(f"/{kind}s", name=name, **filters)
     if len(found) != 1:
@@ -37,11 +44,12 @@ def key_of(assignment: Any) -> str:
 
 
 def revoke_assignments(project: Any) -> None:
-    declared = {key_of(each) for each in request["assignments"] if each["project"].lower() == project["name"].lower()}
+    declared = {key_of(each) for each in assignments_by_project[project["name"].lower()]}
     granted = project.get(RECORD, {})
     kept = {key: path for key, path in granted.items() if key in declared}
+    kept_paths = set(kept.values())
     for key, path in granted.items():
-        if path not in kept.values():
+        if path not in kept_paths:
             with contextlib.suppress(exceptions.NotFound):
                 keystone.request("DELETE", f"/projects/{project['id']}/{path}")
             print("Revoked", key, "in project", project["name"])
@@ -83,22 +91,32 @@ def apply_account(name: str) -> str:
     return user["id"]
 
 
-def grant(project: Any, assignment: Any) -> None:
+def find_path(assignment: Any) -> str:
     actor = assignment["actor"]
     domain_id = find_id("domain", actor["domain"]) if "domain" in actor else "default"
     actor_id = find_id(actor["type"], actor["name"], domain_id=domain_id)
-    path = f"{actor['type']}s/{actor_id}/roles/{find_id('role', assignment['role'])}"
+    return f"{actor['type']}s/{actor_id}/roles/{find_id('role', assignment['role'])}"
+
+
+def grant_assignments(project: Any, assignments: list[Any]) -> None:
+    prefix, granted, found = f"/projects/{project['id']}/", project.get(RECORD, {}), []
+    for assignment in assignments:
+        with entry(assignment["entry"]):
+            key, path = key_of(assignment), find_path(assignment)
+            if granted.get(key, path) != path:
+                with contextlib.suppress(exceptions.NotFound):
+                    keystone.request("DELETE", prefix + granted[key])
+            found.append((assignment["entry"], key, path))
     # The record comes first, so that an interrupted run leaves no assignment that a later run cannot revoke.
-    granted, key = project.get(RECORD, {}), key_of(assignment)
-    if granted.get(key, path) != path:
-        with contextlib.suppress(exceptions.NotFound):
-            keystone.request("DELETE", f"/projects/{project['id']}/{granted[key]}")
-    update_project(project, {RECORD: {**granted, key: path}})
-    try:
-        keystone.request("HEAD", f"/projects/{project['id']}/{path}")
-    except exceptions.NotFound:
-        keystone.request("PUT", f"/projects/{project['id']}/{path}")
-        print("Granted", key, "in project", project["name"])
+    if found:
+        update_project(project, {RECORD: {**granted, **{key: path for _, key, path in found}}})
+    for spec_path, key, path in found:
+        with entry(spec_path):
+            try:
+                keystone.request("HEAD", prefix + path)
+            except exceptions.NotFound:
+                keystone.request("PUT", prefix + path)
+                print("Granted", key, "in project", project["name"])
 
 
 for user in keystone.list_all("/users", domain_id="default", name__iendswith="@" + INVENTORY):
@@ -118,9 +136,13 @@ for declared_project in request["projects"]:
 for account in request["accounts"]:
     with entry(f"accounts[{account}]"):
         accounts[f"accounts[{account}]"] = apply_account(account)
-for each in request["assignments"]:
-    # The failure of the project or the account is already reported.
-    if each["project"].lower() in projects and (each["entry"].startswith("projects") or each["entry"] in accounts):
-        with entry(each["entry"]):
-            grant(projects[each["project"].lower()], each)
+for name, managed in projects.items():
+    # The failure of a project or an account is already reported.
+    usable = [
+        each
+        for each in assignments_by_project[name]
+        if each["entry"].startswith("projects") or each["entry"] in accounts
+    ]
+    with entry(f"projects[{managed['name']}]"):
+        grant_assignments(managed, usable)
 finish()

@@ -34,13 +34,23 @@ cloud = connect()
 
 
 @functools.cache
-def list_flavors() -> list[Any]:
-    return list(cloud.compute.flavors())
+def list_flavors() -> dict[str, Any]:
+    return {each.name.lower(): each for each in cloud.compute.flavors()}
+
+
+@functools.cache
+def list_aggregates() -> dict[str, Any]:
+    return {each["name"]: each for each in list_objects(cloud.compute, "/os-aggregates", "aggregates")}
+
+
+@functools.cache
+def find_project(name: str) -> Any:
+    return keystone.find_one("project", urlencode({"name": name, "domain_id": "default"}))
 
 
 def apply_flavor(desired: Any) -> None:
     name = desired["name"]
-    flavor = next((each for each in list_flavors() if each.name.lower() == name.lower()), None)
+    flavor = list_flavors().get(name.lower())
     if flavor is None:
         flavor = cloud.compute.create_flavor(name=name, description=OWNER, **desired["fixed"])
         print("Created flavor", name)
@@ -97,7 +107,7 @@ def apply_aggregate(desired: Any) -> None:
         raise RejectedError(f"properties must not contain {AGGREGATE_MARKER}")
     # Nova cannot create an aggregate with metadata. Until it has the marker, a temporary name identifies it.
     name, temporary_name = desired["name"], f"{desired['name']} ({OWNER})"
-    existing = {each["name"]: each for each in list_objects(cloud.compute, "/os-aggregates", "aggregates")}
+    existing = list_aggregates()
     if name in existing:
         live = existing[name]
         check_owner(live["metadata"].get(AGGREGATE_MARKER), desired)
@@ -120,7 +130,7 @@ def apply_aggregate(desired: Any) -> None:
 
 
 def apply_quotas(desired: Any) -> None:
-    project = keystone.find_one("project", urlencode({"name": desired["project"], "domain_id": "default"}))
+    project = find_project(desired["project"])
     if project is None or OWNER not in project["tags"]:
         raise RuntimeError("the inventory does not manage this project yet. See the condition IdentityApplied")
     service, (prefix, key) = getattr(cloud, desired["service"]), QUOTA_APIS[desired["service"]]

@@ -1,10 +1,12 @@
-"""Shared code of the Jobs that apply the inventory $INVENTORY. `requests.ts` defines the file $REQUEST.
+"""Shared code of the Jobs that apply the inventory $INVENTORY. `requests.ts` defines the content of $REQUEST.
 
 A failed entry does not stop the others. `finish` reports the failed entries, as a rejection if only a change can
 fix them. A run that changes nothing prints nothing.
 """
 
+import base64
 import contextlib
+import gzip
 import json
 import os
 import signal
@@ -26,7 +28,7 @@ OWNER = OWNER_PREFIX + INVENTORY
 MAX_MESSAGE_LENGTH = 720
 
 signal.signal(signal.SIGTERM, lambda *_: sys.exit("Terminated before all entries were applied"))
-request = json.loads(read_file(os.environ["REQUEST"]))
+request = json.loads(gzip.decompress(base64.b64decode(read_file(os.environ["REQUEST"]))))
 keystone = Keystone(os.environ["AUTH_URL"], read_file("/etc/catalog/admin-password"))
 problems: list[tuple[str, bool]] = []
 
