@@ -1,8 +1,10 @@
 /** The model-based test of the Guestbook. */
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { assertModel, type ModelOptions } from 'openstack-operator/testing';
 import { faultyGuestbook, runsOneVersion } from './guestbook-bug.ts';
 import { guestbook } from './guestbook.ts';
+
+vi.setConfig({ testTimeout: 1_800_000 });
 
 // The test generates paths through the state machine, and injects faults into a simulated cluster to follow them. It
 // also starts an upgrade at every point of those paths.

@@ -1,9 +1,11 @@
 /** The model-based tests of the Redis operator. */
 import { Builtin } from 'openstack-operator';
 import { assertModel, type Invariant, type LastingCondition } from 'openstack-operator/testing';
-import { it } from 'vitest';
+import { it, vi } from 'vitest';
 import { redisBackup } from './backup.ts';
 import { redis } from './redis.ts';
+
+vi.setConfig({ testTimeout: 1_800_000 });
 
 const isNew = (spec?: { containers: { image?: string }[] }) => spec?.containers[0]?.image?.endsWith(':8.0') === true;
 

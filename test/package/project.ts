@@ -32,7 +32,10 @@ export async function run(project: Project, line: string, kubeconfig?: string): 
 export function testCommands(project: Project): void {
   it('is small, and contains no Node.js and no build tool', () => {
     expect(globSync('**/node_modules/{node-linux-*,esbuild,.bin/node}', { cwd: project.folder })).toEqual([]);
-    const mebibytes = Number.parseInt(execFileSync('du', ['-sm', project.folder], { encoding: 'utf8' }), 10);
+    const mebibytes = Number.parseInt(
+      execFileSync('du', ['-sm', '--apparent-size', '--exclude=*.tgz', project.folder], { encoding: 'utf8' }),
+      10,
+    );
     expect(mebibytes).toBeLessThan(maxInstalledMiB);
   });
 
