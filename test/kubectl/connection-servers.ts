@@ -15,12 +15,15 @@ export interface ConnectionServers {
   readonly requests: Record<string, unknown>[];
   /** The target of each tunnel. The proxies connect every tunnel to the API server, and resolve no name. */
   readonly tunnels: string[];
+  /** One promise for each refused tunnel. It resolves when the client closes the connection. */
+  readonly refusals: Promise<unknown>[];
 }
 
 /** The API server rejects the token `stale`. The HTTP proxy requires the user `me` with the password `p@ss`. */
 export async function startConnectionServers(tls: { cert: Buffer; key: Buffer }): Promise<ConnectionServers> {
   const requests: Record<string, unknown>[] = [];
   const tunnels: string[] = [];
+  const refusals: Promise<unknown>[] = [];
   const isAccepted = ({ url = '', headersDistinct, headers, socket }: IncomingMessage): boolean => {
     requests.push({
       ...Object.fromEntries(
@@ -53,7 +56,10 @@ export async function startConnectionServers(tls: { cert: Buffer; key: Buffer })
   const http = createHttpServer().on('connect', ({ url = '', headers }, socket: Socket) => {
     if (headers['proxy-authorization'] === `Basic ${btoa('me:p@ss')}`)
       openTunnel(socket, url, 'HTTP/1.1 200 OK\r\n\r\n');
-    else socket.end('HTTP/1.1 407 Proxy Authentication Required\r\n\r\n');
+    else {
+      refusals.push(once(socket.resume(), 'end'));
+      socket.write('HTTP/1.1 407 Proxy Authentication Required\r\n\r\n');
+    }
   });
   // RFC 1928, without authentication. The request has the target's name at byte 5, followed by the port.
   const socks = createServer((socket) =>
@@ -66,7 +72,7 @@ export async function startConnectionServers(tls: { cert: Buffer; key: Buffer })
     }),
   );
   const httpProxy = `http://me:p%40ss@127.0.0.1:${await listen(http)}`;
-  return { port, httpProxy, socksProxy: `socks5://127.0.0.1:${await listen(socks)}`, requests, tunnels };
+  return { port, httpProxy, socksProxy: `socks5://127.0.0.1:${await listen(socks)}`, requests, tunnels, refusals };
 }
 
 async function listen(server: Server): Promise<number> {

@@ -5,6 +5,7 @@ import { once } from 'node:events';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
+import { setImmediate } from 'node:timers/promises';
 import { inspect, promisify } from 'node:util';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { stringify } from 'yaml';
@@ -171,11 +172,26 @@ describe('proxies', () => {
     expect(await compare()).toMatchObject({ ...withToken('t'), tunnels: [] });
   });
 
-  it('reports a rejected proxy password without quoting it', async () => {
+  it('reports a rejected proxy password without quoting it, and closes the connection', async () => {
     writeConfig({ token: 't' }, { server: hiddenServer, 'proxy-url': servers.httpProxy.replace('p%40ss', 's3cret') });
     const error = await (await createClient()).list(Builtin.Pod).catch(inspect);
     expect(error).toContain('407');
     expect(error).not.toContain('s3cret');
+    expect(await Promise.all(servers.refusals)).toHaveLength(1);
+  });
+
+  it('limits the number of tunnels, and cancels a request that waits for one', async () => {
+    writeConfig({ token: 't' }, { server: hiddenServer, 'proxy-url': servers.httpProxy });
+    const client = new HttpKubeClient(await loadKubeConfig({ clock }), { clock, fieldManager: 'test', connections: 2 });
+    await client.access.credentials.get();
+    const cancellation = new AbortController();
+    const lists = Array.from({ length: 10 }, () => client.list(Builtin.Pod));
+    const canceled = client.list(Builtin.Pod, { signal: cancellation.signal });
+    await setImmediate();
+    cancellation.abort();
+    await expect(canceled).rejects.toMatchObject({ reason: 'Network' });
+    await Promise.all([...lists, client.close()]);
+    expect([servers.tunnels.length, servers.requests.length]).toEqual([2, 10]);
   });
 
   const pod = { namespace: 'n', pod: 'p', container: 'c' };
